@@ -1,10 +1,10 @@
-import { getHeapStatistics } from 'node:v8';
-import type { Clock } from '../core/clock.ts';
+import { getHeapStatistics, type HeapInfo } from 'node:v8';
 import { systemClock } from '../core/system-time.ts';
 import { failure, type Failure } from '../core/errors.ts';
 import type { Logger } from '../core/logger.ts';
 import { damagedStores, freeBytes, keepReserve } from '../storage/node-store.ts';
 import type { Command } from '../state/commands.ts';
+import type { ClusterState } from '../state/state.ts';
 
 interface DiskSpaceParts {
   readonly dataDir: string;
@@ -12,7 +12,7 @@ interface DiskSpaceParts {
   readonly name: string;
   /** Estimated size of the next snapshot. */
   readonly snapshotBytes: () => number;
-  readonly heap?: () => HeapStatus;
+  readonly heap: () => HeapStatus;
   /** How short of disk space or memory the voters are (`DiskRoom`). */
   readonly clusterShortage: () => number;
   /** Damage that a check of the store has found. */
@@ -50,19 +50,31 @@ interface HeapStatus {
   readonly neededBytes: number;
 }
 
+/** Approximate memory of a state: the text, and what each key, task and agent takes besides it. */
+function bytesOf({ keys, tasks, registry }: ClusterState): number {
+  const ended = [tasks.ended, tasks.dead].reduce((sum, { text, otherText }) => sum + text + otherText, 0);
+  const text = keys.text + tasks.liveText + tasks.liveOtherText + ended + registry.text.all;
+  return text + 150 * keys.size + 1000 * tasks.size + 500 * registry.size;
+}
+
 /**
  * Measures the heap, at most every 100 ms because that takes as long as a tenth of a write. Garbage counts as used, but
- * V8 collects it before it fills half of what is free.
+ * V8 collects it before it fills half of what is free. The state counts twice, because a node that falls behind holds
+ * the leader's beside its own.
  */
-function heapWatch({ monotonicMs }: Pick<Clock, 'monotonicMs'>): () => HeapStatus {
+export function heapWatch(
+  state: () => ClusterState,
+  measure: () => Pick<HeapInfo, 'used_heap_size' | 'heap_size_limit'> = getHeapStatistics,
+): () => HeapStatus {
   let status: HeapStatus = { freeBytes: Infinity, neededBytes: 0 };
   let nextMs = -Infinity;
   return () => {
-    const nowMs = monotonicMs();
+    const nowMs = systemClock.monotonicMs();
     if (nowMs < nextMs) return status;
     nextMs = nowMs + heapLookMs;
-    const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
-    status = { freeBytes: Math.max(0, limit - youngBytes - used), neededBytes: Math.max(leastHeapBytes, 0.15 * limit) };
+    const { used_heap_size: used, heap_size_limit: limit } = measure();
+    const taken = Math.max(used, 2 * bytesOf(state()));
+    status = { freeBytes: Math.max(0, limit - youngBytes - taken), neededBytes: Math.max(leastHeapBytes, 0.15 * limit) };
     return status;
   };
 }
@@ -81,7 +93,6 @@ const finishing: ReadonlySet<Command['op']> = new Set(['RegisterAgent', 'Complet
  */
 export class DiskSpace {
   readonly #parts: DiskSpaceParts;
-  readonly #heap: () => HeapStatus;
   #timer: NodeJS.Timeout | undefined;
   #freeBytes = Infinity;
   #damagedStores = 0;
@@ -90,7 +101,6 @@ export class DiskSpace {
 
   constructor(parts: DiskSpaceParts) {
     this.#parts = parts;
-    this.#heap = parts.heap ?? heapWatch(systemClock);
   }
 
   get status(): DiskStatus {
@@ -128,11 +138,11 @@ export class DiskSpace {
 
   /** The same for memory. */
   get memoryShortage(): number {
-    return shortageOf(this.#heap());
+    return shortageOf(this.#parts.heap());
   }
 
   get memoryDetail(): string {
-    const { freeBytes: free, neededBytes } = this.#heap();
+    const { freeBytes: free, neededBytes } = this.#parts.heap();
     const found = `the heap of ${this.#parts.name} has ${megabytes(free)} free`;
     if (free >= neededBytes) return found;
     return `${found} and needs ${megabytes(neededBytes)} for new keys and tasks: delete some, or give Node.js a larger --max-old-space-size`;

@@ -20,7 +20,7 @@ import { maxEntryBytes, snapshotChunkBytes } from '../wire/limits.ts';
 import { isPartitionFrame } from '../wire/partition.ts';
 import { Broadcasts } from './broadcasts.ts';
 import type { GossipSettings } from './gossip/driver.ts';
-import { DiskSpace } from './disk-space.ts';
+import { DiskSpace, heapWatch } from './disk-space.ts';
 import { NodeGossip } from './gossip/node-gossip.ts';
 import { checkKey, clusterTag, foundingConfiguration, type Genesis, guardOf, type Roster } from './genesis.ts';
 import { isCertainLoss } from '../raft/rejoin.ts';
@@ -49,10 +49,7 @@ export interface NodeConfig {
   /** Contains the store. Used by this node alone. */
   readonly dataDir: string;
   readonly genesis: Genesis;
-  /**
-   * The latest `onRoster`, or the roster that a joining node received. Undefined for a founder whose cluster never
-   * changed its members.
-   */
+  /** The latest `onRoster`, or what a joining node received. Undefined for a founder if the members never changed. */
   readonly roster?: Roster | undefined;
   /** Must save the roster durably: without it, a node that was away or lost its store may not find the others. */
   readonly onRoster?: (roster: Roster) => void;
@@ -173,6 +170,7 @@ export class Node {
       dataDir: config.dataDir,
       name,
       snapshotBytes: () => this.#replica.snapshots.stateBytes + opened.store.logBytes,
+      heap: heapWatch(() => this.#replica.state),
       clusterShortage: () => this.#replica.room.ofCluster,
       damage: () => this.#storeCheck.damage,
       logger,

@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { agentId, taskId } from '../../src/core/ids.ts';
 import { silentLogger } from '../../src/core/logger.ts';
-import { DiskSpace } from '../../src/node/disk-space.ts';
+import { DiskSpace, heapWatch } from '../../src/node/disk-space.ts';
 import type { Command } from '../../src/state/commands.ts';
+import { ClusterState } from '../../src/state/state.ts';
 
 const task = taskId('t');
 const commands: readonly Command[] = [
@@ -57,5 +58,22 @@ describe('node: a disk or a heap that fills up', () => {
     }
     heapBytes = 100;
     for (others = 0; others <= 2; others++) expect(refused('overloaded'), `those of others: ${others}`).to.deep.equal(wanted[others]);
+  });
+
+  it("keeps memory free for a leader's snapshot beside the state", () => {
+    const megabyte = 2 ** 20;
+    const state = new ClusterState();
+    const value = 'v'.repeat(megabyte);
+    const hasRoomWith = (megabytes: number): boolean => {
+      while (state.keys.size < megabytes) state.keys.put(`k${state.keys.size}`, value, 1);
+      const measured = { used_heap_size: (megabytes + 30) * megabyte, heap_size_limit: 1000 * megabyte };
+      const { freeBytes, neededBytes } = heapWatch(
+        () => state,
+        () => measured,
+      )();
+      return freeBytes >= neededBytes;
+    };
+
+    expect([390, 410].map(hasRoomWith)).to.deep.equal([true, false]);
   });
 });
