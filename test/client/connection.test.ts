@@ -3,6 +3,7 @@ import { decodeReplies, encodeStreamMessage, type StreamReply, type StreamReques
 import { agentId, nodeId } from '../../src/core/ids.ts';
 import type { Command } from '../../src/state/commands.ts';
 import { encodeSessionCommand } from '../../src/wire/commands.ts';
+import { submission } from '../state/support.ts';
 import { MemoryCluster } from './memory-cluster.ts';
 import type { VirtualSocket } from '../../sim/clients/virtual-socket.ts';
 
@@ -86,6 +87,16 @@ describe('api: stream', () => {
 
     expect(refused?.slice(1, 3)).to.deep.equal([1, 'invalid_argument']);
     expect(cluster.state.members.size).to.equal(0);
+  });
+
+  it('takes no payload that is not JSON, because every listing and claim has to show it', async () => {
+    const client = new RawClient(new MemoryCluster());
+    const [[, , session] = []] = await client.ask([1, 'open', 'a nonce']);
+
+    const [refused] = await client.ask([2, 'w', writeIn(Number(session), 1, submission({ payload: 'hello' }))]);
+
+    expect(refused?.slice(1, 3)).to.deep.equal([1, 'invalid_argument']);
+    expect(refused?.[3]).to.include('the payload is not JSON');
   });
 
   it('takes no label whose name it would change', async () => {
