@@ -355,7 +355,9 @@ export class ClientConnection {
 
   #beat({ agent, generation, report }: Beat): Promise<BeatAnswer> {
     this.#speaksFor(agent, generation);
-    return this.#node.heartbeat(agent, generation, report);
+    const [socket, { replies }] = [this.#socket, this.#room];
+    const hasRoom = (): boolean => socket.readyState === socket.OPEN && !this.#isPausing && replies.fits(maxAheadBytes);
+    return this.#node.heartbeat(agent, generation, report, { hasRoom });
   }
 
   /** A broadcast to all agents of one client may be more than it may leave unread. */

@@ -23,7 +23,7 @@ interface SwarmMessage {
 
 interface Mailbox {
   /** As JSON, because its values may take 20 times as much memory. */
-  readonly messages: { readonly swarm: string; readonly text: string }[];
+  readonly messages: { readonly swarm: string; readonly text: string; readonly cost: number }[];
   length: number;
 }
 
@@ -43,6 +43,13 @@ const maxWaitingLength = 1024 * 1024;
 const maxAnswerLength = 64 * 1024;
 /** Limit of characters that wait for all agents of this node. */
 const maxTotalLength = 64 * 1024 * 1024;
+/**
+ * Limit of the memory that messages take once they are parsed, for all streams in one round: some 20 ms of work. Each
+ * agent gets a copy, so a megabyte of broadcasts may become gigabytes.
+ */
+const [maxRoundCost, roundMs] = [4 * 1024 * 1024, 10];
+/** Approximate memory of a parsed value. */
+const valueBytes = 32;
 /** Limit of broadcasts that wait for the answers of nodes. */
 const maxOpen = 1024;
 /** Time for nodes to answer. The agents of a later one are not counted. */
@@ -60,6 +67,10 @@ export class Broadcasts {
   #totalLength = 0;
   /** The last message that was taken. All agents of a swarm take it, mostly one after the other. */
   #parsed: { readonly text: string; readonly value: unknown } = { text: 'null', value: null };
+  /** Cost of the messages that streams took in this round; undefined between rounds. */
+  #spent: number | undefined;
+  /** Agents whose messages were kept back, in the order in which they are called again. */
+  readonly #keptBack = new Set<AgentId>();
   readonly #open = new Map<number, Open>();
   #last = 0;
 
@@ -99,22 +110,49 @@ export class Broadcasts {
   }
 
   /**
-   * Removes and returns the messages that wait for the agent, oldest first. If it has listeners, long messages may be
-   * left, and the listeners are called.
+   * Removes and returns the messages that wait for the agent, oldest first. A stream says whether it has room for them.
+   * It may get only some or none, and the agent's listeners are called for the rest.
    */
-  take(agent: AgentId): readonly SwarmMessage[] {
+  take(agent: AgentId, hasRoom?: () => boolean): readonly SwarmMessage[] {
     const mailbox = this.#mailboxes.get(agent);
     if (mailbox === undefined) return [];
+    if (hasRoom !== undefined && ((this.#spent ?? 0) >= maxRoundCost || !hasRoom())) {
+      this.#keptBack.add(agent);
+      this.#spend(0);
+      return [];
+    }
     const { messages } = mailbox;
-    const maxLength = this.#listeners.has(agent) ? maxAnswerLength : Infinity;
+    const maxLength = hasRoom !== undefined || this.#listeners.has(agent) ? maxAnswerLength : Infinity;
     let [count, length] = [0, 0];
     for (; count < messages.length && length < maxLength; count++) length += messages[count]?.text.length ?? 0;
     const taken = messages.splice(0, count);
+    if (hasRoom !== undefined) for (const { cost } of taken) this.#spend(cost);
     mailbox.length -= length;
     this.#totalLength -= length;
     if (messages.length === 0) this.#mailboxes.delete(agent);
     else this.#call(agent);
     return taken.map(({ swarm, text }) => ({ type: 'message', swarm, message: this.#valueOf(text) }));
+  }
+
+  #spend(cost: number): void {
+    if (this.#spent === undefined) this.#ports.defer(() => this.#endRound(), roundMs);
+    this.#spent = (this.#spent ?? 0) + cost;
+  }
+
+  /** Calls as many agents as the next round has room for. */
+  #endRound(): void {
+    this.#spent = undefined;
+    const called: AgentId[] = [];
+    let cost = 0;
+    for (const agent of this.#keptBack) {
+      if (cost >= maxRoundCost) break;
+      this.#keptBack.delete(agent);
+      const next = this.#mailboxes.get(agent)?.messages[0];
+      if (next !== undefined) called.push(agent);
+      cost += next?.cost ?? 0;
+    }
+    if (this.#keptBack.size > 0) this.#spend(0);
+    for (const agent of called) this.#call(agent);
   }
 
   #valueOf(text: string): unknown {
@@ -144,7 +182,8 @@ export class Broadcasts {
     // Agents that are down or attached to another node no longer fetch their messages here.
     for (const agent of this.#mailboxes.keys()) if (!isHere(agent)) this.#drop(agent);
     const here = [...agentsOf(swarm)].filter(isHere);
-    const delivered = isJson(text) ? here.filter((agent) => this.#put(agent, { swarm, text })) : [];
+    const message = { swarm, text, cost: costOf(text) };
+    const delivered = isJson(text) ? here.filter((agent) => this.#put(agent, message)) : [];
     return { delivered: delivered.length, reachable: here.length };
   }
 
@@ -171,6 +210,9 @@ export class Broadcasts {
     this.#mailboxes.delete(agent);
   }
 }
+
+/** Approximate memory of JSON once it is parsed. */
+const costOf = (text: string): number => text.length + valueBytes * (text.match(/[[{,:]/g)?.length ?? 0);
 
 /** False if another node's message isn't JSON. */
 function isJson(text: string): boolean {

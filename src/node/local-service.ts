@@ -33,6 +33,7 @@ import type {
   AnsweredRequest,
   Health,
   BeatAnswer,
+  BeatOptions,
   Interruption,
   NodeService,
   NodeStatus,
@@ -198,10 +199,11 @@ export class LocalService implements NodeService {
     this.#replica.liveness.onConnectionLost(agent, generation, this.#parts.clock.monotonicMs());
   }
 
-  async heartbeat(agent: AgentId, generation: number, report: HeardReport, options: RequestBounds = {}): Promise<BeatAnswer> {
+  async heartbeat(agent: AgentId, generation: number, report: HeardReport, options: BeatOptions = {}): Promise<BeatAnswer> {
     const reply = await this.#ask({ kind: 'beat', agent, generation, report }, options, false);
     const cancelled = reply.cancelled.map((taskId) => ({ type: 'cancel', taskId }));
-    return { ttlMs: reply.ttlMs, commands: [...cancelled, ...this.#questionsFor(agent), ...this.#parts.broadcasts.take(agent)] };
+    const messages = this.#parts.broadcasts.take(agent, options.hasRoom);
+    return { ttlMs: reply.ttlMs, commands: [...cancelled, ...this.#questionsFor(agent), ...messages] };
   }
 
   onMessage(agent: AgentId, listener: () => void): () => void {

@@ -103,6 +103,11 @@ export interface Page<T> {
   readonly cursor: string | undefined;
 }
 
+export interface BeatOptions extends RequestBounds {
+  /** Whether a stream can send messages to the agent now. If not, they stay in the agent's mailbox. */
+  readonly hasRoom?: () => boolean;
+}
+
 export interface BeatAnswer {
   readonly ttlMs: number;
   readonly commands: readonly unknown[];
@@ -219,7 +224,7 @@ export interface NodeService {
 
   /** The agent's connection closed without a goodbye. */
   onConnectionLost(agent: AgentId, generation: number): void;
-  heartbeat(agent: AgentId, generation: number, report: HeardReport, options?: RequestBounds): Promise<BeatAnswer>;
+  heartbeat(agent: AgentId, generation: number, report: HeardReport, options?: BeatOptions): Promise<BeatAnswer>;
   /** Sends a message, as JSON, to all agents of a swarm. Best effort: it is not kept on disk. */
   broadcast(swarm: string, message: string, options?: RequestBounds): Promise<Delivery>;
   /**

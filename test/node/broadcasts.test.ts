@@ -125,6 +125,35 @@ describe('node: broadcasts to a swarm', () => {
     expect(Math.max(...answers.map(({ length }) => length))).to.be.at.most(2);
   });
 
+  it('are parsed for a few agents on streams at a time, and reach them all', () => {
+    const agents = Array.from({ length: 16 }, (_, i) => agentId(`a${i}`));
+    const { at, send, timers } = cluster(new Map(agents.map((agent) => [agent, n1])));
+    send(`[${Array.from({ length: 20_000 }, () => '{}').join()}]`);
+    const called = [...agents];
+    for (const agent of agents) at(n1).listen(agent, () => called.push(agent));
+    const rounds: number[] = [];
+
+    while (called.length > 0) {
+      rounds.push(called.splice(0).flatMap((agent) => at(n1).take(agent, () => true)).length);
+      for (const job of timers.splice(0)) job();
+    }
+
+    expect(rounds).to.deep.equal([4, 4, 4, 4]);
+  });
+
+  it('stay in the mailbox while the stream has no room, and their agent is called again', () => {
+    const { at, send, timers } = cluster(homes);
+    send('1');
+    let told = 0;
+    at(n1).listen(a1, () => told++);
+
+    expect(at(n1).take(a1, () => false)).to.deep.equal([]);
+    for (const job of timers.splice(0)) job();
+
+    expect(told).to.equal(1);
+    expect(at(n1).take(a1, () => true)).to.have.length(1);
+  });
+
   it('come all with the next heartbeat of an agent over HTTP, which nobody calls for the rest', () => {
     const { at, send } = cluster(new Map([[a1, n1]]));
     for (let i = 0; i < 5; i++) send(JSON.stringify('x'.repeat(60_000)));
