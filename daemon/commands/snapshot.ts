@@ -5,6 +5,7 @@ import { port } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { alreadyExists, isThere } from '../cli/files.ts';
+import { ApiError } from '../cli/http.ts';
 import { openSession } from '../cli/session.ts';
 import type { LogEnd, RestorePlan } from '../node/new-cluster.ts';
 
@@ -24,7 +25,7 @@ export function addSnapshotCommands(program: Command, context: Context): void {
       const { http, printer, settings } = openSession(command, context);
       const { saveSnapshot } = await files();
       if (await isThere(file)) throw alreadyExists(file);
-      const contents = await saveSnapshot(file, await http.download('/v1/snapshot', settings.givenTimeoutMs));
+      const contents = await saveSnapshot(file, await http.download('/v1/snapshot', settings.givenTimeoutMs).catch(failSave));
       const description = await describe(file, contents);
       printer.value(description, () => `saved ${file}\n${textOf(description)}`);
     });
@@ -68,6 +69,20 @@ export function addSnapshotCommands(program: Command, context: Context): void {
     });
 
   addRecoverCommand(program, context);
+}
+
+/** Replaces the usual advice to read locally, which a snapshot can't. */
+function failSave(error: unknown): never {
+  if (!(error instanceof ApiError) || (error.code !== 'no_quorum' && error.code !== 'no_leader')) throw error;
+  throw new ApiError(
+    error.code,
+    'a snapshot needs a leader and a majority of the voters, and no node that was asked reaches them',
+    error.status,
+    {
+      next: 'see `quorate status`; to keep what a node has without them, stop it and copy its data directory (docs/backup.md)',
+      cause: error,
+    },
+  );
 }
 
 const sentence = 'I accept that acknowledged work may be lost';

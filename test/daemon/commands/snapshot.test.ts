@@ -4,6 +4,7 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { run } from '../run.ts';
+import { fakeNode } from './fake-node.ts';
 
 describe('daemon: snapshot save', () => {
   it('ends in time when the node stalls in the middle, and leaves nothing', async () => {
@@ -24,4 +25,16 @@ describe('daemon: snapshot save', () => {
     expect(existsSync(folder) && readdirSync(folder)).to.deep.equal([]);
     rmSync(folder, { recursive: true });
   });
+
+  for (const refusal of ['no_quorum', 'no_leader']) {
+    it(`says after ${refusal} how to keep the state, and advises no local read`, async () => {
+      const node = await fakeNode({ 'GET /v1/snapshot': [503, { code: refusal, detail: 'try again, or read with consistency=local' }] });
+
+      const { code, err } = await run('snapshot', 'save', join(tmpdir(), 'quorate-never-saved'), ...node.at);
+      node.stop();
+
+      expect(code).to.equal(4);
+      expect(err).to.contain('copy its data directory').and.not.to.contain('consistency');
+    });
+  }
 });
