@@ -1,3 +1,4 @@
+import { AgingMap } from '../core/aging-map.ts';
 import { assert, defined } from '../core/assert.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { byTurn, type StoredTask } from './task.ts';
@@ -13,6 +14,8 @@ const maxAdvance = 1_000;
  * The order of priorities holds among these groups.
  */
 export const maxGroups = 5_000;
+/** Limit of remembered groups of which a task was assigned. */
+const maxServed = 256;
 
 /** Pending tasks that the same agents can do: one type, one swarm and one set of required capabilities. */
 export interface PendingGroup {
@@ -40,6 +43,18 @@ export class PendingQueue {
   /** The group at which the last reader stopped. */
   #stoppedAt: Group | undefined;
   readonly #delayed = new SortedList<StoredTask>(byTurn);
+  /** Signatures of the tasks that were assigned last. */
+  readonly #served = new AgingMap<string, true>();
+
+  /** The groups of which tasks were assigned lately, the latest first. Agents are likely to take their next ones. */
+  served(): readonly PendingGroup[] {
+    return [...this.#served.keys()].toReversed().flatMap((signature) => this.#groups.get(signature) ?? []);
+  }
+
+  onAssigned({ signature }: StoredTask): void {
+    this.#served.delete(signature);
+    if (this.#served.set(signature, true).size > maxServed) this.#served.delete(defined(this.#served.oldest, 'it is not empty'));
+  }
 
   /**
    * All groups, each once. If there are more than `maxGroups`, the next ones in turn. It begins with the one at which

@@ -3,7 +3,7 @@ import { type Agent, capacityOf } from '../registry/agent.ts';
 import type { Registry } from '../registry/registry.ts';
 import { Heap } from './heap.ts';
 import { maxExcluded, maxPriority } from './limits.ts';
-import type { PendingGroup, PendingQueue } from './pending-queue.ts';
+import { maxGroups, type PendingGroup, type PendingQueue } from './pending-queue.ts';
 import type { StoredTask } from './task.ts';
 import type { TaskMachine } from './transitions.ts';
 
@@ -44,7 +44,7 @@ type InFlight = ReadonlyMap<TaskId, AgentId>;
 interface Work {
   readonly version: number;
   readonly registry: Registry;
-  readonly tasks: { readonly queue: Pick<PendingQueue, 'groups'> };
+  readonly tasks: { readonly queue: Pick<PendingQueue, 'groups' | 'served'> };
 }
 
 /** Assigns a task to an agent. */
@@ -110,19 +110,9 @@ export function schedule(
 ): Assignment[] {
   const chosen: Assignment[] = [];
   if (demand.size === 0) return chosen;
-  const examined: PendingGroup[] = [];
-  const needs = new Set<string>();
-  let lookups = 0;
-  for (const pending of tasks.queue.groups()) {
-    // Tasks that no registered agent can do may form many groups, so skipping them must be cheap.
-    const able = registry.rarest(pending.requires, pending.swarm)?.size ?? Infinity;
-    if (able === 0) continue;
-    const need = needsOf(pending);
-    if (needs.size >= maxCrowds || !needs.has(need)) lookups += Math.min(able, demand.size) * (1 + pending.requires.length);
-    if (lookups > maxLookups && examined.length > 0) break;
-    needs.add(need);
-    examined.push(pending);
-  }
+  const { all, isCut } = affordable(tasks.queue.groups(), registry, demand);
+  // Otherwise thousands of groups that no agent takes would delay each task of the others until its next turn.
+  const examined = isCut ? [...new Set([...all, ...affordable(tasks.queue.served(), registry, demand).all])] : all;
   const workers = new Workers(registry, demand, inFlight, new Set(examined.map(({ type }) => type)));
   const heads = new Heap<Head>(hasTurnBefore);
   const advance = (group: Candidates, rest: Iterator<StoredTask, void>, passedOver: number): void => {
@@ -158,10 +148,29 @@ export function schedule(
   return chosen;
 }
 
+/** The first groups that a registered agent can do, as many as one call has time for. `isCut`: there may be more. */
+function affordable(groups: Iterable<PendingGroup>, registry: Registry, demand: Demand): { all: readonly PendingGroup[]; isCut: boolean } {
+  const all: PendingGroup[] = [];
+  const needs = new Set<string>();
+  let [lookups, seen] = [0, 0];
+  for (const pending of groups) {
+    seen++;
+    // Tasks that no registered agent can do may form many groups, so skipping them must be cheap.
+    const able = registry.rarest(pending.requires, pending.swarm)?.size ?? Infinity;
+    if (able === 0) continue;
+    const need = needsOf(pending);
+    if (needs.size >= maxCrowds || !needs.has(need)) lookups += Math.min(able, demand.size) * (1 + pending.requires.length);
+    if (lookups > maxLookups && all.length > 0) return { all, isCut: true };
+    needs.add(need);
+    all.push(pending);
+  }
+  return { all, isCut: seen === maxGroups };
+}
+
 /** True if a registered agent can do one of the pending tasks. Cheap, however many agents have open claims. */
 export function hasWork({ registry, tasks }: Omit<Work, 'version'>): boolean {
   for (const group of tasks.queue.groups()) if (canBeDone(registry, group)) return true;
-  return false;
+  return tasks.queue.served().some((group) => canBeDone(registry, group));
 }
 
 const needsOf = ({ requires, swarm }: PendingGroup): string => JSON.stringify([swarm ?? null, ...requires]);

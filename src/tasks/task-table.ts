@@ -178,7 +178,7 @@ export class TaskTable {
   }
 
   /** For the scheduler. */
-  get queue(): Pick<PendingQueue, 'groups' | 'nextDueTs'> {
+  get queue(): Pick<PendingQueue, 'groups' | 'served' | 'nextDueTs'> {
     return this.#queue;
   }
 
@@ -270,6 +270,7 @@ export class TaskTable {
   #link(task: StoredTask): void {
     this.#byState[task.state].add(task);
     if (task.state === 'pending') this.#queue.add(task, this.#nowTs);
+    if (task.state === 'assigned') this.#queue.onAssigned(task);
     if (isHeld(task.state)) {
       const agent = defined(task.agent, 'a held task has its agent');
       const held = this.#byAgent.get(agent);

@@ -137,6 +137,11 @@ describe('tasks: scheduler', () => {
     });
 
     expect(chosen.flat()).to.include('last→a0');
+
+    log.must(submission({ task: taskId('next'), requires: [...skills.slice(1, 4), 'skill 11'] }));
+    const generation = log.state.registry.get(agentId('a0'))?.generation ?? 0;
+    log.must({ op: 'AssignTasks', assignments: [{ task: taskId('last'), agent: agentId('a0'), generation }] });
+    for (let call = 0; call < 12; call++) expect(choose(log, wanted).join(), 'tasks like it need no turn').to.include('next→');
   });
 
   it('gives to the least loaded agent for its size, then the heavier, then by id', () => {
