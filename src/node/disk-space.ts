@@ -1,4 +1,5 @@
-import { getHeapStatistics, type HeapInfo } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
+import type { Clock } from '../core/clock.ts';
 import { systemClock } from '../core/system-time.ts';
 import { failure, type Failure } from '../core/errors.ts';
 import type { Logger } from '../core/logger.ts';
@@ -57,24 +58,31 @@ function bytesOf({ keys, tasks, registry }: ClusterState): number {
   return text + 150 * keys.size + 1000 * tasks.size + 500 * registry.size;
 }
 
+/** Size of the heap without new objects, which falls only when all garbage is collected, and its limit. */
+function oldHeap(): { readonly usedBytes: number; readonly limitBytes: number } {
+  const spaces = getHeapSpaceStatistics().filter(({ space_name: name }) => !name.startsWith('new_'));
+  const usedBytes = spaces.reduce((sum, space) => sum + space.space_used_size, 0);
+  return { usedBytes, limitBytes: getHeapStatistics().heap_size_limit - youngBytes };
+}
+
 /**
- * Measures the heap, at most every 100 ms because that takes as long as a tenth of a write. Garbage counts as used, but
- * V8 collects it before it fills half of what is free. The state counts twice, because a node that falls behind holds
- * the leader's beside its own.
+ * Measures the heap, at most every 100 ms because that takes as long as a tenth of a write. The state counts twice,
+ * because a node that falls behind holds the leader's beside its own.
+ *
+ * Garbage counts as used, but V8 collects it before it fills half of what is free. Deleted data doesn't count: a node
+ * that rejects writes may not collect it for minutes.
  */
-export function heapWatch(
-  state: () => ClusterState,
-  measure: () => Pick<HeapInfo, 'used_heap_size' | 'heap_size_limit'> = getHeapStatistics,
-): () => HeapStatus {
+export function heapWatch(state: () => ClusterState, measure = oldHeap, clock: Pick<Clock, 'monotonicMs'> = systemClock): () => HeapStatus {
   let status: HeapStatus = { freeBytes: Infinity, neededBytes: 0 };
-  let nextMs = -Infinity;
+  let last = { atMs: -Infinity, usedBytes: 0, stateBytes: 0, deletedBytes: 0 };
   return () => {
-    const nowMs = systemClock.monotonicMs();
-    if (nowMs < nextMs) return status;
-    nextMs = nowMs + heapLookMs;
-    const { used_heap_size: used, heap_size_limit: limit } = measure();
-    const taken = Math.max(used, 2 * bytesOf(state()));
-    status = { freeBytes: Math.max(0, limit - youngBytes - taken), neededBytes: Math.max(leastHeapBytes, 0.15 * limit) };
+    const atMs = clock.monotonicMs();
+    if (atMs < last.atMs + heapLookMs) return status;
+    const [{ usedBytes, limitBytes }, stateBytes] = [measure(), bytesOf(state())];
+    const deletedBytes = usedBytes < last.usedBytes ? 0 : last.deletedBytes + Math.max(0, last.stateBytes - stateBytes);
+    last = { atMs, usedBytes, stateBytes, deletedBytes };
+    const takenBytes = Math.max(usedBytes - deletedBytes, 2 * stateBytes);
+    status = { freeBytes: Math.max(0, limitBytes - takenBytes), neededBytes: Math.max(leastHeapBytes, 0.15 * limitBytes) };
     return status;
   };
 }

@@ -60,20 +60,35 @@ describe('node: a disk or a heap that fills up', () => {
     for (others = 0; others <= 2; others++) expect(refused('overloaded'), `those of others: ${others}`).to.deep.equal(wanted[others]);
   });
 
-  it("keeps memory free for a leader's snapshot beside the state", () => {
+  /** A heap of 1000 MB. The returned function sets the megabytes of keys and of all that is used, and looks for room. */
+  function heapWithKeys(): (keys: number, used: number) => boolean {
     const megabyte = 2 ** 20;
-    const state = new ClusterState();
-    const value = 'v'.repeat(megabyte);
-    const hasRoomWith = (megabytes: number): boolean => {
-      while (state.keys.size < megabytes) state.keys.put(`k${state.keys.size}`, value, 1);
-      const measured = { used_heap_size: (megabytes + 30) * megabyte, heap_size_limit: 1000 * megabyte };
-      const { freeBytes, neededBytes } = heapWatch(
-        () => state,
-        () => measured,
-      )();
+    const [state, value] = [new ClusterState(), 'v'.repeat(megabyte)];
+    const measured = { usedBytes: 0, limitBytes: 1000 * megabyte };
+    let nowMs = 0;
+    const heap = heapWatch(
+      () => state,
+      () => measured,
+      { monotonicMs: () => (nowMs += 1000) },
+    );
+    return (keys, used) => {
+      while (state.keys.size < keys) state.keys.put(`k${state.keys.size}`, value, 1);
+      for (const entry of [...state.keys].slice(keys)) state.keys.delete(entry);
+      measured.usedBytes = used * megabyte;
+      const { freeBytes, neededBytes } = heap();
       return freeBytes >= neededBytes;
     };
+  }
 
-    expect([390, 410].map(hasRoomWith)).to.deep.equal([true, false]);
+  it("keeps memory free for a leader's snapshot beside the state", () => {
+    const hasRoom = heapWithKeys();
+
+    expect([hasRoom(420, 450), hasRoom(430, 460)]).to.deep.equal([true, false]);
+  });
+
+  it('counts deleted data as free before the garbage is collected, and not twice', () => {
+    const hasRoom = heapWithKeys();
+
+    expect([hasRoom(400, 900), hasRoom(200, 900), hasRoom(200, 700), hasRoom(200, 900)]).to.deep.equal([false, true, true, false]);
   });
 });
