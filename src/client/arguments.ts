@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { failure, QuorateError } from '../core/errors.ts';
 import { type AgentId, agentId, type TaskId, taskId } from '../core/ids.ts';
 import { maxKeyLength, maxPayloadLength, maxValueLength } from '../state/bounds.ts';
@@ -8,19 +8,22 @@ import type { AgentRegistration, KeyChange, TaskSubmission } from './types.ts';
 
 // Checks of what callers pass. Programs without types may pass anything, and every failure is a `QuorateError`.
 
-const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
+const sha256 = (text: string): string => hash('sha256', text);
 
-const taskFields = ['type', 'swarm', 'deadlineMs', ...Object.keys(taskDefaults)];
+const taskFields = ['type', 'swarm', 'deadlineMs', ...Object.keys(taskDefaults), 'id', 'payload'];
 const writeFields = ['ifVersion', 'idempotencyKey', 'signal', 'timeoutMs'];
 const changeFields = ['key', 'value', 'delete', 'ifVersion'];
 const agentFields = ['id', 'capabilities', 'swarms', 'concurrency', 'ahead', 'weight', 'labels', 'ttlMs', 'role', 'group'];
 
 /** The command that submits a task. `made`: its id if it has none. */
-export function submission({ id, payload, ...task }: TaskSubmission, made: string): Command {
-  const text = jsonOf('payload', payload, maxPayloadLength);
-  const given = Object.fromEntries(Object.entries(task).filter(([, field]) => field !== undefined));
-  checkFields('task', given, taskFields);
-  const body = { ...taskDefaults, swarm: undefined, deadlineMs: undefined, type: task.type, ...given, payload: JSON.parse(text) };
+export function submission(task: TaskSubmission, made: string): Command {
+  const payload: unknown = JSON.parse(jsonOf('payload', task.payload, maxPayloadLength));
+  checkFields('task', task, taskFields);
+  // One by one, because spreads would take longer than all the rest.
+  const { id, type, swarm, deadlineMs, requires = taskDefaults.requires, priority = taskDefaults.priority } = task;
+  const { maxAttempts = taskDefaults.maxAttempts, leaseMs = taskDefaults.leaseMs } = task;
+  const { delayMs = taskDefaults.delayMs, backoff = taskDefaults.backoff } = task;
+  const body = { backoff, deadlineMs, delayMs, leaseMs, maxAttempts, payload, priority, requires, swarm, type };
   return submissionOf(taskNamed(id ?? made), body, sha256);
 }
 
@@ -52,7 +55,7 @@ export function checkChange(change: KeyChange): void {
 
 /** @throws QuorateError for an unknown field: untyped programs may misspell one, and would get its default. */
 function checkFields(what: string, given: object, known: readonly string[]): void {
-  const unknown = Object.keys(given).find((field) => !known.includes(field));
+  const unknown = Object.keys(given).find((field) => !known.includes(field) && Reflect.get(given, field) !== undefined);
   if (unknown === undefined) return;
   throw new QuorateError(failure('invalid_argument', `unknown field ${unknown} of the ${what}; known are ${known.join(', ')}`));
 }

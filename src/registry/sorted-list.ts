@@ -10,9 +10,9 @@ const maxChunk = 512;
 
 /**
  * A sorted list, stored in chunks of at most 512 items. Adding, deleting and seeking cost two binary searches and one
- * short move, even with a million items. Two items that compare as 0 are the same item. The fields that the order uses
- * must not change while an item is in the list. The list must not change during iteration; frozen views may be iterated
- * at any time.
+ * short move, even with a million items. Adding the last item and deleting the first need no search. Two items that
+ * compare as 0 are the same item. The fields that the order uses must not change while an item is in the list. The list
+ * must not change during iteration; frozen views may be iterated at any time.
  */
 export class SortedList<T> {
   readonly #compare: (a: T, b: T) => number;
@@ -42,10 +42,12 @@ export class SortedList<T> {
       this.#chunks.push([item]);
       return;
     }
-    const at = Math.min(this.#chunkOf(item), this.#chunks.length - 1);
+    const last = this.#chunks.length - 1;
+    const isLast = this.#compare(this.#endOf(last), item) < 0;
+    const at = isLast ? last : this.#chunkOf(item);
     const chunk = this.#owned(at);
-    const position = this.#positionIn(chunk, item);
-    const there = chunk[position];
+    const position = isLast ? chunk.length : this.#positionIn(chunk, item);
+    const there = isLast ? undefined : chunk[position];
     assert(there === undefined || this.#compare(there, item) !== 0, 'an item is in a sorted list once');
     if (position === chunk.length) chunk.push(item);
     else chunk.splice(position, 0, item);
@@ -54,10 +56,11 @@ export class SortedList<T> {
 
   /** Returns true if the item was in the list. */
   delete(item: T): boolean {
-    const at = this.#chunkOf(item);
+    const isFirst = this.first() === item;
+    const at = isFirst ? 0 : this.#chunkOf(item);
     const found = this.#chunks[at];
     if (found === undefined) return false;
-    const position = this.#positionIn(found, item);
+    const position = isFirst ? 0 : this.#positionIn(found, item);
     const there = found[position];
     if (there === undefined || this.#compare(there, item) !== 0) return false;
     const chunk = this.#owned(at);
@@ -91,7 +94,7 @@ export class SortedList<T> {
 
   /** The items in order, without the leading ones for which `isBefore` holds. */
   *from(isBefore: (item: T) => boolean): Generator<T, void, undefined> {
-    let at = this.#firstChunk((chunk) => !isBefore(defined(chunk.at(-1), 'no chunk is empty')));
+    let at = firstIndex(this.#chunks.length, (i) => !isBefore(this.#endOf(i)));
     let position = firstIndex(this.#chunks[at]?.length ?? 0, (i) => !isBefore(this.#item(at, i)));
     for (; at < this.#chunks.length; at++) {
       const chunk = defined(this.#chunks[at], 'a chunk within bounds');
@@ -102,20 +105,20 @@ export class SortedList<T> {
 
   /** The chunk that would hold the item: the first one that doesn't end before it. */
   #chunkOf(item: T): number {
-    return this.#firstChunk((chunk) => this.#compare(defined(chunk.at(-1), 'no chunk is empty'), item) >= 0);
+    return firstIndex(this.#chunks.length, (i) => this.#compare(this.#endOf(i), item) >= 0);
   }
 
   /** The chunk, copied first if a frozen view shares it. */
   #owned(at: number): T[] {
     const chunk = defined(this.#chunks[at], 'a chunk within bounds');
-    if (!this.#shared.delete(chunk)) return chunk;
+    if (this.#views === 0 || !this.#shared.delete(chunk)) return chunk;
     const copy = [...chunk];
     this.#chunks[at] = copy;
     return copy;
   }
 
-  #firstChunk(holds: (chunk: T[]) => boolean): number {
-    return firstIndex(this.#chunks.length, (i) => holds(defined(this.#chunks[i], 'a chunk within bounds')));
+  #endOf(chunk: number): T {
+    return this.#item(chunk, (this.#chunks[chunk]?.length ?? 0) - 1);
   }
 
   #positionIn(chunk: T[], item: T): number {

@@ -25,7 +25,9 @@ interface TaskBody extends Omit<SubmitTask, 'op' | 'task' | 'payload' | 'digest'
  * recognised.
  */
 export function submissionOf(task: TaskId, body: TaskBody, sha256: (text: string) => string): SubmitTask {
-  return { op: 'SubmitTask', ...body, task, payload: JSON.stringify(body.payload), digest: sha256(canonical(body)) };
+  const { type, requires, swarm, priority, maxAttempts, leaseMs, deadlineMs, delayMs, backoff } = body;
+  const [payload, digest] = [JSON.stringify(body.payload), sha256(canonical(body))];
+  return { op: 'SubmitTask', task, type, payload, digest, requires, swarm, priority, maxAttempts, leaseMs, deadlineMs, delayMs, backoff };
 }
 
 /**
@@ -40,10 +42,12 @@ export const keyConflict = (id: string | undefined, answered: string): Failure |
 /** JSON with sorted fields, so that equal bodies give equal text. */
 function canonical(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(canonical).join(',')}]`;
+  if (typeof value === 'number' && Number.isFinite(value)) return String(value);
   if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null';
-  const fields = Object.entries(value).filter(([, field]) => field !== undefined);
-  return `{${fields
-    .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, field]) => `${JSON.stringify(name)}:${canonical(field)}`)
-    .join(',')}}`;
+  let fields = '';
+  for (const name of Object.keys(value).toSorted()) {
+    const field: unknown = Reflect.get(value, name);
+    if (field !== undefined) fields += `${fields && ','}${JSON.stringify(name)}:${canonical(field)}`;
+  }
+  return `{${fields}}`;
 }

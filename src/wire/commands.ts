@@ -23,8 +23,8 @@ export function encodeSessionCommand({ session, seq, acked, idempotencyKey, by, 
   return pack(writeCommand(command, [session, seq, acked, by === undefined ? given : [given, by]]));
 }
 
-/** Decodes an untrusted command, from `start` to `end`. */
-export function decodeSessionCommand(bytes: Uint8Array, start = 0, end = bytes.length): SessionCommand | Flaw {
+/** Decodes an untrusted command, from `start` to `end`. One from the log gets its checksum, if it has a session. */
+export function decodeSessionCommand(bytes: Uint8Array, start = 0, end = bytes.length, isLogged = false): SessionCommand | Flaw {
   if (end - start > maxCommandBytes) return new Flaw(`the command has ${end - start} bytes; the limit is ${maxCommandBytes}`);
   const values = unpack(bytes, start, end, (count) => count <= maxCommandValues);
   if (!Array.isArray(values)) return new Flaw('the command is not a msgpack array');
@@ -40,6 +40,7 @@ export function decodeSessionCommand(bytes: Uint8Array, start = 0, end = bytes.l
     return new Flaw('the session, seq, acked or idempotency key of the command is malformed');
   const command = readCommand(values, 4);
   if (command instanceof Flaw) return command;
+  if (isLogged && session !== 0) return { session, seq, acked, idempotencyKey, by, command, checksum: commandChecksum(bytes, start, end) };
   return by === undefined ? { session, seq, acked, idempotencyKey, command } : { session, seq, acked, idempotencyKey, by, command };
 }
 
@@ -94,9 +95,7 @@ export function decodeEntry(data: Uint8Array): DecodedEntry | undefined {
     const length = view.getUint32(offset, true);
     offset += 4;
     if (offset + length > data.length) return undefined;
-    const command = decodeSessionCommand(bytes, offset, offset + length);
-    const isNumbered = !(command instanceof Flaw) && command.session !== 0;
-    commands.push(isNumbered ? { ...command, checksum: commandChecksum(bytes, offset, offset + length) } : command);
+    commands.push(decodeSessionCommand(bytes, offset, offset + length, true));
     offset += length;
   }
   return offset === data.length ? { ts, commands } : undefined;

@@ -1,4 +1,4 @@
-import { createHash, randomUUID } from 'node:crypto';
+import { hash, randomUUID } from 'node:crypto';
 import { failure, isDefinite, QuorateError, type Failure } from '../../core/errors.ts';
 import { agentId, taskId } from '../../core/ids.ts';
 import type { Interruption, NodeService } from '../../node/service.ts';
@@ -237,7 +237,7 @@ function submission({ id, ...body }: TaskRequest, key: string | undefined, path 
   return submissionOf(taskId(id ?? made), { ...body, swarm: body.swarm, deadlineMs: body.deadlineMs }, sha256);
 }
 
-const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
+const sha256 = (text: string): string => hash('sha256', text);
 
 function stateAnswer(id: string, result: CommandResult): RouteAnswer {
   const { index, value } = resultOf(result);
