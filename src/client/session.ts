@@ -1,4 +1,5 @@
 import { type Failure, failure, type FailureCode, isDefinite } from '../core/errors.ts';
+import { TransientMap } from '../core/transient-map.ts';
 import type { Command } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import { encodeSessionCommand, readResult } from '../wire/commands.ts';
@@ -65,9 +66,9 @@ export class ClientSession {
   #nextSeq = 1;
   /** All writes before this number are sent or answered. */
   #unsent = 1;
-  readonly #writes = new Map<number, PendingWrite>();
+  readonly #writes = new TransientMap<number, PendingWrite>();
   #size = 0;
-  readonly #inFlight = new Map<number, PendingWrite>();
+  readonly #inFlight = new TransientMap<number, PendingWrite>();
   #inFlightBytes = 0;
 
   constructor(ports: SessionPorts) {
@@ -130,7 +131,7 @@ export class ClientSession {
     }
     this.#inFlight.clear();
     this.#inFlightBytes = 0;
-    [this.#unsent = this.#nextSeq] = this.#writes.keys();
+    this.#unsent = this.#writes.oldest ?? this.#nextSeq;
   }
 
   /** False if the reply doesn't belong to a write. */
@@ -193,7 +194,7 @@ export class ClientSession {
         this.#end(write, failure('outcome_unknown', 'the session expired before the answer came; the write may have taken effect'));
         return;
       }
-      const [lowest = write.seq] = this.#writes.keys();
+      const lowest = this.#writes.oldest ?? write.seq;
       const { seq, idempotencyKey, command } = write;
       const bytes = encoded(command.op, () =>
         encodeSessionCommand({ session: this.#number, seq, acked: lowest - 1, idempotencyKey, command }),

@@ -1,4 +1,5 @@
 import { failure, QuorateError, type Failure } from '../core/errors.ts';
+import { TransientMap } from '../core/transient-map.ts';
 import type { Command } from '../state/commands.ts';
 import { encodeStreamRequest, type StreamReply, type StreamRequest } from '../wire/stream.ts';
 import { ClientSession, encoded, mayPass, type PendingWrite, type SessionReply, type WriteDone } from './session.ts';
@@ -65,7 +66,7 @@ export class ClientStream {
   readonly #surroundings: Surroundings;
   readonly #token: string | undefined;
   readonly #session: ClientSession;
-  readonly #requests = new Map<number, PendingRequest>();
+  readonly #requests = new TransientMap<number, PendingRequest>();
   readonly #subscriptions = new Map<number, Subscription>();
   /** Called with an agent when messages wait for it at the node. */
   readonly onCall = new Set<(agent: unknown) => void>();

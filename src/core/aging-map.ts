@@ -3,16 +3,16 @@
  * iterator passes them all. That takes up to 100 microseconds if there are 100,000 entries.
  */
 export class AgingMap<K, V> extends Map<K, V> {
-  /** Goes on after the oldest entry, whatever is added and deleted meanwhile. */
-  #rest = this.keys();
+  /** Goes on after the oldest entry, whatever is added and deleted meanwhile. It keeps all earlier tables in memory. */
+  #rest: Iterator<K, undefined> | undefined;
   #oldest: K | undefined;
 
   /** The key that was added first. */
   get oldest(): K | undefined {
     if (this.#oldest !== undefined) return this.#oldest;
-    const next = this.#rest.next();
+    const next = (this.#rest ??= this.keys()).next();
     // The map is empty, and an iterator that has ended finds nothing more.
-    if (next.done === true) this.#rest = this.keys();
+    if (next.done === true) this.#rest = undefined;
     else this.#oldest = next.value;
     return this.#oldest;
   }
@@ -20,5 +20,10 @@ export class AgingMap<K, V> extends Map<K, V> {
   override delete(key: K): boolean {
     if (key === this.#oldest) this.#oldest = undefined;
     return super.delete(key);
+  }
+
+  override clear(): void {
+    this.#oldest = undefined;
+    super.clear();
   }
 }

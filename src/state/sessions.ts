@@ -1,5 +1,6 @@
 import { failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
+import { TransientMap } from '../core/transient-map.ts';
 import { Former, type Frozen } from '../registry/former.ts';
 import type { StateLimits } from '../tasks/limits.ts';
 import type { CommandResult } from './results.ts';
@@ -33,7 +34,7 @@ export interface Session {
   /** The client has received the results of all its commands up to this number. */
   acked: number;
   /** Results above `acked`, by number, in order of execution. */
-  readonly results: Map<number, Answered>;
+  readonly results: TransientMap<number, Answered>;
 }
 
 /**
@@ -114,7 +115,7 @@ export class Sessions {
       return known.id;
     }
     if (this.#sessions.size >= this.#limits.maxSessions) this.#dropOldest(undefined);
-    this.restore({ id: index, nonce, by, lastTs: ts, acked: 0, results: new Map() });
+    this.restore({ id: index, nonce, by, lastTs: ts, acked: 0, results: new TransientMap() });
     return index;
   }
 
@@ -185,7 +186,7 @@ export class Sessions {
   }
 
   #keep(session: Session): void {
-    this.#former.keep(session, () => ({ ...session, results: new Map(session.results) }));
+    this.#former.keep(session, () => ({ ...session, results: new TransientMap(session.results) }));
   }
 
   #touch(session: Session, ts: number): void {

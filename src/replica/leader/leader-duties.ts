@@ -1,5 +1,6 @@
 import { failure } from '../../core/errors.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
+import { TransientMap } from '../../core/transient-map.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { Command, CommandOf } from '../../state/commands.ts';
 import type { StateEvent } from '../../tasks/events.ts';
@@ -82,7 +83,7 @@ export class LeaderDuties {
   readonly #links: DutiesParts['links'];
   readonly #pipeline: DutiesParts['pipeline'];
   readonly #progress: DutiesParts['progress'];
-  readonly #leases = new Map<TaskId, Lease>();
+  readonly #leases = new TransientMap<TaskId, Lease>();
   readonly #open = new Map<AgentId, Map<NodeId, OpenSlots>>();
   /** Types that each agent last asked for; undefined means all. A busy agent has no open claim. */
   readonly #types = new Map<AgentId, ReadonlySet<string> | undefined>();

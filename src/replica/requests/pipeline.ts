@@ -10,7 +10,7 @@ import { maxCommandsPerEntry, maxEntryBytes } from '../../wire/limits.ts';
 import { maxRelayedBytes } from '../../wire/partition.ts';
 import type { Context } from '../context.ts';
 import { Budgets, prices } from '../../intake/budgets.ts';
-import { AgingMap } from '../../core/aging-map.ts';
+import { TransientMap } from '../../core/transient-map.ts';
 import { FairQueue } from '../../intake/fair-queue.ts';
 import { Room } from '../../intake/room.ts';
 import { slowestMs, Window } from './window.ts';
@@ -113,7 +113,7 @@ export class Pipeline {
   readonly #context: Context;
   readonly #room = new Room<Sender>(maxPending, maxPendingBytes);
   /** By session, then by number. A command that opens a session is found by its nonce and token. */
-  readonly #pending = new Map<number, AgingMap<number | string, Pending>>();
+  readonly #pending = new Map<number, TransientMap<number | string, Pending>>();
   /** Commands of clients that are yet to be passed on to the leader, which may be this node. */
   readonly #clients = new FairQueue<Sender, Pending>(maxPending, maxPendingBytes);
   /** Commands of all nodes that wait at this leader, and its own decisions. */
@@ -197,7 +197,7 @@ export class Pipeline {
       isDoubtful: false,
     };
     const ofSession = this.#pending.get(session);
-    if (ofSession === undefined) this.#pending.set(session, new AgingMap([[key, pending]]));
+    if (ofSession === undefined) this.#pending.set(session, new TransientMap([[key, pending]]));
     else ofSession.set(key, pending);
     this.#clients.add(pending);
     return undefined;

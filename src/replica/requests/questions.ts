@@ -2,6 +2,7 @@ import { unreachable } from '../../core/assert.ts';
 import { failure } from '../../core/errors.ts';
 import type { AgentId, NodeId } from '../../core/ids.ts';
 import type { Random } from '../../core/random.ts';
+import { TransientMap } from '../../core/transient-map.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { Question, Reply } from '../../wire/frames.ts';
@@ -59,7 +60,7 @@ export const isAskedBefore = (id: number, other: number): boolean => id < other 
 export class Questions {
   readonly #context: Context;
   readonly #room = new Room<Sender>(maxOpen, maxOpenBytes);
-  readonly #open = new Map<number, Open>();
+  readonly #open = new TransientMap<number, Open>();
   readonly #unsent = new FairQueue<Sender, Open>(maxOpen, maxOpenBytes);
   readonly #asked: Budgets<NodeId>;
   #nextId: number;

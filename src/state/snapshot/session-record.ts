@@ -1,3 +1,4 @@
+import { TransientMap } from '../../core/transient-map.ts';
 import type { Answered, Session } from '../sessions.ts';
 import { RecordFields, readStoredResult, type SnapshotRecord, type SnapshotValue, writeResult } from './snapshot-fields.ts';
 
@@ -20,7 +21,7 @@ export const readSession = (fields: RecordFields): Session => ({
   lastTs: fields.number(),
   acked: fields.number(),
   by: fields.maybe((each) => each.text()),
-  results: new Map<number, Answered>(),
+  results: new TransientMap<number, Answered>(),
 });
 
 export function readResults(fields: RecordFields, session: Session | undefined): void {
