@@ -2,6 +2,7 @@ import type { Timers } from '../core/clock.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { type AgentId, agentId, type NodeId, taskId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
+import { TransientMap } from '../core/transient-map.ts';
 import type { BeatAnswer, NodeService } from '../node/service.ts';
 import { encodeSessionCommand, resultFields } from '../wire/commands.ts';
 import { maxKeyLength, maxNameLength, maxProgress, maxTags } from '../state/bounds.ts';
@@ -9,7 +10,7 @@ import { Flaw } from '../state/field.ts';
 import type { Subject } from '../state/rights.ts';
 import { maxClaimWaitMs, maxSharedBeats } from '../wire/limits.ts';
 import { FieldReader } from '../wire/reader.ts';
-import { failureReply, sizeOf, streamMessages, type StreamReply, type StreamRequest, type StreamSocket } from '../wire/stream.ts';
+import { failureReply, sizeOf, type StreamReply, type StreamRequest, type StreamSocket } from '../wire/stream.ts';
 import { anyone, type Caller, knowRegistration } from './callers.ts';
 import {
   type Arrived,
@@ -26,7 +27,8 @@ import {
   requestsIn,
 } from './stream-requests.ts';
 import { EventFeed } from './stream-events.ts';
-import { type LargeValue, placeIn, type StreamPlace, streamRoom } from './stream-room.ts';
+import { Replies } from './stream-replies.ts';
+import { placeIn, type StreamPlace, streamRoom } from './stream-room.ts';
 import { streamRefusal } from './text.ts';
 
 /** Limit on the unanswered requests of one connection: as many as one session may have in flight. */
@@ -43,17 +45,6 @@ const maxSessions = 64;
 const pingMs = 15_000;
 /** Close code of a client that no longer needs its stream. */
 const goodbye = 1000;
-/** Unsent bytes beyond which a client is disconnected; it may reconnect. */
-const maxUnsentBytes = 16 * 1024 * 1024;
-/**
- * Unsent bytes beyond which large replies are built only as the client reads them: thousands of replies with one large
- * value must not be in memory at once.
- */
-const [maxAheadBytes, aheadPauseMs] = [4 * 1024 * 1024, 50];
-/** Approximate size of the largest reply. There must be room for one before it is built. */
-const maxReplyBytes = 1024 * 1024;
-/** Unsent bytes beyond which a client is disconnected when all streams together have used up their room. */
-const maxUnsentWhenFull = 256 * 1024;
 /** Approximate size of a status, which also includes the time to build it. */
 const statusBytes = 16_384;
 /** Larger answers to heartbeats have messages to agents. */
@@ -89,8 +80,9 @@ export class ClientConnection {
   readonly #timers: Timers;
   readonly #room: StreamPlace;
   readonly #caller: Caller;
+  readonly #replies: Replies;
   /** Unanswered requests by id, with a way to end those that may wait long; writes are only counted. */
-  readonly #requests = new Map<number, AbortController | undefined>();
+  readonly #requests = new TransientMap<number, AbortController | undefined>();
   #writes = 0;
   /** Chunks of the message that is arriving. */
   #arrived: Arrived = { items: 0, bytes: 0 };
@@ -104,16 +96,6 @@ export class ClientConnection {
   readonly #agents = new Map<AgentId, number>();
   /** Functions that stop listening for the agents' messages. */
   readonly #endings: (() => void)[] = [];
-  #replies: StreamReply[] = [];
-  #isFlushing = false;
-  /** Large replies that were built but not sent yet. */
-  #ahead = { items: 0, bytes: 0 };
-  /** Requests, by id, whose large reply is built once the client has read earlier ones. `bytes`: limit of its size. */
-  readonly #waiting = new Map<number, { readonly build: (isWanted: boolean) => void; readonly bytes: number }>();
-  #isPausing = false;
-  /** Messages that the client has not read. It is stuck if it has read none since the last ping. */
-  #unsent = 0;
-  #isStuck = false;
   /** The leader that the client was last told of; null: there is none. */
   #leader: NodeId | null | undefined;
   #isHeard = true;
@@ -132,6 +114,7 @@ export class ClientConnection {
     this.#room = placeIn(room, caller.id ?? this);
     this.#node = node;
     this.#timers = timers;
+    this.#replies = new Replies(socket, this.#room.replies, timers, () => this.#sayHello());
     socket.on('message', (data) => this.#onMessage(data));
     socket.on('pong', () => {
       this.#isHeard = true;
@@ -144,15 +127,12 @@ export class ClientConnection {
 
   #onClose(code: number): void {
     this.#endPings();
-    this.#replies = [];
-    for (const { build } of this.#waiting.values()) build(false);
-    this.#waiting.clear();
+    this.#replies.close();
     this.#inbox.length = 0;
     for (const wait of this.#requests.values()) wait?.abort();
     for (const unsubscribe of this.#subscriptions.values()) unsubscribe();
     for (const end of this.#endings) end();
     this.#room.requests.leave();
-    this.#room.replies.leave();
     this.#room.messages.leave();
     // A worker that has a task renews it at once. The answers with the others may not have arrived.
     for (const agent of this.#agents.keys()) this.#node.takeBack(agent);
@@ -161,7 +141,7 @@ export class ClientConnection {
 
   /** Disconnects a client that vanished or reads no replies, and shows the client that this node is alive. */
   #ping(): void {
-    if (!this.#isHeard || this.#isStuck) {
+    if (!this.#isHeard || this.#replies.checkStuck()) {
       this.#socket.terminate();
       return;
     }
@@ -170,7 +150,6 @@ export class ClientConnection {
       return;
     }
     this.#isHeard = false;
-    this.#isStuck = this.#unsent > 0;
     this.#opens = 0;
     this.#socket.ping();
     this.#sayHello();
@@ -184,7 +163,7 @@ export class ClientConnection {
     const status = this.#node.status();
     if (status.leader === null && this.#leader === null) return;
     this.#leader = status.leader?.nodeId ?? null;
-    this.#reply([0, 'hello', greetingOf(status)]);
+    this.#replies.send([0, 'hello', greetingOf(status)]);
   }
 
   /** Counts bytes as they arrive: thousands of large messages must not fill the memory. False: it disconnects. */
@@ -232,7 +211,9 @@ export class ClientConnection {
 
   #onRequest([id, kind, ...args]: StreamRequest): void {
     if (this.#writes + this.#requests.size >= maxInFlight) {
-      this.#reply(failureReply(id, failure('overloaded', `too many requests in flight on this stream; the limit is ${maxInFlight}`)));
+      this.#replies.send(
+        failureReply(id, failure('overloaded', `too many requests in flight on this stream; the limit is ${maxInFlight}`)),
+      );
       return;
     }
     if (kind === 'w') {
@@ -240,12 +221,12 @@ export class ClientConnection {
       return;
     }
     if (this.#requests.has(id)) {
-      this.#reply(failureReply(id, failure('invalid_argument', `request ${id} is still unanswered; use a new id for each request`)));
+      this.#replies.send(failureReply(id, failure('invalid_argument', `request ${id} is still unanswered; use a new id for each request`)));
       return;
     }
-    const bytes = memoryOf(args, this.#room.turns);
+    const bytes = memoryOf(kind, args, this.#room.turns);
     if (!this.#room.requests.take(bytes)) {
-      this.#reply(failureReply(id, tooMuch));
+      this.#replies.send(failureReply(id, tooMuch));
       return;
     }
     // Thousands of requests may arrive together, so only those that need a signal get one.
@@ -253,7 +234,7 @@ export class ClientConnection {
     const end = (reply: StreamReply): void => {
       this.#requests.delete(id);
       this.#room.requests.free(bytes);
-      this.#reply(reply);
+      this.#replies.send(reply);
     };
     this.#requests.set(id, wait);
     this.#serve(id, kind, new FieldReader(args), wait?.signal).then(
@@ -266,21 +247,23 @@ export class ClientConnection {
   #write(id: number, bytes: unknown): void {
     const command = commandIn(bytes, this.#room.values);
     if (command instanceof Flaw || !(bytes instanceof Uint8Array)) {
-      this.#reply(failureReply(id, failure('invalid_argument', command instanceof Flaw ? command.detail : 'the command is not binary')));
+      this.#replies.send(
+        failureReply(id, failure('invalid_argument', command instanceof Flaw ? command.detail : 'the command is not binary')),
+      );
       return;
     }
     const foreign = `session ${command.session} was not opened on this connection; send open first`;
     const isOwn = this.#sessions.has(command.session) && command.by === undefined;
     const refused = isOwn ? streamRefusal(command.command, this.#caller) : failure('invalid_argument', foreign);
     if (refused !== undefined) {
-      this.#reply(failureReply(id, refused));
+      this.#replies.send(failureReply(id, refused));
       return;
     }
     this.#writes++;
-    // Copy the command: the log keeps it, but the message's buffer is freed once the whole message is handled.
-    this.#node.submitEncoded(command, new Uint8Array(bytes), (answer) => {
+    // Copies the command, which would otherwise keep the whole message in memory while it waits.
+    this.#node.submitEncoded(command, Buffer.from(bytes), (answer) => {
       this.#writes--;
-      this.#reply(answer.ok ? [id, 0, resultFields(answer.value)] : failureReply(id, answer.failure));
+      this.#replies.send(answer.ok ? [id, 0, resultFields(answer.value)] : failureReply(id, answer.failure));
     });
   }
 
@@ -298,7 +281,7 @@ export class ClientConnection {
         const consistency = r.oneOf(['linearizable', 'leader', 'local']) ?? 'linearizable';
         check({ keys: [key] });
         await node.readPoint(consistency);
-        return await this.#inTurn(id, () => {
+        return this.#replies.inTurn(id, () => {
           const record = node.state().keys.get(key);
           return record === undefined ? [null, 0] : [{ value: record.value, version: record.version }, record.value.length];
         });
@@ -330,7 +313,9 @@ export class ClientConnection {
         check({ agent });
         if (agent === undefined || signal?.aborted === true) return [];
         this.#speaksFor(agent, generation);
-        return claimFor(this.#caller, node, { agent, generation, max, waitMs, types }, signal, (...reply) => this.#inTurn(id, ...reply));
+        return claimFor(this.#caller, node, { agent, generation, max, waitMs, types }, signal, (...reply) =>
+          this.#replies.inTurn(id, ...reply),
+        );
       }
       case 'sub': {
         const [from, kinds, ts] = [r.int(), r.texts(8, 16), r.int()];
@@ -341,13 +326,14 @@ export class ClientConnection {
       case 'unsub': {
         const request = r.int();
         check();
-        this.#giveUp(request);
+        this.#requests.get(request)?.abort();
+        this.#replies.giveUp(request);
         if (kind === 'unsub') this.#unsubscribe(request);
         return null;
       }
       case 'status':
         check();
-        return await this.#inTurn(id, () => [this.#caller.refusalOf('read') ? greetingOf(node.status()) : node.status(), statusBytes]);
+        return this.#replies.inTurn(id, () => [this.#caller.refusalOf('read') ? greetingOf(node.status()) : node.status(), statusBytes]);
       default:
         return check();
     }
@@ -355,15 +341,13 @@ export class ClientConnection {
 
   #beat({ agent, generation, report }: Beat): Promise<BeatAnswer> {
     this.#speaksFor(agent, generation);
-    const [socket, { replies }] = [this.#socket, this.#room];
-    const hasRoom = (): boolean => socket.readyState === socket.OPEN && !this.#isPausing && replies.fits(maxAheadBytes);
-    return this.#node.heartbeat(agent, generation, report, { hasRoom });
+    return this.#node.heartbeat(agent, generation, report, { hasRoom: this.#replies.hasRoom });
   }
 
   /** A broadcast to all agents of one client may be more than it may leave unread. */
   #withMessages(id: number, answer: unknown): unknown {
     const bytes = sizeOf(answer);
-    return bytes < beatBytes ? answer : this.#inTurn(id, () => [answer, bytes], bytes);
+    return bytes < beatBytes ? answer : this.#replies.inTurn(id, () => [answer, bytes], bytes);
   }
 
   #openSession(nonce: string): Promise<number> {
@@ -392,10 +376,10 @@ export class ClientConnection {
 
   #speaksFor(agent: AgentId, generation: number): void {
     // The client may have left before its request came this far.
-    if (this.#socket.readyState !== this.#socket.OPEN) return;
+    if (!this.#replies.isOpen) return;
     if (!this.#agents.has(agent)) {
       if (this.#agents.size >= maxAgents || !this.#room.requests.take(agentBytes)) return;
-      this.#endings.push(this.#node.onMessage(agent, () => this.#reply([0, 'beat', agent])));
+      this.#endings.push(this.#node.onMessage(agent, () => this.#replies.send([0, 'beat', agent])));
     }
     this.#agents.set(agent, generation);
   }
@@ -410,91 +394,12 @@ export class ClientConnection {
     if (this.#subscriptions.size >= maxSubscriptions)
       throw new QuorateError(failure('overloaded', `too many subscriptions on this stream; the limit is ${maxSubscriptions}`));
     if (!this.#room.requests.take(subscriptionBytes)) throw new QuorateError(tooMuch);
-    const feed = new EventFeed(this.#node, after, (events) => this.#reply([0, 'events', events, id]));
+    const feed = new EventFeed(this.#node, after, (events) => this.#replies.send([0, 'events', events, id]));
     this.#subscriptions.set(id, () => {
       feed.end();
       this.#room.requests.free(subscriptionBytes);
     });
-    while (feed.isBehind) await this.#inTurn(id, () => [null, feed.goOn()]);
+    while (feed.isBehind) await this.#replies.inTurn(id, () => [null, feed.goOn()]);
     return null;
-  }
-
-  /**
-   * Builds a large reply once the client has read most of the earlier ones and all streams together have room for it.
-   */
-  #inTurn(id: number, make: () => LargeValue, maxBytes = maxReplyBytes): Promise<unknown> {
-    return new Promise((resolve, reject) => {
-      const build = (isWanted: boolean): void => {
-        if (!isWanted) return reject(new QuorateError(failure('aborted', 'the request was aborted')));
-        try {
-          const [value, bytes] = make();
-          this.#ahead.items++;
-          this.#ahead.bytes += bytes;
-          this.#room.replies.add(bytes);
-          return resolve(value);
-        } catch (error) {
-          return reject(error);
-        }
-      };
-      if (this.#socket.readyState !== this.#socket.OPEN) return build(false);
-      this.#waiting.set(id, { build, bytes: maxBytes });
-      if (!this.#isPausing) this.#makeLarge();
-      return undefined;
-    });
-  }
-
-  #makeLarge(): void {
-    for (const [id, { build, bytes }] of this.#waiting) {
-      if (this.#ahead.bytes + this.#socket.bufferedAmount > maxAheadBytes || !this.#room.replies.fits(bytes)) {
-        this.#isPausing = true;
-        this.#timers.after(aheadPauseMs, () => {
-          this.#isPausing = false;
-          this.#makeLarge();
-        });
-        return;
-      }
-      this.#waiting.delete(id);
-      build(true);
-    }
-  }
-
-  /** The client no longer wants the reply to a request. */
-  #giveUp(id: number): void {
-    this.#requests.get(id)?.abort();
-    const waiting = this.#waiting.get(id);
-    this.#waiting.delete(id);
-    waiting?.build(false);
-  }
-
-  #reply(reply: StreamReply): void {
-    if (this.#socket.readyState !== this.#socket.OPEN) return;
-    this.#replies.push(reply);
-    if (this.#isFlushing) return;
-    this.#isFlushing = true;
-    this.#timers.defer(() => this.#flush());
-  }
-
-  #flush(): void {
-    this.#isFlushing = false;
-    const replies = this.#replies;
-    this.#replies = [];
-    this.#room.replies.free(this.#ahead.bytes, this.#ahead.items);
-    this.#ahead = { items: 0, bytes: 0 };
-    if (this.#socket.readyState !== this.#socket.OPEN) return;
-    for (const message of streamMessages(replies)) {
-      // Terminate instead of closing: a close frame would be queued behind everything that the client doesn't read.
-      if (this.#socket.bufferedAmount > (this.#room.replies.fits(message.length) ? maxUnsentBytes : maxUnsentWhenFull)) {
-        this.#socket.terminate();
-        return;
-      }
-      this.#unsent++;
-      this.#room.replies.add(message.length);
-      this.#socket.send(message, () => {
-        this.#unsent--;
-        this.#isStuck = false;
-        this.#room.replies.free(message.length);
-      });
-    }
-    this.#sayHello();
   }
 }

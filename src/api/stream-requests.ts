@@ -24,8 +24,8 @@ const [writePrice, writtenBytePrice] = [20, 1 / 16];
 
 /** Approximate memory of a request in flight besides its arguments. */
 const requestBytes = 2048;
-/** Size of arguments that take as long as another request. */
-const requestSize = 64;
+/** Size of arguments that take as long as another request. Heartbeats may go on to the leader and into the gossip. */
+const [requestSize, beatsSize] = [64, 16];
 
 /** The part of the room for messages that one of them takes. */
 export interface Arrived {
@@ -56,9 +56,9 @@ export function requestsIn(
 }
 
 /** Memory of a request in flight. Charges the turn for its arguments: one request may have 64 heartbeats. */
-export function memoryOf(args: readonly unknown[], turn: Pick<FairTurns, 'charge'>): number {
+export function memoryOf(kind: string, args: readonly unknown[], turn: Pick<FairTurns, 'charge'>): number {
   const size = sizeOf(args);
-  turn.charge(size / requestSize);
+  turn.charge(size / (kind === 'beats' ? beatsSize : requestSize));
   return requestBytes + size;
 }
 
@@ -87,7 +87,7 @@ export async function claimFor(
   node: Pick<NodeService, 'claim' | 'takeBack'>,
   request: ClaimRequest,
   signal: AbortSignal | undefined,
-  inTurn: (make: () => LargeValue, bytes: number) => Promise<unknown>,
+  inTurn: (make: () => LargeValue, bytes: number) => unknown,
 ): Promise<unknown> {
   const tasks = await node.claim(request, { signal });
   const bytes = tasks.reduce((sum, { payload }) => sum + payload.length, 0);

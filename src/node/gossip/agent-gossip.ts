@@ -2,6 +2,7 @@ import type { Clock } from '../../core/clock.ts';
 import { type AgentId, agentId, isName, type NodeId } from '../../core/ids.ts';
 import type { MayWrite } from '../../gossip/gossip.ts';
 import { resolve } from '../../gossip/entry.ts';
+import { Budgets } from '../../intake/budgets.ts';
 import type { Agent } from '../../registry/agent.ts';
 import { decodeAgentWord, encodeAgentWord } from '../../wire/gossip.ts';
 import { heartbeatMsOf, type SignOfLife } from '../../replica/liveness.ts';
@@ -27,6 +28,11 @@ const agentPrefix = 'agent:';
 const nodePrefix = 'node:';
 /** Limit of updates per heartbeat interval about an agent that only asks for work. */
 const tellingsPerInterval = 4;
+/**
+ * Reports per second that are gossiped at once. With many more, this node would spend its budget at the others, and
+ * they would stop reading its link, with the entries and acknowledgements on it.
+ */
+const reportsPerSecond = 1000;
 
 /**
  * Exchanges news about agents and nodes over gossip, and checks it against the log. It is advisory: no decision depends
@@ -34,9 +40,11 @@ const tellingsPerInterval = 4;
  */
 export class AgentGossip {
   readonly #parts: AgentGossipParts;
+  readonly #reports: Budgets<NodeId>;
 
   constructor(parts: AgentGossipParts) {
     this.#parts = parts;
+    this.#reports = new Budgets(parts.clock, reportsPerSecond);
   }
 
   /**
@@ -53,15 +61,16 @@ export class AgentGossip {
   };
 
   /**
-   * This node has heard an agent. New reports are gossiped at once. Mere requests for work, which may be frequent, only
-   * a few times per heartbeat interval.
+   * This node has heard an agent. New reports are gossiped at once. Mere requests for work, and reports in a flood,
+   * only a few times per heartbeat interval.
    */
   heard(gossip: Told, { id, generation, node, ttlMs }: Agent, { atMs, said }: SignOfLife): void {
     const { self, nameOf, clock } = this.#parts;
     const key = `${agentPrefix}${id}`;
     const own = gossip.get(key)?.siblings.find((sibling) => sibling.dot.node === self && sibling.generation === generation);
     const toldMs = clock.monotonicMs() - ((own && gossip.saidMs(own)) ?? Number.NEGATIVE_INFINITY);
-    if (said?.atMs !== atMs && toldMs < heartbeatMsOf(ttlMs) / tellingsPerInterval) return;
+    const isDue = toldMs >= heartbeatMsOf(ttlMs) / tellingsPerInterval;
+    if (!isDue && (said?.atMs !== atMs || !this.#reports.serve(self, 1, () => {}))) return;
     const word = said && { report: said.report, ageMs: Math.max(0, Math.round(atMs - said.atMs)) };
     gossip.write(key, encodeAgentWord({ said: word }), { generation, role: node === nameOf(self) ? 'owner' : 'observer' });
   }

@@ -111,6 +111,17 @@ describe('node: which node may write about agents', () => {
 describe('node: gossip about agents', () => {
   const busy = { status: 'busy' as const, load: 3 };
 
+  it('has a thousand reports a second, however many an agent sends', () => {
+    const here = new Teller(n1);
+
+    for (let load = 0; load < 50_000; load++) here.hears({ report: { load }, atMs: 0 });
+    const inFlood = here.writes;
+    here.nowMs = 1;
+    here.hears({ report: busy, atMs: 1 });
+
+    expect([inFlood, here.writes]).to.deep.equal([1001, 1002]);
+  });
+
   it('has the agent, the time and node of its last contact, and its report', () => {
     const [here, there] = [new Teller(n1), new Teller(n2)];
     here.hears({ report: busy, atMs: 0 });
