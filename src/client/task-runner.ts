@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { failure, type FailureCode, QuorateError } from '../core/errors.ts';
+import { TransientMap } from '../core/transient-map.ts';
 import { maxAhead, maxPayloadLength, maxProgress } from '../state/bounds.ts';
 import type { QuorateClient } from './client.ts';
 import type { Surroundings } from './surroundings.ts';
@@ -29,7 +30,7 @@ export interface TaskContext {
    * Undefined if it has none. The signal aborts after the deadline, with the agent's next heartbeat.
    */
   readonly deadlineMs: number | undefined;
-  /** Reports progress, 0 to 1. Sent with the next renewal of the lease. */
+  /** Reports progress, 0 to 1. The cluster has it after a second or so. */
   progress(fraction: number): void;
 }
 
@@ -103,6 +104,8 @@ const watchMs = 50;
 /** How long a handler may go on after its signal has aborted, before `onError` learns of it. */
 const patienceMs = 10_000;
 const retryMs = 250;
+/** Longest time for which new progress waits for a renewal of the lease, which carries it. */
+const progressMs = 1000;
 /**
  * How long at least to retry reporting a result when the cluster doesn't answer, with pauses up to `maxRetryMs`. Longer
  * leases count instead: the task waits for its result until then.
@@ -126,7 +129,7 @@ export class TaskRunner {
   readonly #parts: TaskRunnerParts;
   readonly #surroundings: Surroundings;
   /** By fence: the same task may be assigned to this worker again while the old attempt is still ending. */
-  readonly #held = new Map<number, Held>();
+  readonly #held = new TransientMap<number, Held>();
   /** Those without a handler, in order of arrival. */
   readonly #waiting = new Set<Held>();
   /** Those in the hands of a handler. */
@@ -312,14 +315,19 @@ export class TaskRunner {
       const handler = this.#parts.handlerOf(task.type);
       if (handler === undefined) throw new Error(`this worker has no handler for tasks of type ${task.type}`);
       const context: TaskContext = {
-        signal: abort.signal,
+        // Node.js makes the signal when it is first read, which takes longer than a quick handler.
+        get signal() {
+          return abort.signal;
+        },
         attempt: task.attempt,
         fence: task.fence,
         deadlineMs: task.deadlineMs ?? undefined,
         progress: (fraction: unknown) => {
           // A node would reject text, as from `toFixed`, and NaN, as from 0 / 0, and the lease would be lost.
           const progress = Number(fraction);
-          if (Math.abs(progress) <= maxProgress) held.progress = progress;
+          if (!(Math.abs(progress) <= maxProgress) || progress === held.progress) return;
+          held.progress = progress;
+          if (held.renewMs < Infinity) held.renewMs = Math.min(held.renewMs, this.#surroundings.now() + progressMs);
         },
       };
       const result = await handler({ id: task.taskId, type: task.type, payload: JSON.parse(task.payload) }, context);
@@ -395,16 +403,16 @@ export class TaskRunner {
 
   /** False if the renewal has to be retried. */
   async #renew(held: Held): Promise<boolean> {
-    const { task, abort } = held;
+    const { task, abort, progress } = held;
     const sentMs = this.#surroundings.now();
     held.renewMs = Infinity;
     try {
-      const { leaseMs, cancelRequested } = await this.#parts.client.tasks.heartbeat(task.taskId, task.fence, held.progress, {
+      const { leaseMs, cancelRequested } = await this.#parts.client.tasks.heartbeat(task.taskId, task.fence, progress, {
         signal: abort.signal,
         timeoutMs: Math.ceil(task.leaseMs / 3),
       });
       held.leaseEndsMs = sentMs + 0.9 * leaseMs;
-      held.renewMs = this.#surroundings.now() + leaseMs / 3;
+      held.renewMs = this.#surroundings.now() + Math.min(leaseMs / 3, held.progress === progress ? Infinity : progressMs);
       if (cancelRequested) this.#giveUp(held, 'cancelled');
     } catch (error) {
       if (held.givenUp !== undefined) return true;

@@ -70,6 +70,21 @@ describe('client: worker', () => {
     await cluster.outcome(running.drain());
   });
 
+  it('reports progress within a second or so, however long the lease is', async () => {
+    const running = worker().onTask('t', async (given, context) => {
+      await work(3000)(given, context);
+      context.progress(0.5);
+      return await work(3000)(given, context);
+    });
+    await cluster.outcome(running.start());
+
+    await submit('a', { leaseMs: 600_000 });
+    await cluster.run(4500);
+
+    expect(cluster.progress).to.include(0.5);
+    await cluster.outcome(running.drain());
+  });
+
   it('hears a message to its swarm at once, and not with its next regular heartbeat', async () => {
     const heard: unknown[] = [];
     const agent = { id: 'w', capabilities: [], ttlMs: 300_000 };
