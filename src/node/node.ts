@@ -368,6 +368,7 @@ export class Node {
       },
       {
         send: (to, frame) => this.#send(to, frame),
+        flush: () => this.#transport?.flush(),
         linkVersion: (to) => this.#transport?.linkVersion(to),
         store: this.#store,
         clock: systemClock,

@@ -45,6 +45,11 @@ export interface RaftOptions {
    * campaign first. If those don't, the election is delayed by as much. By default 0.
    */
   readonly campaignDelay?: () => number;
+  /**
+   * Whether clients may wait at this member until it learns of a commit. Other members get one message a tick that
+   * says nothing else, and later commits with the next entries. By default true.
+   */
+  readonly hasClients?: (member: NodeId) => boolean;
 }
 
 /** The saved state with which a node starts. */

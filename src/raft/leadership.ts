@@ -246,8 +246,8 @@ export class Leadership {
     }
     const entries = this.#log.after(prevLogIndex, this.#options.maxSizePerMessage);
     const last = entries.at(-1);
-    const isNewCommit = progress.sentCommit < this.#log.committed;
-    if (last === undefined && !isNewCommit && progress.state === 'replicate') return false;
+    if (last === undefined && progress.state === 'replicate' && !this.#isCommitDue(to, progress)) return false;
+    progress.wasNotified ||= last === undefined;
     progress.sentCommit = this.#log.committed;
     progress.sentAfter = this.#rounds.last;
     if (last !== undefined) progress.onSent(last.index, bytesOf(entries));
@@ -266,6 +266,12 @@ export class Leadership {
       entries,
     });
     return last !== undefined;
+  }
+
+  /** A message and its answer for each commit would double what a write costs. Changes of the members never wait. */
+  #isCommitDue(to: NodeId, { sentCommit, wasNotified }: Progress): boolean {
+    if (sentCommit >= this.#log.committed) return false;
+    return !wasNotified || sentCommit < this.#pendingChangeIndex || (this.#options.hasClients?.(to) ?? true);
   }
 
   #broadcastHeartbeat(): void {

@@ -27,6 +27,8 @@ export class Progress {
   probeSent = false;
   /** The newest commit index that was sent to this member. */
   sentCommit: LogIndex = 0;
+  /** A commit index was sent without entries since the last tick. */
+  wasNotified = false;
   /**
    * Number of the last heartbeat before the newest AppendEntries or chunk. On a long link, several are in flight, and
    * their answers say nothing of what was sent after them.
@@ -57,6 +59,7 @@ export class Progress {
   tick(electionTicks: number): void {
     this.unansweredTicks++;
     this.silentTicks++;
+    this.wasNotified = false;
     this.readmission.tick();
     this.#againBytes = Math.max(0, this.#againBytes - this.#maxAgainBytes / electionTicks);
   }

@@ -11,6 +11,8 @@ export class Links {
   readonly #silenceMs: number;
   /** In listened time. */
   readonly #heardMs = new Map<NodeId, number>();
+  /** When each peer last passed on a request of a client, also in listened time. */
+  readonly #askedMs = new Map<NodeId, number>();
   #listenedMs = 0;
   #tickedMs: number;
   #isUnheard = false;
@@ -31,7 +33,16 @@ export class Links {
     this.#heardMs.set(peer, this.#listened(nowMs));
   }
 
+  /** The peer has passed on a request of a client. */
+  asked(peer: NodeId): void {
+    this.#askedMs.set(peer, this.#listenedMs);
+  }
+
+  /** True if it has done so within `silenceMs`. */
+  readonly hasClients = (peer: NodeId): boolean => this.#listenedMs - (this.#askedMs.get(peer) ?? -Infinity) < this.#silenceMs;
+
   lost(peer: NodeId): void {
+    this.#askedMs.delete(peer);
     this.#heardMs.delete(peer);
   }
 

@@ -4,7 +4,7 @@ import type { RaftMessage } from '../raft/messages.ts';
 import { type Election, encodeFrame, type Frame, type Reply } from '../wire/frames.ts';
 import type { ReplicaPorts } from './replica-options.ts';
 
-interface OutboxPorts extends Pick<ReplicaPorts, 'clock' | 'send' | 'linkVersion' | 'diskShortage'> {
+interface OutboxPorts extends Pick<ReplicaPorts, 'clock' | 'send' | 'flush' | 'linkVersion' | 'diskShortage'> {
   /** The election that a frame with these messages of Raft must prove to the node. */
   electionFor?(to: NodeId, messages: readonly RaftMessage[]): Election | undefined;
 }
@@ -79,8 +79,11 @@ export class FrameOutbox {
     this.#replies.clear();
   }
 
+  /** Sends the messages of Raft at once: the peers can work on them while this node saves and applies entries. */
   flush(): void {
+    if (this.#messages.size === 0) return;
     for (const to of this.#messages.keys()) this.#flushTo(to);
+    this.#ports.flush?.();
   }
 
   #flushTo(to: NodeId): void {

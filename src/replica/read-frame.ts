@@ -7,15 +7,21 @@ import type { Context } from './context.ts';
  * Decodes a peer's frame, or counts it as dropped. The peer pays for the items in it: thousands fit into a frame that
  * is cheap to send.
  */
-export function readFrame({ clusterTag, budgets, counters, logger }: Context, from: NodeId, bytes: Uint8Array): Frame | undefined {
+export function readFrame({ clusterTag, budgets, counters, links, logger }: Context, from: NodeId, bytes: Uint8Array): Frame | undefined {
   const frame = decodeFrame(clusterTag, bytes, (values) => budgets.charge(prices.value * values));
   if (typeof frame !== 'string') {
     budgets.charge(priceOfItems(frame));
+    if (isForClient(frame)) links.asked(from);
     return frame;
   }
   counters.framesDropped++;
   if (budgets.blame()) logger.warn({ peer: from, reason: frame, bytes: bytes.length }, 'dropped a frame');
   return undefined;
+}
+
+function isForClient(frame: Frame): boolean {
+  if (frame.kind === 'raft') return frame.messages.some(({ type }) => type === 'ReadIndex');
+  return frame.kind === 'forward' || (frame.kind === 'ask' && frame.questions.some(({ question }) => question.kind !== 'upgrade'));
 }
 
 /**

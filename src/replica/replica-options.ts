@@ -76,6 +76,8 @@ export interface ReplicaOptions {
  */
 export interface ReplicaPorts {
   send(to: NodeId, frame: Uint8Array): void;
+  /** Writes the frames that were sent in this turn now, and not after the rest of its work. */
+  flush?(): void;
   /** The newest frame version that the peer can read; this release's by default. */
   linkVersion?(to: NodeId): number | undefined;
   readonly store: RaftStore;
@@ -156,8 +158,10 @@ export const newCounters = (): ReplicaCounters => ({
   badGuards: 0,
 });
 
+type RaftPorts = Pick<ReplicaPorts, 'random' | 'campaignDelay'> & Pick<RaftOptions, 'hasClients'>;
+
 /** Creates a replica's Raft from the contents of its store. */
-export function makeRaft(options: ReplicaOptions, ports: ReplicaPorts, stored: StoredState): Raft {
+export function makeRaft(options: ReplicaOptions, ports: RaftPorts, stored: StoredState): Raft {
   const { hardState, snapshot, entries, compactedIndex, compactedTerm } = stored;
   const { index, term, configuration } = snapshot?.meta ?? { index: 0, term: 0, configuration: options.founding };
   const compacted = { index: compactedIndex, term: compactedTerm };
@@ -167,7 +171,7 @@ export function makeRaft(options: ReplicaOptions, ports: ReplicaPorts, stored: S
 
 function raftOptions(
   { id, heartbeatMs, electionTimeoutMs, appendBytes, readMode }: ReplicaOptions,
-  { random, campaignDelay }: Pick<ReplicaPorts, 'random' | 'campaignDelay'>,
+  { random, campaignDelay, hasClients = () => true }: RaftPorts,
 ): RaftOptions {
   const electionTicks = Math.round((electionTimeoutMs / heartbeatMs) * ticksPerHeartbeat);
   return {
@@ -185,6 +189,7 @@ function raftOptions(
     maxUncommittedBytes: 4 * 1024 * 1024,
     leaseMs: readMode === 'lease' ? leaseMsOf(heartbeatMs, electionTicks) : 0,
     random,
+    hasClients,
     campaignDelay: () => Math.round((campaignDelay?.() ?? 0) * electionTicks),
   };
 }

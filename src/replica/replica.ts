@@ -8,7 +8,6 @@ import type { Raft } from '../raft/raft.ts';
 import { isLastChunk, type Ready } from '../raft/ready.ts';
 import type { ClusterState } from '../state/state.ts';
 import type { StoredState } from '../storage/store.ts';
-import type { Frame } from '../wire/frames.ts';
 import { Applier, type ApplierListener } from './applier.ts';
 import { Divergence } from './audit/divergence.ts';
 import { type BadGuard, Door } from './certificates/door.ts';
@@ -98,7 +97,8 @@ export class Replica {
     this.counters = newCounters();
     this.#inbox = new Inbox(budgets, this.counters);
     this.#leader = { id: undefined, term: 0, heardMs: nowMs, isServing: false };
-    const raft = makeRaft(options, { ...ports, campaignDelay: () => (this.isInstalling ? 1 : (ports.campaignDelay?.() ?? 0)) }, stored);
+    const campaignDelay = (): number => (this.isInstalling ? 1 : (ports.campaignDelay?.() ?? 0));
+    const raft = makeRaft(options, { random, campaignDelay, hasClients: this.links.hasClients }, stored);
     this.room = new DiskRoom({ ...ports, raft, links: this.links });
     const turns = new Turns(ports, () => this.#turn());
     this.#guarded = new GuardedLog({ ...ports, guard, raft });
@@ -344,10 +344,6 @@ export class Replica {
     if (frame === undefined) return;
     this.links.heard(from, nowMs);
     if (from === this.#leader.id) this.#leader.heardMs = nowMs;
-    this.#onFrame(from, frame, nowMs);
-  }
-
-  #onFrame(from: NodeId, frame: Frame, nowMs: number): void {
     switch (frame.kind) {
       case 'raft':
         this.#context.time.hear(from, frame.unixMs, nowMs);

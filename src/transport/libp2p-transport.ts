@@ -174,6 +174,11 @@ export class PeerTransport {
     if (!this.#muteTo.has(to)) this.#links.get(to)?.send(frame);
   }
 
+  /** Writes the waiting frames now, and not at the end of this turn of the event loop. */
+  flush(): void {
+    for (const link of this.#links.values()) link.flush();
+  }
+
   /**
    * Replaces the members. Closes the links to former members and keeps the others. A changed address is used from the
    * next dial on.

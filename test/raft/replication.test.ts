@@ -36,6 +36,25 @@ describe('raft: log replication (§5.3)', () => {
     expect(network.applied.get(n3)?.map(({ index }) => index)).to.deep.equal([1]);
   });
 
+  it('tells a follower without clients of one commit at once, and of later ones with entries or the next tick', () => {
+    const network = new Network(three, { hasClients: (member) => member === n2, heartbeatTicks: 5 });
+    const leader = network.elect(n1);
+    const after = (step: () => unknown): number[] => {
+      step();
+      network.settle();
+      return [n2, n3].map((id) => network.at(id).commitIndex);
+    };
+    const [tick, write] = [() => leader.tick(), () => leader.propose(new Uint8Array([7]))];
+
+    expect([tick, write, write, write, tick].map(after)).to.deep.equal([
+      [1, 1],
+      [2, 2],
+      [3, 2],
+      [4, 3],
+      [4, 4],
+    ]);
+  });
+
   it('sends a follower the same entries a limited number of times, whatever it answers', () => {
     const network = new Network(three);
     const leader = network.elect(n1);

@@ -26,6 +26,17 @@ describe('node: what a node sends', () => {
     expect([first, afterThree, afterFive, afterEight]).to.deep.equal([[n1, n2], [], [n2], [n1]]);
   });
 
+  it('has the frames of Raft written at once, after the last of them', () => {
+    const calls: string[] = [];
+    const clock = { monotonicMs: () => 0, unixMs: () => 0 };
+    const outbox = new FrameOutbox(1, { clock, send: (to) => void calls.push(to), flush: () => void calls.push('flush') });
+    for (const to of [n1, n2]) outbox.raft(to, { type: 'Heartbeat', term: 1, leaderCommit: 0, context: 0 });
+
+    outbox.flush();
+
+    expect(calls).to.deep.equal([n1, n2, 'flush']);
+  });
+
   it('sends large entries in frames of their own, because a follower on a slow link hears its leader by whole frames', () => {
     let frames = 0;
     const outbox = new FrameOutbox(1, { clock: { monotonicMs: () => 0, unixMs: () => 0 }, send: () => void frames++ });
