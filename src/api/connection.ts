@@ -299,8 +299,7 @@ export class ClientConnection {
         return this.#withMessages(id, await Promise.all(answers));
       }
       case 'tbeat': {
-        const task = r.name(taskId);
-        const fence = r.int();
+        const [task, fence] = [r.name(taskId), r.int()];
         const progress = r.optional(() => r.number(-maxProgress, maxProgress));
         check(task && { held: [{ task, fence }] });
         return task === undefined ? null : node.taskHeartbeat(task, fence, progress);
@@ -313,9 +312,8 @@ export class ClientConnection {
         check({ agent });
         if (agent === undefined || signal?.aborted === true) return [];
         this.#speaksFor(agent, generation);
-        return claimFor(this.#caller, node, { agent, generation, max, waitMs, types }, signal, (...reply) =>
-          this.#replies.inTurn(id, ...reply),
-        );
+        const inTurn = this.#replies.inTurn.bind(this.#replies, id);
+        return claimFor(this.#caller, node, { agent, generation, max, waitMs, types }, signal, inTurn);
       }
       case 'sub': {
         const [from, kinds, ts] = [r.int(), r.texts(8, 16), r.int()];
