@@ -40,8 +40,13 @@ export function decodeSessionCommand(bytes: Uint8Array, start = 0, end = bytes.l
     return new Flaw('the session, seq, acked or idempotency key of the command is malformed');
   const command = readCommand(values, 4);
   if (command instanceof Flaw) return command;
-  if (isLogged && session !== 0) return { session, seq, acked, idempotencyKey, by, command, checksum: commandChecksum(bytes, start, end) };
-  return by === undefined ? { session, seq, acked, idempotencyKey, command } : { session, seq, acked, idempotencyKey, by, command };
+  // Literals, because a spread would take as long as all the rest.
+  if (!isLogged || session === 0)
+    return by === undefined ? { session, seq, acked, idempotencyKey, command } : { session, seq, acked, idempotencyKey, by, command };
+  const checksum = commandChecksum(bytes, start, end);
+  return by === undefined
+    ? { session, seq, acked, idempotencyKey, command, checksum }
+    : { session, seq, acked, idempotencyKey, by, command, checksum };
 }
 
 // Data of a log entry: f64 timestamp | u32 count | count x (u32 length | command).
