@@ -184,8 +184,8 @@ function heal(world: World): { readonly verdict: Verdict; readonly violation: st
     if (why === undefined) continue;
     violation = why;
     // A membership change in flight may have taken effect meanwhile. If it needs lost disks or nodes that are not
-    // healed, no progress is possible, and the code is not at fault.
-    if (world.canGoOn(healed)) return { verdict: 'stuck', violation };
+    // healed, no progress is possible, and the code is not at fault. The same holds if it needs an attacker's vote.
+    if (world.canGoOn(healed.filter((node) => !world.attackers.has(node)))) return { verdict: 'stuck', violation };
     verdict = 'no-quorum';
   }
   return { verdict, violation };

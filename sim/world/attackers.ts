@@ -43,6 +43,10 @@ export class Attackers {
     return this.#heard.size === 0;
   }
 
+  has(node: number): boolean {
+    return this.#heard.has(node);
+  }
+
   begin(node: number): void {
     if (this.#heard.has(node)) return;
     const heard: Uint8Array[] = [];
