@@ -155,7 +155,8 @@ export class People {
   async #hand(errand: Errand, client: QuorateClient, submit: () => Promise<unknown>): Promise<void> {
     errand.isAccepted = (await this.#call(`submit ${errand.id}`, submit)) !== undefined;
     if (!errand.isAccepted || this.#below(4) > 0) return;
-    await this.#call(`wait for ${errand.id}`, () => client.tasks.get(errand.id, { waitMs: 1000, timeoutMs }));
+    // The wait is longer than the timeout, which must not count it.
+    await this.#call(`wait for ${errand.id}`, () => client.tasks.get(errand.id, { waitMs: 4000, timeoutMs: 2000 }));
   }
 
   async #work(number: number): Promise<void> {
