@@ -125,6 +125,58 @@ describe('node: what the leader proposes of agents', () => {
   });
 });
 
+describe('node: what the leader forgets of agents', () => {
+  it('forgets its last assignment to an agent that is down', () => {
+    const log = new Log();
+    log.must(registration());
+    log.must(submission());
+    const duties = new LeaderDuties(dutiesParts());
+    duties.begin(log.state, 0);
+    const beganAt = log.index;
+    const replies: Reply[] = [];
+    const claim = { kind: 'claim', agent: a1, generation: 1, slots: 1, types: undefined, waitMs: 1000, applied: beganAt } as const;
+    const apply = (command: Command): number => {
+      log.must(command);
+      duties.onApplied(log.events.splice(0), log.state, 0);
+      return log.index;
+    };
+    log.events.length = 0;
+    duties.answer(claim, nodeId('n2'), 1, log.state, 0, (reply) => replies.push(reply));
+    duties.schedule(log.state, log.ts, 0, apply);
+
+    // The reply to a claim shows which assignment the leader remembers.
+    duties.answer(claim, nodeId('n2'), 2, log.state, 0, (reply) => replies.push(reply));
+    apply({ op: 'AgentsDown', agents: [{ agent: a1, generation: 1 }] });
+    duties.schedule(log.state, log.ts, 0, apply);
+
+    expect(replies).to.deep.equal([beganAt + 1, beganAt].map((index) => ({ kind: 'claim', index })));
+  });
+
+  it('forgets that it gave an agent up, and gives up the next one of that name too', () => {
+    const log = new Log();
+    const liveness = new Liveness(nodeId('n1'), 0);
+    const duties = new LeaderDuties(dutiesParts({ liveness }));
+    duties.begin(log.state, 0);
+    const proposed: string[] = [];
+
+    for (let nowMs = 0; nowMs < 4 * ttlMs; nowMs += tickMs) {
+      if (nowMs % (2 * ttlMs) === 0) {
+        log.must(registration({ ttlMs }));
+        liveness.beat(a1, log.index, { atMs: nowMs });
+      }
+      duties.onApplied(log.events.splice(0), log.state, nowMs);
+      liveness.listen(nowMs);
+      duties.patrol(log.state, log.ts, nowMs, (command) => {
+        proposed.push(command.op);
+        log.must(command);
+        return log.index;
+      });
+    }
+
+    expect(proposed).to.deep.equal(['AgentsDown', 'AgentsDown']);
+  });
+});
+
 describe('node: a task that its agent lost', () => {
   it('goes back to that agent if the others take other types, also while they are busy', () => {
     const log = new Log();
