@@ -64,6 +64,20 @@ describe('api: members', function () {
     expect(((answer?.['items'] ?? []) as unknown[])[3]).to.deep.equal({ ...where, peer: moved.peer, spare: true, voter: false });
   });
 
+  it("a member that was renamed registers agents under its new name, so that others don't take its gossip for spoofed", async () => {
+    const { nodeId, members } = defined(await json(`${base}/v1/status`), 'a status');
+    const own = (members as Record<string, unknown>[]).find((member) => member['nodeId'] === nodeId);
+    const rename = (name: string) => post('/v1/members', { nodeId, name, http: own?.['http'], peer: own?.['peer'] });
+
+    await rename('renamed');
+    await json(`${base}/v1/agents/a`, { method: 'PUT', body: JSON.stringify({ capabilities: ['x'] }) });
+    const agent = await json(`${base}/v1/agents/a`);
+    await json(`${base}/v1/agents/a`, { method: 'DELETE' });
+    await rename('node-1');
+
+    expect(agent).to.include({ node: 'renamed' });
+  });
+
   it('refuses a name that is taken, an unknown member, half an address and an id that is of no key', async () => {
     const { nodeId } = await createIdentity();
     const taken = await post('/v1/members', { nodeId, name: 'node-1', http: 'http://127.0.0.1:18001', peer: '127.0.0.1:18002' });
