@@ -51,7 +51,7 @@ class Description {
   }
 }
 
-/** Checks every answer that a node gives to any test of this process. */
+/** Checks the JSON answers that nodes give to the `fetch` of this process. */
 globalThis.fetch = async (input, init) => {
   const answer = await ask(input, init);
   const url = new URL(input instanceof Request ? input.url : input);
