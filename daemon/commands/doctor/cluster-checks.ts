@@ -25,11 +25,11 @@ export function showChecks(printer: Printer, checks: readonly Check[]): void {
   ]);
 }
 
-/** @throws CliError for the first failed check. Checks with their own exit code come first. */
-export function failOn(checks: readonly Check[]): void {
+/** @throws CliError for the first failed check, with `code` if given. Checks with their own exit code come first. */
+export function failOn(checks: readonly Check[], code?: ExitCode): void {
   const failed = checks.filter(({ ok }) => !ok);
   const worst = failed.find(({ exitCode }) => exitCode !== undefined) ?? failed[0];
-  if (worst !== undefined) throw new CliError(worst.exitCode ?? exitCodes.unhealthy, worst.detail, worst.next);
+  if (worst !== undefined) throw new CliError(code ?? worst.exitCode ?? exitCodes.unhealthy, worst.detail, worst.next);
 }
 
 /** Describes the differing states that a member reports, with the names of the nodes. */
@@ -56,6 +56,9 @@ export const healthChecks = (asked: Status, views: readonly MemberView[]): reado
 ];
 
 const isCutOff = ({ partition }: Status): boolean => partition.state === 'minority' || partition.state === 'no_quorum';
+
+/** A change of the members needs a leader with a majority. */
+export const canChangeMembers = (status: Status): boolean => status.leader !== null && !isCutOff(status);
 
 /** Says what to do if only the asked node is cut off. Then no majority is lost, and `recover` would be a mistake. */
 function majorityElsewhere(asked: Status, views: readonly MemberView[]): string | undefined {
@@ -131,7 +134,7 @@ function memberChecks(asked: Status, views: readonly MemberView[]): readonly Che
       next: silent.some((view) => view.isStarting === true)
         ? `wait for ${silent.flatMap((view) => (view.isStarting === true ? view.name : [])).join(', ')}: starting, which takes long with a large store`
         : heard.length === 0
-          ? `start them${isCutOff(asked) ? '' : ', or remove them with `quorate member remove`'}`
+          ? `start them${canChangeMembers(asked) ? ', or remove them with `quorate member remove`' : ''}`
           : `the cluster hears ${heard.join(', ')}: check http-host and http-port there; see docs/operations.md, "Move a node"`,
     },
     {

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { Context } from '../../cli/context.ts';
+import { exitCodes } from '../../cli/errors.ts';
 import type { Http } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { secretsSchema } from '../secret.ts';
@@ -23,7 +24,7 @@ export function addDoctorCommand(program: Command, context: Context): void {
         ...(await clusterChecks(session)),
       ];
       showChecks(session.printer, checks);
-      failOn(checks.map(({ exitCode: _exitCode, ...check }) => check));
+      failOn(checks, exitCodes.unhealthy);
     });
 }
 

@@ -1,7 +1,7 @@
 import { Http } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
 import { isLoopback } from '../../node/addresses.ts';
-import type { Check } from './cluster-checks.ts';
+import { canChangeMembers, type Check } from './cluster-checks.ts';
 import { askStatus, type MemberView } from './member-view.ts';
 
 /** A dishonest member may have any text as its address. */
@@ -27,6 +27,10 @@ export function securityChecks(views: readonly MemberView[], open: readonly stri
   const voters = views.filter(({ voter }) => voter);
   const barred = voters.filter(({ status }) => status?.mayVote === false).map(({ name }) => name);
   const [first = 'NAME'] = barred;
+  const renewal =
+    voters.length < 4
+      ? `run \`quorate member demote ${first}\`, then \`quorate member promote ${first}\`, which begins a new epoch`
+      : 'wait until the members have been renewed, or approve that vote; see docs/byzantine.md';
   const elsewhere = voters.filter((view) => !isLoopback(hostOf(view)));
   const shared = [...new Set(elsewhere.map(hostOf))].flatMap((host) => {
     const there = elsewhere.filter((view) => hostOf(view) === host).map(({ name }) => name);
@@ -59,10 +63,9 @@ export function securityChecks(views: readonly MemberView[], open: readonly stri
         barred.length === 0
           ? 'all voters may take part in votes'
           : `${barred.join(' and ')} may not take part in votes, because of a lost store`,
-      next:
-        voters.length < 4
-          ? `run \`quorate member demote ${first}\`, then \`quorate member promote ${first}\`, which begins a new epoch`
-          : 'wait until the members have been renewed, or approve that vote; see docs/byzantine.md',
+      next: views.some(({ status }) => status !== undefined && canChangeMembers(status))
+        ? renewal
+        : 'restore a majority with a leader first; then run `quorate doctor` again',
     },
   ];
 }

@@ -170,6 +170,29 @@ describe('daemon: health of a cluster', () => {
     expect(checks.find(({ name }) => name === 'quorum')?.next).to.contain('When a majority is lost');
   });
 
+  it('advises no change of the members when those that answer can elect no leader', () => {
+    const asked = statusOf('node-2', { leader: null });
+    const seen = views({ 'node-1': undefined, 'node-2': asked, 'node-3': { leader: null, lost: 'store', mayVote: false } });
+
+    const checks = [...healthChecks(asked, seen), ...securityChecks(seen, [])];
+
+    expect(failed(checks)).to.include.members(['members', 'votes']);
+    expect(checks.map(({ next }) => next).join('\n')).not.to.match(/member (remove|demote|promote)/);
+  });
+
+  it('ends with the lost majority, not with an endpoint that does not answer', async () => {
+    const gone = 'http://127.0.0.1:1';
+    const alone = { leader: null, partition: { state: 'minority', reachable: ['node-2'] } };
+    const status = statusOf('node-2', { ...alone, members: members.map((member) => ({ ...member, http: gone })) });
+    const node = await fakeNode({ 'GET /v1/status': [200, status] });
+
+    const { code, err } = await run('doctor', '--endpoints', `${gone},${node.at[1]}`);
+    node.stop();
+
+    expect(code).to.equal(8);
+    expect(err).to.contain('node-2 reaches no majority of the voters').and.to.contain('When a majority is lost');
+  });
+
   it('says of a node that a split cut off who leads the others, not that a majority is lost', () => {
     const asked = statusOf('node-3', { leader: null, partition: { state: 'minority', reachable: ['node-3'] } });
     const checks = healthChecks(asked, views({ 'node-3': asked }));
