@@ -76,13 +76,15 @@ async function ask({ url, tls }: Omit<JoinOptions, 'token'>, body: unknown, sign
       return await http.request('POST', '/v1/members/join', { body, isRepeatable: true });
     } catch (error) {
       if (error instanceof ApiError && error.code === 'id_conflict')
-        throw new CliError(error.exitCode, error.message, 'choose another --name', { cause: error });
+        throw new CliError(error.exitCode, error.message, nameTaken, { cause: error });
       const mayPass = error instanceof ApiError && passing.has(error.code);
       if (!mayPass || performance.now() > endMs) throw error;
     }
     await pause(500, signal);
   }
 }
+
+const nameTaken = 'choose another --name; or, if this node replaces that member, run `quorate member remove NAME` first';
 
 /** Errors of a cluster whose members or leader are changing. The request may be repeated. */
 const passing: ReadonlySet<string> = new Set(['change_pending', 'no_leader', 'outcome_unknown']);

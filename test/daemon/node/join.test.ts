@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { CliError } from '../../../daemon/cli/errors.ts';
 import { mergedKeys } from '../../../daemon/node/config.ts';
 import { joinCluster } from '../../../daemon/node/join.ts';
+import { fakeNode } from '../commands/fake-node.ts';
 import { testContext } from '../run.ts';
 import { createJoinToken } from '../../../src/node/join-token.ts';
 import { type Genesis, nodeId } from '../../../src/index.ts';
@@ -115,6 +116,17 @@ describe('daemon: joining a cluster', () => {
 
     expect(error).to.have.property('message', "other nodes can't connect to 0.0.0.0:7501");
     expect(asked).to.equal(undefined);
+  });
+
+  it('says that the member which has its name can be removed first', async () => {
+    const node = await fakeNode({ 'POST /v1/members/join': [409, { code: 'id_conflict', detail: 'the name n4 is already used' }] });
+    const keys = mergedKeys({ env: {}, flags: { name: 'n4', 'peer-port': String(await freeRange(1)) } });
+    const context = testContext({ out: () => {}, err: () => {} });
+
+    const error = await joinCluster(join(folder, 'n4'), { url: node.at[1] ?? '', token }, keys, context).catch((why: unknown) => why);
+    node.stop();
+
+    expect(error).to.have.property('next').that.contains('another --name').and.contains('quorate member remove');
   });
 
   it('takes no other genesis than that of the token', async () => {
