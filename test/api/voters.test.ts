@@ -15,9 +15,11 @@ describe('api: a node that has no part in votes', () => {
     handle: () => ({ body: 'own' }),
   });
   const asked: string[] = [];
+  let bearer: string | undefined;
   let isEndless = false;
   const voter = createServer((request, response) => {
     asked.push(`${request.method} ${request.url}`);
+    bearer = request.headers.authorization;
     if (isEndless) {
       const send = (): unknown => response.destroyed || response.write(Buffer.alloc(2 ** 20), send);
       send();
@@ -47,6 +49,15 @@ describe('api: a node that has no part in votes', () => {
   it('gives the answer of a voter', async () => {
     expect(await ask('POST', [http])).to.deep.equal({ status: 201, contentType: 'text/plain', body: 'a vote' });
     expect(asked.at(-1)).to.equal('POST /v1/votes?limit=1');
+  });
+
+  it("passes a client's token on, and never that of an operator, with which the voter could cast this node's ballots", async () => {
+    const ofClient = `Bearer qt_ci_${'x'.repeat(43)}`;
+
+    await ask('GET', [http], { authorization: ofClient });
+    expect(bearer).to.equal(ofClient);
+    await ask('GET', [http], { authorization: `Bearer qo_${'x'.repeat(43)}` });
+    expect(bearer).to.equal(undefined);
   });
 
   it('asks the next voter when one is away, but repeats no write', async () => {

@@ -1,8 +1,10 @@
 import { failure, QuorateError } from '../../core/errors.ts';
+import { tokenIdIn } from '../../node/client-token.ts';
 import type { Interruption, NodeService, VoteService } from '../../node/service.ts';
 import { certificateDocument, type CertificateDocument, type DecidedItem, evidenceDocument } from '../../verify/document.ts';
 import type { OpenedVote, VoteState, VoteView } from '../../voting/vote-views.ts';
 import { evidenceAnswer, openedVotesAnswer, voteAnswer, votesAnswer } from '../answers.ts';
+import { bearerOf } from '../callers.ts';
 import { route, type Route, type RouteAnswer } from '../route.ts';
 import { ballotBody, noQuery, viewQuery, type VoteBody, voteParams, voteQuery, votesBody, votesQuery } from '../schemas.ts';
 import { fitting } from '../views.ts';
@@ -225,7 +227,9 @@ async function askVoters(node: NodeService, { header, reply, signal }: Parameter
   const voters = members
     .filter(({ voter }) => voter)
     .toSorted((a, b) => Number(b.nodeId === leader?.nodeId) - Number(a.nodeId === leader?.nodeId));
-  const own = ['idempotency-key', 'authorization'].flatMap((name) => {
+  // With the operator's token, a dishonest voter could cast this node's ballots once it votes.
+  const isClients = tokenIdIn(bearerOf(header('authorization')) ?? '') !== undefined;
+  const own = ['idempotency-key', ...(isClients ? ['authorization'] : [])].flatMap((name) => {
     const value = header(name);
     return value === undefined ? [] : [[name, value]];
   });
