@@ -62,6 +62,19 @@ describe('end to end: a cluster that asks for tokens', function () {
     expect(read).to.include({ value: 'mine' });
   });
 
+  it("registers a judge with a client's token, since the operator's one only reads and casts ballots", async () => {
+    const agent = ['--id', 'judge', '--capabilities', 'opinion:deploy', '--judge', 'echo approve'];
+    const flags = [...agent, '--data-dir', dataDir, '--endpoints', url, '--token', admin()];
+    const judge = spawn(process.execPath, [executable, 'agent', 'run', ...flags]);
+    const ended = new Promise((resolve) => judge.once('exit', resolve));
+
+    const said = await new Promise((resolve) => judge.stderr.once('data', resolve));
+    judge.kill('SIGTERM');
+    await ended;
+
+    expect(String(said)).to.contain('agent judge registered');
+  });
+
   it('is the only kind that others may reach, unless the operator insists', async () => {
     const { code, stderr } = await quorate('start', '--data-dir', dataDir, '--http-host', '0.0.0.0');
 

@@ -179,7 +179,9 @@ function addRun(agent: Command, context: Context): void {
     .option('--concurrency <n>', 'tasks at once', wholeNumber(1, 256), 4)
     .option(...operatorFlag)
     .action(async ({ id, exec, judge: opinion, ttl: ttlMs, dataDir: _dataDir, result, ...registration }: RunFlags, command: Command) => {
-      const { settings, http, printer } = openOperatorSession(command, context);
+      // The operator's token casts ballots, and registers no agent where nodes ask for tokens.
+      const { settings, printer } = openSession(command, context);
+      const { http } = openOperatorSession(command, context);
       if (exec === undefined && opinion === undefined) throw usageError('no command is given', 'set --exec or --judge');
       if (opinion !== undefined && settings.endpoints.length > 1)
         throw usageError('--judge casts the ballots of one node', 'name one endpoint');
