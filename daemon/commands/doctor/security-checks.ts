@@ -1,3 +1,4 @@
+import * as z from 'zod';
 import { Http } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
 import { isLoopback } from '../../node/addresses.ts';
@@ -22,6 +23,22 @@ export async function openPorts(views: readonly MemberView[], { settings, contex
   return asked.flatMap(({ name }, i) => (answers[i] === undefined ? [] : name));
 }
 
+const tokensSchema = z.object({
+  items: z.array(z.object({ id: z.string(), creator: z.string().optional(), expires: z.string().optional() })),
+});
+
+/** Checks that tokens expire, but for that of `cluster init`. No check for a client that may not list them. */
+export async function tokenChecks(http: Http): Promise<readonly Check[]> {
+  const answer = await http.request('GET', '/v1/tokens', { query: { consistency: 'local' } }).catch(() => undefined);
+  const found = tokensSchema.safeParse(answer);
+  if (!found.success) return [];
+  const lasting = found.data.items.filter(({ expires }) => expires === undefined);
+  const later = lasting.filter(({ id, creator }) => id !== 'admin' || creator !== undefined).map(({ id }) => id);
+  const good = lasting.length === 0 ? 'all tokens expire' : "only the cluster's first token, admin, never expires";
+  const detail = later.length === 0 ? good : `these never expire: ${later.join(', ')}`;
+  return [{ name: 'tokens', ok: later.length === 0, detail, next: 'create others with `quorate token create --ttl`, and revoke these' }];
+}
+
 /** Checks for what an attacker, or one lying member, could use. */
 export function securityChecks(views: readonly MemberView[], open: readonly string[]): readonly Check[] {
   const voters = views.filter(({ voter }) => voter);
@@ -36,6 +53,8 @@ export function securityChecks(views: readonly MemberView[], open: readonly stri
     const there = elsewhere.filter((view) => hostOf(view) === host).map(({ name }) => name);
     return there.length > 1 ? `${there.join(' and ')} share ${host}` : [];
   });
+  const local = voters.length - elsewhere.length;
+  const apart = local > 1 ? `${local} voters are on loopback: good for development only` : 'no two voters share a machine';
   const unencrypted = withoutTls(views);
   return [
     {
@@ -53,7 +72,7 @@ export function securityChecks(views: readonly MemberView[], open: readonly stri
     {
       name: 'machines',
       ok: shared.length === 0,
-      detail: shared.length === 0 ? 'no two voters share a machine' : shared.join('; '),
+      detail: shared.length === 0 ? apart : shared.join('; '),
       next: 'give each voter a machine and an operator of its own: who controls one machine controls all votes there',
     },
     {

@@ -59,6 +59,23 @@ describe('daemon: security of a cluster', () => {
     expect(failed(securityChecks(encrypted({ 'node-1': { mayVote: true } }), []))).to.deep.equal([]);
   });
 
+  it('names tokens that never expire, but for the first one', async () => {
+    const items = [{ id: 'admin' }, { id: 'ci', creator: 'admin' }, { id: 'guest', creator: 'admin', expires: '2030-01-01T00:00:00.000Z' }];
+    const node = await fakeNode({ 'GET /v1/status': [200, statusOf('node-1', { members: [] })], 'GET /v1/tokens': [200, { items }] });
+
+    const { out } = await run('doctor', ...node.at, '-o', 'json');
+    node.stop();
+
+    const { checks } = JSON.parse(out) as { checks: Check[] };
+    expect(checks.find(({ name }) => name === 'tokens')).to.deep.include({ ok: false, detail: 'these never expire: ci' });
+  });
+
+  it('does not say of voters on loopback that each has a machine', () => {
+    const local = views().map((view) => ({ ...view, http: 'http://127.0.0.1:7401' }));
+
+    expect(securityChecks(local, []).find(({ name }) => name === 'machines')?.detail).to.contain('3 voters are on loopback');
+  });
+
   it('names the members that clients reach without TLS, but for those on loopback', () => {
     const urls = ['http://127.0.0.1:7401', 'https://node-2:7401', 'http://node-3:7401'];
     const checks = securityChecks(
