@@ -23,7 +23,7 @@ export interface Deed {
 }
 
 /** Fields that say what a command is about. The others may be long or confidential. */
-const subjects = ['id', 'key', 'name', 'task', 'agent', 'node', 'nodeId', 'type', 'swarm', 'version', 'reason', 'scopes', 'creator'];
+const subjects = ['id', 'key', 'name', 'task', 'agent', 'node', 'nodeId', 'type', 'swarm', 'version', 'reason', 'scopes', 'token'];
 
 /** The commands of an entry, and who gave them. */
 export function deedsOf({ index, count, kind, data }: Entry): readonly Deed[] {
@@ -37,7 +37,8 @@ export function deedsOf({ index, count, kind, data }: Entry): readonly Deed[] {
     const place = { index: index - count + 1 + i, at: timeOf(ts) };
     if (each instanceof Flaw) return { ...place, by: 'unknown', what: 'malformed', about: {} };
     const { command, session, by }: SessionCommand & { readonly by?: string | undefined } = each;
-    const about = Object.fromEntries(Object.entries(command).filter(([name, value]) => subjects.includes(name) && value !== undefined));
+    const fields = 'member' in command ? command.member : command;
+    const about = Object.fromEntries(Object.entries(fields).filter(([name, value]) => subjects.includes(name) && value !== undefined));
     return { ...place, by: by ?? (isLeadersCommand(command, newestVersion) ? 'leader' : `session ${session}`), what: command.op, about };
   });
 }

@@ -7,6 +7,19 @@ import { expect } from 'chai';
 import { localNode } from '../../api/local-node.ts';
 import { run } from '../run.ts';
 
+describe('daemon: audit tail', () => {
+  it('names the token that was created or revoked', async () => {
+    const local = await localNode();
+    await run('token', 'create', '--can', 'read', '--id', 'ci', '--endpoints', local.base);
+    await run('token', 'revoke', 'ci', '--endpoints', local.base);
+
+    const { out } = await run('audit', 'tail', '--endpoints', local.base);
+    await local.stop();
+
+    expect(out).to.contain('CreateToken  token=ci').and.to.contain('RevokeToken  token=ci');
+  });
+});
+
 describe('daemon: audit export', () => {
   it('fails and leaves no file if the log does not fit on the disk', async () => {
     const local = await localNode();
