@@ -1,8 +1,9 @@
-import { open, rm } from 'node:fs/promises';
+import { open, readFile, rm } from 'node:fs/promises';
 import type { Command } from 'commander';
 import * as z from 'zod';
 import { codeOf } from '../../src/core/errors.ts';
 import { type Deed, deedsOf, honestPart, nodeId, startLogCheck } from '../../src/index.ts';
+import { latestMembers } from '../../src/verify/index.ts';
 import { wholeNumber } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
@@ -66,9 +67,12 @@ export function addAuditCommands(program: Command, context: Context): void {
     .description('check an exported file without the cluster; names the first entry that does not fit')
     .argument('<file>', 'written by `audit export`')
     .option('--genesis <file>', "the cluster's genesis.json: counts only signatures of its members")
-    .action(async (path: string, { genesis }: { readonly genesis?: string }, command: Command) => {
-      const found = await verify(path, genesis);
-      printerOf(command, context).value(found, () => `valid up to entry ${found.index}, signed by ${found.signers.join(', ')}`);
+    .option('--chain <file>', 'with --genesis: counts those of the latest members instead; written by `quorate vote epoch FILE`')
+    .option('--allow-uncertified', 'accept epochs without a certificate; only for a chain from a source you trust')
+    .action(async (path: string, flags: TrustFlags, command: Command) => {
+      const found = await verify(path, await trustedBy(flags));
+      const text = `valid up to entry ${found.index}, signed by ${found.signers.join(', ')}; it begins with entry ${found.from + 1}`;
+      printerOf(command, context).value(found, () => text);
     });
 }
 
@@ -124,24 +128,51 @@ async function exportTo(path: string, parts: AsyncIterable<unknown>): Promise<{ 
   }
 }
 
+interface TrustFlags {
+  readonly genesis?: string;
+  readonly chain?: string;
+  readonly allowUncertified?: boolean;
+}
+
+/** A cluster, and the names of the members whose signatures count. */
+interface Trusted {
+  readonly clusterId: string;
+  readonly members: ReadonlyMap<string, string>;
+}
+
+/** Undefined without a genesis. @throws CliError if the chain doesn't follow from it. */
+async function trustedBy({ genesis, chain, allowUncertified = false }: TrustFlags): Promise<Trusted | undefined> {
+  if (genesis === undefined && chain !== undefined) throw new CliError(exitCodes.usage, '--chain needs --genesis');
+  if (genesis === undefined) return undefined;
+  const { clusterId, members } = await readGenesis(genesis);
+  const founders = new Map<string, string>(members.map(({ nodeId: id, name }) => [id, name]));
+  if (chain === undefined) return { clusterId, members: founders };
+  try {
+    const latest = latestMembers(await readFile(genesis), { chain: await readFile(chain), allowUncertified });
+    return { clusterId, members: new Map(latest.map((id) => [id, founders.get(id) ?? id])) };
+  } catch (error) {
+    throw error instanceof RangeError ? new CliError(exitCodes.unhealthy, `${chain}: ${error.message}`) : error;
+  }
+}
+
 /** @throws CliError that names the first entry that doesn't fit, or says that too few members signed. */
 async function verify(
   path: string,
-  genesisPath: string | undefined,
-): Promise<{ readonly index: number; readonly signers: readonly string[] }> {
+  trusted: Trusted | undefined,
+): Promise<{ readonly from: number; readonly index: number; readonly signers: readonly string[] }> {
   const wrong = (detail: string): CliError => new CliError(exitCodes.unhealthy, `${path}: ${detail}`);
-  const genesis = genesisPath === undefined ? undefined : await readGenesis(genesisPath);
   const file = await open(path);
   let check: ReturnType<typeof startLogCheck> | undefined;
-  let line = 0;
+  let [line, from] = [0, 0];
   try {
     for await (const text of file.readLines()) {
       line++;
       if (check === undefined) {
         const { clusterId, after } = parsed(firstLine, text) ?? {};
         if (clusterId === undefined || after === undefined) throw wrong('this is not an exported log');
-        if (genesis !== undefined && genesis.clusterId !== clusterId) throw wrong(`it is of another cluster: ${clusterId}`);
+        if (trusted !== undefined && trusted.clusterId !== clusterId) throw wrong(`it is of another cluster: ${clusterId}`);
         check = startLogCheck(clusterId, after);
+        from = after.index;
         continue;
       }
       const item = parsed(laterLine, text);
@@ -152,13 +183,12 @@ async function verify(
   } finally {
     await file.close();
   }
-  const members = new Map(genesis?.members.map(({ nodeId: id, name }) => [id, name]));
-  const signers = [...(check?.signed ?? [])].filter(([node]) => genesis === undefined || members.has(node));
-  const needed = genesis === undefined ? 1 : honestPart(members.size);
+  const signers = [...(check?.signed ?? [])].filter(([node]) => trusted?.members.has(node) ?? true);
+  const needed = trusted === undefined ? 1 : honestPart(trusted.members.size);
   if (signers.length < needed) throw wrong(`${signers.length} members signed it; ${needed} required`);
   // Up to there enough members have signed, so that one of them is honest.
   const index = signers.map(([, upTo]) => upTo).toSorted((a, b) => b - a)[needed - 1] ?? 0;
-  return { index, signers: signers.map(([node]) => members.get(node) ?? node) };
+  return { from, index, signers: signers.map(([node]) => trusted?.members.get(node) ?? node) };
 }
 
 function parsed<T>(schema: z.ZodType<T>, text: string): T | undefined {

@@ -121,13 +121,19 @@ const rememberedSignatures = 4096;
  * Like `verifyCertificate`, for checking many certificates of one cluster. It reads the genesis once, and checks a
  * signature shared by several certificates once.
  *
- *
  * @throws RangeError if the genesis is unusable.
  */
 export function certificateVerifier(genesis: FileText): (certificate: FileText, expected?: Expectation) => Verdict {
   const founding = foundingOf(genesis);
   const verify = rememberSignatures(verifySignature, rememberedSignatures);
   return (certificate, expected = {}) => verdictOn(certificate, founding, verify, expected);
+}
+
+/** The node ids of the members in the newest epoch of the chain. @throws RangeError if it or the genesis is invalid. */
+export function latestMembers(genesis: FileText, known: KnownEpochs): readonly string[] {
+  const epochs = epochsOf(foundingOf(genesis), known);
+  if (!epochs.ok) throw new RangeError(epochs.detail);
+  return epochs.configurations.at(-1)?.members.map(({ nodeId }) => nodeId) ?? [];
 }
 
 function verdictOn(file: FileText, founding: Founding, verify: VerifySignature, expected: Expectation): Verdict {

@@ -31,6 +31,14 @@ describe('end to end: a node that joins a guarded cluster', function () {
 
     expect(epoch.stdout).to.match(/^epoch 1, 5 members/);
     expect(certificates.map(({ certificate }) => typeof certificate)).to.deep.equal(['string']);
+
+    const trusted = ['--genesis', join(cluster.directory, 'genesis.json'), '--chain', chain];
+    const { nodeId } = (await json(`${newcomer}/v1/status`)) ?? {};
+    await until("an audit that counts the newcomer's signature", async () => {
+      const log = `${chain}.${performance.now()}`;
+      await quorate('--endpoints', base, 'audit', 'export', log);
+      return (await quorate('audit', 'verify', log, ...trusted)).stdout.includes(String(nodeId)) || undefined;
+    });
   });
 
   it('ends an epoch; a client that waits for a vote gets the outcome of the one in which it goes on', async () => {
