@@ -467,7 +467,7 @@ export class Node {
         self: identity.nodeId,
         autoApprove,
         mayBecomeVoter: (node) => replica.raft.configuration.learners.includes(node) && replica.divergence.agrees(node),
-        isRenewalDue: () => replica.state.epochs.lossIndex > 0,
+        lostIn: (epoch) => (replica.state.epochs.current === epoch ? replica.state.epochs.lost : []),
         current: () => ({ configuration: guard.current, from: guard.currentFrom }),
         configurationOf: (epoch) => guard.configurationOf(epoch),
         isRejoining: () => isCertainLoss(replica.raft.status().rejoining),

@@ -1,4 +1,4 @@
-import type { LogIndex, NodeId } from '../core/ids.ts';
+import type { NodeId } from '../core/ids.ts';
 
 /** A member's name and addresses. */
 export interface MemberInfo {
@@ -101,7 +101,7 @@ export interface EpochRecord {
  */
 export class EpochTable {
   readonly #records: EpochRecord[] = [];
-  #lossIndex: LogIndex = 0;
+  #lost: readonly NodeId[] = [];
 
   /** Number of the current epoch; 0 with the founding members. */
   get current(): number {
@@ -113,19 +113,19 @@ export class EpochTable {
     return this.#records;
   }
 
-  /** Where a voter was last taken in again after it lost its disk; 0 if none was in the current epoch. */
-  get lossIndex(): LogIndex {
-    return this.#lossIndex;
+  /** The voters that were taken in again in the current epoch, after they lost their disks. */
+  get lost(): readonly NodeId[] {
+    return this.#lost;
   }
 
   // Only for the code that applies the log.
 
   add(record: EpochRecord): void {
     this.#records.push(record);
-    this.#lossIndex = 0;
+    this.#lost = [];
   }
 
-  noteLoss(index: LogIndex): void {
-    this.#lossIndex = index;
+  noteLoss(voter: NodeId): void {
+    if (!this.#lost.includes(voter)) this.#lost = [...this.#lost, voter];
   }
 }

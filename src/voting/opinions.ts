@@ -1,5 +1,6 @@
-import { isSuccession } from '../byzantine/certificates/epoch-chain.ts';
+import { isSuccession, sameMembersAfter, successionAction } from '../byzantine/certificates/epoch-chain.ts';
 import { approval, type GuardedAction, payloadDigest } from '../byzantine/certificates/guard.ts';
+import { publicKeyOf } from '../byzantine/encoding/peer-id.ts';
 import type { MemberIndex } from '../byzantine/epoch.ts';
 import { type Proposal, type ProposalId, proposalLimits } from '../byzantine/proposal.ts';
 import { byzantineQuorum } from '../byzantine/quorum.ts';
@@ -22,19 +23,24 @@ export class Opinions {
   readonly #parts: OpinionsParts;
   /** The kinds that each other member approves automatically, as received since this node's start. */
   readonly #policies = new Map<MemberIndex, readonly string[]>();
+  /** The `changeKey` of an epoch with the same members. */
+  readonly #renewal: string | undefined;
   #lookedMs = -Infinity;
 
   constructor(parts: OpinionsParts) {
     this.#parts = parts;
+    const { hashes, configuration } = parts.trust;
+    const next = sameMembersAfter({ hashes, keyOf: publicKeyOf }, configuration);
+    this.#renewal = next && this.#keyOf(successionAction(configuration, next));
   }
 
-  /** Approves the vote if the policy approves its kind and all payloads are here. */
+  /** Approves the vote once all payloads are here, if the policy approves its kind or it is a renewal that is due. */
   consider(instance: Instance): void {
     const { proposal } = instance.proposal;
     const approve = proposal.options.indexOf(approval);
-    if (!this.#isIntroduced || !instance.isComplete || !this.approves(proposal) || this.#isBarred(instance, approve)) return;
-    if (this.#isNeedless(instance) || this.#obstacleTo(instance, approve) !== undefined) return;
-    this.#cast(instance, approve);
+    if (!this.#isIntroduced || !instance.isComplete || instance.choice !== undefined || approve < 0) return;
+    const isWanted = isSuccession(proposal.kind) && changeKey(proposal) === this.#renewal ? this.#wantsRenewal() : this.approves(proposal);
+    if (isWanted && !this.#isBarred(instance, approve) && this.#obstacleTo(instance, approve) === undefined) this.#cast(instance, approve);
   }
 
   /** Called when a vote has ended. After a vote on a change of the members, this node may approve another one. */
@@ -54,17 +60,25 @@ export class Opinions {
   }
 
   /** The state of the votes on a change of the members. */
-  succession({ kind, subject, payload }: GuardedAction): Succession {
+  succession(action: GuardedAction): Succession {
     const { open, certificates, trust } = this.#parts;
-    const change = changeKey({ kind, items: [{ subject, payloadDigest: payloadDigest(trust.hashes, payload) }] });
+    const change = this.#keyOf(action);
     const approved = certificates.successions.approvedIn(trust.configuration.epoch);
     const certificate = approved && changeKey(approved.proposal) === change ? certificates.bytesOf(approved.id) : undefined;
     if (certificate !== undefined) return { state: 'approved', certificate };
     for (const { proposal } of open)
-      if (proposal.proposal.kind === kind && changeKey(proposal.proposal) === change && endsSoon(proposal.proposal, trust.configuration))
+      if (
+        proposal.proposal.kind === action.kind &&
+        changeKey(proposal.proposal) === change &&
+        endsSoon(proposal.proposal, trust.configuration)
+      )
         return { state: 'open' };
     const { rejected, failed } = certificates.successions.failuresOf(change);
     return rejected ? { state: 'rejected' } : { state: 'none', failed };
+  }
+
+  #keyOf({ kind, subject, payload }: GuardedAction): string {
+    return changeKey({ kind, items: [{ subject, payloadDigest: payloadDigest(this.#parts.trust.hashes, payload) }] });
   }
 
   /** True if this node's policy approves the vote automatically. */
@@ -176,15 +190,12 @@ export class Opinions {
   }
 
   /**
-   * True if the vote is on an epoch with the same members, and none has lost its disk. A policy must not approve that:
-   * each client could use up the epochs of the cluster.
+   * A renewal needs no policy, because all members see in the log that it is due. No policy approves another one: each
+   * client could use up the epochs. An open eviction goes first, because the next epoch would make its vote void.
    */
-  #isNeedless({ proposal: { proposal }, payloads }: Instance): boolean {
-    const { trust, isRenewalDue } = this.#parts;
-    const [{ subject, payloadDigest: name } = { subject: '', payloadDigest: undefined }] = proposal.items;
-    const payload = name && payloads.get(name);
-    if (proposal.kind !== 'membership' || payload === undefined) return false;
-    return newcomersBy(trust, { kind: proposal.kind, subject }, payload)?.length === 0 && !isRenewalDue();
+  #wantsRenewal(): boolean {
+    const { open, isRenewalDue } = this.#parts;
+    return isRenewalDue() && [...open].every(({ proposal }) => proposal.proposal.kind !== 'evict');
   }
 
   /**

@@ -5,6 +5,7 @@ import type { EpochConfiguration } from '../byzantine/epoch.ts';
 import type { Proposal } from '../byzantine/proposal.ts';
 import { byzantineQuorum, faultTolerance } from '../byzantine/quorum.ts';
 import type { LogIndex, NodeId } from '../core/ids.ts';
+import { Pauses } from '../core/pauses.ts';
 import type { VoteRecord } from '../storage/store.ts';
 import { isLost, lostRecord } from './boot.ts';
 import type { VotePorts } from './context.ts';
@@ -24,8 +25,8 @@ interface VoteEpochsPorts {
   readonly autoApprove: readonly string[];
   /** True if, as far as this node knows, the other node is a learner that has caught up. */
   mayBecomeVoter(node: NodeId): boolean;
-  /** True if a voter lost its disk in this epoch, so that it votes again only in the next. */
-  isRenewalDue(): boolean;
+  /** The voters that lost their disks in this epoch, so that they vote again only in the next. */
+  lostIn(epoch: number): readonly NodeId[];
   /** Returns the newest epoch that this node has verified. */
   current(): EpochPlace;
   configurationOf(epoch: number): EpochConfiguration | undefined;
@@ -45,6 +46,9 @@ export class VoteEpochs {
   readonly #ports: VoteEpochsPorts;
   #held: HeldVotes;
   #votes: Voting | undefined;
+  /** A liar can pretend to lose its disk all the time, and a cluster has 10,000 epochs. */
+  readonly #losses = new Pauses(10_000, 24 * 3_600_000);
+  #dueEpoch: number | undefined;
 
   /** @throws Error if a stored record is malformed. */
   constructor(ports: VoteEpochsPorts, records: readonly VoteRecord[]) {
@@ -85,7 +89,7 @@ export class VoteEpochs {
     if (configuration.members.some(({ nodeId }) => nodeId === self)) {
       const hasLostStore = this.#ports.isRejoining();
       const mayBecomeVoter = (node: NodeId) => this.#ports.mayBecomeVoter(node);
-      const isRenewalDue = () => this.#ports.isRenewalDue();
+      const isRenewalDue = () => this.#isRenewalDue(configuration.epoch);
       const options = { self, configuration, from, configurationOf, autoApprove, mayBecomeVoter, isRenewalDue, hasLostStore };
       this.#votes = new Voting(options, votes, held);
       return;
@@ -100,6 +104,12 @@ export class VoteEpochs {
       for (const job of held.afterSave) job();
       return undefined;
     });
+  }
+
+  #isRenewalDue(epoch: number): boolean {
+    const nowMs = this.#ports.votes.clock.monotonicMs();
+    if (this.#dueEpoch !== epoch && this.#ports.lostIn(epoch).some((voter) => this.#losses.allows(voter, nowMs, 0))) this.#dueEpoch = epoch;
+    return this.#dueEpoch === epoch;
   }
 
   /** The new record of a node outside the epoch that the others have taken in again after it lost its disk. */

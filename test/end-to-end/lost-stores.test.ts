@@ -147,3 +147,27 @@ describe('end to end: a data directory that is put back from a copy', function (
     }
   });
 });
+
+describe('end to end: four voters whose disks are replaced one after the other', function () {
+  this.timeout(180_000);
+  let cluster: DevCluster;
+
+  before(async () => {
+    cluster = await DevCluster.up(4);
+  });
+  after(() => cluster.down());
+
+  it('vote again without anyone approving it', async () => {
+    await cluster.leader();
+    for (const node of [1, 2]) {
+      await cluster.dev('kill', node);
+      rmSync(join(cluster.directory, `node-${node}`, 'store'), { recursive: true });
+      expect((await cluster.dev('restart', node)).code).to.equal(0);
+
+      await until(`node-${node} to vote again`, async () => {
+        const status = await json(`${cluster.endpoints[node - 1]}/v1/status`);
+        return status?.['mayVote'] === true && status['lost'] === null ? true : undefined;
+      });
+    }
+  });
+});

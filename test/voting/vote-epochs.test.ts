@@ -64,7 +64,7 @@ class OneNode {
         self: self.nodeId,
         autoApprove: [],
         mayBecomeVoter: () => true,
-        isRenewalDue: () => false,
+        lostIn: () => [],
         current: () => this.place,
         configurationOf: (epoch) => [founding.configuration, next][epoch],
         isRejoining: () => this.isRejoining,
@@ -296,24 +296,6 @@ describe('node: changes of the members that are voted on', () => {
     }
   });
 
-  it('no policy approves a new epoch with the same members unless one has lost its disk', () => {
-    const { configuration } = new Electorate(4);
-    const change = changeTo(
-      configuration,
-      configuration.members.map(({ nodeId }) => nodeId),
-    );
-    const network = new VoteNetwork(4, { autoApprove: ['membership'] });
-    network.isRenewalDue = false;
-
-    const id = network.begin(0, { ...asked(change), timeoutMs: 60_000 });
-    const before = network.view(0, id)?.ballots;
-    network.isRenewalDue = true;
-    network.pass(2000);
-
-    expect(before).to.deep.equal([]);
-    expect(network.view(0, id)?.outcome).to.equal('approve');
-  });
-
   it('approves no second one by policy either, nor after the first was approved', () => {
     const network = new VoteNetwork(4, { autoApprove: ['membership'] });
 
@@ -364,3 +346,53 @@ const impossible: readonly Partial<GuardedAction>[] = [
   { subject: 'epoch:2' },
   { kind: 'evict' },
 ];
+
+describe('A renewal of the epoch', () => {
+  const voters = founding.configuration.members.map(({ nodeId }) => nodeId);
+
+  /** Opens the vote on a renewal. Returns a function that says how it has ended after some time. */
+  function renewal(network: VoteNetwork): (ms: number) => string | undefined {
+    const id = network.begin(0, { ...asked(changeTo(network.node(0).configuration, voters)), timeoutMs: 3_600_000 });
+    return (ms) => {
+      network.pass(ms);
+      return network.view(0, id)?.outcome ?? undefined;
+    };
+  }
+
+  it('is approved without people or policies once a voter has lost its disk', () => {
+    const network = new VoteNetwork(4);
+    network.lost = voters.slice(3);
+
+    expect(renewal(network)(100)).to.equal('approve');
+  });
+
+  it('is approved by no policy while no voter has lost its disk', () => {
+    expect(renewal(new VoteNetwork(4, { autoApprove: ['membership'] }))(3000)).to.equal(undefined);
+  });
+
+  it('waits longer each time for the same voter, but not for another one', () => {
+    const network = new VoteNetwork(4);
+    const seconds = [3, 3, 3, 2].map((voter) => {
+      network.lost = voters.slice(voter, voter + 1);
+      const after = renewal(network);
+      let waited = 0;
+      while (after(1000) === undefined) waited++;
+      network.enter([]);
+      return Math.round(waited / 10) * 10;
+    });
+
+    expect(seconds).to.deep.equal([0, 10, 20, 0]);
+  });
+
+  it('waits for an open eviction, which it would make void', () => {
+    const network = new VoteNetwork(4);
+    const eviction = network.begin(1, asked(changeTo(founding.configuration, voters.slice(0, 3))));
+    network.lost = voters.slice(3);
+
+    const after = renewal(network);
+    const early = after(3000);
+    network.castAll([0, 1, 2], eviction, 'reject');
+
+    expect([early, after(2000)]).to.deep.equal([undefined, 'approve']);
+  });
+});

@@ -170,8 +170,8 @@ export class VoteNetwork {
   readonly framesFrom: number[];
   /** Nodes that are not learners, or have not caught up. */
   readonly strangers = new Set<NodeId>();
-  /** A member has lost its disk in this epoch. */
-  isRenewalDue = true;
+  /** The members that have lost their disks in this epoch. */
+  lost: readonly NodeId[] = [];
   /** Learners that can't be reached. */
   readonly gone = new Set<NodeId>();
   readonly fatal: Error[] = [];
@@ -216,7 +216,7 @@ export class VoteNetwork {
         self: node.id,
         autoApprove,
         mayBecomeVoter: (other) => !this.strangers.has(other),
-        isRenewalDue: () => this.isRenewalDue,
+        lostIn: () => this.lost,
         current: () => ({ configuration: node.configuration, from: node.configuration.epoch }),
         configurationOf: (epoch) => (epoch === node.configuration.epoch ? node.configuration : this.#configurations[epoch]),
         isRejoining: () => hasLostStore,

@@ -47,7 +47,7 @@ export function securityChecks(views: readonly MemberView[], open: readonly stri
   const renewal =
     voters.length < 4
       ? `run \`quorate member demote ${first}\`, then \`quorate member promote ${first}\`, which begins a new epoch`
-      : 'wait until the members have been renewed, or approve that vote; see docs/byzantine.md';
+      : 'start the voters that are down, or approve the open `membership` vote; see docs/byzantine.md';
   const elsewhere = voters.filter((view) => !isLoopback(hostOf(view)));
   const shared = [...new Set(elsewhere.map(hostOf))].flatMap((host) => {
     const there = elsewhere.filter((view) => hostOf(view) === host).map(({ name }) => name);

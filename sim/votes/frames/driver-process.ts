@@ -112,7 +112,7 @@ export class DriverProcess {
         self: this.nodeId,
         autoApprove: [],
         mayBecomeVoter: () => true,
-        isRenewalDue: () => false,
+        lostIn: () => [],
         current: () => ({ configuration: configurationOf(this.#epoch), from: this.#epoch }),
         configurationOf,
         isRejoining: () => this.hasLostStore,

@@ -109,6 +109,12 @@ export function successorBy(
   return kind === action.kind && subject === action.subject && payload === action.payload ? next : undefined;
 }
 
+/** The next epoch after a renewal, which leaves the members as they are. */
+export function sameMembersAfter(rules: Pick<EpochRules, 'hashes' | 'keyOf'>, current: EpochConfiguration): EpochConfiguration | undefined {
+  const members = current.members.map(({ nodeId }) => nodeId);
+  return nextConfiguration(rules, current, members);
+}
+
 function membersIn(payload: string): readonly NodeId[] | undefined {
   let value: unknown;
   try {

@@ -7,6 +7,7 @@ import {
   linkFlawText,
   type LinkFlaw,
   nextConfiguration,
+  sameMembersAfter,
   successionAction,
 } from '../../byzantine/certificates/epoch-chain.ts';
 import { encodeConfiguration, decodeConfiguration } from '../../byzantine/encoding/encoding.ts';
@@ -258,7 +259,7 @@ export class Guard {
     const { current } = this;
     if (this.#place === undefined || !this.isGuarded) return undefined;
     if (this.#renewal?.of !== current) {
-      const next = this.#renewed(current);
+      const next = sameMembersAfter(this.#rules, current);
       this.#renewal = { of: current, action: next && successionAction(current, next) };
     }
     return this.#renewal.action;
@@ -358,17 +359,9 @@ export class Guard {
   /** The next epoch, if the change leaves the members as they are and has their approval for that. */
   #renewalBy({ context }: ConfigurationChange, epoch: EpochConfiguration): EpochLink | undefined {
     if (context === '' || !isGuarded(this.#rules, epoch)) return undefined;
-    const configuration = this.#renewed(epoch);
+    const configuration = sameMembersAfter(this.#rules, epoch);
     const link = configuration && { configuration, certificate: bytesOf(context) };
     return link && checkLink(this.#rules, epoch, link) === undefined ? link : undefined;
-  }
-
-  #renewed(epoch: EpochConfiguration): EpochConfiguration | undefined {
-    return nextConfiguration(
-      this.#rules,
-      epoch,
-      epoch.members.map(({ nodeId }) => nodeId),
-    );
   }
 }
 

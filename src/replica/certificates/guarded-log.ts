@@ -44,10 +44,10 @@ export class GuardedLog {
   }
 
   /** Notes a voter that was taken in again after it lost its disk. */
-  onRejoin({ index, data }: Entry, { version, epochs }: ClusterState): void {
+  onRejoin({ data }: Entry, { version, epochs }: ClusterState): void {
     const { node, nonce } = decodeRejoin(data);
-    const members = this.#parts.guard?.configurationOf(epochs.current)?.members ?? [];
-    if (version > 1 && isCertainLoss(nonce) && members.some(({ nodeId }) => nodeId === node)) epochs.noteLoss(index);
+    const voter = this.#parts.guard?.configurationOf(epochs.current)?.members.find(({ nodeId }) => nodeId === node);
+    if (version > 1 && isCertainLoss(nonce) && voter !== undefined) epochs.noteLoss(voter.nodeId);
   }
 
   /** Enters the epoch that begins where the state has arrived, if there is one. */

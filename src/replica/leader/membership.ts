@@ -203,7 +203,7 @@ export class Membership {
   #renew(): void {
     const { raft, guard, approvalOf, applier } = this.#context;
     const { epochs } = applier.state;
-    const isDue = epochs.lossIndex > 0 && epochs.current === guard?.current.epoch;
+    const isDue = epochs.lost.length > 0 && epochs.current === guard?.current.epoch;
     const renewal = guard?.renewal;
     // Those that are still being repaired would miss the beginning.
     if (renewal === undefined || raft.configuration.voters.some((node) => this.#isRejoining(node))) return;

@@ -1,4 +1,4 @@
-import { agentId, type LogIndex, nodeId, taskId } from '../../core/ids.ts';
+import { agentId, type LogIndex, type NodeId, nodeId, taskId } from '../../core/ids.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { Registry } from '../../registry/registry.ts';
 import { frozenEntries } from '../../registry/former.ts';
@@ -69,7 +69,7 @@ interface View {
   readonly members: Iterable<MemberRecord>;
   readonly tokens: Iterable<readonly [hash: string, endTs: number]>;
   readonly epochs: Iterable<EpochRecord>;
-  readonly lossIndex: LogIndex;
+  readonly lost: Iterable<NodeId>;
   readonly decisions: Iterable<Decision>;
   readonly forgotten: Iterable<readonly [proposer: number, proposerSeq: number]>;
   readonly secrets: Iterable<Secret>;
@@ -108,7 +108,7 @@ export function writeRecords(parts: Parts, at: Moment): Iterable<SnapshotRecord>
 /** Tables that are small enough to be copied. */
 const smallOf = ({ epochs, decisions, secrets, tokens }: Parts) => ({
   epochs: [...epochs.all()],
-  lossIndex: epochs.lossIndex,
+  lost: epochs.lost,
   decisions: [...decisions.all()],
   forgotten: [...decisions.forgotten()],
   secrets: [...secrets.all()],
@@ -179,9 +179,9 @@ function* body(view: View, at: Moment): Generator<SnapshotRecord, void, undefine
   for (const [key, first] of view.idempotency) yield ['idempotent', key, first.fingerprint, first.ts, writeResult(first.result)];
 }
 
-function* epochsIn({ epochs, lossIndex }: View): Generator<SnapshotRecord> {
+function* epochsIn({ epochs, lost }: View): Generator<SnapshotRecord> {
   for (const { configuration, certificate } of epochs) yield ['epoch', configuration, certificate ?? null];
-  if (lossIndex > 0) yield ['loss', lossIndex];
+  for (const voter of lost) yield ['loss', voter];
 }
 
 function writeMember({ nodeId: id, name, http, peer, promote, labels, spare }: MemberRecord): SnapshotRecord {
@@ -289,7 +289,7 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
       epochs.add(readEpoch(fields));
       break;
     case 'loss':
-      epochs.noteLoss(fields.number());
+      epochs.noteLoss(nodeId(fields.text()));
       break;
     case 'decision':
       decisions.restore(readDecision(fields));
