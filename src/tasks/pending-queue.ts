@@ -16,6 +16,8 @@ const maxAdvance = 1_000;
 export const maxGroups = 5_000;
 /** Limit of remembered groups of which a task was assigned. */
 const maxServed = 256;
+/** Ended groups after which an absent reader's place is forgotten, or more if there are many groups. */
+const minEnded = 1024;
 
 /** Pending tasks that the same agents can do: one type, one swarm and one set of required capabilities. */
 export interface PendingGroup {
@@ -38,8 +40,13 @@ interface Group extends PendingGroup {
  */
 export class PendingQueue {
   readonly #groups = new Map<string, Group>();
-  /** The groups that are examined next. It also reaches those that are added meanwhile. */
-  #rest = this.#groups.values();
+  /**
+   * The groups that are examined next. It also reaches those that are added meanwhile. While it isn't read, as on a
+   * follower, it keeps all earlier tables of the map in memory.
+   */
+  #rest: Iterator<Group, undefined> | undefined;
+  /** Groups that have ended since it was read. */
+  #ended = 0;
   /** The group at which the last reader stopped. */
   #stoppedAt: Group | undefined;
   readonly #delayed = new SortedList<StoredTask>(byTurn);
@@ -70,8 +77,9 @@ export class PendingQueue {
   }
 
   #following(): Group {
-    const next = this.#rest.next();
-    if (next.done !== true) return next.value;
+    this.#ended = 0;
+    const next = this.#rest?.next().value;
+    if (next !== undefined) return next;
     this.#rest = this.#groups.values();
     return defined(this.#rest.next().value, 'there is a group to examine');
   }
@@ -91,7 +99,11 @@ export class PendingQueue {
     const group = defined(this.#groups.get(task.signature), 'a pending task is in the queue');
     assert(group.lanes.get(task.priority)?.delete(task) === true, 'a pending task is in the queue');
     group.size -= 1;
-    if (group.size === 0) this.#groups.delete(task.signature);
+    if (group.size > 0) return;
+    this.#groups.delete(task.signature);
+    if (++this.#ended <= minEnded + this.#groups.size) return;
+    this.#rest = undefined;
+    this.#stoppedAt = undefined;
   }
 
   /** Makes delayed tasks ready that have become due. */

@@ -1,0 +1,38 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { expect } from 'chai';
+import { taskId } from '../../src/core/ids.ts';
+import { PendingQueue } from '../../src/tasks/pending-queue.ts';
+import type { StoredTask } from '../../src/tasks/task.ts';
+import { newTask } from '../../src/state/commands/submit-task.ts';
+import { startTs, submission } from '../state/support.ts';
+
+const times = 200_000;
+const taskOf = (type: string): StoredTask => newTask({ index: 1, ts: startTs }, submission({ task: taskId(type), type }));
+
+function usedBytes(): number {
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc()');
+  return process.memoryUsage().heapUsed;
+}
+
+/** The bytes that each step leaves in the heap. */
+function keptBy(step: () => void): number {
+  const before = usedBytes();
+  for (let i = 0; i < times; i++) step();
+  return (usedBytes() - before) / times;
+}
+
+describe('tasks: memory of the queue', () => {
+  it('keeps nothing of tasks that come and go while no scheduler looks, as on a follower', () => {
+    const [queue, task] = [new PendingQueue(), taskOf('build')];
+
+    const kept = keptBy(() => {
+      queue.add(task, startTs);
+      queue.remove(task);
+    });
+
+    expect(kept).to.be.lessThan(10);
+    expect([...queue.groups()]).to.deep.equal([]);
+  });
+});
