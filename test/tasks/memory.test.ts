@@ -35,4 +35,14 @@ describe('tasks: memory of the queue', () => {
     expect(kept).to.be.lessThan(10);
     expect([...queue.groups()]).to.deep.equal([]);
   });
+
+  it('keeps nothing of assignments after hundreds of kinds of tasks were assigned', () => {
+    const [queue, task] = [new PendingQueue(), taskOf('build')];
+    for (let i = 0; i < 300; i++) queue.onAssigned(taskOf(`type-${i}`));
+
+    const kept = keptBy(() => queue.onAssigned(task));
+
+    expect(kept).to.be.lessThan(10);
+    expect(queue.served()).to.deep.equal([]);
+  });
 });
