@@ -345,7 +345,7 @@ export class ClientConnection {
   /** A broadcast to all agents of one client may be more than it may leave unread. */
   #withMessages(id: number, answer: unknown): unknown {
     const bytes = sizeOf(answer);
-    return bytes < beatBytes ? answer : this.#replies.inTurn(id, () => [answer, bytes], bytes);
+    return bytes < beatBytes ? answer : this.#replies.messagesInTurn(id, answer, bytes);
   }
 
   #openSession(nonce: string): Promise<number> {

@@ -28,6 +28,8 @@ export class Replies {
   /** Requests, by id, whose large reply is built once the client has read earlier ones. `bytes`: limit of its size. */
   readonly #waiting = new TransientMap<number, { readonly build: (isWanted: boolean) => void; readonly bytes: number }>();
   #isPausing = false;
+  /** Number of waiting replies that have messages to agents. Those are in memory already. */
+  #withMessages = 0;
   /** Messages that the client has not read. */
   #unsent = 0;
   #isStuck = false;
@@ -44,8 +46,8 @@ export class Replies {
     return this.#socket.readyState === this.#socket.OPEN;
   }
 
-  /** True if several large replies could be sent now. */
-  readonly hasRoom = (): boolean => this.isOpen && !this.#isPausing && this.#room.fits(maxAheadBytes);
+  /** True if it can take messages to agents. Other replies that wait don't matter: a busy client always has some. */
+  readonly hasRoom = (): boolean => this.isOpen && this.#withMessages === 0 && this.#room.fits(maxAheadBytes);
 
   /** True if messages were unread at the last call, and the client has read none since. */
   checkStuck(): boolean {
@@ -77,6 +79,14 @@ export class Replies {
       this.#waiting.set(id, { build, bytes: maxBytes });
       return this.#isPausing ? undefined : this.#pause();
     });
+  }
+
+  /** The same for a large answer to heartbeats. While it waits, there is no room for more messages. */
+  messagesInTurn(id: number, answer: unknown, bytes: number): unknown {
+    const value = this.inTurn(id, () => [answer, bytes], bytes);
+    if (!(value instanceof Promise)) return value;
+    this.#withMessages++;
+    return value.finally(() => this.#withMessages--);
   }
 
   /** The client no longer wants the reply to a request. */

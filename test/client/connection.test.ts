@@ -199,6 +199,37 @@ describe('api: stream', () => {
     other.close();
   });
 
+  it('tells an agent a broadcast while other large replies of its client wait', async () => {
+    const cluster = new MemoryCluster();
+    const other = cluster.client();
+    const client = new RawClient(cluster);
+    const { generation } = await cluster.outcome(other.agents.register({ id: 'a', capabilities: [] }));
+    cluster.broadcast('pause');
+    await client.ask(...Array.from({ length: 1000 }, (_, i): StreamRequest => [i + 2, 'status']));
+
+    const [answer] = await client.ask([1, 'beat', 'a', generation, {}]);
+
+    expect(answer?.[2]).to.deep.include({ commands: [{ type: 'message', swarm: 's', message: 'pause' }] });
+    other.close();
+  });
+
+  it('takes no more messages for a client that has not read those that were taken', async () => {
+    const cluster = new MemoryCluster();
+    const other = cluster.client();
+    const client = new RawClient(cluster);
+    const { generation } = await cluster.outcome(other.agents.register({ id: 'a', capabilities: [] }));
+    for (let i = 0; i < 2; i++) cluster.broadcast('x'.repeat(60_000));
+    await client.ask([1, 'status']);
+    Object.defineProperty(cluster.nodes[0]?.sockets[0], 'bufferedAmount', { get: () => 5 * 2 ** 20 });
+
+    const [first] = await client.ask([2, 'beat', 'a', generation, {}]);
+    const [second] = await client.ask([3, 'beat', 'a', generation, {}]);
+
+    expect(first).to.deep.equal([]);
+    expect(second?.[2]).to.deep.include({ commands: [] });
+    other.close();
+  });
+
   it('makes thousands of statuses bit by bit, and closes on a flood of requests', async () => {
     const cluster = new MemoryCluster();
     const client = new RawClient(cluster);

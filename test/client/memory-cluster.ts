@@ -219,13 +219,13 @@ export class MemoryCluster implements Surroundings {
         await admit('read');
         return { index: this.state.index, term: 1, ageMs: 0 };
       },
-      heartbeat: async (agent, generation) => {
+      heartbeat: async (agent, generation, _report, { hasRoom = () => true } = {}) => {
         await admit('beat');
         this.#registered(agent, generation);
         const cancelled = [...this.state.tasks.assignedTo(agent)].filter(({ state }) => state === 'cancelling');
         return {
           ttlMs: 10_000,
-          commands: [...cancelled.map(({ id }) => ({ type: 'cancel', taskId: id })), ...this.#messages.splice(0, 1)],
+          commands: [...cancelled.map(({ id }) => ({ type: 'cancel', taskId: id })), ...this.#messages.splice(0, hasRoom() ? 1 : 0)],
         };
       },
       taskHeartbeat: async (id, fence, progress) => {
