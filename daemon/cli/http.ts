@@ -1,8 +1,9 @@
 import * as z from 'zod';
-import { Http as ClientHttp, HttpError, isDistrust, type Method, type RequestOptions, type ServerEvent } from '../../src/client/http.ts';
+import { Http as ClientHttp, HttpError, type Method, type RequestOptions, type ServerEvent } from '../../src/client/http.ts';
 import { type HttpsOptions, secureFetch } from '../../src/client/secure-fetch.ts';
 import { pause as pauseBy } from '../../src/client/timers.ts';
 import { systemTimers } from '../../src/core/system-time.ts';
+import { isDistrust } from '../../src/core/connect-errors.ts';
 import { adviceOf, CliError, exitCodeOf, interrupted } from './errors.ts';
 
 /** A failed request: an answer other than 2xx, or no answer. */

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../src/core/ids.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { Replica } from '../../src/replica/replica.ts';
-import { isJoint } from '../../src/raft/configuration.ts';
+import { isJoint, isVoter } from '../../src/raft/configuration.ts';
 import { type ConfigurationChange, leaveJoint, type MemberChange } from '../../src/raft/configuration-change.ts';
 import type { Configuration } from '../../src/raft/messages.ts';
 import type { EventQueue } from '../event-queue.ts';
@@ -96,6 +96,7 @@ export class Operator {
 
   /** Asks the leader to promote the node once it has caught up. */
   #letPromote(replica: Replica, node: NodeId): void {
+    if (!isVoter(replica.raft.configuration, replica.id)) return;
     const member = { nodeId: node, name: String(node), http: `http://${node}:1`, peer: `${node}:2`, promote: true };
     replica.requests.submit({ op: 'PutMember', member }, undefined, patienceMs, () => {});
   }

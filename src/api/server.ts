@@ -10,6 +10,7 @@ import { type Subject, subjectOf } from '../state/rights.ts';
 import { anyAnswer } from './answers.ts';
 import { type BrowserGuard, browserGuard, type BrowserRules } from './access.ts';
 import { Access, type AccessRules, anyone, bearerOf, type Caller } from './callers.ts';
+import { byVoter } from './by-voter.ts';
 import { backlog, clientServer, closeServer, refuseBroken, renewTls, sourceOf, type Tls } from './client-port.ts';
 import { FirstAnswers } from './first-answers.ts';
 import { maxBodyBytes, OpenRequests, smallBodyBytes } from './open-requests.ts';
@@ -69,9 +70,11 @@ function routesOf(
   node: NodeService,
   { diagnostics, onLeft, hasOpenMetrics }: Pick<ApiOptions, 'diagnostics' | 'onLeft' | 'hasOpenMetrics'>,
 ): readonly Route[] {
+  // The leader takes such changes from voters only.
+  const administered = (each: Route): Route => (each.method === 'GET' || each.needs === 'operator' ? each : byVoter(node, each));
   const routes: Route[] = [
     ...nodeRoutes(node, diagnostics, hasOpenMetrics),
-    ...memberRoutes(node, onLeft),
+    ...memberRoutes(node, onLeft).map(administered),
     ...kvRoutes(node),
     ...agentRoutes(node),
     ...taskRoutes(node),
@@ -80,7 +83,7 @@ function routesOf(
     ...secretRoutes(node),
     ...eventRoutes(node),
     ...auditRoutes(node),
-    ...tokenRoutes(node),
+    ...tokenRoutes(node).map(administered),
   ];
   let document: Record<string, unknown> | undefined;
   routes.push(

@@ -1,3 +1,4 @@
+import { isDistrust, isUnconnected } from '../core/connect-errors.ts';
 import { codeOf, type Failure, failure, failureCode, type FailureCode, QuorateError } from '../core/errors.ts';
 import { Lane } from './lane.ts';
 import type { Surroundings } from './surroundings.ts';
@@ -268,7 +269,7 @@ export class Http {
     if (this.#options.signal?.aborted === true || ended?.code === 'aborted') return made('aborted', 'the caller aborted the request');
     const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
     const code = codeOf(cause);
-    if (ended === undefined && notConnected.has(code)) return made('unavailable', `no node answers at ${endpoint} (${code})`);
+    if (ended === undefined && isUnconnected(cause)) return made('unavailable', `no node answers at ${endpoint} (${code})`);
     if (ended === undefined && isDistrust(error))
       return made('unavailable', `the certificate of ${endpoint} is refused: ${messageOf(cause)}`);
     const isClosed = code === 'UND_ERR_SOCKET' || code === 'ECONNRESET' || code.startsWith('ERR_SSL');
@@ -313,31 +314,6 @@ function problemOf(endpoint: string, status: number, problem: unknown, isRead: b
   const said = [detail, title].find((each) => typeof each === 'string') ?? `the node answered with status ${status}`;
   return new HttpError(failure(failureCode(code), said, data), status, { sentCode: code });
 }
-
-/** The connection was refused or never established, so the request was certainly not executed. */
-const notConnected: ReadonlySet<string> = new Set([
-  'ECONNREFUSED',
-  'ENOTFOUND',
-  'EAI_AGAIN',
-  'EHOSTUNREACH',
-  'ENETUNREACH',
-  'UND_ERR_CONNECT_TIMEOUT',
-]);
-
-/** Reasons to refuse a node's certificate. The request is then never sent. */
-const distrust: ReadonlySet<string> = new Set([
-  'CERT_HAS_EXPIRED',
-  'CERT_NOT_YET_VALID',
-  'DEPTH_ZERO_SELF_SIGNED_CERT',
-  'ERR_TLS_CERT_ALTNAME_INVALID',
-  'SELF_SIGNED_CERT_IN_CHAIN',
-  'UNABLE_TO_GET_ISSUER_CERT',
-  'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
-  'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
-]);
-
-/** Whether a request failed because this client refuses the node's certificate. */
-export const isDistrust = (error: unknown): boolean => error instanceof Error && (distrust.has(codeOf(error)) || isDistrust(error.cause));
 
 /** A likely reason why a node closes a new connection at once. */
 const handshakeHint = (endpoint: string): string =>

@@ -2,7 +2,8 @@ import { createServer } from 'node:http';
 import { expect } from 'chai';
 import { route, type Route } from '../../src/api/route.ts';
 import { noQuery } from '../../src/api/schemas.ts';
-import { byVoter } from '../../src/api/routes/votes.ts';
+import { freePorts } from '../end-to-end/dev-cluster.ts';
+import { byVoter } from '../../src/api/by-voter.ts';
 
 describe('api: a node that has no part in votes', () => {
   const own = route({
@@ -20,12 +21,13 @@ describe('api: a node that has no part in votes', () => {
   const voter = createServer((request, response) => {
     asked.push(`${request.method} ${request.url}`);
     bearer = request.headers.authorization;
+    if (request.headers['idempotency-key'] === 'breaks') return void response.destroy();
     if (isEndless) {
       const send = (): unknown => response.destroyed || response.write(Buffer.alloc(2 ** 20), send);
       send();
       return;
     }
-    response.writeHead(201, { 'content-type': 'text/plain' }).end('a vote');
+    response.writeHead(201, { 'content-type': 'text/plain', 'quorate-index': '7' }).end('a vote');
   });
   let http: string;
 
@@ -43,11 +45,16 @@ describe('api: a node that has no part in votes', () => {
     const node = { votes: undefined, status: () => ({ members, leader: null }) } as never;
     const request = { method, url: '/v1/votes?limit=1', body: method === 'GET' ? undefined : {} };
     const rest = { header: (name: string) => headers[name], reply: () => ({ request }), signal: new AbortController().signal } as never;
-    return byVoter(node, own).handle({ params: {}, query: {}, body: undefined }, rest);
+    return byVoter(node, own, () => false).handle({ params: {}, query: {}, body: undefined }, rest);
   }
 
   it('gives the answer of a voter', async () => {
-    expect(await ask('POST', [http])).to.deep.equal({ status: 201, contentType: 'text/plain', body: 'a vote' });
+    expect(await ask('POST', [http])).to.deep.equal({
+      status: 201,
+      headers: { 'quorate-index': '7' },
+      contentType: 'text/plain',
+      body: 'a vote',
+    });
     expect(asked.at(-1)).to.equal('POST /v1/votes?limit=1');
   });
 
@@ -61,10 +68,14 @@ describe('api: a node that has no part in votes', () => {
   });
 
   it('asks the next voter when one is away, but repeats no write', async () => {
-    const away = 'http://127.0.0.1:1';
+    const away = `http://127.0.0.1:${await freePorts(1)}`;
+    const breaks = { 'idempotency-key': 'breaks' };
 
     expect(await ask('GET', [away, http])).to.include({ status: 201 });
-    expect(await Promise.resolve(ask('POST', [away, http])).catch((error: unknown) => error)).to.include({ code: 'outcome_unknown' });
+    expect(await ask('POST', [away, http])).to.include({ status: 201 });
+    expect(await Promise.resolve(ask('POST', [http, http], breaks)).catch((error: unknown) => error)).to.include({
+      code: 'outcome_unknown',
+    });
     expect(await Promise.resolve(ask('GET', [away])).catch((error: unknown) => error)).to.include({ code: 'unavailable' });
   });
 

@@ -1,6 +1,9 @@
 import { expect } from 'chai';
 import { joinRequest, readJoinToken } from '../../src/node/join-token.ts';
-import { post, quorate } from '../end-to-end/dev-cluster.ts';
+import type { Command } from '../../src/state/commands.ts';
+import { encodeSessionCommand } from '../../src/wire/commands.ts';
+import { encodeFrame } from '../../src/wire/frames.ts';
+import { json, post, quorate, until } from '../end-to-end/dev-cluster.ts';
 import { AttackedCluster } from './attacked-cluster.ts';
 import { Attacker } from './attacker.ts';
 import { entriesOf, heartbeat, largest, snapshotOf } from './lies.ts';
@@ -48,6 +51,53 @@ describe('attacks: a learner with a join token', function () {
     learner.raft(snapshotOf(learner, [learner.identity.nodeId]), snapshotOf(learner, learner.others.slice(0, 1)));
 
     for (const status of await cluster.goOn()) expect(status['appliedIndex']).to.be.lessThan(index + 1000);
+  });
+
+  it('does not administer the cluster', async () => {
+    const [victim] = learner.others;
+    if (victim === undefined) throw new Error('there is a victim');
+    const { term } = learner;
+    const commands: Command[] = [
+      {
+        op: 'PutMember',
+        member: {
+          nodeId: victim,
+          name: 'elsewhere',
+          http: 'http://127.0.0.1:1',
+          peer: '127.0.0.1:1',
+          promote: false,
+          labels: undefined,
+          spare: undefined,
+        },
+      },
+      {
+        op: 'CreateToken',
+        token: 'mine',
+        hash: 'a'.repeat(64),
+        scopes: ['admin'],
+        agents: undefined,
+        swarm: undefined,
+        keys: undefined,
+        ttlMs: undefined,
+      },
+      { op: 'PutKey', key: 'heard', value: '1', ifVersion: undefined },
+    ];
+    const questions = learner.others.map((from, id) => ({ id, question: { kind: 'transfer', from, to: undefined } as const }));
+    const [{ appliedIndex } = {}] = await cluster.goOn();
+    // The id of a session is the index of its opening, so one of these is the session of the write above.
+    const forwarded = Array.from({ length: Number(appliedIndex) }, (_, before) =>
+      commands.map((command, i) =>
+        encodeSessionCommand({ session: before + 1, seq: 1000 + i, acked: 999 + i, idempotencyKey: undefined, command }),
+      ),
+    );
+
+    learner.send(encodeFrame(learner.clusterTag, { kind: 'forward', commands: forwarded.flat() }));
+    learner.send(encodeFrame(learner.clusterTag, { kind: 'ask', questions }));
+
+    await until('its write', async () => (await json(`${cluster.urls()[0]}/v1/kv/heard`))?.['value']);
+    expect(JSON.stringify(await json(`${cluster.urls()[0]}/v1/tokens`))).not.to.contain('mine');
+    expect(JSON.stringify(await cluster.goOn())).not.to.contain('elsewhere');
+    expect(learner.term).to.equal(term);
   });
 
   it('does not take over the addresses of a member', async () => {

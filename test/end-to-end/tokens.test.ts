@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -73,6 +74,30 @@ describe('end to end: a cluster that asks for tokens', function () {
     await ended;
 
     expect(String(said)).to.contain('agent judge registered');
+  });
+
+  it("is administered through a learner with an administrator's token, and not with that of the learner's operator", async () => {
+    const token = (await quorate('member', 'token', '--endpoints', url, '--token', admin())).stdout.trim();
+    const [port, own] = [await freePorts(2), join(directory, 'learner')];
+    const flags = ['--role', 'learner', '--auth', 'token', '--http-port', String(port), '--peer-port', String(port + 1)];
+    const learner = spawn(process.execPath, [executable, 'start', '--data-dir', own, '--join', url, '--token', token, ...flags], {
+      stdio: 'ignore',
+    });
+    const at = `http://127.0.0.1:${port}`;
+    const create = (as: string) => quorate('token', 'create', '--can', 'admin', '--endpoints', at, '--token', as);
+    try {
+      await until('the learner to serve', async () =>
+        (await fetch(`${at}/readyz`).catch(() => undefined))?.ok === true ? true : undefined,
+      );
+      const [byAdmin, byOperator] = [await create(admin()), await create(readFileSync(join(own, 'operator.token'), 'utf8').trim())];
+      const listed = await quorate('token', 'list', '--endpoints', at, '--token', byAdmin.stdout.trim());
+
+      expect(listed.code, byAdmin.stderr).to.equal(0);
+      expect(byOperator).to.include({ code: 7 });
+    } finally {
+      learner.kill('SIGKILL');
+      await once(learner, 'exit');
+    }
   });
 
   it('is the only kind that others may reach, unless the operator insists', async () => {

@@ -219,6 +219,7 @@ describe('verify: as a part of other programs', () => {
     expect(Object.keys(Object(found)).toSorted()).to.deep.equal([
       'certificateVerifier',
       'decisionText',
+      'latestMembers',
       'verifyApproval',
       'verifyCertificate',
       'verifyEvidence',

@@ -1,18 +1,20 @@
 import { failure, QuorateError } from '../../core/errors.ts';
-import { tokenIdIn } from '../../node/client-token.ts';
 import type { Interruption, NodeService, VoteService } from '../../node/service.ts';
 import { certificateDocument, type CertificateDocument, type DecidedItem, evidenceDocument } from '../../verify/document.ts';
 import type { OpenedVote, VoteState, VoteView } from '../../voting/vote-views.ts';
 import { evidenceAnswer, openedVotesAnswer, voteAnswer, votesAnswer } from '../answers.ts';
-import { bearerOf } from '../callers.ts';
-import { route, type Route, type RouteAnswer } from '../route.ts';
+import { byVoter } from '../by-voter.ts';
+import { route, type Route } from '../route.ts';
 import { ballotBody, noQuery, viewQuery, type VoteBody, voteParams, voteQuery, votesBody, votesQuery } from '../schemas.ts';
 import { fitting } from '../views.ts';
 
 /** How long to wait for other nodes to report a vote that this node doesn't know. */
 const seekMs = 500;
 
-export const voteRoutes = (node: NodeService): Route[] => [...sharedRoutes(node).map((each) => byVoter(node, each)), ballotRoute(node)];
+export const voteRoutes = (node: NodeService): Route[] => [
+  ...sharedRoutes(node).map((each) => byVoter(node, each, () => node.votes !== undefined)),
+  ballotRoute(node),
+];
 
 /** Any voter can answer these. */
 const sharedRoutes = (node: NodeService): Route[] => [
@@ -194,61 +196,3 @@ const shown = ({ payload, ...view }: Omit<VoteView, 'certificate'>) => ({
 /** A string is encoded as it is, so that a file can be voted on unchanged; any other value is encoded as JSON. */
 const bytesOf = (payload: unknown): Uint8Array =>
   payload === undefined ? new Uint8Array(0) : new TextEncoder().encode(typeof payload === 'string' ? payload : JSON.stringify(payload));
-
-/** Longest answer of another voter to pass on: more than any honest one gives. */
-const maxPassedBytes = 64 * 1024 * 1024;
-
-/** The text of a voter's answer. A dishonest one may send without end. */
-async function textOf({ body }: Response): Promise<string> {
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of body ?? []) {
-    bytes += chunk.length;
-    if (bytes > maxPassedBytes) throw new Error(`the answer is longer than ${maxPassedBytes} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks).toString();
-}
-
-/** Header of a forwarded request. The receiver must not forward it again. */
-const passedOn = 'quorate-passed-on';
-
-/** Wraps a route so that a node that doesn't vote forwards the request to a voter. */
-export const byVoter = (node: NodeService, given: Route): Route => ({
-  ...given,
-  handle(parts, rest) {
-    return node.votes === undefined && rest.header(passedOn) === undefined ? askVoters(node, rest) : given.handle(parts, rest);
-  },
-});
-
-async function askVoters(node: NodeService, { header, reply, signal }: Parameters<Route['handle']>[1]): Promise<RouteAnswer> {
-  const { method, url, body } = reply().request;
-  const { members, leader } = node.status();
-  const voters = members
-    .filter(({ voter }) => voter)
-    .toSorted((a, b) => Number(b.nodeId === leader?.nodeId) - Number(a.nodeId === leader?.nodeId));
-  // With the operator's token, a dishonest voter could cast this node's ballots once it votes.
-  const isClients = tokenIdIn(bearerOf(header('authorization')) ?? '') !== undefined;
-  const own = ['idempotency-key', ...(isClients ? ['authorization'] : [])].flatMap((name) => {
-    const value = header(name);
-    return value === undefined ? [] : [[name, value]];
-  });
-  const abort = new AbortController();
-  signal.addEventListener('abort', () => abort.abort());
-  const headers = { [passedOn]: '1', 'content-type': 'application/json', ...Object.fromEntries(own) };
-  for (const { http } of voters) {
-    try {
-      const answer = await fetch(`${http}${url}`, {
-        method,
-        headers,
-        signal: abort.signal,
-        ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-      });
-      return { status: answer.status, contentType: answer.headers.get('content-type') ?? '', body: await textOf(answer) };
-    } catch (error) {
-      // The request may have been executed. Only the client knows whether it is safe to repeat.
-      if (method !== 'GET') throw new QuorateError(failure('outcome_unknown', `the voter at ${http} did not answer`), { cause: error });
-    }
-  }
-  throw new QuorateError(failure('unavailable', 'this node does not take part in votes, and no voter answers; use another node'));
-}

@@ -14,6 +14,7 @@ import type { TaskProgress } from '../task-progress.ts';
 import { Enactments } from './enactments.ts';
 import { type DutiesParts, LeaderDuties } from './leader-duties.ts';
 import { Membership } from './membership.ts';
+import { refusalOfSender } from '../senders.ts';
 import { auditCommand, Upgrade } from './upgrade.ts';
 
 export interface LeaderParts {
@@ -110,7 +111,9 @@ export class Leader {
     const { outbox, turns, applier } = this.#context;
     const { questions, snapshots } = this.#parts;
     const respond = (reply: Reply): void => (from === this.#context.id ? questions.onReply(id, reply) : outbox.reply(from, id, reply));
-    if (question.kind === 'members' || question.kind === 'transfer') this.#membership.answer(from, question, nowMs, respond);
+    const refusal = refusalOfSender(this.#context, from, question);
+    if (refusal !== undefined) respond({ kind: 'failure', failure: refusal });
+    else if (question.kind === 'members' || question.kind === 'transfer') this.#membership.answer(from, question, nowMs, respond);
     else if (question.kind === 'upgrade') this.#upgrade.answer(question, from, nowMs, respond);
     else if (question.kind === 'enact') this.#enactments.answer(question, respond);
     else if (question.kind !== 'state') this.#duties.answer(question, from, id, applier.state, nowMs, respond);

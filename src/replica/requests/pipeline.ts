@@ -9,6 +9,7 @@ import { commandChecksum, decodeSessionCommand, encodeEntry, encodeSessionComman
 import { maxCommandsPerEntry, maxEntryBytes } from '../../wire/limits.ts';
 import { maxRelayedBytes } from '../../wire/partition.ts';
 import type { Context } from '../context.ts';
+import { mayForward } from '../senders.ts';
 import { Budgets, prices } from '../../intake/budgets.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import { FairQueue } from '../../intake/fair-queue.ts';
@@ -252,8 +253,7 @@ export class Pipeline {
     if (raft.role !== 'leader') return true;
     if (budgets.isOverdrawn || !this.#queue.fits(from, bytes.length)) return false;
     const command = decodeSessionCommand(bytes);
-    // Without a session, a follower may only open one. All other such commands are the leader's own.
-    if (command instanceof Flaw || (command.session === 0 && command.command.op !== 'OpenSession')) {
+    if (command instanceof Flaw || !mayForward(this.#context, from, command)) {
       budgets.blame();
       return false;
     }

@@ -1,0 +1,71 @@
+import { isDistrust, isUnconnected } from '../core/connect-errors.ts';
+import { failure, QuorateError } from '../core/errors.ts';
+import { tokenIdIn } from '../node/client-token.ts';
+import type { NodeService } from '../node/service.ts';
+import { bearerOf } from './callers.ts';
+import type { Route, RouteAnswer } from './route.ts';
+
+/** Longest answer of another voter to pass on: more than any honest one gives. */
+const maxPassedBytes = 64 * 1024 * 1024;
+
+/** The text of a voter's answer. A dishonest one may send without end. */
+async function textOf({ body }: Response): Promise<string> {
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of body ?? []) {
+    bytes += chunk.length;
+    if (bytes > maxPassedBytes) throw new Error(`the answer is longer than ${maxPassedBytes} bytes`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString();
+}
+
+/** Header of a forwarded request. The receiver must not forward it again. */
+const passedOn = 'quorate-passed-on';
+
+/** Wraps a route so that a node that doesn't vote forwards the request to a voter. */
+export const byVoter = (node: NodeService, given: Route, votes = () => !isLearner(node)): Route => ({
+  ...given,
+  handle(parts, rest) {
+    return !votes() && rest.header(passedOn) === undefined ? askVoters(node, rest) : given.handle(parts, rest);
+  },
+});
+
+function isLearner(node: NodeService): boolean {
+  const { members, nodeId } = node.status();
+  return members.some((member) => member.nodeId === nodeId && !member.voter);
+}
+
+async function askVoters(node: NodeService, { header, reply, signal }: Parameters<Route['handle']>[1]): Promise<RouteAnswer> {
+  const { method, url, body } = reply().request;
+  const { members, leader } = node.status();
+  const voters = members
+    .filter(({ voter }) => voter)
+    .toSorted((a, b) => Number(b.nodeId === leader?.nodeId) - Number(a.nodeId === leader?.nodeId));
+  // With the operator's token, a dishonest voter could cast this node's ballots once it votes.
+  const isClients = tokenIdIn(bearerOf(header('authorization')) ?? '') !== undefined;
+  const own = ['idempotency-key', ...(isClients ? ['authorization'] : [])].flatMap((name) => {
+    const value = header(name);
+    return value === undefined ? [] : [[name, value]];
+  });
+  const abort = new AbortController();
+  signal.addEventListener('abort', () => abort.abort());
+  const headers = { [passedOn]: '1', 'content-type': 'application/json', ...Object.fromEntries(own) };
+  for (const { http } of voters) {
+    try {
+      const answer = await fetch(`${http}${url}`, {
+        method,
+        headers,
+        signal: abort.signal,
+        ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+      });
+      const kept = Object.fromEntries([...answer.headers].filter(([name]) => name === 'quorate-index' || name === 'retry-after'));
+      return { status: answer.status, headers: kept, contentType: answer.headers.get('content-type') ?? '', body: await textOf(answer) };
+    } catch (error) {
+      // The request may have been executed. Only the client knows whether it is safe to repeat.
+      if (method !== 'GET' && !isUnconnected(error) && !isDistrust(error))
+        throw new QuorateError(failure('outcome_unknown', `the voter at ${http} did not answer`), { cause: error });
+    }
+  }
+  throw new QuorateError(failure('unavailable', 'this node does not vote, and no voter answers; use another node'));
+}

@@ -1,0 +1,30 @@
+import { codeOf } from './errors.ts';
+
+/** The connection was refused or never established, so the request was certainly not executed. */
+const notConnected: ReadonlySet<string> = new Set([
+  'ECONNREFUSED',
+  'ENOTFOUND',
+  'EAI_AGAIN',
+  'EHOSTUNREACH',
+  'ENETUNREACH',
+  'UND_ERR_CONNECT_TIMEOUT',
+]);
+
+/** Reasons to refuse a node's certificate. The request is then never sent. */
+const distrust: ReadonlySet<string> = new Set([
+  'CERT_HAS_EXPIRED',
+  'CERT_NOT_YET_VALID',
+  'DEPTH_ZERO_SELF_SIGNED_CERT',
+  'ERR_TLS_CERT_ALTNAME_INVALID',
+  'SELF_SIGNED_CERT_IN_CHAIN',
+  'UNABLE_TO_GET_ISSUER_CERT',
+  'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
+  'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
+]);
+
+/** Whether a request failed because no connection was made. */
+export const isUnconnected = (error: unknown): boolean =>
+  error instanceof Error && (notConnected.has(codeOf(error)) || isUnconnected(error.cause));
+
+/** Whether a request failed because this client refuses the node's certificate. */
+export const isDistrust = (error: unknown): boolean => error instanceof Error && (distrust.has(codeOf(error)) || isDistrust(error.cause));
