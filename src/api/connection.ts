@@ -92,10 +92,8 @@ export class ClientConnection {
   readonly #sessions = new Set<number>();
   #opens = 0;
   readonly #subscriptions = new Map<number, () => void>();
-  /** Agents that used this connection, with their generations. */
-  readonly #agents = new Map<AgentId, number>();
-  /** Functions that stop listening for the agents' messages. */
-  readonly #endings: (() => void)[] = [];
+  /** Agents that use this connection, each with a function that stops listening for its messages. */
+  readonly #agents = new Map<AgentId, { generation: number; readonly end: () => void }>();
   /** The leader that the client was last told of; null: there is none. */
   #leader: NodeId | null | undefined;
   #isHeard = true;
@@ -131,12 +129,12 @@ export class ClientConnection {
     this.#inbox.length = 0;
     for (const wait of this.#requests.values()) wait?.abort();
     for (const unsubscribe of this.#subscriptions.values()) unsubscribe();
-    for (const end of this.#endings) end();
+    for (const { end } of this.#agents.values()) end();
     this.#room.requests.leave();
     this.#room.messages.leave();
     // A worker that has a task renews it at once. The answers with the others may not have arrived.
     for (const agent of this.#agents.keys()) this.#node.takeBack(agent);
-    if (code !== goodbye) for (const [agent, generation] of this.#agents) this.#node.onConnectionLost(agent, generation);
+    if (code !== goodbye) for (const [agent, { generation }] of this.#agents) this.#node.onConnectionLost(agent, generation);
   }
 
   /** Disconnects a client that vanished or reads no replies, and shows the client that this node is alive. */
@@ -151,6 +149,7 @@ export class ClientConnection {
     }
     this.#isHeard = false;
     this.#opens = 0;
+    this.#forgetAgents();
     this.#socket.ping();
     this.#sayHello();
     this.#endPings = this.#timers.after(pingMs, () => this.#ping());
@@ -375,11 +374,22 @@ export class ClientConnection {
   #speaksFor(agent: AgentId, generation: number): void {
     // The client may have left before its request came this far.
     if (!this.#replies.isOpen) return;
-    if (!this.#agents.has(agent)) {
-      if (this.#agents.size >= maxAgents || !this.#room.requests.take(agentBytes)) return;
-      this.#endings.push(this.#node.onMessage(agent, () => this.#replies.send([0, 'beat', agent])));
+    const known = this.#agents.get(agent);
+    if (known !== undefined) known.generation = generation;
+    else if (this.#agents.size < maxAgents && this.#room.requests.take(agentBytes))
+      this.#agents.set(agent, { generation, end: this.#node.onMessage(agent, () => this.#replies.send([0, 'beat', agent])) });
+  }
+
+  /** Forgets agents that have left or are down: a client may start agents under new names for months. */
+  #forgetAgents(): void {
+    for (const [agent, { generation, end }] of this.#agents) {
+      const { registry, index } = this.#node.state();
+      // This node may have yet to apply the registration.
+      if (generation > index || (registry.get(agent)?.state ?? 'down') !== 'down') continue;
+      end();
+      this.#agents.delete(agent);
+      this.#room.requests.free(agentBytes);
     }
-    this.#agents.set(agent, generation);
   }
 
   #unsubscribe(id: number): void {

@@ -410,6 +410,22 @@ describe('api: stream', () => {
     expect(cluster.listeners).to.equal(0);
   });
 
+  it('listens no longer for agents that have left or are down, while their client stays', async () => {
+    const cluster = new MemoryCluster();
+    const client = cluster.client();
+    for (const id of ['left', 'down', 'stays']) {
+      const { generation } = await cluster.outcome(client.agents.register({ id, capabilities: [] }));
+      await cluster.outcome(client.agents.heartbeat(id, generation));
+      if (id === 'left') await cluster.outcome(client.agents.deregister(id));
+      if (id === 'down') cluster.apply({ op: 'AgentsDown', agents: [{ agent: agentId(id), generation }] });
+    }
+
+    await cluster.run(20_000);
+
+    expect(cluster.listeners).to.equal(1);
+    client.close();
+  });
+
   it('listens for no agent whose client left before the node knew the registration', async () => {
     const cluster = new MemoryCluster(1);
     const client = new RawClient(cluster);
