@@ -119,10 +119,13 @@ export class Worker {
     });
     const beat = (): void => void this.#beat();
     const stops = [this.#client.beats.join(this.#heartbeatMs / 2, beat), this.#client.agents.onCalled(this.#agent.id, beat)];
+    // Not the option `signal` of a listener: after a garbage collection, Node.js 20 removes only the newest such one.
+    const abandon = (): void => this.#abandon();
+    this.#client.closed.addEventListener('abort', abandon);
     this.#ended.signal.addEventListener('abort', () => {
       for (const stop of stops) stop();
+      this.#client.closed.removeEventListener('abort', abandon);
     });
-    this.#client.closed.addEventListener('abort', () => this.#abandon(), { signal: this.#ended.signal });
     void this.#claimLoop();
   }
 
@@ -133,7 +136,8 @@ export class Worker {
   async drain({ deadlineMs = 10_000, signal }: { readonly deadlineMs?: number; readonly signal?: AbortSignal } = {}): Promise<void> {
     const endMs = this.#surroundings.now() + deadlineMs;
     const { id } = this.#agent;
-    signal?.addEventListener('abort', () => this.#wake(), { once: true });
+    const wake = (): void => this.#wake();
+    signal?.addEventListener('abort', wake);
     // Drain in the log first: a task assigned while the claim is being withdrawn would be lost on the way.
     const generation = this.#generation;
     if (generation > 0)
@@ -143,6 +147,7 @@ export class Worker {
     this.#wake();
     this.#runner.giveBack();
     await this.#allEnded(endMs, signal);
+    signal?.removeEventListener('abort', wake);
     this.#runner.giveUpAll('released');
     await this.#allEnded(this.#surroundings.now() + graceMs);
     this.#ended.abort();
