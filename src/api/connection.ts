@@ -28,7 +28,7 @@ import {
 } from './stream-requests.ts';
 import { EventFeed } from './stream-events.ts';
 import { Replies } from './stream-replies.ts';
-import { placeIn, type StreamPlace, streamRoom } from './stream-room.ts';
+import { pastBytes, placeIn, type StreamPlace, streamRoom } from './stream-room.ts';
 import { streamRefusal } from './text.ts';
 
 /** Limit on the unanswered requests of one connection: as many as one session may have in flight. */
@@ -407,7 +407,25 @@ export class ClientConnection {
       feed.end();
       this.#room.requests.free(subscriptionBytes);
     });
-    while (feed.isBehind) await this.#replies.inTurn(id, () => [null, feed.goOn()]);
+    while (feed.isBehind) await this.#tellPast(id, feed);
     return null;
+  }
+
+  /** Sends a part of the past in its turn: it takes some 20 ms, and dozens of clients may subscribe together. */
+  #tellPast(id: number, feed: EventFeed): Promise<unknown> {
+    const { pasts } = this.#room;
+    const tell = async (): Promise<unknown> =>
+      await this.#replies.inTurn(id, () => {
+        const bytes = feed.goOn();
+        pasts.charge(Math.floor(bytes / pastBytes));
+        return [null, bytes];
+      });
+    return new Promise((resolve) => {
+      const go = (): void => {
+        if (!feed.isBehind) resolve(null);
+        else if (pasts.take(go)) resolve(tell());
+      };
+      go();
+    });
   }
 }

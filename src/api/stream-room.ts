@@ -10,6 +10,9 @@ const maxNewSessions = 2500;
 const maxPerTurn = 512;
 /** Limit on the msgpack values of messages and writes that all streams together decode in one turn: some 10 ms. */
 const maxValuesPerTurn = 65_536;
+/** Limit on the searches for past events in one turn. So many bytes of what they find count as one more. */
+const maxPastsPerTurn = 8;
+export const pastBytes = 65_536;
 /**
  * Room that each stream always has, even if all streams together exceed the limit: enough for a worker's claim,
  * heartbeats and renewals.
@@ -35,6 +38,8 @@ export interface StreamRoom {
   readonly turns: FairTurns;
   /** For decoding and writes, which never wait for other requests. */
   readonly values: FairTurns;
+  /** For the past events of new subscriptions. */
+  readonly pasts: FairTurns;
 }
 
 export const streamRoom = (timers: Timers, maxBytes = 128 * 1024 * 1024): StreamRoom => ({
@@ -44,21 +49,24 @@ export const streamRoom = (timers: Timers, maxBytes = 128 * 1024 * 1024): Stream
   sessions: new Room(maxNewSessions, Infinity),
   turns: new FairTurns(timers, maxPerTurn),
   values: new FairTurns(timers, maxValuesPerTurn),
+  pasts: new FairTurns(timers, maxPastsPerTurn),
 });
 
 /** The part of one stream in them. */
 export interface StreamPlace extends Record<'requests' | 'replies' | 'messages' | 'sessions', Share<Sender>> {
   readonly turns: FairTurns;
   readonly values: FairTurns;
+  readonly pasts: FairTurns;
 }
 
-export const placeIn = ({ requests, replies, messages, sessions, turns, values }: StreamRoom, sender: Sender): StreamPlace => ({
+export const placeIn = ({ requests, replies, messages, sessions, turns, values, pasts }: StreamRoom, sender: Sender): StreamPlace => ({
   requests: new Share(requests, sender, minStreamBytes),
   replies: new Share(replies, sender),
   messages: new Share(messages, sender, minStreamBytes),
   sessions: new Share(sessions, sender),
   turns,
   values,
+  pasts,
 });
 
 /** The value of a reply and its approximate size in bytes. */
@@ -90,8 +98,9 @@ export class FairTurns {
     return true;
   }
 
-  /** Counts what the request that was taken last turned out to cost. */
+  /** Counts what a request turned out to cost, also in a later turn than its own. */
   charge(price: number): void {
+    if (this.#used === 0 && price > 0) this.#timers.defer(() => this.#next());
     this.#used += price;
   }
 

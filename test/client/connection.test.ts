@@ -320,6 +320,27 @@ describe('api: stream', () => {
     expect(cluster.listeners).to.equal(0);
   });
 
+  it('answers a client while it tells the past to many others', async () => {
+    const cluster = new MemoryCluster();
+    const other = new RawClient(cluster);
+    const readers = Array.from({ length: 20 }, () => new RawClient(cluster));
+    for (let i = 0; i < 6000; i++) cluster.apply({ op: 'PutKey', key: 'k', value: 'v', ifVersion: undefined });
+    await cluster.run(10);
+    let readBefore = -1;
+    other.socket.on('message', () => {
+      if (other.replies.at(-1)?.[0] === 7)
+        readBefore = readers.filter(({ replies }) => replies.some(([, kind]) => kind === 'events')).length;
+    });
+
+    for (const { socket } of readers) socket.send(encodeStreamMessage([[1, 'sub', 0, [], 0]]));
+    other.socket.send(encodeStreamMessage([[7, 'get', 'k', 'local']]));
+    await cluster.run(1000);
+
+    expect(readBefore).to.be.within(0, 5);
+    for (const { replies } of readers)
+      expect(replies.flatMap(([, kind, events]) => (kind === 'events' ? events : []))).to.have.length(6000);
+  });
+
   it('withdraws a claim that is cancelled', async () => {
     const cluster = new MemoryCluster();
     const client = new RawClient(cluster);
