@@ -1,6 +1,7 @@
 import { open, readFile, rm } from 'node:fs/promises';
 import type { Command } from 'commander';
 import * as z from 'zod';
+import { AgingMap } from '../../src/core/aging-map.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import { type Deed, deedsOf, honestPart, nodeId, startLogCheck } from '../../src/index.ts';
 import { latestMembers } from '../../src/verify/index.ts';
@@ -31,6 +32,8 @@ const rawSchema = z.object({ clusterId: z.string(), after: indexed, entries: z.a
 const laterLine = z.union([entrySchema, headSchema]);
 
 const followMs = 500;
+/** Limit of sessions whose tokens `tail` remembers. */
+const maxSessions = 100_000;
 
 /** `audit`: who did what, by the log of the cluster. */
 export function addAuditCommands(program: Command, context: Context): void {
@@ -48,9 +51,10 @@ export function addAuditCommands(program: Command, context: Context): void {
     .option('--all', 'also what the leader does by itself, such as assigning tasks')
     .action(async (flags: { readonly from?: number; readonly follow?: boolean; readonly all?: boolean }, command: Command) => {
       const { http, printer } = openSession(command, context);
+      const withToken = tokenNamer();
       for await (const part of partsOf(http, flags.from ?? 0, flags.follow === true, context.interrupt))
-        for (const deed of partSchema.parse(part).entries.flatMap(deedsOf))
-          if (flags.all === true || deed.by !== 'leader') printer.event(deed, () => deedText(deed));
+        for (const deed of partSchema.parse(part).entries.flatMap(deedsOf).map(withToken))
+          if (flags.all === true || deed.by !== 'leader' || deed.what === 'configuration') printer.event(deed, () => deedText(deed));
     });
   audit
     .command('export')
@@ -93,6 +97,16 @@ async function* partsOf(http: Http, from: number, follows: boolean, interrupt: A
     if (!follows) return;
     await pause(followMs, interrupt);
   }
+}
+
+/** Returns a function that names the token instead of a session, if it has seen the token open that session. */
+function tokenNamer(): (deed: Deed) => Deed {
+  const tokens = new AgingMap<string, string>();
+  return (deed) => {
+    if (deed.what === 'OpenSession' && deed.by !== 'session 0') tokens.set(`session ${deed.index}`, deed.by);
+    if (tokens.size > maxSessions) tokens.delete(tokens.oldest ?? '');
+    return { ...deed, by: tokens.get(deed.by) ?? deed.by };
+  };
 }
 
 function deedText({ index, at = '-', by, what, about }: Deed): string {

@@ -1,3 +1,4 @@
+import { decodeConfigurationChange } from '../raft/configuration-change.ts';
 import type { Entry } from '../raft/messages.ts';
 import { nodeKeys } from '../replica/audit/log-head.ts';
 import type { ChainHead } from '../replica/audit/log-chain.ts';
@@ -31,6 +32,8 @@ export function deedsOf({ index, count, kind, data }: Entry): readonly Deed[] {
     const { ts, subject, kind: what } = decodeGuarded(data) ?? { ts: undefined, subject: '', kind: 'malformed' };
     return [{ index, at: timeOf(ts), by: 'the members', what, about: { subject } }];
   }
+  const changes = (kind === 'configuration' && decodeConfigurationChange(data)?.changes) || [];
+  if (changes.length > 0) return changes.map((change) => ({ index, at: undefined, by: 'leader', what: kind, about: { ...change } }));
   if (kind !== 'command') return [{ index, at: undefined, by: 'leader', what: kind, about: {} }];
   const { ts, commands = [] } = decodeEntry(data) ?? {};
   return commands.map((each, i) => {

@@ -10,7 +10,14 @@ import type { Context } from './context.ts';
 
 type View = Pick<Context, 'raft' | 'applier'>;
 
-const ofAdministrators: ReadonlySet<Command['op']> = new Set(['CreateToken', 'RevokeToken', 'PutJoinToken', 'JoinMember', 'PutMember']);
+const ofAdministrators: ReadonlySet<Command['op']> = new Set([
+  'CreateToken',
+  'RevokeToken',
+  'PutJoinToken',
+  'JoinMember',
+  'PutMember',
+  'AskChange',
+]);
 
 /** Learners of release 0.1.0 pass nothing on to voters. */
 const mayAdminister = ({ raft, applier }: View, node: NodeId): boolean => applier.state.version === 1 || isVoter(raft.configuration, node);

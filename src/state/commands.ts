@@ -3,6 +3,7 @@ import { failure, type Failure } from '../core/errors.ts';
 import type { Machine, CommandOutcome } from './machine.ts';
 import type { CommandType } from './command.ts';
 import { agentsDown } from './commands/agents-down.ts';
+import { askChange } from './commands/ask-change.ts';
 import { assignTasks } from './commands/assign-tasks.ts';
 import { auditState } from './commands/audit-state.ts';
 import { cancelAck } from './commands/cancel-ack.ts';
@@ -83,6 +84,7 @@ const types = [
   handShare,
   splitShare,
   takeShare,
+  askChange,
 ] as const;
 
 type In<Type> = Type extends CommandType<string, infer One> ? One : never;

@@ -79,7 +79,18 @@ describe('end to end: a cluster that asks for tokens', function () {
   it("is administered through a learner with an administrator's token, and not with that of the learner's operator", async () => {
     const token = (await quorate('member', 'token', '--endpoints', url, '--token', admin())).stdout.trim();
     const [port, own] = [await freePorts(2), join(directory, 'learner')];
-    const flags = ['--role', 'learner', '--auth', 'token', '--http-port', String(port), '--peer-port', String(port + 1)];
+    const flags = [
+      '--name',
+      'learner',
+      '--role',
+      'learner',
+      '--auth',
+      'token',
+      '--http-port',
+      String(port),
+      '--peer-port',
+      String(port + 1),
+    ];
     const learner = spawn(process.execPath, [executable, 'start', '--data-dir', own, '--join', url, '--token', token, ...flags], {
       stdio: 'ignore',
     });
@@ -98,6 +109,17 @@ describe('end to end: a cluster that asks for tokens', function () {
       learner.kill('SIGKILL');
       await once(learner, 'exit');
     }
+  });
+
+  it('says in its audit which token removed a member, and which one wrote in a session', async () => {
+    const as = ['--endpoints', url, '--token', admin()];
+
+    const removed = await quorate('member', 'remove', 'learner', ...as);
+    const { stdout } = await quorate('audit', 'tail', ...as);
+
+    expect(removed.code, removed.stderr).to.equal(0);
+    expect(stdout).to.match(/RegisterAgent .* by=admin\n/);
+    expect(stdout).to.match(/AskChange +type=remove +node=(\w+) +by=admin\n.*configuration +type=remove +node=\1/);
   });
 
   it('is the only kind that others may reach, unless the operator insists', async () => {

@@ -168,6 +168,8 @@ function commandOf(step: Step, state: ClusterState): Command {
       return tokenCreation({ token: `k${step.small}`, ttlMs: step.bit ? 1_000 : undefined });
     case 'RevokeToken':
       return { op: step.op, token: `k${step.small}` };
+    case 'AskChange':
+      return { op: step.op, type: 'remove', node: nodeId('n1') };
     case 'RegisterAgent':
       return registration({
         agent,

@@ -87,6 +87,23 @@ describe('node: members that lie', () => {
     expect(network.view(0, id)?.outcome).to.equal('approve');
   });
 
+  it('make no node ask for thousands of payloads that do not exist', () => {
+    const network = new VoteNetwork(4);
+    const liar = network.corrupt(3);
+    const items = Array.from({ length: 1024 }, (_, i) => ({
+      subject: `${i}`,
+      payloadDigest: digestOf(nodeHashes.sha256(Buffer.from(`${i}`))),
+    }));
+    for (let proposerSeq = 1; proposerSeq <= 8; proposerSeq++)
+      liar.say(0, { type: 'proposal', bytes: encodeSignedProposal(network.electorate.proposal({ proposer: 3, proposerSeq, items })) });
+    network.settle();
+    liar.heard.length = 0;
+
+    network.pass(3000);
+
+    expect(liar.heard.filter(({ type }) => type === 'get').length).to.be.within(1, 256);
+  });
+
   it('open no vote in the name of another', () => {
     const network = new VoteNetwork(4);
     const liar = network.corrupt(3);

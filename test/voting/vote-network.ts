@@ -2,7 +2,7 @@ import { Authenticator } from '../../src/byzantine/channel/authenticator.ts';
 import { type BallotEvent, eventsOf, type VoteRequest, type VoteView } from '../../src/voting/vote-views.ts';
 import type { EpochConfiguration, MemberIndex } from '../../src/byzantine/epoch.ts';
 import { isAnnouncement } from '../../src/byzantine/channel/key-announcement.ts';
-import { encodeRecord, type FrameRecord, packRecords } from '../../src/byzantine/channel/records.ts';
+import { encodeRecord, type FrameRecord, packRecords, unpackRecords } from '../../src/byzantine/channel/records.ts';
 import { createAgreementKey, nodeHashes, verifySignature } from '../../src/crypto/node.ts';
 import { defined } from '../../src/core/assert.ts';
 import type { Failure } from '../../src/core/errors.ts';
@@ -80,6 +80,8 @@ class TestNode {
 
 /** A member controlled by the test: its messages are authentic and validly signed, but false. */
 export class Liar {
+  /** The records that the others have sent it. */
+  readonly heard: FrameRecord[] = [];
   readonly #network: VoteNetwork;
   readonly #member: MemberIndex;
   readonly #authenticator: Authenticator;
@@ -102,8 +104,10 @@ export class Liar {
     });
   }
 
-  onFrame(bytes: Uint8Array): void {
-    if (isAnnouncement(bytes)) this.#authenticator.learn(bytes, 0);
+  onFrame(from: MemberIndex, bytes: Uint8Array): void {
+    if (isAnnouncement(bytes)) return void this.#authenticator.learn(bytes, 0);
+    const opened = this.#authenticator.open(bytes, from, 0);
+    if (opened.ok) this.heard.push(...(unpackRecords(opened.payload) ?? []));
   }
 
   /** Announces its key. */
@@ -375,7 +379,7 @@ export class VoteNetwork {
       if (arrives === undefined) return;
       if (!isAnnouncement(arrives)) this.framesFrom[from] = (this.framesFrom[from] ?? 0) + 1;
       const { votes, liar } = this.node(to);
-      liar?.onFrame(arrives);
+      liar?.onFrame(from, arrives);
       votes?.onFrame(this.node(from).id, arrives);
     });
   }

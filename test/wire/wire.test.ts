@@ -69,6 +69,7 @@ const commands: readonly Command[] = [
     ttlMs: 1,
   },
   { op: 'RevokeToken', token: 'ci' },
+  { op: 'AskChange', type: 'remove', node: nodeId('n1') },
   {
     op: 'RegisterAgent',
     agent,

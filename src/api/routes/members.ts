@@ -54,7 +54,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
     query: noQuery,
     body: memberBody,
     answers: { 200: membersAnswer },
-    handle: async ({ body: { nodeId: text, role, replaces, certificate, ...where }, submit, signal }) => {
+    handle: async ({ body: { nodeId: text, role, replaces, certificate, ...where }, by, submit, signal }) => {
       const id = nodeId(text);
       const { name, http, peer, labels } = where;
       if (name !== undefined && http !== undefined && peer !== undefined) {
@@ -63,7 +63,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
         const keepsRole = known !== undefined && role === 'voter';
         const record = keepsRole ? { promote: node.state().members.get(id)?.promote === true, spare: known.spare } : recordOf(role);
         await putMember(node, submit, { nodeId: id, name, http, peer, labels: labels ?? known?.labels, ...record });
-        if (known === undefined) await change(node, { signal }, { type: 'add-learner', node: id });
+        if (known === undefined) await change(node, { by, signal }, { type: 'add-learner', node: id });
         return current(node, signal);
       }
       if (name !== undefined || http !== undefined || peer !== undefined)
@@ -71,12 +71,12 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
       idOf(node, id);
       const leaving: MemberChange[] = replaces === undefined ? [] : [{ type: 'remove', node: idOf(node, replaces) }];
       if (role === 'voter') {
-        await change(node, { signal, certificate }, { type: 'add-voter', node: id }, ...leaving);
+        await change(node, { by, signal, certificate }, { type: 'add-voter', node: id }, ...leaving);
       } else {
         // Otherwise it would be promoted again automatically.
         const known = node.state().members.get(id);
         if (known !== undefined && (known.promote || role === 'spare')) await putMember(node, submit, { ...known, ...recordOf(role) });
-        await change(node, { signal, certificate }, { type: 'add-learner', node: id });
+        await change(node, { by, signal, certificate }, { type: 'add-learner', node: id });
       }
       return current(node, signal);
     },
@@ -134,9 +134,9 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
     query: noQuery,
     body: removalBody,
     answers: { 200: membersAnswer },
-    handle: async ({ params, body, signal }) => {
+    handle: async ({ params, body, by, signal }) => {
       const id = idOf(node, params.nodeId);
-      await change(node, { signal, certificate: body?.certificate }, { type: 'remove', node: id });
+      await change(node, { by, signal, certificate: body?.certificate }, { type: 'remove', node: id });
       // A node that removed itself can't read from the cluster any more.
       if (id === node.status().nodeId) return { body: { items: node.status().members.filter((member) => member.nodeId !== id) } };
       return current(node, signal);
@@ -234,13 +234,22 @@ async function current(node: NodeService, signal: Interruption): Promise<RouteAn
   return { body: { items: node.status().members } };
 }
 
+interface Asker {
+  /** The id of the client's token. */
+  readonly by?: string | undefined;
+  readonly signal: Interruption;
+  readonly certificate?: string | undefined;
+}
+
 /** Asks the leader for a change. */
-async function change(
-  node: NodeService,
-  { signal, certificate: context = '' }: { readonly signal: Interruption; readonly certificate?: string | undefined },
-  ...changes: MemberChange[]
-): Promise<void> {
+async function change(node: NodeService, { by, signal, certificate: context = '' }: Asker, ...changes: MemberChange[]): Promise<void> {
+  if (by !== undefined) for (const each of changes) await node.submit({ op: 'AskChange', ...each }, { by, signal }).catch(unlessFull);
   await withNames(node, node.changeMembers({ transition: 'auto', changes, context }, { signal }));
+}
+
+/** A cluster that is short of room refuses commands, and a change of the members may be the way out. */
+function unlessFull(error: unknown): void {
+  if (!(error instanceof QuorateError) || error.code !== 'overloaded') throw error;
 }
 
 /**

@@ -84,6 +84,16 @@ describe('daemon: members', () => {
     expect(help.out).to.include('--cert <file>');
   });
 
+  it("quotes a lying node's words in the command that it advises", async () => {
+    const refusal = { code: 'certificate_required', kind: 'evict', subject: "'; rm -r ~ #" };
+    const liar = await fakeNode({ 'POST /v1/members/tokens': [403, refusal] });
+
+    const { err } = await run('member', 'token', ...liar.at);
+    liar.stop();
+
+    expect(err).to.include(String.raw`quorate vote open ''\''; rm -r ~ #' --kind evict`);
+  });
+
   it('says that a vote is open with a token that may not read the members', async () => {
     const strict = await fakeNode({ 'POST /v1/votes': [201, vote], 'GET /v1/members': [403, { code: 'forbidden' }] });
 
