@@ -28,7 +28,7 @@ import {
 } from './stream-requests.ts';
 import { EventFeed } from './stream-events.ts';
 import { Replies } from './stream-replies.ts';
-import { pastBytes, placeIn, type StreamPlace, streamRoom } from './stream-room.ts';
+import { type LargeValue, pastBytes, placeIn, type StreamPlace, streamRoom } from './stream-room.ts';
 import { streamRefusal } from './text.ts';
 
 /** Limit on the unanswered requests of one connection: as many as one session may have in flight. */
@@ -414,17 +414,17 @@ export class ClientConnection {
   /** Sends a part of the past in its turn: it takes some 20 ms, and dozens of clients may subscribe together. */
   #tellPast(id: number, feed: EventFeed): Promise<unknown> {
     const { pasts } = this.#room;
-    const tell = async (): Promise<unknown> =>
-      await this.#replies.inTurn(id, () => {
+    return new Promise((resolve, reject) => {
+      // The turn is taken last: all that had one while their clients didn't read would go on together.
+      const tell = (): LargeValue => {
+        if (!pasts.take(go)) return [null, 0];
         const bytes = feed.goOn();
         pasts.charge(Math.floor(bytes / pastBytes));
+        resolve(null);
         return [null, bytes];
-      });
-    return new Promise((resolve) => {
-      const go = (): void => {
-        if (!feed.isBehind) resolve(null);
-        else if (pasts.take(go)) resolve(tell());
       };
+      const ask = async (): Promise<unknown> => await this.#replies.inTurn(id, tell);
+      const go = (): void => (feed.isBehind ? void ask().catch(reject) : resolve(null));
       go();
     });
   }

@@ -341,6 +341,24 @@ describe('api: stream', () => {
       expect(replies.flatMap(([, kind, events]) => (kind === 'events' ? events : []))).to.have.length(6000);
   });
 
+  it('tells the past in turns also if the subscriptions had to wait until their client read', async () => {
+    const cluster = new MemoryCluster();
+    const client = new RawClient(cluster);
+    cluster.apply({ op: 'PutKey', key: 'k', value: 'v', ifVersion: undefined });
+    await client.ask([100, 'status']);
+    let unread = 5 * 2 ** 20;
+    Object.defineProperty(cluster.nodes[0]?.sockets[0], 'bufferedAmount', { get: () => unread });
+    const told: number[] = [];
+    client.socket.on('message', (data: Buffer) => told.push((decodeReplies(data) ?? []).filter(([, kind]) => kind === 'events').length));
+    await client.ask(...Array.from({ length: 64 }, (_, i): StreamRequest => [i + 1, 'sub', 0, [], 0]));
+
+    unread = 0;
+    await cluster.run(1000);
+
+    expect(Math.max(...told)).to.be.at.most(16);
+    expect(told.reduce((sum, count) => sum + count)).to.equal(64);
+  });
+
   it('withdraws a claim that is cancelled', async () => {
     const cluster = new MemoryCluster();
     const client = new RawClient(cluster);
