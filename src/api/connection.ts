@@ -402,7 +402,7 @@ export class ClientConnection {
     if (this.#subscriptions.size >= maxSubscriptions)
       throw new QuorateError(failure('overloaded', `too many subscriptions on this stream; the limit is ${maxSubscriptions}`));
     if (!this.#room.requests.take(subscriptionBytes)) throw new QuorateError(tooMuch);
-    const feed = new EventFeed(this.#node, after, (events) => this.#replies.send([0, 'events', events, id]));
+    const feed = new EventFeed(this.#node, this.#room.events, after, (events) => this.#replies.send([0, 'events', events, id]));
     this.#subscriptions.set(id, () => {
       feed.end();
       this.#room.requests.free(subscriptionBytes);

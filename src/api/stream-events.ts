@@ -1,7 +1,9 @@
 import { isNoticed, type ToldEvent } from '../replica/event-log.ts';
 import type { NodeService } from '../node/service.ts';
 import { sizeOf } from '../wire/stream.ts';
+import { followInTurns } from './new-events.ts';
 import { isLastOfId } from './routes/events.ts';
+import type { FairTurns } from './stream-room.ts';
 
 /** Size of past events after which a message ends. */
 const partBytes = 1024 * 1024;
@@ -14,6 +16,7 @@ const eventBytes = 200;
  */
 export class EventFeed {
   readonly #node: Pick<NodeService, 'eventsAfter' | 'subscribe'>;
+  readonly #turns: FairTurns;
   readonly #kinds: readonly string[];
   readonly #send: (events: readonly ToldEvent[]) => void;
   #from: number;
@@ -24,10 +27,12 @@ export class EventFeed {
 
   constructor(
     node: Pick<NodeService, 'eventsAfter' | 'subscribe'>,
+    turns: FairTurns,
     { from, ts, kinds }: { readonly from: number; readonly ts: number; readonly kinds: readonly string[] },
     send: (events: readonly ToldEvent[]) => void,
   ) {
     this.#node = node;
+    this.#turns = turns;
     this.#from = from;
     this.#ts = ts;
     this.#kinds = kinds;
@@ -51,9 +56,10 @@ export class EventFeed {
     }
     this.isBehind = part.length < past.length;
     if (!this.isBehind)
-      this.#unsubscribe = this.#node.subscribe((events) => {
+      this.#unsubscribe = followInTurns(this.#node, this.#turns, (events) => {
         const wanted = this.#wanted(events);
         if (wanted.length > 0) this.#send(wanted);
+        return wanted.length;
       });
     return bytes;
   }

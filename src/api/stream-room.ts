@@ -13,6 +13,8 @@ const maxValuesPerTurn = 65_536;
 /** Limit on the searches for past events in one turn. So many bytes of what they find count as one more. */
 const maxPastsPerTurn = 8;
 export const pastBytes = 65_536;
+/** Limit on the new events that all readers together are told in one turn: some 15 ms. */
+const maxEventsPerTurn = 16_384;
 /**
  * Room that each stream always has, even if all streams together exceed the limit: enough for a worker's claim,
  * heartbeats and renewals.
@@ -40,7 +42,11 @@ export interface StreamRoom {
   readonly values: FairTurns;
   /** For the past events of new subscriptions. */
   readonly pasts: FairTurns;
+  /** For the new events of subscriptions. */
+  readonly events: FairTurns;
 }
+
+export const eventTurns = (timers: Pick<Timers, 'defer'>): FairTurns => new FairTurns(timers, maxEventsPerTurn);
 
 export const streamRoom = (timers: Timers, maxBytes = 128 * 1024 * 1024): StreamRoom => ({
   requests: new Room(Infinity, maxBytes),
@@ -50,6 +56,7 @@ export const streamRoom = (timers: Timers, maxBytes = 128 * 1024 * 1024): Stream
   turns: new FairTurns(timers, maxPerTurn),
   values: new FairTurns(timers, maxValuesPerTurn),
   pasts: new FairTurns(timers, maxPastsPerTurn),
+  events: eventTurns(timers),
 });
 
 /** The part of one stream in them. */
@@ -57,9 +64,13 @@ export interface StreamPlace extends Record<'requests' | 'replies' | 'messages' 
   readonly turns: FairTurns;
   readonly values: FairTurns;
   readonly pasts: FairTurns;
+  readonly events: FairTurns;
 }
 
-export const placeIn = ({ requests, replies, messages, sessions, turns, values, pasts }: StreamRoom, sender: Sender): StreamPlace => ({
+export const placeIn = (
+  { requests, replies, messages, sessions, turns, values, pasts, events }: StreamRoom,
+  sender: Sender,
+): StreamPlace => ({
   requests: new Share(requests, sender, minStreamBytes),
   replies: new Share(replies, sender),
   messages: new Share(messages, sender, minStreamBytes),
@@ -67,6 +78,7 @@ export const placeIn = ({ requests, replies, messages, sessions, turns, values, 
   turns,
   values,
   pasts,
+  events,
 });
 
 /** The value of a reply and its approximate size in bytes. */

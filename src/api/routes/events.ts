@@ -1,11 +1,14 @@
 import type { ServerResponse } from 'node:http';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { systemTimers } from '../../core/system-time.ts';
 import { isNoticed, type ToldEvent } from '../../replica/event-log.ts';
 import { Room } from '../../intake/room.ts';
 import type { NodeService } from '../../node/service.ts';
 import { sourceOf } from '../client-port.ts';
+import { followInTurns } from '../new-events.ts';
 import { route, type Route } from '../route.ts';
 import { eventsQuery } from '../schemas.ts';
+import { eventTurns } from '../stream-room.ts';
 
 /** Interval between comments, which keep proxies from closing an idle stream and detect readers that are gone. */
 const keepAliveMs = 15_000;
@@ -24,6 +27,7 @@ export function eventRoutes(node: NodeService): Route[] {
   /** By token, or by address without one. */
   const readers = new Room<string>(maxReaders, Infinity);
   const unsent = new Room<ServerResponse>(Infinity, maxAllUnsentBytes);
+  const turns = eventTurns(systemTimers);
   // Readers resume at another node.
   node.onRemoved(() => {
     for (const end of open) end();
@@ -49,13 +53,14 @@ export function eventRoutes(node: NodeService): Route[] {
         for (const [name, value] of Object.entries(own.getHeaders())) if (value !== undefined) raw.setHeader(name, value);
         raw.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store', connection: 'close' });
         const asked = new Set<string>(kinds);
-        /** Returns false if the reader leaves too much unread, or would if it got all of these. */
-        const send = (events: readonly ToldEvent[]): boolean => {
-          // A node that lags behind reaches events that the reader already has from another node.
-          const wanted = events.filter(
+        // A node that lags behind reaches events that the reader already has from another node.
+        const wantedOf = (events: readonly ToldEvent[]): readonly ToldEvent[] =>
+          events.filter(
             (event) =>
               (asked.size === 0 || event.kind === 'gap' || asked.has(event.kind)) && (event.index > (start ?? 0) || isNoticed(event)),
           );
+        /** Returns false if the reader leaves too much unread, or would if it got all of these. */
+        const send = (wanted: readonly ToldEvent[]): boolean => {
           if (wanted.length === 0) return true;
           const maxBytes = unsent.fits(raw, 0) ? maxUnsentBytes : maxUnsentWhenFull;
           let [text, count] = ['', 0];
@@ -72,14 +77,16 @@ export function eventRoutes(node: NodeService): Route[] {
         raw.write(': quorate\n\n');
         // A reader that loses this node before the first event misses nothing: it continues from here at another one.
         if (start === undefined) raw.write(`id: ${node.status().appliedIndex}.${Date.now()}\n\n`);
-        else if (!send(node.eventsAfter(start, Number(last?.[2] ?? 0)))) {
+        else if (!send(wantedOf(node.eventsAfter(start, Number(last?.[2] ?? 0))))) {
           // It reads this part and asks for the next. If it were disconnected at once, it would ask for the same again.
           signal.addEventListener('abort', () => unsent.leave(raw));
           raw.end();
           return { body: undefined };
         }
-        const unsubscribe = node.subscribe((events) => {
-          if (!send(events)) raw.destroy();
+        const unsubscribe = followInTurns(node, turns, (events) => {
+          const wanted = wantedOf(events);
+          if (!send(wanted)) raw.destroy();
+          return wanted.length;
         });
         const timer = setInterval(() => {
           if (isAllowed(check)) raw.write(':\n\n');
