@@ -62,12 +62,15 @@ export type NodeEvent = LoggedEvent | (VoteNews & At);
 /** Events as watchers receive them. */
 export type ToldEvent = LoggedEvent | (BallotEvent & At) | EventGap;
 
-export const toldOf = (events: readonly (NodeEvent | EventGap)[]): readonly ToldEvent[] =>
-  events.flatMap((event): ToldEvent | ToldEvent[] => {
-    if (event.kind !== 'vote') return event;
-    const { index, ts } = event;
-    return eventsOf(event).map((each) => ({ ...each, index, ts }));
-  });
+export function toldOf(events: readonly (NodeEvent | EventGap)[]): readonly ToldEvent[] {
+  // Not `flatMap`, which takes several times as long: each reader of the past comes here with up to 40,000 events.
+  const told: ToldEvent[] = [];
+  for (const event of events) {
+    if (event.kind === 'vote') for (const each of eventsOf(event)) told.push({ ...each, index: event.index, ts: event.ts });
+    else told.push(event);
+  }
+  return told;
+}
 
 /**
  * Whether this node noticed the event by itself, so that its index only says when. All nodes derive the other events
