@@ -205,10 +205,11 @@ export class Membership {
     const { epochs } = applier.state;
     const isDue = epochs.lost.length > 0 && epochs.current === guard?.current.epoch;
     const renewal = guard?.renewal;
+    if (renewal === undefined) return;
     // Those that are still being repaired would miss the beginning.
-    if (renewal === undefined || raft.configuration.voters.some((node) => this.#isRejoining(node))) return;
-    // An approved change must be made even without need, because until then the members approve no other.
-    const context = approvalOf?.(renewal, isDue);
+    const mayAsk = isDue && !raft.configuration.voters.some((node) => this.#isRejoining(node));
+    // An approved change must be made in any case, because until then the members approve no other, not even an eviction.
+    const context = approvalOf?.(renewal, mayAsk);
     if (context !== undefined) raft.proposeConfigChange({ ...promotionOf(raft.id), context });
   }
 

@@ -439,6 +439,26 @@ describe('node: certified epochs', () => {
     expect([0, 1, 2, 3].map((node) => cluster.replica(node).guard?.current.epoch)).to.deep.equal([1, 1, 1, 1]);
   });
 
+  it('an approved renewal waits for no voter that says it lost its disk: a liar could keep off its eviction for good', () => {
+    const cluster = new Cluster(4, 4);
+    const { guard, raft } = cluster.replica(cluster.leader);
+    const liar = (cluster.leader + 1) % 4;
+    const machine = cluster.world.machine(liar);
+    machine.damage('lose');
+    machine.start();
+    const isRejoining = () => raft.status().progress.get(cluster.id(liar))?.isRejoining === true;
+    const { nowUs } = cluster.world.queue;
+    for (let us = 0; us < 5 * second && !isRejoining(); us += 100) cluster.world.runUntil(nowUs + us);
+    machine.crash();
+    expect(isRejoining()).to.equal(true);
+
+    cluster.approves = true;
+    cluster.wanted.add(defined(guard?.renewal, 'a guarded epoch can be renewed').payload);
+    cluster.pass(5);
+
+    expect(guard?.current.epoch).to.equal(1);
+  });
+
   it('a certificate of a past epoch permits nothing; commands applied before stay applied', () => {
     const cluster = new Cluster(5, 4);
     const before = cluster.membersOf(cluster.founding);
