@@ -20,6 +20,9 @@ async function textOf({ body }: Response): Promise<string> {
   return Buffer.concat(chunks).toString();
 }
 
+/** How often to check that a voter is still heard. The connection to one that is frozen or cut off stays open. */
+const lookMs = 2000;
+
 /** Header of a forwarded request. The receiver must not forward it again. */
 const passedOn = 'quorate-passed-on';
 
@@ -39,9 +42,11 @@ function isLearner(node: NodeService): boolean {
 async function askVoters(node: NodeService, { header, reply, signal }: Parameters<Route['handle']>[1]): Promise<RouteAnswer> {
   const { method, url, body } = reply().request;
   const { members, leader } = node.status();
+  const isHeard = (name: string): boolean => node.status().partition.reachable.includes(name);
   const voters = members
     .filter(({ voter }) => voter)
-    .toSorted((a, b) => Number(b.nodeId === leader?.nodeId) - Number(a.nodeId === leader?.nodeId));
+    .map((voter) => ({ ...voter, rank: 2 * Number(isHeard(voter.name)) + Number(voter.nodeId === leader?.nodeId) }))
+    .toSorted((a, b) => b.rank - a.rank);
   // With the operator's token, a dishonest voter could cast this node's ballots once it votes.
   const isClients = tokenIdIn(bearerOf(header('authorization')) ?? '') !== undefined;
   const own = ['idempotency-key', ...(isClients ? ['authorization'] : [])].flatMap((name) => {
@@ -51,20 +56,25 @@ async function askVoters(node: NodeService, { header, reply, signal }: Parameter
   const abort = new AbortController();
   signal.addEventListener('abort', () => abort.abort());
   const headers = { [passedOn]: '1', 'content-type': 'application/json', ...Object.fromEntries(own) };
-  for (const { http } of voters) {
+  for (const { name, http } of voters) {
+    // No fixed time limit, because a request may wait for a vote.
+    const lost = new AbortController();
+    const watch = setInterval(() => isHeard(name) || lost.abort(), lookMs);
     try {
       const answer = await fetch(`${http}${url}`, {
         method,
         headers,
-        signal: abort.signal,
+        signal: AbortSignal.any([abort.signal, lost.signal]),
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       });
-      const kept = Object.fromEntries([...answer.headers].filter(([name]) => name === 'quorate-index' || name === 'retry-after'));
+      const kept = Object.fromEntries([...answer.headers].filter(([key]) => key === 'quorate-index' || key === 'retry-after'));
       return { status: answer.status, headers: kept, contentType: answer.headers.get('content-type') ?? '', body: await textOf(answer) };
     } catch (error) {
       // The request may have been executed. Only the client knows whether it is safe to repeat.
       if (method !== 'GET' && !isUnconnected(error) && !isDistrust(error))
         throw new QuorateError(failure('outcome_unknown', `the voter at ${http} did not answer`), { cause: error });
+    } finally {
+      clearInterval(watch);
     }
   }
   throw new QuorateError(failure('unavailable', 'this node does not vote, and no voter answers; use another node'));

@@ -22,6 +22,7 @@ describe('api: a node that has no part in votes', () => {
     asked.push(`${request.method} ${request.url}`);
     bearer = request.headers.authorization;
     if (request.headers['idempotency-key'] === 'breaks') return void response.destroy();
+    if (request.headers['idempotency-key'] === 'hangs') return;
     if (isEndless) {
       const send = (): unknown => response.destroyed || response.write(Buffer.alloc(2 ** 20), send);
       send();
@@ -41,8 +42,9 @@ describe('api: a node that has no part in votes', () => {
 
   /** Sends a request to a learner that knows these voters. */
   function ask(method: string, voters: readonly string[], headers: Readonly<Record<string, string>> = {}): ReturnType<Route['handle']> {
-    const members = voters.map((each) => ({ http: each, voter: true }));
-    const node = { votes: undefined, status: () => ({ members, leader: null }) } as never;
+    const members = voters.map((each) => ({ name: each, http: each, voter: true }));
+    const partition = { reachable: headers['idempotency-key'] === 'hangs' ? [] : voters };
+    const node = { votes: undefined, status: () => ({ members, leader: null, partition }) } as never;
     const request = { method, url: '/v1/votes?limit=1', body: method === 'GET' ? undefined : {} };
     const rest = { header: (name: string) => headers[name], reply: () => ({ request }), signal: new AbortController().signal } as never;
     return byVoter(node, own, () => false).handle({ params: {}, query: {}, body: undefined }, rest);
@@ -65,6 +67,18 @@ describe('api: a node that has no part in votes', () => {
     expect(bearer).to.equal(ofClient);
     await ask('GET', [http], { authorization: `Bearer qo_${'x'.repeat(43)}` });
     expect(bearer).to.equal(undefined);
+  });
+
+  it('stops waiting for a voter that it no longer hears', async function () {
+    this.timeout(6000);
+    const hangs = { 'idempotency-key': 'hangs' };
+
+    const failed = await Promise.all(
+      ['POST', 'GET'].map((method) => Promise.resolve(ask(method, [http], hangs)).catch((error: unknown) => error)),
+    );
+
+    expect(failed[0]).to.include({ code: 'outcome_unknown' });
+    expect(failed[1]).to.include({ code: 'unavailable' });
   });
 
   it('asks the next voter when one is away, but repeats no write', async () => {
