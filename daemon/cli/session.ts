@@ -14,12 +14,25 @@ export interface Session {
   readonly http: Http;
   /** The same for one node. */
   readonly at: (url: string, timeoutMs?: number) => Http;
+  /**
+   * Like `at`, but sends the token only to one of the endpoints. A learner names its own address, and needs only a join
+   * token for that.
+   */
+  readonly atLearner: Session['at'];
   readonly printer: Printer;
   readonly settings: ClientSettings;
   readonly context: Context;
   /** Path of the genesis that is stored with the context in use. */
   readonly genesis: string | undefined;
 }
+
+/** How to ask a member at the address that the cluster has for it. */
+export const wayTo = (
+  { voter }: { readonly voter: boolean },
+  { at, atLearner }: Pick<Session, 'at' | 'atLearner'>,
+): Pick<Session, 'at'> => ({
+  at: voter ? at : atLearner,
+});
 
 /** Printer of a command that needs no cluster. @throws CliError for an invalid global flag. */
 export const printerOf = (command: Command, context: Context): Printer =>
@@ -54,6 +67,8 @@ function sessionOf(command: Command, context: Context, dataDir: string | undefin
   return {
     http: ask(endpoints),
     at: (url, limitMs) => ask([url], limitMs),
+    atLearner: (url, limitMs = timeoutMs) =>
+      endpoints.includes(url) ? ask([url], limitMs) : new Http({ endpoints: [url], tls, timeoutMs: limitMs, signal: interrupt }),
     printer: new Printer(context, format),
     settings: { ...given, token, tls },
     context,

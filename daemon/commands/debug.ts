@@ -4,7 +4,7 @@ import type { Context } from '../cli/context.ts';
 import { interrupted, messageOf } from '../cli/errors.ts';
 import { writeNewFile } from '../cli/files.ts';
 import type { Http } from '../cli/http.ts';
-import { openSession } from '../cli/session.ts';
+import { openSession, wayTo } from '../cli/session.ts';
 
 /** `debug bundle`: everything that a bug report needs, in one file. */
 export function addDebugCommands(program: Command, context: Context): void {
@@ -15,10 +15,15 @@ export function addDebugCommands(program: Command, context: Context): void {
     .description('write status, metrics, settings and last log lines of all reachable nodes to a file')
     .argument('[file]', 'default: quorate-debug-TIME.json')
     .action(async (given: string | undefined, _flags: unknown, command: Command) => {
-      const { http, at, settings, printer } = openSession(command, context);
+      const session = openSession(command, context);
+      const { http, settings, printer } = session;
       const { members } = statusSchema.parse(await http.request('GET', '/v1/status'));
       const nodes = await Promise.all(
-        members.map(async ({ name, http: url }) => ({ name, url, ...(await factsOf(at(url), settings.timeoutMs)) })),
+        members.map(async ({ name, http: url, voter }) => ({
+          name,
+          url,
+          ...(await factsOf(wayTo({ voter }, session).at(url), settings.timeoutMs)),
+        })),
       );
       if (context.interrupt.aborted) throw interrupted();
       const time = new Date().toISOString();

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import * as z from 'zod';
+import { tokenIdIn } from '../../src/node/client-token.ts';
 import { membersSchema } from '../cli/answers.ts';
 import { durationFrom, formerly, pairs } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
@@ -90,7 +91,7 @@ export function addMemberCommands(program: Command, context: Context): void {
       const [url = '', ...others] = name === undefined ? session.settings.endpoints : [(await find(reader, name)).http];
       if (others.length > 0) throw usageError('there are several nodes', 'name the one that is to leave');
       const body = { force: flags.force === true, ...(await certificateOf(flags)) };
-      const answer = await session.at(url).request('POST', '/v1/members/leave', { body });
+      const answer = await asOperator(session, url).request('POST', '/v1/members/leave', { body });
       const left = z.object({ name: z.string(), removed: z.boolean() }).parse(answer);
       session.printer.value(answer, () =>
         left.removed
@@ -152,6 +153,10 @@ function show({ printer }: Session, answer: unknown): void {
     one.nodeId,
   ]);
 }
+
+/** A client's token is of no use to an operator, and the member may be a learner. */
+const asOperator = ({ at, atLearner, settings: { token = '' } }: Session, url: string) =>
+  tokenIdIn(token) === undefined ? at(url) : atLearner(url);
 
 const membersOf = async ({ http }: Session): Promise<readonly Member[]> =>
   membersSchema.parse(await http.request('GET', '/v1/members')).items;

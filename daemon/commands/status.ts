@@ -48,11 +48,12 @@ async function waitUntilHealthy(session: Session, endMs: number): Promise<void> 
   }
 }
 
-function healthOf({ status, misplaced, voter, isStarting }: MemberView): string {
+function healthOf({ status, misplaced, voter, isStarting, wantsToken }: MemberView): string {
   // A node that has just joined can't tell yet that it had nothing to lose.
   if (status !== undefined && status.lost !== null) return voter ? `lost its ${status.lost}` : 'catching up';
   if (status !== undefined) return status.partition.state;
   if (isStarting === true) return 'starting';
+  if (wantsToken === true) return 'runs; name it in --endpoints for more';
   return misplaced === undefined ? 'no answer' : 'no answer as member';
 }
 
@@ -62,10 +63,10 @@ async function showStatus(session: Session): Promise<readonly Check[]> {
   const status = statusSchema.parse(answer);
   const views = await viewsOf(status, session);
   const checks = healthChecks(status, views);
-  const rows = views.map(({ status: own, misplaced, isStarting, ...member }) => ({
+  const rows = views.map(({ status: own, misplaced, isStarting, wantsToken, ...member }) => ({
     ...member,
     role: own?.role ?? (member.voter ? 'voter' : 'learner'),
-    health: healthOf({ status: own, misplaced, isStarting, ...member }),
+    health: healthOf({ status: own, misplaced, isStarting, wantsToken, ...member }),
     term: own?.term,
     commitIndex: own?.commitIndex,
     appliedIndex: own?.appliedIndex,

@@ -1,10 +1,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createClient } from '../../src/client/index.ts';
+import { createIdentity, loadIdentity } from '../../src/transport/identity.ts';
 import { executable, freePorts, quorate, until } from './dev-cluster.ts';
 
 describe('end to end: a cluster that asks for tokens', function () {
@@ -120,6 +122,37 @@ describe('end to end: a cluster that asks for tokens', function () {
     expect(removed.code, removed.stderr).to.equal(0);
     expect(stdout).to.match(/RegisterAgent .* by=admin\n/);
     expect(stdout).to.match(/AskChange +type=remove +node=(\w+) +by=admin\n.*configuration +type=remove +node=\1/);
+  });
+
+  it("shows a learner no administrator's token, unless it is named as an endpoint", async () => {
+    const port = await freePorts(2);
+    const seen = new Set<string | undefined>();
+    const learner = createServer(({ headers }, response) => {
+      seen.add(headers.authorization);
+      response.writeHead(401).end(JSON.stringify({ status: 401, code: 'unauthorized', title: '', detail: 'this needs a token' }));
+    }).listen(port, '127.0.0.1');
+    const ask = (...command: string[]) => quorate(...command, '--endpoints', url, '--token', admin());
+    const { nodeId } = loadIdentity((await createIdentity()).privateKeyBytes);
+    await ask(
+      'member',
+      'add',
+      nodeId,
+      '--learner',
+      '--name',
+      'mallory',
+      '--http',
+      `http://127.0.0.1:${port}`,
+      '--peer',
+      `127.0.0.1:${port + 1}`,
+    );
+
+    const status = await ask('status');
+    for (const command of [['doctor'], ['debug', 'bundle', join(directory, 'bundle')], ['member', 'leave', 'mallory']])
+      await ask(...command);
+    learner.close();
+
+    expect([...seen]).to.deep.equal([undefined]);
+    expect(status.stdout).to.match(/mallory.*runs/);
   });
 
   it('is the only kind that others may reach, unless the operator insists', async () => {

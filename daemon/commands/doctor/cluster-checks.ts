@@ -111,7 +111,7 @@ function serviceChecks(asked: Status, views: readonly MemberView[]): readonly Ch
 /** Checks whether all members are healthy. */
 function memberChecks(asked: Status, views: readonly MemberView[]): readonly Check[] {
   const misplaced = views.flatMap((view) => view.misplaced ?? []);
-  const silent = views.filter((view) => view.status === undefined && view.misplaced === undefined);
+  const silent = views.filter((view) => view.status === undefined && view.misplaced === undefined && view.wantsToken !== true);
   const heard = silent.filter(({ name }) => asked.partition.reachable.includes(name)).map(({ name }) => name);
   const unsettled = views.filter(({ status }) => status !== undefined && status.partition.state !== 'healthy');
   const short = views.filter(({ status }) => status?.disk.isShort === true);

@@ -1,7 +1,7 @@
 import { type Status, statusSchema } from '../../cli/answers.ts';
 import { exitCodes } from '../../cli/errors.ts';
 import { ApiError } from '../../cli/http.ts';
-import type { Session } from '../../cli/session.ts';
+import { type Session, wayTo } from '../../cli/session.ts';
 
 /** A member with its own status, if it answers. */
 export interface MemberView {
@@ -12,6 +12,8 @@ export interface MemberView {
   readonly status: Status | undefined;
   /** It runs, and has yet to read its store. */
   readonly isStarting?: boolean | undefined;
+  /** A learner that runs, and tells its status only for a token. */
+  readonly wantsToken?: boolean | undefined;
   /** The reason why it isn't found: another node answers at its address, or it answers elsewhere. */
   readonly misplaced?: string | undefined;
 }
@@ -48,11 +50,16 @@ export interface Answer {
 }
 
 /** Asks all members that a node knows for their status. `answers` may show where a member is that can't be found. */
-export const viewsOf = (asked: Status, session: Pick<Session, 'at'>, answers: readonly Answer[] = []): Promise<readonly MemberView[]> =>
+export const viewsOf = (
+  asked: Status,
+  session: Pick<Session, 'at' | 'atLearner'>,
+  answers: readonly Answer[] = [],
+): Promise<readonly MemberView[]> =>
   Promise.all(
     asked.members.map(async ({ nodeId, name, http, voter }) => {
       const isMember = (status: Status | undefined): boolean => status?.nodeId === nodeId && status.clusterId === asked.clusterId;
-      const found = nodeId === asked.nodeId ? asked : await askStatus(http, session);
+      const way = wayTo({ voter }, session);
+      const found = nodeId === asked.nodeId ? asked : await askStatus(http, way);
       if (found !== undefined && isMember(found)) {
         const hasForgotten = found.role === 'leader' && !found.members.some((one) => one.nodeId === asked.nodeId);
         const misplaced = `${name} leads a cluster of its own, without ${asked.name}: it started from scratch on an empty disk`;
@@ -62,8 +69,9 @@ export const viewsOf = (asked: Status, session: Pick<Session, 'at'>, answers: re
       const elsewhere = answers.find(({ status }) => isMember(status));
       const stranger = found && `at the address of ${name} (${http}) answers ${found.name} of cluster ${found.clusterId}`;
       const misplaced = elsewhere === undefined ? stranger : `${name} answers at ${elsewhere.url}, but the cluster looks for it at ${http}`;
-      const starts = misplaced === undefined && isStarting(await refusalOf(http, session));
-      return { nodeId, name, http, voter, status: undefined, misplaced, isStarting: starts };
+      const refusal = misplaced === undefined ? await refusalOf(http, way) : undefined;
+      const wantsToken = !voter && refusal?.status === 401;
+      return { nodeId, name, http, voter, status: undefined, misplaced, isStarting: isStarting(refusal), wantsToken };
     }),
   );
 

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { type AgentAnswer, agentSchema, membersSchema, pageOf, statusSchema, type TaskAnswer, taskSchema } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
-import { openSession, type Session } from '../../cli/session.ts';
+import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { lostStores, viewsOf } from '../doctor/member-view.ts';
 import { historySchema, partitionSchema } from '../partition/answers.ts';
 import { mendedText } from '../partition/partition.ts';
@@ -65,7 +65,8 @@ async function showAgent(session: Session, id: string): Promise<void> {
 }
 
 /** If the asked node knows a status only from the log, asks the node that noticed it for its measurement. */
-async function witnessed(agent: AgentAnswer, { http, at }: Session): Promise<AgentAnswer> {
+async function witnessed(agent: AgentAnswer, session: Session): Promise<AgentAnswer> {
+  const { http } = session;
   if (agent.evidence?.measure !== 'log') return agent;
   const { items } = membersSchema.parse(await http.request('GET', '/v1/members'));
   const witness = items.find(({ name }) => name === agent.evidence?.noticedBy);
@@ -73,7 +74,9 @@ async function witnessed(agent: AgentAnswer, { http, at }: Session): Promise<Age
   try {
     const path = `/v1/agents/${encodeURIComponent(agent.id)}`;
     const { generation, evidence } = agentSchema.parse(
-      await at(witness.http, 1_000).request('GET', path, { query: { consistency: 'local' } }),
+      await wayTo(witness, session)
+        .at(witness.http, 1_000)
+        .request('GET', path, { query: { consistency: 'local' } }),
     );
     return generation === agent.generation && evidence?.measure === 'silence' ? { ...agent, evidence } : agent;
   } catch {

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { statusSchema } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf } from '../../cli/errors.ts';
-import { openSession, type Session } from '../../cli/session.ts';
+import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { historySchema, type PartitionAnswer, partitionSchema, type SplitAnswer } from './answers.ts';
 import { drawSplit } from './picture.ts';
 
@@ -104,7 +104,9 @@ async function draw(session: Session, file: string, id: string | undefined): Pro
     const what = id === undefined ? 'this node has seen no split' : `this node knows no split ${id}`;
     throw new CliError(exitCodes.notFound, what, '`quorate dev partition 1,2/3,4,5` makes one in a dev cluster');
   }
-  const lanes = await Promise.all(members.map(async ({ name, http: url }) => ({ name, splits: await historyOf(url, session) })));
+  const lanes = await Promise.all(
+    members.map(async ({ name, http: url, voter }) => ({ name, splits: await historyOf(url, wayTo({ voter }, session)) })),
+  );
   try {
     await writeFile(file, drawSplit(split, lanes, Date.now()));
   } catch (error) {
@@ -113,7 +115,7 @@ async function draw(session: Session, file: string, id: string | undefined): Pro
   printer.value({ split: split.id, file }, () => `split ${split.id} is drawn in ${file}`);
 }
 
-async function historyOf(endpoint: string, { at }: Session): Promise<readonly SplitAnswer[]> {
+async function historyOf(endpoint: string, { at }: Pick<Session, 'at'>): Promise<readonly SplitAnswer[]> {
   try {
     return historySchema.parse(await at(endpoint, 1_000).request('GET', '/v1/partition/history')).items;
   } catch {

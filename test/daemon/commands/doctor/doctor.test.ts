@@ -136,7 +136,8 @@ describe('daemon: health of a cluster', () => {
     const node = await fakeNode({ 'GET /v1/status': [503, { code: 'unavailable', status: 503, detail }] });
     const [, http = ''] = node.at;
     const asked = statusOf('node-1', { members: members.map((member) => (member.name === 'node-1' ? member : { ...member, http })) });
-    const session = { at: (url: string) => new Http({ endpoints: [url], timeoutMs: 1_000, signal: new AbortController().signal }) };
+    const at = (url: string) => new Http({ endpoints: [url], timeoutMs: 1_000, signal: new AbortController().signal });
+    const session = { at, atLearner: at };
 
     const checks = healthChecks(asked, await viewsOf(asked, session));
     const { out } = await run('doctor', ...node.at, '-o', 'json');
@@ -152,7 +153,8 @@ describe('daemon: health of a cluster', () => {
     const node = await fakeNode({ 'GET /v1/status': [200, statusOf('node-3', { clusterId: 'copy' })] });
     const [, http = ''] = node.at;
     const asked = statusOf('node-1', { members: members.map((member) => ({ ...member, http })) });
-    const session = { at: (url: string) => new Http({ endpoints: [url], timeoutMs: 1_000, signal: new AbortController().signal }) };
+    const at = (url: string) => new Http({ endpoints: [url], timeoutMs: 1_000, signal: new AbortController().signal });
+    const session = { at, atLearner: at };
 
     const seen = await viewsOf(asked, session, [{ url: 'http://new', status: statusOf('node-2') }]);
     node.stop();
@@ -170,7 +172,8 @@ describe('daemon: health of a cluster', () => {
     const node = await fakeNode({ 'GET /v1/status': [200, statusOf('node-1', { members: alone, commitIndex: 3 })] });
     const [, http = ''] = node.at;
     const asked = statusOf('node-2', { members: members.slice(0, 2).map((member) => ({ ...member, http })), commitIndex: 70 });
-    const session = { at: (url: string) => new Http({ endpoints: [url], timeoutMs: 1_000, signal: new AbortController().signal }) };
+    const at = (url: string) => new Http({ endpoints: [url], timeoutMs: 1_000, signal: new AbortController().signal });
+    const session = { at, atLearner: at };
 
     const checks = healthChecks(asked, await viewsOf(asked, session));
     node.stop();
