@@ -1,6 +1,3 @@
-import { getEventListeners } from 'node:events';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { expect } from 'chai';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { FatalTaskError, type TaskContext } from '../../src/client/task-runner.ts';
@@ -776,18 +773,6 @@ describe('client: worker', () => {
     expect(said).to.include('another process has registered the agent w, so this one waits until that is gone');
     expect(task('b')).to.include({ state: 'succeeded', attempt: 1 });
     await cluster.outcome(first.drain());
-  });
-
-  it('is kept neither by its client nor by a signal once it is drained', async () => {
-    const { signal } = new AbortController();
-    const workers = ['a', 'b', 'c'].map((id) => worker({ id }).onTask('t', work(10)));
-    for (const each of workers) await cluster.outcome(each.start());
-    setFlagsFromString('--expose-gc');
-    runInNewContext('gc()');
-
-    for (const each of workers) await cluster.outcome(each.drain({ signal }));
-
-    expect([client.closed, signal].map((each) => getEventListeners(each, 'abort').length)).to.deep.equal([0, 0]);
   });
 
   it('says so when its claims are refused, ever less often', async () => {

@@ -1,18 +1,16 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { expect } from 'chai';
 import { taskId } from '../../src/core/ids.ts';
 import { PendingQueue } from '../../src/tasks/pending-queue.ts';
 import type { StoredTask } from '../../src/tasks/task.ts';
 import { newTask } from '../../src/state/commands/submit-task.ts';
+import { collectGarbage } from '../garbage.ts';
 import { startTs, submission } from '../state/support.ts';
 
 const times = 200_000;
 const taskOf = (type: string): StoredTask => newTask({ index: 1, ts: startTs }, submission({ task: taskId(type), type }));
 
 function usedBytes(): number {
-  setFlagsFromString('--expose-gc');
-  runInNewContext('gc()');
+  collectGarbage();
   return process.memoryUsage().heapUsed;
 }
 
