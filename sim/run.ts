@@ -77,6 +77,9 @@ export interface RunCounts {
   readonly corruptStates: number;
   /** Leaders that were asked to hand over. */
   readonly transfers: number;
+  /** Byzantine votes in which an option won, and guarded commands that were acknowledged. */
+  readonly votesDecided: number;
+  readonly decisionsApplied: number;
   /** Histories of one key or task that the checker could neither prove nor refute. */
   readonly gaveUp: number;
 }
@@ -100,8 +103,8 @@ const attackedMs = 180_000;
  */
 export function run(options: RunOptions): RunResult {
   const { seed, plan } = options;
-  const court = plan.clients.deciders > 0 ? new Court(plan) : undefined;
-  const world = new World({ ...options, ...court?.worldOptions });
+  const court = plan.clients.deciders > 0 ? new Court(options) : undefined;
+  const world = court?.world ?? new World(options);
   let verdict: Verdict = 'ok';
   let violation: string | undefined;
   let invariant: string | undefined;
@@ -109,12 +112,13 @@ export function run(options: RunOptions): RunResult {
     world.start();
     world.workload.start(plan.clients);
     world.people?.start(plan.clients.people);
-    court?.start(world, plan.clients.deciders);
+    court?.start(plan.clients.deciders);
     schedule(world, plan);
     world.runUntil(plan.faultyMs * 1000);
     world.workload.drain();
     world.people?.drain();
     ({ verdict, violation } = heal(world));
+    if (verdict === 'ok') court?.voteAgain();
     world.endAttacks();
     if (verdict === 'stuck') invariant = 'liveness';
     else if (verdict === 'ok') useAgain(world, court === undefined);
@@ -132,12 +136,12 @@ export function run(options: RunOptions): RunResult {
     simulatedMs: Math.round(world.queue.nowUs / 1000),
     violation,
     invariant,
-    counts: countsOf(world),
+    counts: countsOf(world, court),
     transitions: world.observer.transitions.names(),
   };
 }
 
-function countsOf(world: World): RunCounts {
+function countsOf(world: World, court: Court | undefined): RunCounts {
   const { counts, workload, observer } = world;
   const live = world.machines.map(({ replica }) => replica?.counters);
   return {
@@ -166,6 +170,7 @@ function countsOf(world: World): RunCounts {
     skews: counts.skews,
     corruptStates: counts.corruptStates,
     transfers: counts.transfers,
+    ...(court?.counts ?? { votesDecided: 0, decisionsApplied: 0 }),
     gaveUp: world.history.gaveUp,
   };
 }

@@ -1,8 +1,8 @@
 import type { NodeId } from '../../src/core/ids.ts';
 import type { Random } from '../../src/core/random.ts';
-import type { Replica } from '../../src/replica/replica.ts';
 import type { EventQueue } from '../event-queue.ts';
-import type { ApprovalRecord } from '../invariants/approvals.ts';
+import type { Machine } from '../world/machine.ts';
+import type { Minutes } from './minutes.ts';
 import type { Signers } from './signers.ts';
 
 /** The world as the clients that decide see it. */
@@ -10,8 +10,9 @@ export interface DeciderPorts {
   readonly queue: EventQueue;
   readonly random: Random;
   readonly signers: Signers;
-  readonly record: ApprovalRecord;
-  /** The running nodes. */
-  replicas(): readonly Replica[];
+  readonly minutes: Minutes;
+  /** The nodes that are neither down nor paused. */
+  running(): readonly Machine[];
   isLying(node: NodeId): boolean;
+  isAttacker(node: NodeId): boolean;
 }

@@ -1,32 +1,32 @@
 import { nextConfiguration, successionAction } from '../../src/byzantine/certificates/epoch-chain.ts';
 import type { EpochConfiguration } from '../../src/byzantine/epoch.ts';
 import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
+import { faultTolerance } from '../../src/byzantine/quorum.ts';
 import { emptyBytes } from '../../src/core/bytes.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import type { MemberChange } from '../../src/raft/configuration-change.ts';
 import { hold } from '../violation.ts';
+import type { Machine } from '../world/machine.ts';
 import type { DeciderPorts } from './decider-ports.ts';
 import { Holders } from './holders.ts';
 import { rules } from './signers.ts';
-
-interface Held {
-  readonly id: string;
-  readonly action: GuardedAction;
-  readonly bytes: Uint8Array;
-}
+import { castBallots, type Certified, openVote } from './votes-of-clients.ts';
 
 const patienceMs = 2000;
 
 /**
- * Clients that submit approved commands and membership changes. Liars among them submit unapproved ones with invalid
- * certificates: forged, for another action, rejected, with too few signatures, or of a past epoch.
+ * Clients that open votes, and submit the commands and membership changes that were voted on. Liars among them submit
+ * others with invalid certificates: forged, for another action, rejected, with too few signatures, or of a past epoch.
  */
 export class Deciders {
-  readonly counts = { approved: 0, carriedOut: 0, changes: 0, attacks: 0 };
+  /** Commands that were acknowledged. */
+  carriedOut = 0;
   readonly #ports: DeciderPorts;
   readonly #holders: Holders;
-  /** All certificates issued so far: liars reuse them. */
-  #held: Held[] = [];
+  /** The newest certificates: liars reuse them. */
+  #held: Certified[] = [];
+  /** Changes that were put to a vote. An approved one must be made, because its epoch can have no other successor. */
+  #wanted: { readonly change: MemberChange; readonly action: GuardedAction; readonly epoch: number }[] = [];
 
   constructor(ports: DeciderPorts) {
     this.#ports = ports;
@@ -35,56 +35,59 @@ export class Deciders {
 
   start(count: number): void {
     for (let client = 0; client < count; client++) this.#soon();
+    castBallots(this.#ports);
   }
 
   #soon(): void {
     this.#ports.queue.after(100_000 + this.#below(500_000), () => {
-      const replica = this.#any();
-      if (replica !== undefined) {
-        this.#holders.check(replica);
-        this.#decide(replica);
+      const node = this.#oneOf(this.#ports.running());
+      if (node?.replica !== undefined) {
+        this.#holders.check(node.replica);
+        this.#makeApproved(node.replica, node);
+        this.#decide(node.replica, node);
       }
       this.#soon();
     });
   }
 
-  #decide(replica: Replica): void {
-    switch (this.#below(11)) {
-      case 8:
-        return this.#holders.put(replica, this.#below(1000));
-      case 9:
-      case 10:
-        return this.#holders.move(replica, this.#below(1000));
+  #decide(replica: Replica, node: Machine): void {
+    switch (this.#below(14)) {
       case 0:
+        return this.#holders.put(replica, this.#below(1000));
       case 1:
-        return this.#enact(replica, this.#approve(this.#action()));
       case 2:
-        return this.#enact(replica, this.#oneOf(this.#held) ?? this.#approve(this.#action()));
+        return this.#holders.move(replica, this.#below(1000));
       case 3:
-        return this.#change(replica, true);
+        return this.#change(replica, node);
       case 4:
-        return this.#change(this.#liar() ?? replica, false);
-      default:
+        return this.#change(this.#liar() ?? replica, undefined);
+      case 5:
+      case 6:
+      case 7:
         return this.#attack(this.#liar() ?? replica);
+      case 8:
+        return this.#enact(this.#oneOf(this.#held));
+      default:
+        return this.#vote(node, this.#action(), (vote) => this.#enact(vote));
     }
   }
 
-  #enact(replica: Replica, { id, action, bytes }: Held): void {
+  #enact(vote: Certified | undefined): void {
+    const replica = this.#any();
+    if (vote === undefined || replica === undefined) return;
+    const { id, action, bytes } = vote;
     replica.requests.ask({ kind: 'enact', action, certificate: bytes }, patienceMs, ({ ok }) => {
       if (!ok) return;
-      this.counts.carriedOut++;
+      this.carriedOut++;
       if (action.kind === 'secret-unlock') this.#holders.handOver(replica, action.subject.slice('secret:'.length), id);
     });
   }
 
-  #approve(action: GuardedAction, configuration = this.#current()): Held {
-    const { signers, record } = this.#ports;
-    const { id, bytes } = signers.certificate(action, { configuration });
-    record.add(id, configuration.epoch, action);
-    const held = { id, action, bytes };
-    this.#held = [...this.#held, held].slice(-50);
-    this.counts.approved++;
-    return held;
+  #vote(node: Machine, action: GuardedAction, done: (vote: Certified) => void): void {
+    openVote(this.#ports, node, action, (vote) => {
+      this.#held = [...this.#held, vote].slice(-50);
+      done(vote);
+    });
   }
 
   #attack(replica: Replica): void {
@@ -105,21 +108,21 @@ export class Deciders {
         signers.certificate(action, { configuration: { ...configuration, epoch: Math.max(0, configuration.epoch - 1) }, signers: 2 }).bytes,
     ];
     const bytes = this.#oneOf(forged)?.() ?? emptyBytes;
-    this.counts.attacks++;
     replica.requests.ask({ kind: 'enact', action, certificate: bytes }, patienceMs, ({ ok }) =>
       hold(!ok, 'certified-only', () => 'an unapproved command was acknowledged'),
     );
   }
 
-  /** Adds or removes a voter, with or without approval. */
-  #change(replica: Replica, isApproved: boolean): void {
-    const { signers, record } = this.#ports;
+  /** Adds or removes a voter: after a vote at `proposer`, or without approval. */
+  #change(replica: Replica, proposer: Machine | undefined): void {
+    const { signers } = this.#ports;
     const { voters, learners, outgoing } = replica.raft.configuration;
     if (outgoing.length > 0) return;
     const configuration = this.#current();
     const outside = signers.ids.filter((id) => !voters.includes(id));
     const newcomer = this.#oneOf(outside);
-    const leaver = voters.length > 4 && this.#below(2) === 0 ? this.#oneOf(voters) : undefined;
+    const attackers = voters.filter((id) => this.#ports.isAttacker(id)).length;
+    const leaver = faultTolerance(voters.length - 1) >= Math.max(1, attackers) && this.#below(2) === 0 ? this.#oneOf(voters) : undefined;
     const change: MemberChange | undefined =
       leaver !== undefined
         ? { type: 'remove', node: leaver }
@@ -133,14 +136,20 @@ export class Deciders {
           : voters;
     const next = nextConfiguration(rules, configuration, after);
     if (next === undefined || after === voters) return this.#ask(replica, change, '');
-    if (!isApproved) {
-      this.counts.attacks++;
+    if (proposer === undefined) {
       const context = this.#below(2) === 0 ? '' : textOf(this.#oneOf(this.#held)?.bytes ?? emptyBytes);
       return this.#ask(replica, change, context);
     }
-    record.addSuccessor(next.epoch, after);
-    this.counts.changes++;
-    return this.#ask(replica, change, textOf(this.#approve(successionAction(configuration, next), configuration).bytes));
+    const action = successionAction(configuration, next);
+    this.#wanted = [...this.#wanted.filter(({ epoch }) => epoch >= configuration.epoch), { change, action, epoch: configuration.epoch }];
+    return this.#vote(proposer, action, ({ bytes }) => this.#ask(this.#any() ?? replica, change, textOf(bytes)));
+  }
+
+  #makeApproved(replica: Replica, { votes }: Machine): void {
+    for (const { change, action } of this.#wanted) {
+      const found = votes?.succession(action);
+      if (found?.state === 'approved') this.#ask(replica, change, textOf(found.certificate));
+    }
   }
 
   #ask(replica: Replica, change: MemberChange, context: string): void {
@@ -150,7 +159,7 @@ export class Deciders {
   /** The newest epoch that an honest node knows. */
   #current(): EpochConfiguration {
     let newest = this.#ports.signers.founding;
-    for (const { guard } of this.#ports.replicas()) if (guard !== undefined && guard.current.epoch > newest.epoch) newest = guard.current;
+    for (const { guard } of this.#replicas()) if (guard !== undefined && guard.current.epoch > newest.epoch) newest = guard.current;
     return newest;
   }
 
@@ -162,11 +171,15 @@ export class Deciders {
   }
 
   #liar(): Replica | undefined {
-    return this.#oneOf(this.#ports.replicas().filter(({ id }) => this.#ports.isLying(id)));
+    return this.#oneOf(this.#replicas().filter(({ id }) => this.#ports.isLying(id)));
   }
 
   #any(): Replica | undefined {
-    return this.#oneOf(this.#ports.replicas());
+    return this.#oneOf(this.#replicas());
+  }
+
+  #replicas(): readonly Replica[] {
+    return this.#ports.running().flatMap(({ replica }) => replica ?? []);
   }
 
   #oneOf<T>(things: readonly T[]): T | undefined {

@@ -90,7 +90,7 @@ export class Holders {
       hold(held.length >= shares.length - faultTolerance(shares.length), 'certified-only', () => `${id}: too few have a share of ${name}`);
       this.#checkShares(id, name, held, name);
       for (const { proposal, to, shares: handed } of secret.openings) {
-        const approved = this.#ports.record.get(proposal);
+        const approved = this.#ports.minutes.get(proposal);
         const isGenuine = approved?.subject === `secret:${name}` && approved.payload.includes(to);
         hold(isGenuine, 'certified-only', () => `${id} opens ${name} for a reader that no one approved`);
         this.#checkShares(id, name, handed, proposal);

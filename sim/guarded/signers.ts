@@ -9,9 +9,10 @@ import { peerIdOf, publicKeyOf } from '../../src/byzantine/encoding/peer-id.ts';
 import type { Proposal } from '../../src/byzantine/proposal.ts';
 import { byzantineQuorum } from '../../src/byzantine/quorum.ts';
 import { type NodeId, nodeId } from '../../src/core/ids.ts';
-import { nodeHashes, type SigningKey, signingKey, verifySignature } from '../../src/crypto/node.ts';
+import { nodeHashes, type SigningKey, signingKey } from '../../src/crypto/node.ts';
+import { simulatedSign, simulatedVerify } from '../world/simulated-votes.ts';
 
-export const rules: EpochRules = { hashes: nodeHashes, verify: verifySignature, keyOf: publicKeyOf, guardMembership: true };
+export const rules: EpochRules = { hashes: nodeHashes, verify: simulatedVerify, keyOf: publicKeyOf, guardMembership: true };
 
 /** The content of a simulated certificate. By default a quorum approved the action. */
 export interface Wording {
@@ -23,8 +24,8 @@ export interface Wording {
 }
 
 /**
- * The keys of a simulated cluster's nodes, derived from their numbers. Signs certificates without holding votes, which
- * have a simulator of their own.
+ * The keys of a simulated cluster's nodes, derived from their numbers. Signs certificates without a vote, for liars
+ * that want more than these permit.
  */
 export class Signers {
   /** Node ids by member index. */
@@ -76,6 +77,7 @@ export class Signers {
     return { id, bytes };
   }
 
+  /** Signs with Ed25519, which the state demands of shares. */
   sign(node: NodeId, message: Uint8Array): Uint8Array {
     const key = this.#keys.get(node);
     if (key === undefined) throw new RangeError(`${node} has no key here`);
@@ -83,6 +85,6 @@ export class Signers {
   }
 
   #signOf({ members }: EpochConfiguration, member: number): SigningKey['sign'] {
-    return (message) => this.sign(members[member]?.nodeId ?? nodeId('unknown'), message);
+    return simulatedSign(members[member]?.nodeId ?? nodeId('unknown'));
   }
 }

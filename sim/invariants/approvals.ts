@@ -11,33 +11,16 @@ import { decodeGuarded } from '../../src/wire/guarded.ts';
 import { hold } from '../violation.ts';
 import type { Invariant, NodeView } from './invariant.ts';
 
-/**
- * The actions and voters that the members really approved. No node knows all of them; the invariants check all nodes
- * against this record.
- */
-export class ApprovalRecord {
-  readonly #actions = new Map<string, GuardedAction & { readonly epoch: number }>();
-  readonly #successors = new Set<string>();
-
-  add(proposal: string, epoch: number, action: GuardedAction): void {
-    this.#actions.set(proposal, { ...action, epoch });
-  }
-
-  addSuccessor(epoch: number, voters: readonly NodeId[]): void {
-    this.#successors.add(nameOf(epoch, voters));
-  }
-
-  get(proposal: string): (GuardedAction & { readonly epoch: number }) | undefined {
-    return this.#actions.get(proposal);
-  }
-
-  /** True if the members of the epoch before approved these voters. */
-  isSuccessor(epoch: number, voters: readonly NodeId[]): boolean {
-    return this.#successors.has(nameOf(epoch, voters));
-  }
+export interface Approved extends GuardedAction {
+  readonly epoch: number;
 }
 
-const nameOf = (epoch: number, voters: readonly NodeId[]): string => `${epoch} ${voters.toSorted().join(' ')}`;
+/** The actions and voters that got enough ballots of honest members. No node knows all of them. */
+export interface Approvals {
+  get(proposal: string): Approved | undefined;
+  /** True if the members of the epoch before approved these voters. */
+  isSuccessor(epoch: number, voters: readonly NodeId[]): boolean;
+}
 
 /**
  * Guarded commands and changes of the voters need the approval of the members of their epoch
@@ -45,17 +28,17 @@ const nameOf = (epoch: number, voters: readonly NodeId[]): string => `${epoch} $
  * - No honest node saves, and so none acknowledges, one without approval.
  * - No node applies one without approval, and each decision is applied at one index only.
  *
- * It takes the approvals from the members that gave them, and checks no signatures.
+ * It takes the approvals from the ballots that the members sent, and checks no signatures.
  */
 export class CertifiedOnly implements Invariant {
   readonly name = 'certified-only';
-  readonly #record: ApprovalRecord;
+  readonly #record: Approvals;
   readonly #lies: (node: NodeId) => boolean;
   /** Configurations with their epochs and the indices from which they are in force, oldest first. */
   readonly #configurations: { readonly from: LogIndex; readonly configuration: Configuration; readonly epoch: number }[];
   readonly #places = new Map<string, LogIndex>();
 
-  constructor(founders: readonly NodeId[], record: ApprovalRecord, lies: (node: NodeId) => boolean) {
+  constructor(founders: readonly NodeId[], record: Approvals, lies: (node: NodeId) => boolean) {
     this.#record = record;
     this.#lies = lies;
     this.#configurations = [{ from: 0, configuration: configurationOf(founders), epoch: 0 }];
@@ -84,10 +67,11 @@ export class CertifiedOnly implements Invariant {
     );
   }
 
-  onConfiguration({ id }: NodeView, from: LogIndex, configuration: Configuration, isFirst: boolean): void {
-    if (!isFirst) return;
+  onConfiguration({ id, replica }: NodeView, from: LogIndex, configuration: Configuration): void {
+    if (from <= this.#at(Infinity).from) return;
     const { epoch, configuration: before } = this.#at(from);
-    const isNext = configuration.voters.join() !== before.voters.join();
+    // A renewal begins an epoch with the same voters.
+    const isNext = configuration.voters.join() !== before.voters.join() || (replica.guard?.current.epoch ?? 0) > epoch;
     hold(
       !isNext || this.#record.isSuccessor(epoch + 1, configuration.voters),
       this.name,

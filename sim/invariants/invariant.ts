@@ -23,6 +23,7 @@ export interface ReplicaView {
     status(): { readonly lastIndex: LogIndex; readonly votedFor?: NodeId | undefined };
   };
   readonly appliedIndex: LogIndex;
+  readonly guard?: { readonly current: { readonly epoch: number } } | undefined;
   readonly state: { hash(): string };
   readonly divergence: {
     readonly log: { readonly head: { readonly index: LogIndex; readonly chain: Uint8Array } };

@@ -58,22 +58,22 @@ export function drawPlan(seed: number, founders: number, faultyMs: number): Plan
 }
 
 /**
- * Adds up to F attackers to a drawn plan, with few clients. They go on while the cluster recovers. The voters stay,
- * because with fewer of them no liar is tolerated.
+ * Adds up to F attackers to a drawn plan, with few clients. They go on while the cluster recovers. The voters change
+ * only by votes.
  */
 export function drawAttackedPlan(seed: number, founders: number, faultyMs: number): Plan {
   const plan = drawPlan(seed, founders, faultyMs);
   const random = new SeededRandom(seed + 2 ** 50);
   const who = Array.from({ length: 1 + random.below(faultTolerance(founders)) }, () => random.below(founders));
-  const deciders = random.below(4) === 0 ? 1 : 0;
+  const isLying = random.below(4) === 0;
   const always = (kind: 'attack' | 'lie'): Step => ({ atMs: 0, forMs: 2 * faultyMs, action: { kind, who } });
   return {
     ...plan,
     storage: 'memory',
-    clients: { writers: 1, readers: 1, agents: 1, deciders, people: 0 },
+    clients: { writers: 1, readers: 1, agents: 1, deciders: 1, people: 0 },
     steps: [
       always('attack'),
-      ...(deciders > 0 ? [always('lie')] : []),
+      ...(isLying ? [always('lie')] : []),
       ...plan.steps.filter(({ action }) => action.kind !== 'members' && action.kind !== 'usurp'),
     ],
   };

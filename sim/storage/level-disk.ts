@@ -163,7 +163,7 @@ export class LevelDisk implements SimulatedDisk {
   }
 
   *#open(engine: VirtualEngine): Routine<OpenedDisk> {
-    const { store, state, life, boot } = yield* this.#openOrBeginAnew(engine);
+    const { store, state, votes, life, boot } = yield* this.#openOrBeginAnew(engine);
     this.#hasLived = true;
     this.#isMarked = true;
     this.#last = { life, boot };
@@ -176,7 +176,7 @@ export class LevelDisk implements SimulatedDisk {
       chunks.push(data);
     }
     this.#damage = undefined;
-    return { store, state, chunks };
+    return { store, state, chunks, votes };
   }
 
   /** Opens the store, or starts with an empty one, like `openNodeStore` with a directory. */

@@ -27,7 +27,7 @@ export class MemoryDisk implements SimulatedDisk {
   open({ later }: Timing, ready: (opened: OpenedDisk) => void): void {
     const store = new MemoryStore(this.#image, later);
     this.#store = store;
-    ready({ store, state: store.state, chunks: this.#image.snapshot?.chunks ?? [] });
+    ready({ store, state: store.state, chunks: this.#image.snapshot?.chunks ?? [], votes: this.#image.votes });
   }
 
   failNextWrite(error: Error): void {
@@ -65,12 +65,12 @@ export class MemoryDisk implements SimulatedDisk {
 
   /** Has the same effect as with the production store: the node keeps its votes and knows the end of its log. */
   spoil(): void {
-    const { boot, hardState, entries } = this.#image;
+    const { boot, hardState, entries, votes } = this.#image;
     const last = entries.at(-1);
     if (last === undefined) return;
     const held = { index: last.index, term: last.term };
     const rejoining = -1 - this.#random.below(2 ** 31);
-    this.#image = { ...emptyDisk, boot, hardState: { ...hardState, commitIndex: 0, rejoining, held } };
+    this.#image = { ...emptyDisk, boot, votes, hardState: { ...hardState, commitIndex: 0, rejoining, held } };
   }
 
   /** Memory holds no data at rest. */

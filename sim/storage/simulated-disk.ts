@@ -1,7 +1,7 @@
 import type { SeededRandom } from '../../src/core/random.ts';
 import type { HardState } from '../../src/raft/messages.ts';
 import { StorageError } from '../../src/storage/storage-error.ts';
-import type { Checkable, RaftStore, StoredState } from '../../src/storage/store.ts';
+import type { Checkable, RaftStore, StoredState, VoteRecord, VoteStore } from '../../src/storage/store.ts';
 import type { Timing } from './virtual-engine.ts';
 
 /** An injected failure of a disk, as opposed to a bug. */
@@ -14,9 +14,10 @@ export const isDiskFailure = (error: unknown): boolean =>
 
 /** The stored data with which a node starts. */
 export interface OpenedDisk {
-  readonly store: RaftStore & Checkable;
+  readonly store: RaftStore & VoteStore & Checkable;
   readonly state: StoredState;
   readonly chunks: readonly Uint8Array[];
+  readonly votes: readonly VoteRecord[];
 }
 
 /** The data that survives a crash. */

@@ -8,12 +8,14 @@ import type { Position } from '../../src/raft/messages.ts';
 import type { Guard } from '../../src/replica/certificates/guard.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { ticksPerHeartbeat } from '../../src/replica/replica-options.ts';
+import type { Voting } from '../../src/voting/votes.ts';
 import { type Door, urlOf } from '../clients/people.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { Observer } from '../invariants/observer.ts';
 import { DiskFailure, isDiskFailure, type OpenedDisk, type SimulatedDisk } from '../storage/simulated-disk.ts';
 import type { Trace } from '../trace.ts';
 import { hold } from '../violation.ts';
+import type { noFaults } from './fault-counts.ts';
 import { MachineClock } from './machine-clock.ts';
 import { ofOtherVersion } from './network.ts';
 import { heartbeatMs, NodeProcess, type NodeSettings } from './node-process.ts';
@@ -27,21 +29,6 @@ const unknownKey = 'corrupt';
 
 /** True if the first node knows the second as a voter. */
 const votes = (replica: Replica | undefined, node: NodeId): boolean => replica !== undefined && isVoter(replica.raft.configuration, node);
-
-/** How many faults of each kind the machines of a world had. */
-export const noFaults = () => ({
-  crashes: 0,
-  pauses: 0,
-  skews: 0,
-  corruptStates: 0,
-  diskFailures: 0,
-  lostDisks: 0,
-  bitFlips: 0,
-  rewrittenLogs: 0,
-  /** Snapshots taken and installed by processes that have ended. */
-  snapshots: 0,
-  installs: 0,
-});
 
 /** The part of the world that a machine uses. */
 export interface MachineWorld {
@@ -129,6 +116,11 @@ export class Machine {
 
   get replica(): Replica | undefined {
     return this.#process?.replica;
+  }
+
+  /** Undefined in a world without certificates, and while the node is in no epoch. */
+  get votes(): Voting | undefined {
+    return this.#process?.votes;
   }
 
   /** The partition state that the node reports of itself. */

@@ -6,14 +6,19 @@ import type { SeededRandom } from '../../src/core/random.ts';
 import { Budgets } from '../../src/intake/budgets.ts';
 import { partitionView } from '../../src/node/partition/partition-ports.ts';
 import { Partition } from '../../src/node/partition/partition.ts';
+import { votesBeside } from '../../src/node/replica-votes.ts';
 import { StoreCheck } from '../../src/node/store-check.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
 import type { NodeKeys } from '../../src/replica/audit/log-head.ts';
 import type { Guard } from '../../src/replica/certificates/guard.ts';
+import { Promotions } from '../../src/replica/leader/promotions.ts';
 import { Replica } from '../../src/replica/replica.ts';
 import { type ReplicaOptions, type ReplicaPorts, ticksPerHeartbeat } from '../../src/replica/replica-options.ts';
 import { restoreState } from '../../src/replica/snapshots/snapshots.ts';
 import { ClusterState } from '../../src/state/state.ts';
+import type { VoteEpochs } from '../../src/voting/vote-epochs.ts';
+import { isVoteFrame } from '../../src/voting/vote-links.ts';
+import type { Voting } from '../../src/voting/votes.ts';
 import { priceOfUrgent } from '../../src/wire/frame-price.ts';
 import { isGossipFrame } from '../../src/wire/gossip.ts';
 import { isPartitionFrame } from '../../src/wire/partition.ts';
@@ -26,6 +31,7 @@ import type { OpenedDisk } from '../storage/simulated-disk.ts';
 import type { Trace } from '../trace.ts';
 import { SimulatedGossip } from './simulated-gossip.ts';
 import { simulatedKeys } from './simulated-keys.ts';
+import { simulatedAgreementKey, simulatedHashes, simulatedSign, simulatedVerify } from './simulated-votes.ts';
 
 export const heartbeatMs = 100;
 /** Small, so that a snapshot is written, sent and installed in many pieces while the log goes on. */
@@ -36,15 +42,23 @@ const storeCheckMs = 1000;
 export interface NodeSettings extends Pick<ReplicaOptions, 'snapshotBytes' | 'appendBytes' | 'readMode' | 'auditEveryMs'> {
   readonly founders: readonly NodeId[];
   readonly stateVersion: number | undefined;
+  readonly hasVotes: boolean;
 }
 
 /** Returns a node's settings. With `mixed`, nodes differ in how much they keep and send. */
 export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number): NodeSettings {
-  const { snapshotBytes, appendBytes, stateVersion, auditMs = Infinity, mixed, reads } = plan;
+  const { snapshotBytes, appendBytes, stateVersion, auditMs = Infinity, mixed, reads, clients } = plan;
   const sizes = mixed
     ? { snapshotBytes: snapshotBytes * 2 ** (index % 3), appendBytes: Math.max(1, Math.floor(appendBytes / 8 ** (index % 3))) }
     : { snapshotBytes, appendBytes };
-  return { founders: ids.slice(0, plan.founders), readMode: reads, auditEveryMs: auditMs, stateVersion, ...sizes };
+  return {
+    founders: ids.slice(0, plan.founders),
+    readMode: reads,
+    auditEveryMs: auditMs,
+    stateVersion,
+    hasVotes: clients.deciders > 0,
+    ...sizes,
+  };
 }
 
 export interface ProcessParts {
@@ -82,6 +96,7 @@ export class NodeProcess {
   readonly door: Door;
   readonly #parts: ProcessParts;
   readonly #gossip: SimulatedGossip;
+  readonly #epochs: VoteEpochs | undefined;
   readonly #budgets: Budgets<NodeId>;
   /** The term, role and snapshot count that the trace last recorded. */
   #told: { readonly term: number; readonly isLeader: boolean; readonly snapshots: number } = { term: 0, isLeader: false, snapshots: 0 };
@@ -109,6 +124,7 @@ export class NodeProcess {
       logger: this.#logger,
     });
     this.partition = this.#makePartition();
+    if (parts.settings.hasVotes) this.#epochs = this.#makeEpochs(opened);
     new StoreCheck({
       store: opened.store,
       replica,
@@ -122,9 +138,15 @@ export class NodeProcess {
     replica.events.subscribe((events) => this.partition.onEvents(events));
   }
 
+  get votes(): Voting | undefined {
+    return this.#epochs?.current;
+  }
+
   tick(): void {
     this.replica.tick();
     this.partition.tick();
+    this.#epochs?.follow();
+    this.votes?.tick();
   }
 
   onFrame(from: NodeId, frame: Uint8Array): void {
@@ -135,7 +157,7 @@ export class NodeProcess {
     }
     this.partition.heard(from);
     if (!isGossipFrame(frame)) {
-      this.replica.onFrame(from, frame);
+      this.#deliver(from, frame);
       return;
     }
     this.#budgets.serve(from, priceOfUrgent(frame), () => {
@@ -144,6 +166,11 @@ export class NodeProcess {
       this.#gossip.driver.onFrame(from, frame);
       this.#parts.observer.gossiped(this.replica.id, from, counters.malformed + counters.forged - before);
     });
+  }
+
+  #deliver(from: NodeId, frame: Uint8Array): void {
+    if (this.#epochs !== undefined && isVoteFrame(frame)) this.votes?.onFrame(from, frame);
+    else this.replica.onFrame(from, frame);
   }
 
   /** Called when a connection to the peer broke. */
@@ -167,7 +194,8 @@ export class NodeProcess {
 
   #makeReplica({ store, state, chunks }: OpenedDisk): Replica {
     const { id, settings, clock, random, guard, observer, after } = this.#parts;
-    const { founders, stateVersion, ...options } = settings;
+    const { founders, stateVersion, hasVotes, ...options } = settings;
+    const promotions = new Promotions({ votes: () => this.#epochs?.newest, hashes: simulatedHashes, clock, logger: this.#logger });
     return new Replica(
       {
         id,
@@ -198,11 +226,37 @@ export class NodeProcess {
         onFatal: (error) => this.#parts.onFatal(error),
         onHeard: (agent) => this.#gossip.heard(agent),
         onMembers: () => this.#gossip.followMembers(),
-        approvalOf: (action, mayAsk) => this.#parts.approvalOf(action, mayAsk),
+        approvalOf: (action, mayAsk) => (hasVotes ? promotions : this.#parts).approvalOf(action, mayAsk),
         ...this.#checks(),
       },
       state,
       state.snapshot === undefined ? new ClusterState({}, stateVersion) : restoreState(chunks),
+    );
+  }
+
+  #makeEpochs({ store, votes }: OpenedDisk): VoteEpochs {
+    const { id, clock, guard, after } = this.#parts;
+    return votesBeside(
+      {
+        replica: this.replica,
+        guard,
+        autoApprove: ['membership'],
+        send: (to, frame) => {
+          this.#transmit(to, frame);
+          this.partition.relay(to, frame);
+        },
+        budgets: this.#budgets,
+        store,
+        clock,
+        logger: this.#logger,
+        hashes: simulatedHashes,
+        verify: simulatedVerify,
+        sign: simulatedSign(id),
+        createKey: () => simulatedAgreementKey(`${id} ${clock.monotonicMs()}`),
+        defer: after,
+        onFatal: (error) => this.#parts.onFatal(error),
+      },
+      votes,
     );
   }
 
@@ -261,7 +315,7 @@ export class NodeProcess {
         send: (to, frame) => this.#transmit(to, frame),
         // The links of this network need no connection: frames pass unless they are cut.
         dial() {},
-        onRelayed: (from, frame) => replica.onFrame(from, frame),
+        onRelayed: (from, frame) => this.#deliver(from, frame),
         resign: () => replica.resign(),
         onUnheard: (isUnheard) => replica.links.onUnheard(isUnheard),
         campaignSoon: () => replica.campaignSoon(),

@@ -15,7 +15,8 @@ import { Observer } from '../invariants/observer.ts';
 import { majority } from '../../src/core/quorum.ts';
 import { isQuorum } from '../invariants/quorums.ts';
 import { treatment } from '../invariants/treatment.ts';
-import { Machine, type MachineWorld, noFaults } from './machine.ts';
+import { noFaults } from './fault-counts.ts';
+import { Machine, type MachineWorld } from './machine.ts';
 import { startUnixMs } from './machine-clock.ts';
 import { settingsOf } from './node-process.ts';
 import { assertMicrotasksRun, runMicrotasks } from '../clients/microtasks.ts';
@@ -64,8 +65,10 @@ export interface WorldOptions extends Listeners {
   readonly ids?: readonly NodeId[];
   /** Returns the guard by which a node verifies certificates; a new one for each start. By default none are needed. */
   readonly guardOf?: (id: NodeId, lies: () => boolean) => Guard;
-  /** Returns the members' certificate for an action that a leader wants to take by itself; none by default. */
+  /** Returns the certificate for an action that a leader wants to take by itself, if the nodes hold no votes. */
   readonly approvalOf?: (id: NodeId, action: GuardedAction, mayAsk: boolean) => string | undefined;
+  /** Called with each frame that a node sends. Returns the frames that leave its machine instead. */
+  readonly onSend?: (from: Machine, to: Machine, frame: Uint8Array) => readonly Uint8Array[];
   /** Additional invariants for this world. */
   readonly invariants?: readonly Invariant[];
   /** Adds an invariant that every run breaks. */
@@ -123,7 +126,7 @@ export class World implements MachineWorld {
       random: this.stream(streams.attackers),
       nodes,
       replica: (node) => (this.machine(node).isPaused ? undefined : this.replica(node)),
-      send: (from, to, frame) => this.send(from, to, frame),
+      send: (from, to, frame) => this.network.send(from, to, frame),
     });
     this.network.faults = network;
     this.#disks = disk;
@@ -402,7 +405,7 @@ export class World implements MachineWorld {
   // For machines.
 
   send(from: number, to: number, frame: Uint8Array): void {
-    this.network.send(from, to, frame);
+    for (const sent of this.#options.onSend?.(this.machine(from), this.machine(to), frame) ?? [frame]) this.network.send(from, to, sent);
   }
 
   drawWriteUs(): number {

@@ -23,7 +23,6 @@ import type { GossipSettings } from './gossip/driver.ts';
 import { DiskSpace, heapWatch } from './disk-space.ts';
 import { NodeGossip } from './gossip/node-gossip.ts';
 import { checkKey, clusterTag, foundingConfiguration, type Genesis, guardOf, type Roster } from './genesis.ts';
-import { isCertainLoss } from '../raft/rejoin.ts';
 import type { Guard } from '../replica/certificates/guard.ts';
 import { Promotions } from '../replica/leader/promotions.ts';
 import { LocalService } from './local-service.ts';
@@ -33,12 +32,13 @@ import { NodePartition } from './partition/node-partition.ts';
 import { MemberWatch, Peers } from './peers.ts';
 import { Replica } from '../replica/replica.ts';
 import { ticksPerHeartbeat } from '../replica/replica-options.ts';
+import { votesBeside } from './replica-votes.ts';
 import { openSealKey, ShareHolder } from './share-holder.ts';
 import { loadState } from './snapshot-reading.ts';
 import { StartCount } from './start-count.ts';
 import { StoreCheck } from './store-check.ts';
 import { isVoteFrame } from '../voting/vote-links.ts';
-import { VoteEpochs } from '../voting/vote-epochs.ts';
+import type { VoteEpochs } from '../voting/vote-epochs.ts';
 import type { Voting } from '../voting/votes.ts';
 
 export const version = '0.1.0';
@@ -348,8 +348,7 @@ export class Node {
 
   #makeReplica({ config, identity, opened, state }: NodeOrigin, keys: NodeKeys, guard: Guard): Replica {
     const { genesis, heartbeatMs, electionTimeoutMs, snapshotBytes, logger } = config;
-    const votes = () => (this.#votes?.configuration.epoch === guard.current.epoch ? this.#votes : undefined);
-    const promotions = new Promotions({ votes, hashes: nodeHashes, clock: systemClock, logger });
+    const promotions = new Promotions({ votes: () => this.#epochs.newest, hashes: nodeHashes, clock: systemClock, logger });
     return new Replica(
       {
         id: identity.nodeId,
@@ -460,35 +459,24 @@ export class Node {
 
   #makeEpochs({ config, identity, opened }: NodeOrigin, guard: Guard): VoteEpochs {
     const { autoApprove = [], logger, onFatal } = config;
-    const { store, votes } = opened;
-    const replica = this.#replica;
-    return new VoteEpochs(
+    return votesBeside(
       {
-        self: identity.nodeId,
+        replica: this.#replica,
+        guard,
         autoApprove,
-        mayBecomeVoter: (node) => replica.raft.configuration.learners.includes(node) && replica.divergence.agrees(node),
-        lostIn: (epoch) => (replica.state.epochs.current === epoch ? replica.state.epochs.lost : []),
-        current: () => ({ configuration: guard.current, from: guard.currentFrom }),
-        configurationOf: (epoch) => guard.configurationOf(epoch),
-        isRejoining: () => isCertainLoss(replica.raft.status().rejoining),
-        commitIndex: () => replica.raft.commitIndex,
-        votes: {
-          send: (to, frame) => this.#send(to, frame),
-          budgets: this.#budgets,
-          store,
-          clock: systemClock,
-          logger,
-          hashes: nodeHashes,
-          verify: verifySignature,
-          sign: signingKey(identity.privateKey.raw.slice(0, 32)).sign,
-          createKey: createAgreementKey,
-          isReachable: (node) => replica.links.isReachable(node, performance.now()),
-          onNews: (news) => replica.events.note({ ...news, index: replica.appliedIndex, ts: Date.now() }),
-          defer: runLater,
-          onFatal,
-        },
+        send: (to, frame) => this.#send(to, frame),
+        budgets: this.#budgets,
+        store: opened.store,
+        clock: systemClock,
+        logger,
+        hashes: nodeHashes,
+        verify: verifySignature,
+        sign: signingKey(identity.privateKey.raw.slice(0, 32)).sign,
+        createKey: createAgreementKey,
+        defer: runLater,
+        onFatal,
       },
-      votes,
+      opened.votes,
     );
   }
 

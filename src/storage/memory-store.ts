@@ -1,9 +1,9 @@
 import { assert } from '../core/assert.ts';
-import { copyBytes } from '../core/bytes.ts';
+import { copyBytes, equalBytes } from '../core/bytes.ts';
 import type { LogIndex, Term } from '../core/ids.ts';
 import type { Entry, HardState, SnapshotMeta } from '../raft/messages.ts';
 import type { SnapshotReceived } from '../raft/ready.ts';
-import type { Checkable, Done, CheckPace, RaftStore, SaveBatch, StoredState } from './store.ts';
+import type { Checkable, Done, CheckPace, RaftStore, SaveBatch, StoredState, VoteChange, VoteRecord, VoteStore } from './store.ts';
 import { StoredLog } from './stored-log.ts';
 
 /** The content of a disk. Stores can be opened from it any number of times. */
@@ -15,6 +15,7 @@ export interface DiskImage {
   readonly compactedIndex: LogIndex;
   readonly compactedTerm: Term;
   readonly snapshot: { readonly meta: SnapshotMeta; readonly chunks: readonly Uint8Array[] } | undefined;
+  readonly votes: readonly VoteRecord[];
 }
 
 /**
@@ -33,11 +34,13 @@ class Disk {
   hardState: HardState;
   log: StoredLog<Entry>;
   snapshot: DiskImage['snapshot'];
+  votes: DiskImage['votes'];
   logBytes = 0;
 
   constructor(image: DiskImage) {
     this.hardState = image.hardState;
     this.snapshot = image.snapshot;
+    this.votes = image.votes;
     this.log = new StoredLog(image.compactedIndex, image.compactedTerm);
     for (const entry of image.entries) this.append(entry);
   }
@@ -60,6 +63,7 @@ export const emptyDisk: DiskImage = {
   compactedIndex: 0,
   compactedTerm: 0,
   snapshot: undefined,
+  votes: [],
 };
 
 /**
@@ -67,7 +71,7 @@ export const emptyDisk: DiskImage = {
  * and writes in flight apart, so that a crash loses what a crash may lose. It never calls `done` before the write is
  * durable, nor out of order, nor after a crash.
  */
-export class MemoryStore implements RaftStore, Checkable {
+export class MemoryStore implements RaftStore, VoteStore, Checkable {
   readonly #schedule: Schedule;
   readonly #disk: Disk;
   /** The state from which Raft starts. */
@@ -76,7 +80,7 @@ export class MemoryStore implements RaftStore, Checkable {
   readonly boot: number;
   /**
    * Writes that have begun and are not durable yet, oldest first. The driver has one in flight, and a background
-   * snapshot one more.
+   * snapshot and the votes one more each.
    */
   #inFlight: Write[] = [];
   #arriving: { readonly meta: SnapshotMeta; readonly chunks: Uint8Array[] } | undefined;
@@ -103,8 +107,8 @@ export class MemoryStore implements RaftStore, Checkable {
 
   /** The durable content. Its entries are not copied, so read it at once and don't keep it. */
   get durable(): DiskImage {
-    const { hardState, snapshot, log } = this.#disk;
-    return { boot: this.boot, hardState, entries: log.items, compactedIndex: log.baseIndex, compactedTerm: log.baseTerm, snapshot };
+    const { hardState, snapshot, log, votes } = this.#disk;
+    return { boot: this.boot, hardState, entries: log.items, compactedIndex: log.baseIndex, compactedTerm: log.baseTerm, snapshot, votes };
   }
 
   save(batch: SaveBatch, done: Done): void {
@@ -118,6 +122,10 @@ export class MemoryStore implements RaftStore, Checkable {
       },
       done,
     });
+  }
+
+  saveVotes(changes: readonly VoteChange[], done: Done): void {
+    this.#write({ apply: (disk) => changeVotes(disk, changes), done });
   }
 
   saveSnapshot(meta: SnapshotMeta, chunks: Iterable<Uint8Array>, done: Done): void {
@@ -256,6 +264,13 @@ function replaceSuffix(disk: Disk, entries: readonly Entry[]): void {
   if (first === undefined) return;
   disk.forget(disk.log.cutAfter(first.index - first.count));
   for (const entry of entries) disk.append(entry);
+}
+
+function changeVotes(disk: Disk, changes: readonly VoteChange[]): void {
+  for (const { key, value } of changes) {
+    const others = disk.votes.filter((record) => !equalBytes(record.key, key));
+    disk.votes = value === undefined ? others : [...others, { key, value }];
+  }
 }
 
 function storedState({ hardState, entries, compactedIndex, compactedTerm, snapshot }: DiskImage): StoredState {

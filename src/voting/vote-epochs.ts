@@ -64,6 +64,11 @@ export class VoteEpochs {
     return this.#votes;
   }
 
+  /** Like `current`, but undefined from the moment that the node verifies a later epoch until `follow`. */
+  get newest(): Voting | undefined {
+    return this.#votes?.configuration.epoch === this.#ports.current().configuration.epoch ? this.#votes : undefined;
+  }
+
   /** Call this when the members may have changed, or when this node may have been readmitted. */
   follow(): void {
     const ports = this.#ports;

@@ -160,6 +160,8 @@ const summed: readonly (readonly [name: keyof RunCounts, words: string])[] = [
   ['completions', 'tasks completed'],
   ['failures', 'failed'],
   ['errands', 'errands of people'],
+  ['votesDecided', 'votes decided'],
+  ['decisionsApplied', 'decisions applied'],
   ['snapshots', 'snapshots'],
   ['installs', 'installed'],
   ['configurationChanges', 'configuration changes'],

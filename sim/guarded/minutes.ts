@@ -1,0 +1,125 @@
+import type { Statement } from '../../src/byzantine/agreement/statement.ts';
+import type { SignedBallot } from '../../src/byzantine/ballots/ballot.ts';
+import type { Outcome } from '../../src/byzantine/ballots/witness.ts';
+import { isSuccession } from '../../src/byzantine/certificates/epoch-chain.ts';
+import { approval } from '../../src/byzantine/certificates/guard.ts';
+import type { FrameRecord } from '../../src/byzantine/channel/records.ts';
+import { digestOf } from '../../src/byzantine/digest.ts';
+import { decodeSignedProposal } from '../../src/byzantine/encoding/encoding.ts';
+import type { Member, MemberIndex } from '../../src/byzantine/epoch.ts';
+import type { Proposal } from '../../src/byzantine/proposal.ts';
+import { emptyBytes, equalBytes } from '../../src/core/bytes.ts';
+import type { NodeId } from '../../src/core/ids.ts';
+import { nodeHashes } from '../../src/crypto/node.ts';
+import type { Voting } from '../../src/voting/votes.ts';
+import type { Approvals, Approved } from '../invariants/approvals.ts';
+import { hold } from '../violation.ts';
+import { epochOf, recordsIn } from '../votes/frames/watcher.ts';
+
+/** One vote, as the frames of the nodes show it. Statements and ballots are those of honest members. */
+export interface SeenVote {
+  readonly proposal: Proposal;
+  /** The number of members in its epoch, and of the attackers among them. */
+  readonly n: number;
+  readonly attackers: number;
+  readonly statements: (Statement | undefined)[];
+  readonly ballots: Map<MemberIndex, SignedBallot>;
+  outcome?: Outcome;
+}
+
+/**
+ * Reads the frames of votes as the nodes send them, and so knows what the members have really approved. It checks that
+ * no honest member casts two ballots in a vote or is accused, and that no vote has two outcomes.
+ */
+export class Minutes implements Approvals {
+  readonly votes = new Map<string, SeenVote>();
+  readonly #isAttacker: (node: NodeId) => boolean;
+  readonly #payloads = new Map([[digestOf(nodeHashes.sha256(emptyBytes)), '']]);
+
+  constructor(isAttacker: (node: NodeId) => boolean) {
+    this.#isAttacker = isAttacker;
+  }
+
+  /** Number of votes in which an option has won. */
+  get decided(): number {
+    return [...this.votes.values()].filter(({ proposal, outcome }) => proposal.options[outcome?.[0] ?? -1] !== undefined).length;
+  }
+
+  onSent(node: NodeId, votes: Voting, frame: Uint8Array): void {
+    // The last frames of an epoch may leave when the next has begun.
+    const { members } = votes.configurationOf(epochOf(frame, 0) ?? 0);
+    const member = members.findIndex(({ nodeId }) => nodeId === node);
+    for (const record of recordsIn(frame, members.length)) {
+      if (record.type === 'proposal') this.#onProposal(record.bytes, members);
+      else if (record.type === 'blob')
+        this.#payloads.set(digestOf(nodeHashes.sha256(record.bytes)), new TextDecoder().decode(record.bytes));
+      else if (!this.#isAttacker(node)) this.#onWord(node, member, record);
+    }
+  }
+
+  /** Checks the evidence that a node keeps. */
+  checkEvidence(node: NodeId, votes: Voting): void {
+    for (const { epoch, evidence } of this.#isAttacker(node) ? [] : votes.evidence()) {
+      const accused = votes.configurationOf(epoch).members[evidence.member]?.nodeId;
+      hold(
+        accused !== undefined && this.#isAttacker(accused),
+        'fair-evidence',
+        () => `${node} accuses honest ${accused} of ${evidence.kind}`,
+      );
+    }
+  }
+
+  /** Checks an outcome that a node attests, or has a certificate of. */
+  checkOutcome(node: NodeId, id: string, outcome: Outcome): void {
+    const vote = this.votes.get(id);
+    if (vote === undefined) return;
+    const first = (vote.outcome ??= outcome);
+    hold(
+      equalBytes(first, outcome),
+      'agreement',
+      () => `vote ${id} has the outcome ${outcome.join()} at ${node}, and ${first.join()} elsewhere`,
+    );
+  }
+
+  get(id: string): Approved | undefined {
+    const vote = this.votes.get(id);
+    const [item] = vote?.proposal.items ?? [];
+    const payload = item && this.#payloads.get(item.payloadDigest);
+    if (vote === undefined || item === undefined || payload === undefined) return undefined;
+    const { kind, epoch, options, minSupport } = vote.proposal;
+    const honest = [...vote.ballots.values()].filter(({ ballot }) => ballot.choices[0] === options.indexOf(approval)).length;
+    return honest + vote.attackers >= minSupport ? { kind, subject: item.subject, payload, epoch } : undefined;
+  }
+
+  isSuccessor(epoch: number, voters: readonly NodeId[]): boolean {
+    const members = `"members":${JSON.stringify(voters.toSorted())}`;
+    return [...this.votes].some(
+      ([id, { proposal }]) =>
+        isSuccession(proposal.kind) && proposal.epoch + 1 === epoch && this.get(id)?.payload.includes(members) === true,
+    );
+  }
+
+  #onProposal(bytes: Uint8Array, members: readonly Member[]): void {
+    const signed = decodeSignedProposal(nodeHashes, bytes);
+    if (signed === undefined || this.votes.has(signed.id)) return;
+    const attackers = members.filter(({ nodeId }) => this.#isAttacker(nodeId)).length;
+    this.votes.set(signed.id, { proposal: signed.proposal, n: members.length, attackers, statements: [], ballots: new Map() });
+  }
+
+  #onWord(node: NodeId, member: MemberIndex, record: FrameRecord): void {
+    if (record.type === 'attestation') this.checkOutcome(node, record.attestation.proposal, record.attestation.outcome);
+    else if (record.type === 'ballot' && record.ballot.ballot.voter === member) this.#onBallot(node, record.ballot);
+    else if (record.type === 'statement') {
+      const vote = this.votes.get(record.proposal);
+      if (vote !== undefined) vote.statements[member] = record.statement;
+    }
+  }
+
+  #onBallot(node: NodeId, signed: SignedBallot): void {
+    const { proposal, voter, choices } = signed.ballot;
+    const ballots = this.votes.get(proposal)?.ballots;
+    const before = ballots?.get(voter)?.ballot.choices ?? choices;
+    hold(equalBytes(before, choices), 'one-ballot', () => `${node} has cast two different ballots in vote ${proposal}`);
+    ballots?.set(voter, signed);
+  }
+}

@@ -1,0 +1,54 @@
+import { encodeCertificate } from '../../src/byzantine/certificates/certificate.ts';
+import { approval, type GuardedAction } from '../../src/byzantine/certificates/guard.ts';
+import { label } from '../../src/byzantine/encoding/bytes.ts';
+import type { VoteRequest } from '../../src/voting/vote-views.ts';
+import type { Machine } from '../world/machine.ts';
+import type { DeciderPorts } from './decider-ports.ts';
+
+/** The certificate of a vote on an action, whatever its outcome. */
+export interface Certified {
+  readonly id: string;
+  readonly action: GuardedAction;
+  readonly bytes: Uint8Array;
+}
+
+const capabilities = ['deployment-approve', 'secret-unlock', 'evict'].map((kind) => `opinion:${kind}`);
+
+export const requestOf = ({ kind, subject, payload }: GuardedAction, timeoutMs: number): VoteRequest => ({
+  kind,
+  subject,
+  payload: label(payload),
+  options: [approval, 'reject'],
+  minSupport: undefined,
+  timeoutMs,
+  validMs: 86_400_000,
+});
+
+/** Opens a vote at a node. Calls `done` with its certificate, unless the node ends before or the vote becomes void. */
+export function openVote({ random, minutes }: DeciderPorts, node: Machine, action: GuardedAction, done: (vote: Certified) => void): void {
+  const follow = (first: string): void => {
+    const { id = first, state, certificate } = node.votes?.view(first) ?? {};
+    if (state === 'open') node.votes?.onCertified(id, () => follow(first));
+    if (certificate === undefined) return;
+    minutes.checkOutcome(node.id, id, certificate.attestation.outcome);
+    done({ id, action, bytes: encodeCertificate(certificate) });
+  };
+  node.votes?.open(requestOf(action, 300 + random.below(3000)), undefined, (answer) => {
+    if (answer.ok) follow(answer.value.id);
+  });
+}
+
+/**
+ * Runs an agent at each node that casts its ballots, most of them approvals. It draws each choice when it is asked, so
+ * a node that forgets its ballot may cast another.
+ */
+export function castBallots(ports: DeciderPorts): void {
+  const { queue, random, minutes } = ports;
+  for (const { id, votes } of ports.running()) {
+    if (votes === undefined) continue;
+    minutes.checkEvidence(id, votes);
+    for (const question of votes.questionsFor(capabilities))
+      if (random.below(2) === 0) votes.cast(question.id, random.below(8) === 0 ? 'reject' : approval, () => {});
+  }
+  queue.after(random.below(100_000), () => castBallots(ports));
+}
