@@ -1,5 +1,8 @@
 import type { NodeId } from '../../src/core/ids.ts';
+import { members } from '../../src/raft/configuration.ts';
 import { isVoteFrame } from '../../src/voting/vote-links.ts';
+import { isGossipFrame } from '../../src/wire/gossip.ts';
+import { isPartitionFrame } from '../../src/wire/partition.ts';
 import { CertifiedOnly } from '../invariants/approvals.ts';
 import type { Machine } from '../world/machine.ts';
 import { World, type WorldOptions } from '../world/world.ts';
@@ -7,15 +10,19 @@ import { Deciders } from './deciders.ts';
 import { LyingGuard } from './lying-guard.ts';
 import { Minutes } from './minutes.ts';
 import { rules, Signers } from './signers.ts';
+import { StatusLies } from './status-lies.ts';
 import { voteAgain } from './still-voting.ts';
+import { VoteLies } from './vote-lies.ts';
 
-const randomStream = 11;
+const streams = { deciders: 11, lies: 14 };
 
 /** A world with certificates: the nodes' keys, the clients that open votes, the liars, and the invariants of votes. */
 export class Court {
   readonly world: World;
   readonly #minutes: Minutes;
   readonly #deciders: Deciders;
+  /** By node. */
+  readonly #lies: readonly { readonly votes: VoteLies; readonly status: StatusLies }[];
 
   constructor(options: WorldOptions) {
     const { nodes, founders } = options.plan;
@@ -29,13 +36,15 @@ export class Court {
       ...options,
       ids,
       guardOf: (_id, lies) => new LyingGuard({ rules, founding }, lies),
-      onSend: (from, _to, frame) => this.#onSend(from, frame),
+      onSend: (from, frame) => this.#onSend(from, frame),
       invariants: [new CertifiedOnly(ids.slice(0, founders), minutes, isLying)],
     });
+    const random = this.world.stream(streams.lies);
+    this.#lies = ids.map((id) => ({ votes: new VoteLies(id, minutes, random), status: new StatusLies(id, random) }));
     const { queue, machines } = this.world;
     this.#deciders = new Deciders({
       queue,
-      random: this.world.stream(randomStream),
+      random: this.world.stream(streams.deciders),
       signers,
       minutes,
       running: () => machines.filter(({ isUp, isPaused }) => isUp && !isPaused),
@@ -57,8 +66,15 @@ export class Court {
     voteAgain(this.world);
   }
 
-  #onSend({ id, votes }: Machine, frame: Uint8Array): readonly Uint8Array[] {
-    if (votes !== undefined && isVoteFrame(frame)) this.#minutes.onSent(id, votes, frame);
-    return [frame];
+  /** Notes the frames of votes, and lets an attacker change the frames of its node. */
+  #onSend({ index, id, replica, votes }: Machine, frame: Uint8Array): readonly Uint8Array[] {
+    const isVote = votes !== undefined && isVoteFrame(frame);
+    if (isVote) this.#minutes.onSent(id, votes, frame);
+    const lies = this.#lies[index];
+    if (!this.world.attackers.has(index) || replica === undefined || lies === undefined) return [frame];
+    if (isVote) return lies.votes.twist(votes, frame);
+    const all = members(replica.raft.configuration);
+    if (isGossipFrame(frame)) return [...lies.status.aboutGossip(all, frame), frame];
+    return isPartitionFrame(frame) ? [...lies.status.aboutRows(all, frame, !this.world.isHealed), frame] : [frame];
   }
 }

@@ -1,3 +1,4 @@
+import { tagBytes } from '../../src/byzantine/channel/frame.ts';
 import { type AgreementKey, type Hashes, type Sign, signatureBytes, type VerifySignature } from '../../src/byzantine/crypto.ts';
 import { label } from '../../src/byzantine/encoding/bytes.ts';
 import { publicKeyOf } from '../../src/byzantine/encoding/peer-id.ts';
@@ -31,6 +32,9 @@ export const simulatedHashes: Hashes = {
   hmac: (key) => (bytes) => xor(key, sha256(bytes)),
   hkdf: (secret, salt, info) => sha256(concatBytes([secret, salt, info])),
 };
+
+/** Returns the MAC key under which a frame to one member was sent. */
+export const macKeyOf = (frame: Uint8Array): Uint8Array => xor(frame.subarray(-tagBytes), sha256(frame.subarray(0, -tagBytes)));
 
 export function simulatedAgreementKey(name: string): AgreementKey {
   const publicKey = sha256(label(name));

@@ -68,7 +68,7 @@ export interface WorldOptions extends Listeners {
   /** Returns the certificate for an action that a leader wants to take by itself, if the nodes hold no votes. */
   readonly approvalOf?: (id: NodeId, action: GuardedAction, mayAsk: boolean) => string | undefined;
   /** Called with each frame that a node sends. Returns the frames that leave its machine instead. */
-  readonly onSend?: (from: Machine, to: Machine, frame: Uint8Array) => readonly Uint8Array[];
+  readonly onSend?: (from: Machine, frame: Uint8Array) => readonly Uint8Array[];
   /** Additional invariants for this world. */
   readonly invariants?: readonly Invariant[];
   /** Adds an invariant that every run breaks. */
@@ -405,7 +405,7 @@ export class World implements MachineWorld {
   // For machines.
 
   send(from: number, to: number, frame: Uint8Array): void {
-    for (const sent of this.#options.onSend?.(this.machine(from), this.machine(to), frame) ?? [frame]) this.network.send(from, to, sent);
+    for (const sent of this.#options.onSend?.(this.machine(from), frame) ?? [frame]) this.network.send(from, to, sent);
   }
 
   drawWriteUs(): number {

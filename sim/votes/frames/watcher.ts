@@ -130,7 +130,7 @@ export const recordsIn = (frame: Uint8Array, members: number): readonly FrameRec
 export const epochOf = (frame: Uint8Array, members: number): number | undefined => decodeVoteFrame(frame, members)?.header.epoch;
 
 /** Converts a record of a vote to the engine's message. */
-function wordOf(record: FrameRecord): { readonly id: ProposalId; readonly message: ByzantineMessage } | undefined {
+export function wordOf(record: FrameRecord): { readonly id: ProposalId; readonly message: ByzantineMessage } | undefined {
   switch (record.type) {
     case 'statement':
     case 'want':

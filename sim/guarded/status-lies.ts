@@ -1,0 +1,85 @@
+import type { NodeId } from '../../src/core/ids.ts';
+import type { Random } from '../../src/core/random.ts';
+import { maxIncarnation } from '../../src/detector/messages.ts';
+import type { Dot } from '../../src/gossip/dot.ts';
+import type { GossipMessage } from '../../src/gossip/messages.ts';
+import { incarnationOf } from '../../src/node/partition/rows.ts';
+import type { Row } from '../../src/partition/row.ts';
+import { createSealer } from '../../src/wire/gossip-batch.ts';
+import { decodeGossip, encodeBatchFrame, encodeGossip } from '../../src/wire/gossip.ts';
+import { decodePartitionFrame, encodePartitionFrame, type PartitionFrame } from '../../src/wire/partition.ts';
+import { type Places, placesOf, signedRow } from '../../src/wire/rows.ts';
+import { GossipLiar } from '../gossip/gossip-liar.ts';
+import { simulatedKeys } from '../world/simulated-keys.ts';
+
+const clusterTag = 7;
+
+/**
+ * An attacker's lies about who has written what, and who hears whom. Each is well-formed and signed with its own key,
+ * and goes before a frame of its own node.
+ */
+export class StatusLies {
+  readonly #self: NodeId;
+  readonly #random: Random;
+  readonly #gossip: GossipLiar;
+  #boot = 1;
+
+  constructor(self: NodeId, random: Random) {
+    this.#self = self;
+    this.#random = random;
+    this.#gossip = new GossipLiar(self, createSealer({ clusterTag, ...simulatedKeys(self) }), random);
+  }
+
+  /** Raises the counters in a digest, or returns what a `GossipLiar` makes up: batches and ranges of others. */
+  aboutGossip(members: readonly NodeId[], bytes: Uint8Array): readonly Uint8Array[] {
+    const message = this.#random.below(4) === 0 ? decodeGossip(clusterTag, bytes)?.message : undefined;
+    if (message === undefined) return [];
+    this.#gossip.hear(message);
+    const keys = members.filter((node) => node !== this.#self).map((node) => `node:${node}`);
+    const lie = 'have' in message ? { ...message, have: message.have.map((dot) => this.#raised(dot)) } : this.#gossip.lie(this.#boot, keys);
+    return lie === undefined ? [] : [frameOf(lie)];
+  }
+
+  /** @param mayComplain true if it may lie about its own links. The others can't tell that from a split. */
+  aboutRows(members: readonly NodeId[], bytes: Uint8Array, mayComplain: boolean): readonly Uint8Array[] {
+    if (this.#random.below(4) > 0) return [];
+    const places = placesOf(members);
+    const frame = decodePartitionFrame(clusterTag, places, bytes);
+    const own = typeof frame !== 'string' && frame.kind === 'rows' ? frame.rows[0] : undefined;
+    if (own === undefined) return [];
+    this.#boot = own.boot;
+    return [encodePartitionFrame(clusterTag, places, this.#lieAbout(own, places, mayComplain))];
+  }
+
+  /** Makes a false row of its own, a later row of another node, or a probe that calls another node dead. */
+  #lieAbout(own: Row, places: Places, mayComplain: boolean): PartitionFrame {
+    const below = (bound: number): number => this.#random.below(bound);
+    const { members } = places;
+    const someone = (): NodeId => members[below(members.length)] ?? this.#self;
+    const signed = (row: Row): Row => ({ ...row, signature: simulatedKeys(this.#self).sign(signedRow(clusterTag, places, row)) });
+    const heard = members.filter(() => below(2) === 0);
+    const told = { ...own, heard, leader: someone(), term: own.term + below(3), commitIndex: below(2 ** 20), electable: below(2) === 0 };
+    const node = someone();
+    const other = node === this.#self ? own : signed({ ...told, node, boot: own.boot + below(3), seq: below(2 ** 30) });
+    switch (below(4)) {
+      case 0:
+        return { kind: 'rows', rows: [mayComplain ? signed(told) : own] };
+      case 1:
+        return { kind: 'rows', rows: [own, other] };
+      case 2:
+        return { kind: 'own', members, row: other };
+      default: {
+        const incarnation = [0, incarnationOf(other), maxIncarnation][below(3)] ?? 0;
+        const updates = [{ node, status: 'dead', incarnation, by: someone() }] as const;
+        return { kind: 'probe', message: { type: 'ProbeRequest', nonce: below(100), target: node, updates } };
+      }
+    }
+  }
+
+  #raised({ node, counter }: Dot): Dot {
+    return { node, counter: counter + this.#random.below(2 ** 24) };
+  }
+}
+
+const frameOf = (message: GossipMessage): Uint8Array =>
+  message.type === 'batch' ? encodeBatchFrame(clusterTag, message.batch, 1) : encodeGossip(clusterTag, message);
