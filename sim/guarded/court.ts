@@ -50,6 +50,7 @@ export class Court {
       running: () => machines.filter(({ isUp, isPaused }) => isUp && !isPaused),
       isLying,
       isAttacker,
+      isHealed: () => this.world.isHealed,
     });
   }
 

@@ -15,4 +15,5 @@ export interface DeciderPorts {
   running(): readonly Machine[];
   isLying(node: NodeId): boolean;
   isAttacker(node: NodeId): boolean;
+  isHealed(): boolean;
 }

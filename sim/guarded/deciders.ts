@@ -117,7 +117,8 @@ export class Deciders {
   #change(replica: Replica, proposer: Machine | undefined): void {
     const { signers } = this.#ports;
     const { voters, learners, outgoing } = replica.raft.configuration;
-    if (outgoing.length > 0) return;
+    // After the faults a new epoch would hide that a member may not vote in this one.
+    if (outgoing.length > 0 || this.#ports.isHealed()) return;
     const configuration = this.#current();
     const outside = signers.ids.filter((id) => !voters.includes(id));
     const newcomer = this.#oneOf(outside);

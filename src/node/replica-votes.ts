@@ -24,6 +24,7 @@ export function votesBeside({ replica, guard, autoApprove, ...ports }: ReplicaVo
       configurationOf: (epoch) => guard.configurationOf(epoch),
       isRejoining: () => isCertainLoss(replica.raft.status().rejoining),
       commitIndex: () => replica.raft.commitIndex,
+      appliedIndex: () => replica.appliedIndex,
       votes: {
         ...ports,
         isReachable: (node) => replica.links.isReachable(node, clock.monotonicMs()),

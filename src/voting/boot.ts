@@ -76,6 +76,14 @@ export class Boot {
     if (this.isLost) this.#change({ lostUntil: commitIndex });
   }
 
+  /**
+   * Called while the log up to `index` has no later epoch than this one. Once that covers the loss, all later epochs
+   * begin after it. That includes those that a snapshot brings, whose first index is unknown.
+   */
+  lastsUpTo(index: LogIndex): void {
+    if (index >= (this.#record.lostUntil ?? Infinity)) this.#change({ lostUntil: undefined });
+  }
+
   /** Returns the generation for a new key. Don't use it before the turn is durable. */
   nextGeneration(unixMs: number): number {
     this.#change({ generation: Math.max(this.#record.generation + 1, seconds(unixMs)) });

@@ -33,6 +33,8 @@ interface VoteEpochsPorts {
   /** True if the node lost its disk and has not been readmitted. */
   isRejoining(): boolean;
   commitIndex(): LogIndex;
+  /** `current` knows all epochs that began up to this index. */
+  appliedIndex(): LogIndex;
 }
 
 /**
@@ -75,6 +77,7 @@ export class VoteEpochs {
     const place = ports.current();
     if (this.#votes !== undefined && place.configuration.epoch <= this.#votes.configuration.epoch) {
       if (this.#votes.isLost && !ports.isRejoining()) this.#votes.recovered(ports.commitIndex());
+      this.#votes.lastsUpTo(ports.appliedIndex());
       return;
     }
     if (this.#votes !== undefined) this.#held = this.#votes.end();

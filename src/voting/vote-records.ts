@@ -70,7 +70,7 @@ export interface BootRecord {
   readonly mayVote: boolean;
   /**
    * Before it lost its disk, the node may have voted in epochs that began up to this log index. Undefined if it never
-   * lost its disk.
+   * lost its disk, or if all later epochs begin after that index.
    */
   readonly lostUntil?: LogIndex | undefined;
   /**

@@ -198,6 +198,11 @@ export class Voting {
     this.#deferTurn();
   }
 
+  /** Called while the log up to `index` has no later epoch than this one. */
+  lastsUpTo(index: LogIndex): void {
+    this.#boot.lastsUpTo(index);
+  }
+
   /**
    * Ends the epoch's votes. A write in progress completes; changes that it didn't include are returned for the next
    * epoch to save.

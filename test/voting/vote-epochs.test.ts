@@ -22,6 +22,7 @@ class OneNode {
   place: { configuration: EpochConfiguration; from: LogIndex } = { configuration: founding.configuration, from: 0 };
   isRejoining = false;
   commitIndex = 0;
+  appliedIndex = 0;
   #jobs: (() => void)[] = [];
   epochs: VoteEpochs;
 
@@ -69,6 +70,7 @@ class OneNode {
         configurationOf: (epoch) => [founding.configuration, next][epoch],
         isRejoining: () => this.isRejoining,
         commitIndex: () => this.commitIndex,
+        appliedIndex: () => this.appliedIndex,
         votes: {
           send() {},
           budgets: new Budgets({ monotonicMs: () => 1 }),
@@ -141,6 +143,25 @@ describe('node: votes from one epoch to the next', () => {
 
       expect(lost).to.equal(false);
       expect(node.mayVote, `from ${from}`).to.equal(mayVote);
+    }
+  });
+
+  it('a node that lost its disk votes in an epoch from a snapshot, if it had applied the log up to its readmission before', () => {
+    for (const [appliedIndex, mayVote] of [
+      [99, false],
+      [100, true],
+    ] as const) {
+      const node = new OneNode({ isRejoining: true });
+      Object.assign(node, { isRejoining: false, commitIndex: 100, appliedIndex });
+      node.epochs.follow();
+      node.settle();
+      node.restart();
+      const inSameEpoch = node.mayVote;
+
+      node.enter(next, 0);
+
+      expect(inSameEpoch).to.equal(false);
+      expect(node.mayVote, `applied ${appliedIndex}`).to.equal(mayVote);
     }
   });
 

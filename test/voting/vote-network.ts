@@ -225,6 +225,7 @@ export class VoteNetwork {
         configurationOf: (epoch) => (epoch === node.configuration.epoch ? node.configuration : this.#configurations[epoch]),
         isRejoining: () => hasLostStore,
         commitIndex: () => 0,
+        appliedIndex: () => 0,
         votes: {
           send: (to, frame) => this.send(member, this.#memberOf(to), frame),
           budgets: new Budgets({ monotonicMs: () => this.#nowMs }),

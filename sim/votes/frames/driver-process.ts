@@ -117,6 +117,7 @@ export class DriverProcess {
         configurationOf,
         isRejoining: () => this.hasLostStore,
         commitIndex: () => 0,
+        appliedIndex: () => 0,
         votes: {
           send: (to, frame) => listener.send(this, to, frame),
           budgets: new Budgets(clock),
