@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { SeededRandom } from '../../src/core/random.ts';
 import { runVotePlan } from '../../sim/votes/run-vote.ts';
 import { drawVotePlan } from '../../sim/votes/vote-plan.ts';
-import { drawPlan } from '../../sim/plan/draw-plan.ts';
+import { drawAttackedPlan, drawPlan } from '../../sim/plan/draw-plan.ts';
 import { isFailure, run } from '../../sim/run.ts';
 import { firstSeed } from './seeds.ts';
 
@@ -31,6 +31,14 @@ describe('simulator: a short look at new seeds', () => {
 
       expect(isFailure(verdict), `${verdict}: ${violation ?? ''}; again: quorate sim replay ${one}`).to.equal(false);
     });
+  });
+
+  it('decides votes beside attackers, and applies their decisions', () => {
+    const results = [1, 2, 3].map((one) => run({ seed: one, scenario: 'attackers', plan: drawAttackedPlan(one, 4, 4000) }));
+
+    expect(results.map(({ verdict, violation }) => violation ?? verdict)).to.deep.equal(['ok', 'ok', 'ok']);
+    expect(results.reduce((sum, { counts }) => sum + counts.votesDecided, 0)).to.be.at.least(12);
+    expect(results.reduce((sum, { counts }) => sum + counts.decisionsApplied, 0)).to.be.at.least(3);
   });
 
   it('decides Byzantine votes, each once', () => {

@@ -34,6 +34,9 @@ const floors: Partial<Record<keyof RunCounts, number>> = {
   repairedDisks: 1_000,
 };
 
+/** The same for worlds with attackers. */
+const attackedFloors: typeof floors = { votesDecided: 4_500, decisionsApplied: 1_500 };
+
 /**
  * Minimum number of different transitions (role, message, role after). Some are rare, and some are impossible: no
  * leader becomes a candidate.
@@ -71,6 +74,22 @@ describe('simulator: random faults', () => {
     expect(withoutQuorum).to.be.at.most(Math.max(3, seeds * maxWithoutQuorum));
     if (seeds >= 1000) expect(transitions.size, [...transitions].join('\n')).to.be.at.least(transitionFloor);
     expect(totals.get('gaveUp')).to.be.at.most(maxGaveUp);
+  });
+
+  it('decides votes beside attackers, and finds nothing unsafe and nothing stuck', async function () {
+    this.timeout((realSeconds + 120) * 1000);
+    const results: RunResult[] = [];
+
+    await simulateFor(realSeconds / 4, ['run', 'attackers', '--seed', `${firstSeed()}`], (line) => {
+      results.push(JSON.parse(line) as RunResult);
+    });
+
+    const totals = new Map<string, number>();
+    for (const { counts } of results) for (const [name, count] of Object.entries(counts)) totals.set(name, (totals.get(name) ?? 0) + count);
+    const failures = results.filter(({ verdict }) => isFailure(verdict));
+    expect(failures.map(({ seed, violation }) => `${violation ?? ''}; again: quorate sim replay ${seed} attackers`)).to.deep.equal([]);
+    expect(results).to.not.be.empty;
+    expect(belowFloor(totals, { ...attackedFloors }, { seeds: results.length, of: 1000 })).to.deep.equal([]);
   });
 
   it('notices the canary, and says so by its exit code', () => {
