@@ -23,7 +23,7 @@ export function votesBeside({ replica, guard, autoApprove, ...ports }: ReplicaVo
       current: () => ({ configuration: guard.current, from: guard.currentFrom }),
       configurationOf: (epoch) => guard.configurationOf(epoch),
       isRejoining: () => isCertainLoss(replica.raft.status().rejoining),
-      commitIndex: () => replica.raft.commitIndex,
+      readmittedBy: () => replica.raft.status().rejoinedAt ?? replica.raft.commitIndex,
       appliedIndex: () => replica.appliedIndex,
       votes: {
         ...ports,

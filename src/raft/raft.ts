@@ -127,8 +127,7 @@ export class Raft {
       firstIndex: this.#log.firstIndex,
       lastIndex: this.#log.lastIndex,
       configuration: this.#configuration,
-      rejoining: this.#loss.number,
-      logEnd: this.#loss.saved.held ?? this.#log.last,
+      ...this.#loss.status(this.#log.last),
       progress: this.#leadership?.status() ?? new Map(),
     };
   }

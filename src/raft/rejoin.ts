@@ -42,6 +42,7 @@ export function decodeRejoin(data: Uint8Array): { readonly node: string; readonl
 export class OwnLoss {
   #number: number;
   #held: Position | undefined;
+  #endedAt: LogIndex | undefined;
   /** Voters that know of committed entries, while this node may be new. */
   readonly #witnesses = new Set<NodeId>();
 
@@ -57,6 +58,11 @@ export class OwnLoss {
 
   get saved(): Pick<HardState, 'rejoining' | 'held'> {
     return this.#held === undefined ? { rejoining: this.#number } : { rejoining: this.#number, held: this.#held };
+  }
+
+  /** The part of the status for a node whose own log ends at `last`. */
+  status(last: Position): { readonly rejoining: number; readonly rejoinedAt: LogIndex | undefined; readonly logEnd: Position } {
+    return { rejoining: this.#number, rejoinedAt: this.#endedAt, logEnd: this.#held ?? last };
   }
 
   /** The node may be new. Then it takes part in the election of a new cluster: one whose candidates have no log. */
@@ -100,7 +106,9 @@ export class OwnLoss {
    */
   onTurn(id: NodeId, committed: readonly Entry[], last: Position): void {
     const isRefilled = this.#held !== undefined && isAsNew(last, this.#held);
-    if (!isRefilled && !committed.some((entry) => endsRejoining(entry, id, this.#number))) return;
+    const end = committed.find((entry) => endsRejoining(entry, id, this.#number));
+    if (!isRefilled && end === undefined) return;
+    this.#endedAt = end?.index;
     this.#number = 0;
     this.#held = undefined;
   }

@@ -36,6 +36,8 @@ export interface RaftStatus {
   readonly configuration: Configuration;
   /** As in the hard state: 0 on a node with an intact disk. */
   readonly rejoining: number;
+  /** Index of the entry that took this node in again, if that happened since its start. */
+  readonly rejoinedAt: LogIndex | undefined;
   /** Where the log ends; on a node that lost its log, where the lost one ended. */
   readonly logEnd: Position;
   /** Each member, on a leader; otherwise empty. */

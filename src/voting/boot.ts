@@ -71,9 +71,9 @@ export class Boot {
     return isLost(this.#record);
   }
 
-  /** Called when the node has been readmitted. Epochs that began up to `commitIndex` may be from before the loss. */
-  recovered(commitIndex: LogIndex): void {
-    if (this.isLost) this.#change({ lostUntil: commitIndex });
+  /** Called when the node has been readmitted. Epochs that began up to `index` may be from before the loss. */
+  recovered(index: LogIndex): void {
+    if (this.isLost) this.#change({ lostUntil: index });
   }
 
   /**

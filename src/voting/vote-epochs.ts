@@ -9,7 +9,7 @@ import { Pauses } from '../core/pauses.ts';
 import type { VoteRecord } from '../storage/store.ts';
 import { isLost, lostRecord } from './boot.ts';
 import type { VotePorts } from './context.ts';
-import { bootChange, type BootRecord, forEpoch, forgetRenewal, type HeldVotes, openVoteStore, renewalChange } from './vote-records.ts';
+import { bootChange, forEpoch, forgetRenewal, type HeldVotes, openVoteStore, renewalChange } from './vote-records.ts';
 import { Voting } from './votes.ts';
 
 /** An epoch and the log index at which it began; 0 if unknown. */
@@ -32,7 +32,8 @@ interface VoteEpochsPorts {
   configurationOf(epoch: number): EpochConfiguration | undefined;
   /** True if the node lost its disk and has not been readmitted. */
   isRejoining(): boolean;
-  commitIndex(): LogIndex;
+  /** Once it has been readmitted: the index of the entry for that, or a later one. */
+  readmittedBy(): LogIndex;
   /** `current` knows all epochs that began up to this index. */
   appliedIndex(): LogIndex;
 }
@@ -76,7 +77,7 @@ export class VoteEpochs {
     const ports = this.#ports;
     const place = ports.current();
     if (this.#votes !== undefined && place.configuration.epoch <= this.#votes.configuration.epoch) {
-      if (this.#votes.isLost && !ports.isRejoining()) this.#votes.recovered(ports.commitIndex());
+      if (this.#votes.isLost && !ports.isRejoining()) this.#votes.recovered(ports.readmittedBy());
       this.#votes.lastsUpTo(ports.appliedIndex());
       return;
     }
@@ -93,7 +94,12 @@ export class VoteEpochs {
   #enter({ configuration, from }: EpochPlace): void {
     const { votes, self, autoApprove } = this.#ports;
     const configurationOf = (epoch: number) => this.#ports.configurationOf(epoch);
-    const held = renewAll(forEpoch(this.#held, configuration.epoch), { self, hashes: votes.hashes, configuration, configurationOf });
+    const held = renewAll(forEpoch(this.#readmitted(this.#held), configuration.epoch), {
+      self,
+      hashes: votes.hashes,
+      configuration,
+      configurationOf,
+    });
     if (configuration.members.some(({ nodeId }) => nodeId === self)) {
       const hasLostStore = this.#ports.isRejoining();
       const mayBecomeVoter = (node: NodeId) => this.#ports.mayBecomeVoter(node);
@@ -102,12 +108,10 @@ export class VoteEpochs {
       this.#votes = new Voting(options, votes, held);
       return;
     }
-    const readmitted = this.#readmitted(held.boot);
-    const changes = readmitted === undefined ? held.changes : [...held.changes, bootChange(readmitted)];
     // Saves the pending changes and answers the requests that wait for them. The next epoch in which this node is a
     // member reads them.
-    this.#held = { ...held, boot: readmitted ?? held.boot, changes: [], afterSave: [] };
-    votes.store.saveVotes(changes, (error) => {
+    this.#held = { ...held, changes: [], afterSave: [] };
+    votes.store.saveVotes(held.changes, (error) => {
       if (error !== undefined) return votes.onFatal(error);
       for (const job of held.afterSave) job();
       return undefined;
@@ -120,10 +124,11 @@ export class VoteEpochs {
     return this.#dueEpoch === epoch;
   }
 
-  /** The new record of a node outside the epoch that the others have taken in again after it lost its disk. */
-  #readmitted(record: BootRecord | undefined): BootRecord | undefined {
-    const ports = this.#ports;
-    return record === undefined || !isLost(record) || ports.isRejoining() ? undefined : { ...record, lostUntil: ports.commitIndex() };
+  /** Notes that the others have taken this node in again after it lost its disk, if they have. */
+  #readmitted(held: HeldVotes): HeldVotes {
+    if (held.boot === undefined || !isLost(held.boot) || this.#ports.isRejoining()) return held;
+    const boot = { ...held.boot, lostUntil: this.#ports.readmittedBy() };
+    return { ...held, boot, changes: [...held.changes, bootChange(boot)] };
   }
 }
 

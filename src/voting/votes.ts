@@ -193,8 +193,8 @@ export class Voting {
   }
 
   /** Called when the node has been readmitted after it lost its disk. */
-  recovered(commitIndex: LogIndex): void {
-    this.#boot.recovered(commitIndex);
+  recovered(index: LogIndex): void {
+    this.#boot.recovered(index);
     this.#deferTurn();
   }
 

@@ -48,8 +48,8 @@ describe('raft: a member that lost its disk', () => {
 
     network.tick(3);
 
-    expect(lost.status()).to.include({ rejoining: 0, commitIndex: leader.commitIndex });
-    expect(network.applied.get(n3)?.map(({ kind }) => kind)).to.include('rejoin');
+    const rejoinedAt = network.applied.get(n3)?.find(({ kind }) => kind === 'rejoin')?.index ?? 0;
+    expect(lost.status()).to.include({ rejoining: 0, rejoinedAt, commitIndex: leader.commitIndex });
     expect(network.disks.get(n3)?.hardState.rejoining).to.equal(0);
     network.isolate(n1);
     network.tick(4 * electionTicks);
@@ -172,7 +172,8 @@ describe('raft: a member that lost its disk', () => {
     leader.step(n3, { type: 'AppendEntriesResponse', term, success: true, index, conflictIndex: 0, conflictTerm: 0, rejoining: 0 });
     network.tick(5);
 
-    expect(lost.status()).to.include({ rejoining: 0, commitIndex: leader.commitIndex });
+    const rejoinedAt = network.applied.get(n3)?.find(({ kind }) => kind === 'rejoin')?.index ?? 0;
+    expect(lost.status()).to.include({ rejoining: 0, rejoinedAt, commitIndex: leader.commitIndex });
   });
 });
 

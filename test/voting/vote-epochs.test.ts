@@ -21,7 +21,7 @@ class OneNode {
   readonly kept = new Map<string, VoteRecord>();
   place: { configuration: EpochConfiguration; from: LogIndex } = { configuration: founding.configuration, from: 0 };
   isRejoining = false;
-  commitIndex = 0;
+  readmittedBy = 0;
   appliedIndex = 0;
   #jobs: (() => void)[] = [];
   epochs: VoteEpochs;
@@ -69,7 +69,7 @@ class OneNode {
         current: () => this.place,
         configurationOf: (epoch) => [founding.configuration, next][epoch],
         isRejoining: () => this.isRejoining,
-        commitIndex: () => this.commitIndex,
+        readmittedBy: () => this.readmittedBy,
         appliedIndex: () => this.appliedIndex,
         votes: {
           send() {},
@@ -135,7 +135,7 @@ describe('node: votes from one epoch to the next', () => {
       const node = new OneNode({ isRejoining: true });
       const lost = node.mayVote;
       node.isRejoining = false;
-      node.commitIndex = 100;
+      node.readmittedBy = 100;
       node.epochs.follow();
       node.settle();
 
@@ -146,13 +146,22 @@ describe('node: votes from one epoch to the next', () => {
     }
   });
 
+  it('a node that lost its disk votes in an epoch that begins right after its readmission, if it learns of both at once', () => {
+    const node = new OneNode({ isRejoining: true });
+    Object.assign(node, { isRejoining: false, readmittedBy: 100 });
+
+    node.enter(next, 101);
+
+    expect(node.mayVote).to.equal(true);
+  });
+
   it('a node that lost its disk votes in an epoch from a snapshot, if it had applied the log up to its readmission before', () => {
     for (const [appliedIndex, mayVote] of [
       [99, false],
       [100, true],
     ] as const) {
       const node = new OneNode({ isRejoining: true });
-      Object.assign(node, { isRejoining: false, commitIndex: 100, appliedIndex });
+      Object.assign(node, { isRejoining: false, readmittedBy: 100, appliedIndex });
       node.epochs.follow();
       node.settle();
       node.restart();
@@ -179,7 +188,7 @@ describe('node: votes from one epoch to the next', () => {
     const node = new OneNode({ isRejoining: true, configuration: { ...others, members: members.slice(1) } });
     // The others have taken it in, while it still reads their snapshot.
     node.isRejoining = false;
-    node.commitIndex = 100;
+    node.readmittedBy = 100;
     node.epochs.follow();
     node.settle();
     node.restart();

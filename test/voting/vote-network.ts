@@ -224,7 +224,7 @@ export class VoteNetwork {
         current: () => ({ configuration: node.configuration, from: node.configuration.epoch }),
         configurationOf: (epoch) => (epoch === node.configuration.epoch ? node.configuration : this.#configurations[epoch]),
         isRejoining: () => hasLostStore,
-        commitIndex: () => 0,
+        readmittedBy: () => 0,
         appliedIndex: () => 0,
         votes: {
           send: (to, frame) => this.send(member, this.#memberOf(to), frame),

@@ -116,7 +116,7 @@ export class DriverProcess {
         current: () => ({ configuration: configurationOf(this.#epoch), from: this.#epoch }),
         configurationOf,
         isRejoining: () => this.hasLostStore,
-        commitIndex: () => 0,
+        readmittedBy: () => 0,
         appliedIndex: () => 0,
         votes: {
           send: (to, frame) => listener.send(this, to, frame),
