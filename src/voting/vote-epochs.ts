@@ -111,6 +111,8 @@ export class VoteEpochs {
     // Saves the pending changes and answers the requests that wait for them. The next epoch in which this node is a
     // member reads them.
     this.#held = { ...held, changes: [], afterSave: [] };
+    // A learner gets here at each tick. Behind a stalled write, empty ones would fill the store's queue.
+    if (held.changes.length + held.afterSave.length === 0) return;
     votes.store.saveVotes(held.changes, (error) => {
       if (error !== undefined) return votes.onFatal(error);
       for (const job of held.afterSave) job();

@@ -23,6 +23,7 @@ class OneNode {
   isRejoining = false;
   readmittedBy = 0;
   appliedIndex = 0;
+  writes = 0;
   #jobs: (() => void)[] = [];
   epochs: VoteEpochs;
 
@@ -94,6 +95,7 @@ class OneNode {
   }
 
   #save(changes: readonly VoteChange[], done: (error?: Error) => void): void {
+    this.writes++;
     this.#jobs.push(() => {
       for (const { key, value } of changes) {
         const name = Buffer.from(key).toString('hex');
@@ -181,6 +183,15 @@ describe('node: votes from one epoch to the next', () => {
     node.enter(next, 50);
 
     expect(node.mayVote).to.equal(false);
+  });
+
+  it('a learner asks for no writes while nothing changes', () => {
+    const { members, ...others } = founding.configuration;
+    const node = new OneNode({ configuration: { ...others, members: members.slice(1) } });
+
+    node.epochs.follow();
+
+    expect(node.writes).to.equal(0);
   });
 
   it('who joined after the founding and lost its disk does not vote in the epoch that it finds, even if it was taken in before', () => {
