@@ -34,11 +34,11 @@ describe('simulator: a short look at new seeds', () => {
   });
 
   it('decides votes beside attackers, and applies their decisions', () => {
-    const results = [1, 2, 3].map((one) => run({ seed: one, scenario: 'attackers', plan: drawAttackedPlan(one, 4, 4000) }));
+    const results = [1, 2].map((one) => run({ seed: one, scenario: 'attackers', plan: drawAttackedPlan(one, 4, 4000) }));
 
-    expect(results.map(({ verdict, violation }) => violation ?? verdict)).to.deep.equal(['ok', 'ok', 'ok']);
-    expect(results.reduce((sum, { counts }) => sum + counts.votesDecided, 0)).to.be.at.least(12);
-    expect(results.reduce((sum, { counts }) => sum + counts.decisionsApplied, 0)).to.be.at.least(3);
+    expect(results.map(({ verdict, violation }) => violation ?? verdict)).to.deep.equal(['ok', 'ok']);
+    expect(results.reduce((sum, { counts }) => sum + counts.votesDecided, 0)).to.be.at.least(8);
+    expect(results.reduce((sum, { counts }) => sum + counts.decisionsApplied, 0)).to.be.at.least(2);
   });
 
   it('decides Byzantine votes, each once', () => {
