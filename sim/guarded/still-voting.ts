@@ -35,7 +35,11 @@ export function voteAgain(world: World): void {
     });
     return false;
   });
-  until(`vote ${id} is not approved`, () => honestOf(world).filter((machine) => !approve(machine, id ?? '')).length === 0);
+  until(`vote ${id} is not approved`, () => {
+    // In the next epoch the vote has another id. Only those that heard of it before know the first one.
+    id = honestOf(world)[0]?.votes?.view(id ?? '')?.id ?? id;
+    return honestOf(world).filter((machine) => !approve(machine, id ?? '')).length === 0;
+  });
 }
 
 /** Casts the node's ballot. Returns true once it has the certificate. */

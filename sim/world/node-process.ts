@@ -151,11 +151,11 @@ export class NodeProcess {
 
   onFrame(from: NodeId, frame: Uint8Array): void {
     this.replica.heard(from);
+    this.partition.heard(from);
     if (isPartitionFrame(frame)) {
       this.#budgets.serve(from, priceOfUrgent(frame), () => this.partition.onFrame(from, frame));
       return;
     }
-    this.partition.heard(from);
     if (!isGossipFrame(frame)) {
       this.#deliver(from, frame);
       return;
