@@ -9,7 +9,9 @@ describe('client: a worker that is drained', () => {
     const cluster = new MemoryCluster();
     const client = cluster.client();
     const { signal } = new AbortController();
-    const workers = ['a', 'b', 'c'].map((id) => createWorker({ client, agent: { id, capabilities: [] } }).onTask('t', () => Promise.resolve()));
+    const workers = ['a', 'b', 'c'].map((id) =>
+      createWorker({ client, agent: { id, capabilities: [] } }).onTask('t', () => Promise.resolve()),
+    );
     for (const each of workers) await cluster.outcome(each.start());
     collectGarbage();
 
