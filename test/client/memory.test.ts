@@ -17,7 +17,7 @@ describe('client: a worker that is drained', () => {
 
     for (const each of workers) await cluster.outcome(each.drain({ signal }));
     const listeners = [client.closed, signal].map((each) => getEventListeners(each, 'abort').length);
-    await client.close();
+    client.close();
 
     expect(listeners).to.deep.equal([0, 0]);
   });
