@@ -9,6 +9,8 @@ const fileName = 'operator.token';
 /** `qo_` and 32 random bytes. Any other file is replaced. */
 const form = /^qo_[\w-]{43}$/;
 
+export const isOperatorToken = (text: string): boolean => text.startsWith('qo_');
+
 /** Returns the operator token of a node. The first start creates it, durably, before the client port opens. */
 export async function operatorToken(dataDir: string): Promise<string> {
   const path = join(dataDir, fileName);

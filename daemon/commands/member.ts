@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import * as z from 'zod';
-import { tokenIdIn } from '../../src/node/client-token.ts';
 import { membersSchema } from '../cli/answers.ts';
 import { durationFrom, formerly, pairs } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../cli/errors.ts';
+import { isOperatorToken } from '../cli/operator-token.ts';
 import { openOperatorSession, openSession, operatorFlag, type Session } from '../cli/session.ts';
 import { readCertificate } from './decision.ts';
 
@@ -156,7 +156,7 @@ function show({ printer }: Session, answer: unknown): void {
 
 /** A client's token is of no use to an operator, and the member may be a learner. */
 const asOperator = ({ at, atLearner, settings: { token = '' } }: Session, url: string) =>
-  tokenIdIn(token) === undefined ? at(url) : atLearner(url);
+  isOperatorToken(token) ? at(url) : atLearner(url);
 
 const membersOf = async ({ http }: Session): Promise<readonly Member[]> =>
   membersSchema.parse(await http.request('GET', '/v1/members')).items;

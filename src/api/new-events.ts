@@ -4,7 +4,7 @@ import type { FairTurns } from './stream-room.ts';
 
 /** So many events that a reader doesn't want take as long as one that it is told. */
 const skippedPerEvent = 16;
-/** Limit on the events that wait for a reader's turn: as many as a node keeps at most. Beyond it, the reader gets a gap. */
+/** Limit on the events that wait for a reader's turn: as many as a node keeps. Beyond it, the reader gets a gap. */
 const maxWaiting = 40_000;
 
 /**

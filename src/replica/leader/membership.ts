@@ -208,7 +208,7 @@ export class Membership {
     if (renewal === undefined) return;
     // Those that are still being repaired would miss the beginning.
     const mayAsk = isDue && !raft.configuration.voters.some((node) => this.#isRejoining(node));
-    // An approved change must be made in any case, because until then the members approve no other, not even an eviction.
+    // An approved change must be made in any case: until then the members approve no other, not even an eviction.
     const context = approvalOf?.(renewal, mayAsk);
     if (context !== undefined) raft.proposeConfigChange({ ...promotionOf(raft.id), context });
   }
