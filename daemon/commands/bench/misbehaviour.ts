@@ -87,10 +87,10 @@ const misdeeds: Readonly<Record<string, Misdeed>> = {
   },
   'thousands of requests on one stream that is closed': async (endpoint) => {
     const client = createClient({ endpoints: [endpoint], timeoutMs: patienceMs });
-    const reads = Array.from({ length: 5000 }, (_, i) => client.kv.get(`nobody-${i}`));
+    const reads = Promise.allSettled(Array.from({ length: 5000 }, (_, i) => client.kv.get(`nobody-${i}`)));
     await pause(50);
     client.close();
-    await Promise.allSettled(reads);
+    await reads;
     return undefined;
   },
   'a hundred tasks at once that no agent can do': async (endpoint) => {
