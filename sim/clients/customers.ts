@@ -1,5 +1,5 @@
 import type { QuorateClient } from '../../src/client/client.ts';
-import { QuorateError } from '../../src/core/errors.ts';
+import { type FailureCode, QuorateError } from '../../src/core/errors.ts';
 import { Violation } from '../violation.ts';
 
 export interface CustomerPorts {
@@ -14,8 +14,8 @@ export interface CustomerPorts {
 }
 
 /**
- * A client may be rejected this many times in a row, a second apart, for want of a quorum although a steady leader
- * commits writes. Then it should have asked another node.
+ * A client's read may fail this many times in a row, a second apart, although a steady leader commits writes. Then it
+ * should have asked another node.
  */
 const maxRefusals = 3;
 
@@ -31,7 +31,9 @@ export class Customers {
 
   /** @param isCalm true in a world without faults. */
   start(isCalm: boolean): void {
-    void this.#readOn();
+    void this.#readOn('no_quorum', (client) => client.kv.get('read on'));
+    // Over HTTP. Each node that runs can answer this.
+    void this.#readOn('timeout', (client) => client.kv.list('read on', { consistency: 'local' }).next());
     void this.#writeRarely();
     if (!isCalm) return;
     void this.#changeMind();
@@ -42,19 +44,21 @@ export class Customers {
   }
 
   /** Checks that a client leaves a node that can't serve for one that can, also if it only reads. */
-  async #readOn(): Promise<void> {
+  async #readOn(refusal: FailureCode, read: (client: QuorateClient) => Promise<unknown>): Promise<void> {
     const { client, pause, fail, progress } = this.#ports;
     const reader = client();
     let refusals = 0;
     for (let before = progress(); ; before = progress()) {
       await pause(1000);
-      const why = await reader.kv.get('read on').catch((error: unknown) => error);
+      const why = await read(reader).catch((error: unknown) => error);
       const { elections, index } = progress();
       const isServedElsewhere = elections === before.elections && index > before.index;
-      const isRefused = why instanceof QuorateError && why.code === 'no_quorum';
+      const isRefused = why instanceof QuorateError && why.code === refusal;
       refusals = isRefused && isServedElsewhere ? refusals + 1 : 0;
       if (refusals >= maxRefusals)
-        fail(new Violation('served-where-others-are', `a client was rejected ${refusals} times, although a leader commits writes`));
+        fail(
+          new Violation('served-where-others-are', `${refusals} reads in a row ended with ${refusal}, although a leader commits writes`),
+        );
     }
   }
 

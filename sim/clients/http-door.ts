@@ -1,3 +1,5 @@
+import { EventEmitter } from 'node:events';
+import { OpenRequests } from '../../src/api/open-requests.ts';
 import { problemOf } from '../../src/api/problem.ts';
 import type { RouteAnswer, Route } from '../../src/api/route.ts';
 import { agentRoutes } from '../../src/api/routes/agents.ts';
@@ -27,6 +29,7 @@ interface Place {
 export class HttpDoor {
   readonly #node: NodeService;
   readonly #places: readonly Place[];
+  readonly #open = new OpenRequests();
 
   constructor(node: NodeService) {
     this.#node = node;
@@ -36,12 +39,20 @@ export class HttpDoor {
     }));
   }
 
-  async answer({ method, url, headers, body, signal }: HttpRequest): Promise<{ readonly status: number; readonly text: string }> {
+  /** Ends the requests that wait. */
+  stop(): void {
+    this.#open.stop();
+  }
+
+  async answer({ method, url, headers, body, signal: left }: HttpRequest): Promise<{ readonly status: number; readonly text: string }> {
     const found = this.#places.find(({ route, pattern }) => route.method === method && pattern.test(url.pathname));
     if (found === undefined) return { status: 404, text: '{}' };
     const { groups = {} } = found.pattern.exec(url.pathname) ?? {};
     const params = Object.fromEntries(Object.entries(groups).map(([name, text]) => [name, decodeURIComponent(text)]));
     const parts = { params, query: Object.fromEntries(url.searchParams), body: body === undefined ? undefined : parseJson(body) };
+    const response = Object.assign(new EventEmitter(), { destroyed: false, writableFinished: false });
+    const signal = this.#open.signalOf(response, found.route.isWait);
+    left.addEventListener('abort', () => response.emit('close'));
     try {
       const answer: RouteAnswer = await found.route.handle(parts, {
         header: (name) => headers[name],
@@ -61,6 +72,9 @@ export class HttpDoor {
       if (!(error instanceof QuorateError)) throw error;
       const problem = problemOf(error.failure);
       return { status: problem.status, text: JSON.stringify(problem) };
+    } finally {
+      response.writableFinished = true;
+      response.emit('close');
     }
   }
 }

@@ -156,7 +156,11 @@ export class People {
     errand.isAccepted = (await this.#call(`submit ${errand.id}`, submit)) !== undefined;
     if (!errand.isAccepted || this.#below(4) > 0) return;
     // The wait is longer than the timeout, which must not count it.
-    await this.#call(`wait for ${errand.id}`, () => client.tasks.get(errand.id, { waitMs: 4000, timeoutMs: 2000 }));
+    const wait = client.tasks.get(errand.id, { waitMs: 4000, timeoutMs: 2000 });
+    await this.#call(`wait for ${errand.id}`, () => wait);
+    const why = await wait.catch((error: unknown) => error);
+    if (why instanceof QuorateError && why.code === 'aborted')
+      this.#fail(new Violation('errors-are-told', `the wait for ${errand.id} ended as aborted, although its caller didn't abort it`));
   }
 
   async #work(number: number): Promise<void> {

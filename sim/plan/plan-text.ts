@@ -23,6 +23,7 @@ const plainKinds = [
   'unseat',
   'attack',
   'kill',
+  'stop',
   'full',
   'unreadable',
   'revert',

@@ -44,6 +44,8 @@ export type Action =
   | { readonly kind: 'crash'; readonly who: readonly Target[] }
   /** `kill -9`: written data can be read at the next start. It is lost only if the power fails before it was synced. */
   | { readonly kind: 'kill'; readonly who: readonly Target[] }
+  /** An orderly stop: the node ends the HTTP requests that wait, and its process ends a moment later. */
+  | { readonly kind: 'stop'; readonly who: readonly Target[] }
   /** Like `crash`, and the disk is lost with all its data. */
   | { readonly kind: 'lose'; readonly who: readonly Target[] }
   /**

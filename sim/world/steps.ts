@@ -66,6 +66,7 @@ function act(world: World, action: Action, forMs: number): (() => void) | undefi
       return finishUpgrade(world, resolve(world, action.who, []));
     case 'crash':
     case 'kill':
+    case 'stop':
     case 'full':
     case 'unreadable':
     case 'revert':
@@ -98,6 +99,14 @@ function lie(world: World, kind: 'lie' | 'usurp' | 'unseat' | 'attack', liars: r
   };
 }
 
+/** Time in which a node that stops sends its last answers. */
+const stopMs = 5;
+
+function stop(machine: Machine): void {
+  machine.door?.http.stop();
+  machine.door?.timers.after(stopMs, () => machine.crash({ isPowerLost: false }));
+}
+
 /** A fault of single machines. */
 type MachineFault = Exclude<
   Extract<Action, { readonly who: unknown }>,
@@ -115,6 +124,9 @@ function actOn(world: World, action: MachineFault, nodes: readonly number[], for
       // because durable data must survive that.
       if (nodes.length === 1 && !world.canSpare(nodes)) return leaveOut(world);
       each((machine) => machine.crash({ isPowerLost: action.kind === 'crash' }))();
+      return each((machine) => machine.start());
+    case 'stop':
+      each(stop)();
       return each((machine) => machine.start());
     case 'lose':
     case 'flip':

@@ -1,4 +1,4 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import type { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
 import type { Clock } from '../core/clock.ts';
@@ -46,6 +46,12 @@ class Cutoff implements Interruption {
     this.reason = reason;
     for (const listener of this.#listeners) listener();
   }
+}
+
+interface OpenResponse {
+  readonly destroyed: boolean;
+  readonly writableFinished: boolean;
+  once(event: 'close', listener: () => void): unknown;
 }
 
 /** The open requests. Limits the memory of their bodies and responses, and aborts them when the node stops. */
@@ -162,7 +168,7 @@ export class OpenRequests {
    * An interruption that comes when the client disconnects before it has the response. For waiting requests it also
    * comes when the node begins to stop; for writes, when the grace period ends.
    */
-  signalOf(response: ServerResponse, isWait: boolean): Interruption {
+  signalOf(response: OpenResponse, isWait: boolean): Interruption {
     const cutoff = new Cutoff();
     if (response.destroyed || (isWait && this.#isStopping)) cutoff.abort(stopping);
     if (response.destroyed) return cutoff;

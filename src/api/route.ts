@@ -59,7 +59,7 @@ export interface Route {
   readonly needs: Need;
   readonly summary: string;
   /** True for a POST that may block. A stopping node aborts it at once, like every GET. */
-  readonly isWait?: boolean | undefined;
+  readonly isWait: boolean;
   /** The response is endless, or too large to produce for a HEAD request. */
   readonly isStream?: boolean | undefined;
   readonly params: z.ZodType | undefined;
@@ -95,7 +95,7 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
     path,
     needs,
     summary,
-    isWait,
+    isWait: method === 'GET' || isWait === true,
     isStream,
     params,
     query,
@@ -126,7 +126,7 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
 const hasFields = (value: unknown): boolean => typeof value === 'object' && value !== null && Object.keys(value).length > 0;
 
 /** Ends the check at the first flaw. Describing the hundred thousand that fit into a body would stall the node. */
-const untilFirstFlaw: z.core.ParseContextInternal<z.core.$ZodIssue> = { abortEarly: true };
+const untilFirstFlaw: z.core.ParseContextInternal<z.core.$ZodIssue> = { abortEarly: true, async: false };
 
 function parse<T extends z.ZodType>(schema: T | undefined, value: unknown, where: string): z.infer<T> {
   // Without a schema, the handler doesn't use this part of the request.

@@ -261,8 +261,7 @@ async function serve(
   reply: FastifyReply,
   { node, open, turn, firstAnswers, caller }: Served,
 ): Promise<unknown> {
-  const isWait = each.method === 'GET' || each.isWait === true;
-  const signal = open.signalOf(reply.raw, isWait);
+  const signal = open.signalOf(reply.raw, each.isWait);
   const header = (name: string): string | undefined => {
     const value = request.headers[name];
     return typeof value === 'string' ? value : undefined;
@@ -285,7 +284,7 @@ async function serve(
   const answer = each.method === 'POST' && key !== undefined ? await firstAnswers.give(asked, handle) : await handle();
   const { onEnded } = answer;
   // The token may have been revoked while the request waited. An answer to a write says what has happened.
-  const refused = isWait && answer.body !== undefined ? refusal() : undefined;
+  const refused = each.isWait && answer.body !== undefined ? refusal() : undefined;
   if (refused !== undefined) {
     onEnded?.(false);
     throw new QuorateError(refused);
