@@ -177,6 +177,7 @@ export class Observer {
           done(error);
         });
       },
+      readEntries: (range, done) => store.readEntries(range, done),
       readChunk: (index, chunk, done) => store.readChunk(index, chunk, done),
       get logBytes() {
         return store.logBytes;

@@ -65,6 +65,7 @@ export class Metrics {
       },
       saveSnapshot: (meta, chunks, done) => store.saveSnapshot(meta, chunks, done),
       compact: (index, term, done) => store.compact(index, term, done),
+      readEntries: (range, done) => store.readEntries(range, done),
       readChunk: (index, chunk, done) => store.readChunk(index, chunk, done),
       get logBytes() {
         return store.logBytes;

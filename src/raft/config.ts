@@ -33,6 +33,11 @@ export interface RaftOptions {
    */
   readonly maxUncommittedBytes: number;
   /**
+   * Bytes of applied entries that stay in memory; by default all. The driver reads older ones for members that are far
+   * behind (`Ready.entryReads`). It must have saved each `Ready` before it takes the next.
+   */
+  readonly tailBytes?: number;
+  /**
    * 0: a majority confirms each read (thesis §6.4). Otherwise the length of a read lease in whole milliseconds
    * (§6.4.1). After hearing a leader, this node votes for no other for that long. A leader answers reads alone while a
    * majority's promises last. Must be shorter than `electionTicks` ticks by any clock of the cluster. Some nodes may

@@ -9,7 +9,7 @@ import type { AppendEntriesResponse, Configuration, Entry, EntryKind, HeartbeatR
 import type { Outbox } from './outbox.ts';
 import { Progress } from './progress.ts';
 import { jointReached, jointVote } from './quorum.ts';
-import type { RaftLog } from './raft-log.ts';
+import { dataBytes, entriesAfter, type RaftLog } from './raft-log.ts';
 import { maxQueuedReads, ReadIndexRounds, type ReadRequest } from './read-index.ts';
 import type { SentChunk, SnapshotSend } from './ready.ts';
 import { encodeRejoin, endsRejoining } from './rejoin.ts';
@@ -244,18 +244,20 @@ export class Leadership {
       if (this.#snapshots.newest !== undefined) progress.becomeSnapshot(this.#snapshots.newest, this.#options);
       return false;
     }
-    const entries = this.#log.after(prevLogIndex, this.#options.maxSizePerMessage);
+    const entries =
+      prevLogIndex < this.#log.released ? this.#takeStored(to, progress) : this.#log.after(prevLogIndex, this.#options.maxSizePerMessage);
+    if (entries === undefined) return false;
     const last = entries.at(-1);
     if (last === undefined && progress.state === 'replicate' && !this.#isCommitDue(to, progress)) return false;
     progress.wasNotified ||= last === undefined;
     progress.sentCommit = this.#log.committed;
     progress.sentAfter = this.#rounds.last;
-    if (last !== undefined) progress.onSent(last.index, bytesOf(entries));
+    if (last !== undefined) progress.onSent(last.index, dataBytes(entries));
     if (progress.state === 'probe') {
       progress.probeSent = true;
     } else if (last !== undefined) {
       progress.next = last.index + 1;
-      progress.inflights.add(last.index, bytesOf(entries));
+      progress.inflights.add(last.index, dataBytes(entries));
     }
     this.#outbox.send(to, {
       type: 'AppendEntries',
@@ -266,6 +268,29 @@ export class Leadership {
       entries,
     });
     return last !== undefined;
+  }
+
+  /** The next entries for a member that is behind the log's tail; undefined until the driver has read them. */
+  #takeStored(to: NodeId, progress: Progress): readonly Entry[] | undefined {
+    const { state, next, fromStore } = progress;
+    // A probe finds where the logs agree without entries. So nothing is read for a member that is down.
+    if (state === 'probe') return [];
+    if (fromStore === 'reading') return undefined;
+    const [first] = fromStore;
+    if (first !== undefined && first.index - first.count === next - 1) {
+      const entries = entriesAfter(fromStore, next - 1, this.#options.maxSizePerMessage);
+      progress.fromStore = fromStore.slice(entries.length);
+      return entries;
+    }
+    progress.fromStore = 'reading';
+    this.#outbox.readEntries({ to, after: next - 1, upTo: this.#log.released, maxBytes: this.#options.maxInflightBytes });
+    return undefined;
+  }
+
+  /** The driver has read entries. They are committed, so it doesn't matter in which term they were asked for. */
+  reportEntries(to: NodeId, entries: readonly Entry[]): void {
+    const progress = this.#progress.get(to);
+    if (progress !== undefined) progress.fromStore = entries;
   }
 
   /** A message and its answer for each commit would double what a write costs. Changes of the members never wait. */
@@ -480,5 +505,3 @@ export class Leadership {
 /** Answers of a member that is heard may be missing for a while, but perhaps another leader gets them. */
 const isAlive = ({ unansweredTicks, silentTicks }: Progress, electionTicks: number): boolean =>
   unansweredTicks < electionTicks || (silentTicks < electionTicks && unansweredTicks < patience * electionTicks);
-
-const bytesOf = (entries: readonly Entry[]): number => entries.reduce((sum, entry) => sum + entry.data.length, 0);

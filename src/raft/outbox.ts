@@ -1,6 +1,6 @@
 import type { LogIndex, NodeId } from '../core/ids.ts';
 import type { Outgoing, RaftMessage } from './messages.ts';
-import type { Ready, ReadState, SnapshotReceived, SnapshotSend } from './ready.ts';
+import type { EntryRead, Ready, ReadState, SnapshotReceived, SnapshotSend } from './ready.ts';
 
 type FromLog = Pick<Ready, 'hardState' | 'entries' | 'committedEntries'>;
 
@@ -10,6 +10,7 @@ export class Outbox {
   #messagesAfterSave: Outgoing[] = [];
   #snapshotChunk: SnapshotReceived | undefined;
   #snapshotSends: SnapshotSend[] = [];
+  #entryReads: EntryRead[] = [];
   #readStates: ReadState[] = [];
   #readsRefused: number[] = [];
 
@@ -25,6 +26,10 @@ export class Outbox {
 
   sendChunk(send: SnapshotSend): void {
     this.#snapshotSends.push(send);
+  }
+
+  readEntries(read: EntryRead): void {
+    this.#entryReads.push(read);
   }
 
   /** True while a chunk waits to be saved. There is no room for another until it is handed out. */
@@ -49,6 +54,7 @@ export class Outbox {
       this.#messages.length +
       this.#messagesAfterSave.length +
       this.#snapshotSends.length +
+      this.#entryReads.length +
       this.#readStates.length +
       this.#readsRefused.length;
     return waiting === 0 && !this.hasChunk;
@@ -64,6 +70,7 @@ export class Outbox {
       committedEntries,
       snapshotChunk: this.#snapshotChunk,
       snapshotSends: this.#snapshotSends,
+      entryReads: this.#entryReads,
       readStates: this.#readStates,
       readsRefused: this.#readsRefused,
     };
@@ -71,6 +78,7 @@ export class Outbox {
     this.#messagesAfterSave = [];
     this.#snapshotChunk = undefined;
     this.#snapshotSends = [];
+    this.#entryReads = [];
     this.#readStates = [];
     this.#readsRefused = [];
     return ready;

@@ -2,7 +2,7 @@ import type { LogIndex } from '../core/ids.ts';
 import { ChunkWindow } from './chunk-window.ts';
 import type { RaftOptions } from './config.ts';
 import { Inflights } from './inflights.ts';
-import type { SnapshotMeta } from './messages.ts';
+import type { Entry, SnapshotMeta } from './messages.ts';
 import { Readmission } from './rejoin.ts';
 
 /**
@@ -12,8 +12,8 @@ import { Readmission } from './rejoin.ts';
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
 /**
- * The leader's view of one member (§5.3: nextIndex, matchIndex); `0 <= match < next`. Holds numbers only; the leader
- * decides what to send.
+ * The leader's view of one member (§5.3: nextIndex, matchIndex); `0 <= match < next`. The leader decides what to
+ * send.
  */
 export class Progress {
   state: ProgressState = 'probe';
@@ -46,6 +46,8 @@ export class Progress {
   readonly #maxAgainBytes: number;
   /** Only in the state `snapshot`. */
   chunks: ChunkWindow | undefined;
+  /** Entries that were read from the store for it, and that are not all sent yet. */
+  fromStore: readonly Entry[] | 'reading' = [];
   readonly readmission = new Readmission();
 
   constructor(next: LogIndex, maxInflight: number, maxInflightBytes: number) {

@@ -1,4 +1,5 @@
-import { assert } from '../core/assert.ts';
+import { assert, defined } from '../core/assert.ts';
+import { emptyBytes } from '../core/bytes.ts';
 import { firstIndex } from '../core/first-index.ts';
 import type { LogIndex, Term } from '../core/ids.ts';
 import { type Entry, maxEntriesPerMessage, type Position } from './messages.ts';
@@ -13,12 +14,42 @@ export const isAsNew = (last: Position, other: Position): boolean =>
 /** Limit of replaced entries that are kept for `takeTruncated`; beyond it the oldest are dropped. */
 const maxTruncated = 256;
 
+export const dataBytes = (entries: readonly Entry[]): number => entries.reduce((sum, entry) => sum + entry.data.length, 0);
+
+/** Place of the first entry that ends at or after `index`. */
+const placeOf = (entries: readonly Entry[], index: LogIndex): number =>
+  firstIndex(entries.length, (at) => (entries[at]?.index ?? 0) >= index);
+
 /**
- * The log since the last compaction, in memory; the driver's store holds the same on disk. Entries cover one or more
- * indices and are compared, sent and cut only where they end. Never changes an entry, never truncates a committed one.
+ * The entries that begin right after `index`, as many as one message takes: up to `maxBytes` of data, at least one if
+ * there is any.
+ */
+export function entriesAfter(entries: readonly Entry[], index: LogIndex, maxBytes: number): readonly Entry[] {
+  const from = placeOf(entries, index + 1);
+  const end = Math.min(entries.length, from + maxEntriesPerMessage);
+  let to = from;
+  for (let bytes = 0; to < end; to++) {
+    bytes += entries[to]?.data.length ?? 0;
+    if (bytes > maxBytes && to > from) break;
+  }
+  return entries.slice(from, to);
+}
+
+interface HeldEntry extends Entry {
+  /** Size of the data, if only the store has it. */
+  readonly releasedBytes?: number;
+}
+
+/**
+ * The log since the last compaction; the driver's store holds the same on disk. Only the tail has its data in memory.
+ * Entries cover one or more indices and are compared, sent and cut only where they end. Never changes an entry, never
+ * truncates a committed one.
  */
 export class RaftLog {
-  #entries: Entry[];
+  #entries: HeldEntry[];
+  #released: LogIndex = 0;
+  /** Data of applied entries that is still in memory. */
+  #appliedBytes = 0;
   #compacted: Position;
   #committed: LogIndex;
   #applied: LogIndex;
@@ -32,6 +63,7 @@ export class RaftLog {
     this.#handedToDisk = this.lastIndex;
     this.#committed = Math.max(applied, Math.min(committed, this.lastIndex));
     this.#applied = applied;
+    this.#countApplied();
   }
 
   get lastIndex(): LogIndex {
@@ -53,6 +85,11 @@ export class RaftLog {
 
   get applied(): LogIndex {
     return this.#applied;
+  }
+
+  /** Entries up to here have their data in the store only. */
+  get released(): LogIndex {
+    return this.#released;
   }
 
   /** The term of the entry that ends at `index`, or undefined if none does. */
@@ -122,19 +159,21 @@ export class RaftLog {
     return entry?.index ?? this.#compacted.index;
   }
 
-  /**
-   * Entries that begin right after `index`, as many as one message takes: up to `maxBytes` of data, at least one if
-   * there is any.
-   */
+  /** The entries of one message that begin right after `index`. */
   after(index: LogIndex, maxBytes: number): readonly Entry[] {
-    const from = this.#at(index + 1);
-    const end = Math.min(this.#entries.length, from + maxEntriesPerMessage);
-    let to = from;
-    for (let bytes = 0; to < end; to++) {
-      bytes += this.#entries[to]?.data.length ?? 0;
-      if (bytes > maxBytes && to > from) break;
+    assert(index >= this.#released, 'released entries are read from the store');
+    return entriesAfter(this.#entries, index, maxBytes);
+  }
+
+  /** Releases the data of applied entries, except the last `keepBytes`. The store must have them by now. */
+  release(keepBytes: number): void {
+    while (this.#appliedBytes > keepBytes) {
+      const at = this.#at(this.#released + 1);
+      const { term, index, count, kind, data } = defined(this.#entries[at], 'applied bytes are those of entries');
+      this.#entries[at] = { term, index, count, kind, data: emptyBytes, releasedBytes: data.length };
+      this.#appliedBytes -= data.length;
+      this.#released = index;
     }
-    return this.#entries.slice(from, to);
   }
 
   commitTo(index: LogIndex): void {
@@ -167,6 +206,7 @@ export class RaftLog {
   takeCommitted(): readonly Entry[] {
     const committed = this.unapplied(this.#committed);
     this.#applied = this.#committed;
+    this.#appliedBytes += dataBytes(committed);
     return committed;
   }
 
@@ -178,6 +218,7 @@ export class RaftLog {
     this.#committed = to.index;
     this.#applied = to.index;
     this.#handedToDisk = to.index;
+    this.#countApplied();
   }
 
   /**
@@ -188,14 +229,20 @@ export class RaftLog {
     assert(index <= this.#applied, 'only applied entries are compacted');
     let keepFrom = this.#at(index + 1);
     for (let bytes = 0; keepFrom > 0; keepFrom--) {
-      bytes += this.#entries[keepFrom - 1]?.data.length ?? 0;
+      const entry = this.#entries[keepFrom - 1];
+      bytes += entry?.releasedBytes ?? entry?.data.length ?? 0;
       if (bytes > keepBytes) break;
     }
     const last = this.#entries[keepFrom - 1];
     if (last === undefined || last.index <= this.#compacted.index) return this.#compacted;
     this.#entries = this.#entries.slice(keepFrom);
     this.#compacted = { index: last.index, term: last.term };
+    this.#countApplied();
     return this.#compacted;
+  }
+
+  #countApplied(): void {
+    this.#appliedBytes = dataBytes(this.#entries.slice(0, this.#at(this.#applied + 1)));
   }
 
   #truncate(at: number): void {
@@ -205,8 +252,7 @@ export class RaftLog {
     this.#handedToDisk = Math.min(this.#handedToDisk, before);
   }
 
-  /** Place of the first entry that ends at or after `index`. */
   #at(index: LogIndex): number {
-    return firstIndex(this.#entries.length, (at) => (this.#entries[at]?.index ?? 0) >= index);
+    return placeOf(this.#entries, index);
   }
 }

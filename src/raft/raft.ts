@@ -309,12 +309,8 @@ export class Raft {
     if (message.term > maxNumber) return undefined;
     // Checked before the terms are compared: docs/raft.md has the histories that break without this.
     if (message.type === 'RequestVote' && message.term >= this.#term && !message.transfer && this.#timer.isBound) return undefined;
-    if (message.term > this.#term) {
-      if (!this.#onHigherTerm(from, message)) return;
-    } else if (message.term < this.#term) {
-      this.#onLowerTerm(from, message);
-      return;
-    }
+    if (message.term < this.#term) return this.#onLowerTerm(from, message);
+    if (message.term > this.#term && !this.#onHigherTerm(from, message)) return undefined;
     // A term has one leader (Election Safety, figure 3), so another node's claim to lead this term is ignored.
     if (this.#role === 'leader' && isFromLeader(message)) return undefined;
     switch (message.type) {
@@ -388,24 +384,25 @@ export class Raft {
     return this.#leadership?.propose(data, count, kind) ?? notLeader;
   }
 
+  /** The driver has read the first entries of an `EntryRead`, or none. */
+  reportEntries(to: NodeId, entries: readonly Entry[]): void {
+    this.#leadership?.reportEntries(to, entries);
+  }
+
   #onAppendEntries(from: NodeId, message: AppendEntries): void {
     this.#hear(from);
     const { prevLogIndex, prevLogTerm, entries, leaderCommit } = message;
-    if (prevLogIndex < this.#log.committed) {
-      // Committed entries are the same everywhere, so there is no need to compare what may be compacted away.
-      this.#acknowledge(from, this.#log.committed);
-      return;
-    }
+    // Committed entries are the same everywhere, so there is no need to compare what may be compacted away.
+    if (prevLogIndex < this.#log.committed) return this.#acknowledge(from, this.#log.committed);
     if (!this.#log.matches({ index: prevLogIndex, term: prevLogTerm }) || !isContiguous(message)) {
       const conflict = this.#log.lastWithTermAtMost(Math.min(prevLogIndex, this.#log.lastIndex), prevLogTerm);
-      this.#reject(from, prevLogIndex, conflict);
-      return;
+      return this.#reject(from, prevLogIndex, conflict);
     }
     const matched = this.#log.merge({ index: prevLogIndex, term: prevLogTerm }, entries);
     // Not `leaderCommit` itself: later entries here may differ from the leader's (figure 2, AppendEntries 5).
     const commit = Math.min(leaderCommit, matched);
     if (this.#log.termAt(commit) !== undefined) this.#log.commitTo(commit);
-    this.#acknowledge(from, matched);
+    return this.#acknowledge(from, matched);
   }
 
   #acknowledge(to: NodeId, index: LogIndex): void {
@@ -563,6 +560,7 @@ export class Raft {
    * the pending reads were requested and before any of this is sent. Without it there are no leases.
    */
   takeReady(nowMs?: number): Ready | undefined {
+    this.#log.release(this.#options.tailBytes ?? Infinity);
     this.#leadership?.finishTurn(nowMs);
     const entries = this.#log.takeUnsaved();
     const last = entries.at(-1);

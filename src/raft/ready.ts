@@ -24,6 +24,15 @@ export interface SentChunk {
   readonly chunks: number;
 }
 
+/** Committed entries that a member lacks, and that only the store has. They begin right after `after`. */
+export interface EntryRead {
+  readonly to: NodeId;
+  readonly after: LogIndex;
+  readonly upTo: LogIndex;
+  /** The driver reads up to this much data, and at least one entry. */
+  readonly maxBytes: number;
+}
+
 /** One chunk that arrived in order. After the last one the snapshot replaces log and state. */
 export interface SnapshotReceived {
   readonly snapshot: SnapshotMeta;
@@ -50,6 +59,8 @@ export interface Ready {
   readonly committedEntries: readonly Entry[];
   readonly snapshotChunk: SnapshotReceived | undefined;
   readonly snapshotSends: readonly SnapshotSend[];
+  /** The driver answers each with `reportEntries`. */
+  readonly entryReads: readonly EntryRead[];
   readonly readStates: readonly ReadState[];
   /**
    * Contexts of reads that this node can't serve, because there is no leader or leadership was lost. The caller asks

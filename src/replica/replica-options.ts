@@ -41,8 +41,8 @@ export interface ReplicaOptions {
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
   /**
-   * Bytes of log after which the node takes a snapshot and compacts the log. More costs memory and a longer start; less
-   * costs disk writes.
+   * Bytes of log after which the node takes a snapshot and compacts the log. More costs a longer start; less costs disk
+   * writes. An eighth of it stays in memory.
    */
   readonly snapshotBytes: number;
   /**
@@ -170,7 +170,7 @@ export function makeRaft(options: ReplicaOptions, ports: RaftPorts, stored: Stor
 }
 
 function raftOptions(
-  { id, heartbeatMs, electionTimeoutMs, appendBytes, readMode }: ReplicaOptions,
+  { id, heartbeatMs, electionTimeoutMs, appendBytes, snapshotBytes, readMode }: ReplicaOptions,
   { random, campaignDelay, hasClients = () => true }: RaftPorts,
 ): RaftOptions {
   const electionTicks = Math.round((electionTimeoutMs / heartbeatMs) * ticksPerHeartbeat);
@@ -187,6 +187,8 @@ function raftOptions(
     maxSizePerMessage: appendBytes,
     // All writes wait behind these, and the news of their commit too: together 2 s at 30 Mbit/s.
     maxUncommittedBytes: 4 * 1024 * 1024,
+    // By default 8 MB: twice what may be on its way to a follower.
+    tailBytes: snapshotBytes / 8,
     leaseMs: readMode === 'lease' ? leaseMsOf(heartbeatMs, electionTicks) : 0,
     random,
     hasClients,

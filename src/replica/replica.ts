@@ -299,6 +299,7 @@ export class Replica {
     const { hardState, entries, snapshotChunk } = ready;
     for (const { to, message } of ready.messages) outbox.raft(to, message);
     for (const send of ready.snapshotSends) this.snapshots.send(send);
+    for (const read of ready.entryReads) this.snapshots.readEntries(read);
     for (const { context, index } of ready.readStates) this.#reads.onReadState(context, index);
     for (const context of ready.readsRefused) this.#reads.onRefused(context);
     outbox.flush();

@@ -10,6 +10,7 @@ import {
   checksumOf,
   chunkDigest,
   decodeChunk,
+  decodeEntryRecord,
   encodeChunk,
   encodeEntryRecord,
   encodeHead,
@@ -210,6 +211,26 @@ export class DurableStore implements RaftStore, VoteStore, Checkable {
       }
       done(undefined, data, data === undefined ? undefined : snapshot.lengths.length);
     });
+  }
+
+  readEntries(...[range, done]: Parameters<RaftStore['readEntries']>): void {
+    const places = this.#log.within(range, ({ bytes }) => bytes);
+    if (places.length === 0) return this.#engine.defer(() => done(undefined, []));
+    const before = this.#log.endingAt(range.after) ?? this.#head.base;
+    const entries: Entry[] = [];
+    let left = places.length;
+    let failure: Error | undefined;
+    for (const [at, { index, chain }] of places.entries())
+      this.#engine.get(entryKey(index), (error, record) => {
+        const entry = record && checksumOf(record) === chain ? decodeEntryRecord(record, (places[at - 1] ?? before).chain) : undefined;
+        if (entry === undefined) failure ??= error ?? new Damage(`entry ${index} is missing or changed`);
+        else entries[at] = entry;
+        if (--left > 0) return;
+        if (failure === undefined) return done(undefined, entries);
+        // A compaction may have deleted them meanwhile.
+        done(range.after < this.#log.baseIndex ? undefined : this.#storageError('a read from', failure), []);
+      });
+    return undefined;
   }
 
   check(...[pace, done]: Parameters<Checkable['check']>): void {

@@ -174,6 +174,13 @@ export class MemoryStore implements RaftStore, VoteStore, Checkable {
     });
   }
 
+  readEntries(...[range, done]: Parameters<RaftStore['readEntries']>): void {
+    this.#schedule(() => {
+      const entries = this.#disk.log.within(range, ({ data }) => data.length);
+      if (!this.#gone) done(undefined, entries);
+    });
+  }
+
   /** Memory holds no data at rest. */
   check(_pace: CheckPace, done: Done): void {
     this.#schedule(() => {

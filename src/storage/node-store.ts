@@ -132,6 +132,7 @@ function markedWhenFilled(store: OpenedStore['store'], mark: () => Promise<void>
     saveVotes: (changes, done) => store.saveVotes(changes, done),
     saveSnapshot: (meta, chunks, done) => store.saveSnapshot(meta, chunks, done),
     compact: (index, term, done) => store.compact(index, term, done),
+    readEntries: (range, done) => store.readEntries(range, done),
     readChunk: (index, chunk, done) => store.readChunk(index, chunk, done),
     check: (pace, done) => store.check(pace, done),
     get logBytes() {

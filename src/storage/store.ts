@@ -1,6 +1,6 @@
 import type { LogIndex } from '../core/ids.ts';
 import type { Entry, HardState, SnapshotMeta } from '../raft/messages.ts';
-import type { SnapshotReceived } from '../raft/ready.ts';
+import type { EntryRead, SnapshotReceived } from '../raft/ready.ts';
 
 /** The content of a store when it is opened, from which Raft and the state machine are rebuilt. */
 export interface StoredState {
@@ -29,6 +29,8 @@ export interface SaveBatch {
   readonly snapshotChunk?: SnapshotReceived | undefined;
 }
 
+export type EntryRange = Omit<EntryRead, 'to'>;
+
 export type Done = (error: Error | undefined) => void;
 
 /**
@@ -54,6 +56,8 @@ export interface RaftStore {
     chunk: number,
     done: (error: Error | undefined, data: Uint8Array | undefined, chunks: number | undefined) => void,
   ): void;
+  /** Reads the first entries of a range that was saved; none if they have been compacted. */
+  readEntries(range: EntryRange, done: (error: Error | undefined, entries: readonly Entry[]) => void): void;
   /** Bytes of entries since the compaction point, for the decision to take a snapshot. */
   readonly logBytes: number;
   close(): Promise<void>;

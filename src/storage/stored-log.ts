@@ -1,6 +1,10 @@
 import { assert } from '../core/assert.ts';
 import { firstIndex } from '../core/first-index.ts';
 import type { LogIndex, Term } from '../core/ids.ts';
+import type { EntryRange } from './store.ts';
+
+/** Entries that are read at a time: each is a call to the database. */
+const maxRead = 1024;
 
 /** An entry's place in the log: it covers the indices (index - count, index]. */
 interface Extent {
@@ -48,6 +52,15 @@ export class StoredLog<Item extends Extent> {
   endingAt(index: LogIndex): Item | undefined {
     const item = this.#items[this.#firstAfter(index) - 1];
     return item?.index === index ? item : undefined;
+  }
+
+  /** The first entries of a range; none if its beginning was compacted. */
+  within({ after, upTo, maxBytes }: EntryRange, bytesOf: (item: Item) => number): readonly Item[] {
+    if (after < this.#baseIndex) return [];
+    const from = this.#firstAfter(after);
+    let bytes = 0;
+    const some = this.#items.slice(from, Math.min(from + maxRead, this.#firstAfter(upTo)));
+    return some.filter((item, at) => (bytes += bytesOf(item)) <= maxBytes || at === 0);
   }
 
   /**

@@ -65,6 +65,22 @@ export function raftStoreConformance(name: string, makeHarness: () => StoreHarne
       expect(again.logBytes).to.equal(0 + 5000 + 40 + 1024 * 1024);
     });
 
+    it('reads the first entries of a range, at least one, and none that were compacted', async () => {
+      const { store } = await harness.open();
+      const log = [entry(4, { count: 4 }), entry(6, { count: 2 }), entry(7), entry(12, { count: 5 })];
+      await save(store, { entries: log });
+      const read = (after: number, upTo: number, maxBytes: number): Promise<unknown> =>
+        new Promise((resolve) => store.readEntries({ after, upTo, maxBytes }, (error, found) => resolve(error ?? found)));
+
+      expect(await read(0, 7, 1000)).to.deep.equal(log.slice(0, 3));
+      expect(await read(4, 12, 80)).to.deep.equal(log.slice(1, 3));
+      expect(await read(4, 12, 1)).to.deep.equal(log.slice(1, 2));
+      await saveSnapshot(store, meta(6), [noise(10, 1)]);
+      await compact(store, 6, 1);
+      expect(await read(4, 12, 1000)).to.deep.equal([]);
+      expect(await read(6, 12, 1000)).to.deep.equal(log.slice(2));
+    });
+
     it('calls back later, once and in order', async () => {
       const { store } = await harness.open();
       const order: string[] = [];

@@ -1,8 +1,8 @@
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { failure } from '../../core/errors.ts';
 import { prices } from '../../intake/budgets.ts';
-import type { SnapshotMeta } from '../../raft/messages.ts';
-import type { SnapshotSend } from '../../raft/ready.ts';
+import type { Entry, SnapshotMeta } from '../../raft/messages.ts';
+import type { EntryRead, SnapshotSend } from '../../raft/ready.ts';
 import { StorageError } from '../../storage/storage-error.ts';
 import type { RaftStore, StoredState } from '../../storage/store.ts';
 import type { SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
@@ -15,8 +15,8 @@ import type { Context } from '../context.ts';
 /** Records decoded at a time: a few milliseconds. */
 const recordsPerSlice = 500;
 /**
- * The log is compacted when it is as long as the state, or reaches this size. All of it is in memory and applied again
- * at a start.
+ * The log is compacted when it is as long as the state, or reaches this size. A start reads and applies all of it
+ * again.
  */
 const maxLogBytes = 256 * 1024 * 1024;
 /**
@@ -219,6 +219,28 @@ export class SnapshotKeeper {
       // There may be room for another one.
       return turns.ask();
     });
+  }
+
+  /**
+   * Reads entries for a follower that is behind the log's tail. If the disk has lost them, the state in memory may be
+   * their last copy. The follower then gets a snapshot of it.
+   */
+  readEntries(read: EntryRead): void {
+    const { raft, store, turns, logger } = this.#context;
+    const report = (entries: readonly Entry[]): void => {
+      raft.reportEntries(read.to, entries);
+      turns.ask();
+    };
+    store.readEntries(read, (error, entries) =>
+      turns.run(() => {
+        if (error === undefined) return report(entries);
+        logger.error({ err: error }, "the log can't be read, and a follower gets a snapshot instead: check the disk");
+        return this.fresh(read.upTo, (meta) => {
+          if (meta !== undefined) raft.compact(read.upTo, 0);
+          report([]);
+        });
+      }),
+    );
   }
 
   /**

@@ -10,16 +10,25 @@ import { surroundingsOf } from '../support.ts';
 
 export const [voter, learner] = [nodeId('n1'), nodeId('n2')];
 
-/** A disk that may lose the snapshot which it has. */
+/** A disk that may lose the snapshot and the log which it has. */
 class RottingStore extends MemoryStore {
   isRotten = false;
+  isLogRotten = false;
   isFull = false;
+  entryReads = 0;
 
   override saveSnapshot(...save: Parameters<RaftStore['saveSnapshot']>): void {
     const [, , done] = save;
     if (this.isFull) return done(new StorageError('full', 'no space is left'));
     this.isRotten = false;
     return super.saveSnapshot(...save);
+  }
+
+  override readEntries(...read: Parameters<RaftStore['readEntries']>): void {
+    const [, done] = read;
+    this.entryReads++;
+    if (this.isLogRotten) done(damaged('here', 'an entry is changed'), []);
+    else super.readEntries(...read);
   }
 
   override readChunk(...read: Parameters<RaftStore['readChunk']>): void {

@@ -29,6 +29,7 @@ class Follower {
       compact: disk.compact.bind(disk),
       readChunk: (...[index, chunk, done]: Parameters<MemoryStore['readChunk']>) =>
         void this.#reads.push(() => disk.readChunk(index, chunk, done)),
+      readEntries: (...read: Parameters<MemoryStore['readEntries']>) => disk.readEntries(...read),
       logBytes: 0,
       close: () => disk.close(),
     };
