@@ -10,7 +10,7 @@ import { Flaw } from '../state/field.ts';
 import type { Subject } from '../state/rights.ts';
 import { maxClaimWaitMs, maxSharedBeats } from '../wire/limits.ts';
 import { FieldReader } from '../wire/reader.ts';
-import { failureReply, sizeOf, type StreamReply, type StreamRequest, type StreamSocket } from '../wire/stream.ts';
+import { eventsReply, failureReply, sizeOf, type StreamReply, type StreamRequest, type StreamSocket } from '../wire/stream.ts';
 import { anyone, type Caller, knowRegistration } from './callers.ts';
 import {
   type Arrived,
@@ -402,7 +402,7 @@ export class ClientConnection {
     if (this.#subscriptions.size >= maxSubscriptions)
       throw new QuorateError(failure('overloaded', `too many subscriptions on this stream; the limit is ${maxSubscriptions}`));
     if (!this.#room.requests.take(subscriptionBytes)) throw new QuorateError(tooMuch);
-    const feed = new EventFeed(this.#node, this.#room.events, after, (events) => this.#replies.send([0, 'events', events, id]));
+    const feed = new EventFeed(this.#node, this.#room.events, after, (events) => this.#replies.send(eventsReply(events, id)));
     this.#subscriptions.set(id, () => {
       feed.end();
       this.#room.requests.free(subscriptionBytes);

@@ -1,6 +1,6 @@
 import { isNoticed, type ToldEvent } from '../replica/event-log.ts';
 import type { NodeService } from '../node/service.ts';
-import { sizeOf } from '../wire/stream.ts';
+import { encodeEvents, sizeOf } from '../wire/stream.ts';
 import { followInTurns } from './new-events.ts';
 import { isLastOfId } from './routes/events.ts';
 import type { FairTurns } from './stream-room.ts';
@@ -10,6 +10,11 @@ const partBytes = 1024 * 1024;
 /** Approximate size of an event without its texts, which also includes the time to find it. */
 const eventBytes = 200;
 
+/** The packed forms of new events, by the kinds and the number that a subscription wants of them. */
+const packings = new WeakMap<readonly ToldEvent[], Map<string, Uint8Array>>();
+/** Limit on those of the same events: a client may want other kinds in each of thousands of subscriptions. */
+const maxPackings = 8;
+
 /**
  * One subscription of a stream. It sends the past events in parts, because all together may be more than a client may
  * leave unread, and then each new one.
@@ -18,7 +23,7 @@ export class EventFeed {
   readonly #node: Pick<NodeService, 'eventsAfter' | 'subscribe'>;
   readonly #turns: FairTurns;
   readonly #kinds: readonly string[];
-  readonly #send: (events: readonly ToldEvent[]) => void;
+  readonly #send: (events: Uint8Array) => void;
   #from: number;
   #ts: number;
   #unsubscribe = (): void => {};
@@ -29,7 +34,7 @@ export class EventFeed {
     node: Pick<NodeService, 'eventsAfter' | 'subscribe'>,
     turns: FairTurns,
     { from, ts, kinds }: { readonly from: number; readonly ts: number; readonly kinds: readonly string[] },
-    send: (events: readonly ToldEvent[]) => void,
+    send: (events: Uint8Array) => void,
   ) {
     this.#node = node;
     this.#turns = turns;
@@ -51,14 +56,14 @@ export class EventFeed {
     const part = past.slice(0, count);
     const last = part.at(-1);
     if (last !== undefined) {
-      this.#send(part);
+      this.#send(encodeEvents(part));
       [this.#from, this.#ts] = [last.index, isNoticed(last) && 'ts' in last ? last.ts : 0];
     }
     this.isBehind = part.length < past.length;
     if (!this.isBehind)
       this.#unsubscribe = followInTurns(this.#node, this.#turns, (events) => {
         const wanted = this.#wanted(events);
-        if (wanted.length > 0) this.#send(wanted);
+        if (wanted.length > 0) this.#send(this.#packed(events, wanted));
         return wanted.length;
       });
     return bytes;
@@ -67,6 +72,15 @@ export class EventFeed {
   end(): void {
     this.isBehind = false;
     this.#unsubscribe();
+  }
+
+  /** Packs the wanted ones of new events, once for all subscriptions that want the same. */
+  #packed(events: readonly ToldEvent[], wanted: readonly ToldEvent[]): Uint8Array {
+    const name = JSON.stringify([wanted.length, this.#kinds]);
+    const known = packings.get(events) ?? new Map<string, Uint8Array>();
+    const bytes = known.get(name) ?? encodeEvents(wanted);
+    if (known.size < maxPackings) packings.set(events, known.set(name, bytes));
+    return bytes;
   }
 
   /** A client that comes from another node may be ahead of this one, so earlier events are not sent again. */

@@ -22,7 +22,7 @@ export class Replies {
   readonly #room: StreamPlace['replies'];
   readonly #timers: Timers;
   readonly #onSent: () => void;
-  #replies: StreamReply[] = [];
+  #replies: (StreamReply | Uint8Array)[] = [];
   /** Large replies that were built but not sent yet. */
   #ahead = { items: 0, bytes: 0 };
   /** Requests, by id, whose large reply is built once the client has read earlier ones. `bytes`: limit of its size. */
@@ -56,7 +56,7 @@ export class Replies {
     return isStuck;
   }
 
-  send(reply: StreamReply): void {
+  send(reply: StreamReply | Uint8Array): void {
     if (this.isOpen && this.#replies.push(reply) === 1) this.#timers.defer(() => this.#flush());
   }
 

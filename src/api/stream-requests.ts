@@ -66,7 +66,7 @@ export function memoryOf(kind: string, args: readonly unknown[], turn: Pick<Fair
 export function commandIn(bytes: unknown, turn: Pick<FairTurns, 'charge'>): SessionCommand | Flaw {
   const length = bytes instanceof Uint8Array ? bytes.length : 0;
   turn.charge(writePrice + writtenBytePrice * length);
-  return bytes instanceof Uint8Array ? decodeSessionCommand(bytes) : new Flaw('the command is not binary');
+  return bytes instanceof Uint8Array ? decodeSessionCommand(bytes, 0, length, true) : new Flaw('the command is not binary');
 }
 
 /** @throws QuorateError if a field is not valid, or if the client's token does not permit the request. */

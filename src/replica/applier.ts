@@ -59,6 +59,8 @@ export class Applier {
   /** Entries after this index wait. */
   #limit: LogIndex = Infinity;
   #isDeferred = false;
+  /** The commands of this leader's own entries, by their data. */
+  readonly #proposed = new WeakMap<Uint8Array, readonly SessionCommand[]>();
 
   constructor(parts: ApplierParts, listener: ApplierListener, state: ClusterState, at: { readonly index: LogIndex; readonly term: Term }) {
     this.#parts = parts;
@@ -89,6 +91,11 @@ export class Applier {
   /** True if every entry committed here is applied. */
   get isUpToDate(): boolean {
     return !this.#isHeld && this.#next === this.#backlog.length;
+  }
+
+  /** Notes the commands of an entry that this node proposes, so that it needn't decode them again. */
+  expect(data: Uint8Array, commands: readonly SessionCommand[]): void {
+    this.#proposed.set(data, commands);
   }
 
   take(entries: readonly Entry[]): void {
@@ -187,7 +194,8 @@ export class Applier {
 
   #applyCommands(entry: Entry, events: StateEvent[]): void {
     const { counters, logger } = this.#parts;
-    const decoded = decodeEntry(entry.data);
+    const decoded = decodeEntry(entry.data, this.#proposed.get(entry.data));
+    this.#proposed.delete(entry.data);
     if (decoded === undefined || decoded.commands.length !== entry.count) {
       logger.error({ index: entry.index }, 'skipped a malformed entry: it is not a batch of commands');
       return;

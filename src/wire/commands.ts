@@ -23,8 +23,8 @@ export function encodeSessionCommand({ session, seq, acked, idempotencyKey, by, 
   return pack(writeCommand(command, [session, seq, acked, by === undefined ? given : [given, by]]));
 }
 
-/** Decodes an untrusted command, from `start` to `end`. One from the log gets its checksum, if it has a session. */
-export function decodeSessionCommand(bytes: Uint8Array, start = 0, end = bytes.length, isLogged = false): SessionCommand | Flaw {
+/** Decodes an untrusted command, from `start` to `end`. `hasChecksum` adds that, if it has a session. */
+export function decodeSessionCommand(bytes: Uint8Array, start = 0, end = bytes.length, hasChecksum = false): SessionCommand | Flaw {
   if (end - start > maxCommandBytes) return new Flaw(`the command has ${end - start} bytes; the limit is ${maxCommandBytes}`);
   const values = unpack(bytes, start, end, (count) => count <= maxCommandValues);
   if (!Array.isArray(values)) return new Flaw('the command is not a msgpack array');
@@ -41,7 +41,7 @@ export function decodeSessionCommand(bytes: Uint8Array, start = 0, end = bytes.l
   const command = readCommand(values, 4);
   if (command instanceof Flaw) return command;
   // Literals, because a spread would take as long as all the rest.
-  if (!isLogged || session === 0)
+  if (!hasChecksum || session === 0)
     return by === undefined ? { session, seq, acked, idempotencyKey, command } : { session, seq, acked, idempotencyKey, by, command };
   const checksum = commandChecksum(bytes, start, end);
   return by === undefined
@@ -84,8 +84,11 @@ interface DecodedEntry {
   readonly commands: readonly (SessionCommand | Flaw)[];
 }
 
-/** Decodes an entry's data. Returns `undefined` if it is malformed; such an entry has no effect on any node. */
-export function decodeEntry(data: Uint8Array): DecodedEntry | undefined {
+/**
+ * Decodes an entry's data. Returns `undefined` if it is malformed; such an entry has no effect on any node. `known`:
+ * the commands that were joined into it. Those with a checksum were decoded from the same bytes, and serve again.
+ */
+export function decodeEntry(data: Uint8Array, known: readonly SessionCommand[] = []): DecodedEntry | undefined {
   if (data.length < batchHeaderBytes) return undefined;
   const view = new DataView(data.buffer, data.byteOffset, data.byteLength);
   const ts = view.getFloat64(0, true);
@@ -100,7 +103,8 @@ export function decodeEntry(data: Uint8Array): DecodedEntry | undefined {
     const length = view.getUint32(offset, true);
     offset += 4;
     if (offset + length > data.length) return undefined;
-    commands.push(decodeSessionCommand(bytes, offset, offset + length, true));
+    const decoded = known[i];
+    commands.push(decoded?.checksum === undefined ? decodeSessionCommand(bytes, offset, offset + length, true) : decoded);
     offset += length;
   }
   return offset === data.length ? { ts, commands } : undefined;

@@ -57,19 +57,34 @@ const [fullReplyBytes, fullRequestBytes] = [1024 * 1024, 64 * 1024];
 /** A node closes the connection if one message has four times as many items. */
 const maxItems = 16_384;
 
-/** Packs the replies of one turn into as few messages as possible. */
-export function* streamMessages(replies: readonly StreamReply[]): Generator<Uint8Array> {
-  for (const some of inMessages(replies, sizeOf, fullReplyBytes)) yield encodeStreamMessage(some);
+/** Packs the replies of one turn into as few messages as possible. Some may be encoded already. */
+export function* streamMessages(replies: readonly (StreamReply | Uint8Array)[]): Generator<Uint8Array> {
+  for (const some of inMessages(replies, sizeOf, fullReplyBytes))
+    yield some.some(isEncoded) ? joined(some.map((reply) => (isEncoded(reply) ? reply : pack(reply)))) : pack(some);
 }
 
-/** The same for requests that `encodeStreamRequest` has encoded. */
+const isEncoded = (reply: StreamReply | Uint8Array): reply is Uint8Array => reply instanceof Uint8Array;
+
+/** Packs events, which any number of subscriptions may get. */
+export const encodeEvents = (events: readonly unknown[]): Uint8Array => pack(events);
+
+/** The beginning of the array `[0, 'events', events, id]`. */
+const eventsHead = Buffer.from([0x94, ...pack(0), ...pack('events')]);
+
+/** Encodes the reply with packed events for a subscription. */
+export const eventsReply = (events: Uint8Array, id: number): Uint8Array => Buffer.concat([eventsHead, events, pack(id)]);
+
+/** Like `streamMessages`, for requests that `encodeStreamRequest` has encoded. */
 export function* requestMessages(requests: readonly Uint8Array[]): Generator<Uint8Array> {
-  for (const some of inMessages(requests, ({ length }) => length, fullRequestBytes)) {
-    // The msgpack header of an array with a 32-bit length.
-    const head = Buffer.from([0xdd, 0, 0, 0, 0]);
-    head.writeUInt32BE(some.length, 1);
-    yield Buffer.concat([head, ...some]);
-  }
+  for (const some of inMessages(requests, ({ length }) => length, fullRequestBytes)) yield joined(some);
+}
+
+/** The msgpack array of encoded items. */
+function joined(items: readonly Uint8Array[]): Uint8Array {
+  // The header of an array with a 32-bit length.
+  const head = Buffer.from([0xdd, 0, 0, 0, 0]);
+  head.writeUInt32BE(items.length, 1);
+  return Buffer.concat([head, ...items]);
 }
 
 function* inMessages<T>(items: readonly T[], bytesOf: (item: T) => number, fullBytes: number): Generator<readonly T[]> {

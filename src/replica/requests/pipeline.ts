@@ -6,7 +6,7 @@ import type { CommandResult } from '../../state/results.ts';
 import { Flaw } from '../../state/field.ts';
 import { openingOf } from '../../state/sessions.ts';
 import { commandChecksum, decodeSessionCommand, encodeEntry, encodeSessionCommand } from '../../wire/commands.ts';
-import { maxCommandsPerEntry, maxEntryBytes } from '../../wire/limits.ts';
+import { maxEntryBytes } from '../../wire/limits.ts';
 import { maxRelayedBytes } from '../../wire/partition.ts';
 import type { Context } from '../context.ts';
 import { mayForward } from '../senders.ts';
@@ -14,6 +14,7 @@ import { Budgets, prices } from '../../intake/budgets.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import { FairQueue } from '../../intake/fair-queue.ts';
 import { Room } from '../../intake/room.ts';
+import { batchOf } from './batch.ts';
 import { slowestMs, Window } from './window.ts';
 
 type Done = (answer: Answer<CommandResult>) => void;
@@ -25,7 +26,7 @@ type Sender = string | number;
 interface Queued {
   /** The node that sent it. */
   readonly from: NodeId;
-  readonly command: Command;
+  readonly sent: SessionCommand;
   /** As the log will hold it. */
   readonly bytes: Uint8Array;
   /** Set if a client of this node waits for it. */
@@ -44,7 +45,7 @@ export interface Proposed {
  * A command that a client of this node waits for. Its session and number identify it, so the state machine carries it
  * out once, however often it is sent.
  */
-interface Pending extends Pick<Queued, 'command' | 'bytes'> {
+interface Pending extends Pick<Queued, 'sent' | 'bytes'> {
   readonly from: Sender;
   readonly session: number;
   readonly key: number | string;
@@ -186,7 +187,7 @@ export class Pipeline {
       from,
       session,
       key,
-      command: command.command,
+      sent: command,
       bytes,
       deadlineMs,
       sinceMs: this.#context.clock.monotonicMs(),
@@ -209,7 +210,7 @@ export class Pipeline {
     const pending = this.#pending.get(command.session)?.get(keyOf(command));
     if (pending === undefined) return;
     // Another member has used this number. The session refuses the command itself, which then gets another one.
-    if (command.checksum !== undefined && command.checksum !== commandChecksum(pending.bytes)) return;
+    if (command.checksum !== undefined && command.checksum !== (pending.sent.checksum ?? commandChecksum(pending.bytes))) return;
     if (pending.sentMs !== undefined) this.#latencyMs += (this.#context.clock.monotonicMs() - pending.sentMs - this.#latencyMs) / 16;
     this.#window.hear(pending.sinceMs);
     this.#answer(pending, result);
@@ -233,13 +234,14 @@ export class Pipeline {
 
   /** Proposes one of the leader's own decisions at once. */
   proposeNow(command: Command): LogIndex | undefined {
-    const proposed = this.#context.raft.propose(encodeEntry(this.now(), [withoutSession(command)]), 1);
+    const proposed = this.#context.raft.propose(encodeEntry(this.now(), [encodeSessionCommand({ ...unnumbered, command })]), 1);
     return proposed.ok ? proposed.index : undefined;
   }
 
   /** Adds a command without a session to the next batch. Losing or repeating it must do no harm. */
   add(command: Command): void {
-    this.#queue.add({ from: this.#context.id, command, bytes: withoutSession(command) });
+    const sent = { ...unnumbered, command };
+    this.#queue.add({ from: this.#context.id, sent, bytes: encodeSessionCommand(sent) });
   }
 
   /**
@@ -252,7 +254,7 @@ export class Pipeline {
     const { raft, applier, budgets, leader } = this.#context;
     if (raft.role !== 'leader') return true;
     if (budgets.isOverdrawn || !this.#queue.fits(from, bytes.length)) return false;
-    const command = decodeSessionCommand(bytes);
+    const command = decodeSessionCommand(bytes, 0, bytes.length, true);
     if (command instanceof Flaw || !mayForward(this.#context, from, command)) {
       budgets.blame();
       return false;
@@ -264,7 +266,7 @@ export class Pipeline {
     // Its only effect is the answer that the session has expired. A new leader may have yet to apply its opening.
     const isIdle = session !== 0 && leader.isServing && applier.isUpToDate && !sessions.has(session);
     if (isIdle) budgets.charge(prices.idleCommand);
-    this.#queue.add({ from, command: sent, bytes });
+    this.#queue.add({ from, sent: command, bytes });
     return true;
   }
 
@@ -327,7 +329,7 @@ export class Pipeline {
     });
     const batch = taken.filter((pending) => !this.#answerExpired(pending));
     if (leader === id) {
-      for (const pending of batch) this.#queue.add({ from: id, command: pending.command, bytes: pending.bytes, pending });
+      for (const pending of batch) this.#queue.add({ from: id, sent: pending.sent, bytes: pending.bytes, pending });
     } else if (batch.length > 0) {
       for (const pending of batch) pending.sentMs ??= nowMs;
       outbox.frame(leader, { kind: 'forward', commands: batch.map(({ bytes }) => bytes) });
@@ -345,7 +347,8 @@ export class Pipeline {
       const batch = taken.filter(({ pending }) => pending?.isOpen !== false);
       if (batch.length === 0) continue;
       const [ts, nowMs, bytes] = [this.now(), clock.monotonicMs(), batch.map((item) => item.bytes)];
-      const answer = raft.propose(encodeEntry(ts, bytes), bytes.length);
+      const [data, commands] = [encodeEntry(ts, bytes), batch.map(({ sent }) => sent)];
+      const answer = raft.propose(data, bytes.length);
       if (!answer.ok) {
         this.#isRefused = true;
         this.#refused = batch;
@@ -353,7 +356,8 @@ export class Pipeline {
       }
       for (const { pending } of batch) if (pending !== undefined) pending.sentMs ??= nowMs;
       this.#proposedIndex = answer.index;
-      proposed.push({ index: answer.index, ts, commands: batch.map(({ command }) => command) });
+      applier.expect(data, commands);
+      proposed.push({ index: answer.index, ts, commands: commands.map(({ command }) => command) });
     }
     return proposed;
   }
@@ -479,22 +483,6 @@ export class Pipeline {
 const late = 'no leader accepted the command in time';
 const overloaded = failure('overloaded', 'too many commands are waiting at this node; try again later');
 const unnumbered = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined } as const;
-const withoutSession = (command: Command): Uint8Array => encodeSessionCommand({ ...unnumbered, command });
 
 const keyOf = ({ seq, by, command }: SessionCommand): number | string =>
   command.op === 'OpenSession' ? openingOf(command.nonce, by) : seq;
-
-type Take<Item> = (isWanted: (item: Item) => boolean) => Item | undefined;
-
-/** Takes as many commands as fit, and at least one. */
-function batchOf<Item extends Pick<Queued, 'bytes'>>(maxBytes: number, take: Take<Item>): readonly Item[] {
-  const batch: Item[] = [];
-  let bytes = 0;
-  while (batch.length < maxCommandsPerEntry) {
-    const item = take((next) => batch.length === 0 || bytes + next.bytes.length <= maxBytes);
-    if (item === undefined) break;
-    batch.push(item);
-    bytes += item.bytes.length;
-  }
-  return batch;
-}
