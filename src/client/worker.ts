@@ -30,6 +30,8 @@ const maxRetryMs = 2000;
 const earlierClaimWaitMs = 30_000;
 /** How long a new connection has to answer what the last one did not, for all workers of the client. */
 const answerMs = 1000;
+/** Shortest interval at which an idle worker sends no extra heartbeats. It is suspect a quarter of it later. */
+const minRestMs = 4000;
 /** How long handlers have to end when the worker stops. */
 const graceMs = 2500;
 /** How long a stopping worker tries to have its drain logged. */
@@ -60,6 +62,8 @@ export class Worker {
   #heartbeatMs = 1000;
   /** When a node last accepted a heartbeat; Infinity once `onError` knows that none does. */
   #heardMs = Infinity;
+  /** The last heartbeat said that the worker has no task, and was accepted. */
+  #isResting = false;
   #isClaiming = false;
   #claimWaitMs = maxClaimWaitMs;
   /** Each ends a wait for a free slot, or for the end of all tasks. */
@@ -117,8 +121,10 @@ export class Worker {
       this.#isStarted = false;
       throw error;
     });
-    const beat = (): void => void this.#beat();
-    const stops = [this.#client.beats.join(this.#heartbeatMs / 2, beat), this.#client.agents.onCalled(this.#agent.id, beat)];
+    const stops = [
+      this.#client.beats.join(this.#heartbeatMs / 2, () => this.#beatIfDue()),
+      this.#client.agents.onCalled(this.#agent.id, () => void this.#beat()),
+    ];
     // Not the option `signal` of a listener: after a garbage collection, Node.js 20 removes only the newest such one.
     const abandon = (): void => this.#abandon();
     this.#client.closed.addEventListener('abort', abandon);
@@ -255,9 +261,16 @@ export class Worker {
     return new QuorateError(failure('stale_generation', detail, data), { cause: error });
   }
 
+  /** A worker sends twice as many heartbeats as it must, so that one may be lost. Not if it has no task to lose. */
+  #beatIfDue(): void {
+    const maySkip = this.#isResting && this.#runner.size === 0 && this.#heartbeatMs >= minRestMs;
+    this.#isResting = false;
+    if (!maySkip) void this.#beat();
+  }
+
   async #beat(): Promise<void> {
     const { id, concurrency = 1 } = this.#agent;
-    const { busy } = this.#runner;
+    const { busy, size } = this.#runner;
     this.#runner.reportStuck();
     const status = this.#stopping.signal.aborted ? 'draining' : busy < concurrency ? 'available' : 'busy';
     const report = { status, load: busy / concurrency } as const;
@@ -266,6 +279,7 @@ export class Worker {
       const { commands } = await this.#client.agents.heartbeat(id, generation, report, { timeoutMs: this.#heartbeatMs });
       if (this.#heardMs === Infinity) this.#onHeard();
       this.#heardMs = this.#surroundings.now();
+      this.#isResting = size === 0;
       this.#runner.check(commands.flatMap((command) => (command.type === 'cancel' ? [command.taskId] : [])));
       if (commands.length > 0) this.#onCommands(commands);
     } catch (error) {

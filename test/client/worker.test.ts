@@ -679,20 +679,6 @@ describe('client: worker', () => {
     });
   }
 
-  it('sends its heartbeats in the same messages as other workers of its process', async () => {
-    const workers = Array.from({ length: 200 }, (_, i) => createWorker({ client, agent: { id: `w${i}`, capabilities: [] } }));
-    for (const each of workers) await cluster.outcome(each.start());
-    await cluster.run(5000);
-    const beats = (): number => cluster.nodes.flatMap(({ asked }) => asked).filter((what) => what === 'beat').length;
-
-    const before = { beats: beats(), messages: cluster.messages };
-    await cluster.run(10_000);
-
-    expect(beats() - before.beats).to.equal(800);
-    expect(cluster.messages - before.messages).to.be.within(10, 50);
-    for (const each of workers) await cluster.outcome(each.drain());
-  });
-
   it('learns why one of several heartbeats failed', async () => {
     const told: unknown[] = [];
     const options = { client, onError: (error: unknown) => told.push(error) };

@@ -1,0 +1,44 @@
+import { expect } from 'chai';
+import type { QuorateClient } from '../../src/client/client.ts';
+import { createWorker } from '../../src/client/worker.ts';
+import { MemoryCluster } from './memory-cluster.ts';
+
+describe("client: a worker's heartbeats", () => {
+  let cluster: MemoryCluster;
+  let client: QuorateClient;
+
+  beforeEach(() => {
+    cluster = new MemoryCluster();
+    client = cluster.client();
+  });
+
+  afterEach(() => client.close());
+
+  const beats = (): number => cluster.nodes.flatMap(({ asked }) => asked).filter((what) => what === 'beat').length;
+
+  it('are two in its time to live while it is idle, and four while it has a task', async () => {
+    const worker = createWorker({ client, agent: { id: 'w', capabilities: [], ttlMs: 10_000 } });
+    await cluster.outcome(worker.onTask('t', () => new Promise(() => {})).start());
+
+    await cluster.run(100_000);
+    const idle = beats();
+    await cluster.outcome(client.tasks.submit({ type: 't' }));
+    await cluster.run(100_000);
+
+    expect(idle).to.be.closeTo(20, 1);
+    expect(beats() - idle).to.be.closeTo(40, 1);
+  });
+
+  it('travel in the same messages as those of other workers of its process', async () => {
+    const workers = Array.from({ length: 200 }, (_, i) => createWorker({ client, agent: { id: `w${i}`, capabilities: [] } }));
+    for (const each of workers) await cluster.outcome(each.start());
+    await cluster.run(5000);
+
+    const before = { beats: beats(), messages: cluster.messages };
+    await cluster.run(10_000);
+
+    expect(beats() - before.beats).to.equal(400);
+    expect(cluster.messages - before.messages).to.be.within(5, 50);
+    for (const each of workers) await cluster.outcome(each.drain());
+  });
+});
