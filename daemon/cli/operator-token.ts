@@ -4,6 +4,9 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf, usageError } from './errors.ts';
 
+/** File with the first administrator's token, beside the genesis. */
+export const adminTokenFile = 'admin.token';
+
 /** File in a node's data directory. Its readers can act as the node's operator, for example cast its ballots. */
 const fileName = 'operator.token';
 /** `qo_` and 32 random bytes. Any other file is replaced. */

@@ -8,10 +8,9 @@ import { type Status, statusSchema } from '../cli/answers.ts';
 import { CliError, exitCodes, interrupted, messageOf } from '../cli/errors.ts';
 import { makeDirectory } from '../cli/files.ts';
 import { Http, pause } from '../cli/http.ts';
-import { readToken } from '../cli/operator-token.ts';
+import { adminTokenFile, readToken } from '../cli/operator-token.ts';
 import type { Environment } from '../cli/settings.ts';
 import { checkFree } from '../node/addresses.ts';
-import { adminTokenFile, initCluster, readGenesis } from '../node/genesis.ts';
 import { faultsFile, faultsOf, parsePartition } from '../node/link-faults.ts';
 
 const recordSchema = z.strictObject({
@@ -247,6 +246,8 @@ export class DevCluster {
   }
 
   async #genesis({ nodes, httpPort, peerPort, guardMembership }: UpOptions): Promise<Genesis> {
+    // Imported here because it loads a whole node, which the other commands don't need.
+    const { initCluster, readGenesis } = await import('../node/genesis.ts');
     const path = join(this.#directory, 'genesis.json');
     if (!existsSync(path)) {
       const ports = { httpPort: httpPort ?? 7401, peerPort: peerPort ?? 7501 };

@@ -17,6 +17,7 @@ import {
 import { codeOf } from '../../src/core/errors.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { fillDirectory } from '../cli/files.ts';
+import { adminTokenFile } from '../cli/operator-token.ts';
 import { nodeToml } from './keys.ts';
 
 const name = z.string().refine(isName, 'must be a name: letters, digits and . _ : @ -, at most 128');
@@ -122,9 +123,6 @@ export interface ClusterPlan {
   /** For development: every local program may act as the operator of these nodes. */
   readonly isToy?: boolean;
 }
-
-/** File with the first administrator's token, beside the genesis. */
-export const adminTokenFile = 'admin.token';
 
 const host = '127.0.0.1';
 
