@@ -80,8 +80,26 @@ function createTools(main: Context): Command {
         print(json ? JSON.stringify(figures) : text);
       });
     });
+  addFootprintBench(bench, context, isJson);
   addComparisons(bench, context, isJson);
   return bench;
+}
+
+function addFootprintBench(bench: Command, context: Context, isJson: () => boolean): void {
+  bench
+    .command('footprint')
+    .description('a cluster of three: time to its first write, processor time and memory when idle, memory after 200,000 writes')
+    .option('--rounds <n>', 'how often it is measured, for medians', wholeNumber(1, 100), 3)
+    .action(async ({ rounds }: { readonly rounds: number }) => {
+      const { benchFootprint } = await import('./footprint.ts');
+      const figures = await benchFootprint(rounds, context);
+      const { versionMs, firstWriteMs, idlePercent, idleMegabytes, busyMegabytes } = figures;
+      const lines = [
+        `quorate version: ${versionMs} ms; first write of three new nodes: ${firstWriteMs} ms`,
+        `a node: ${idlePercent} % of a core and ${idleMegabytes} MB when idle, ${busyMegabytes} MB after 200,000 writes`,
+      ];
+      context.out(`${isJson() ? JSON.stringify({ bench: 'footprint', ...figures }) : lines.join('\n')}\n`);
+    });
 }
 
 function addSnapshotBench(bench: Command, context: Context, isJson: () => boolean): void {

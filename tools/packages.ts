@@ -30,7 +30,7 @@ type Measured = Omit<PackagesFigures, 'bench' | 'process'>;
 type Measure = (ready: Use, use: () => Promise<Use>) => Promise<Measured>;
 
 /** After a start, code is still compiled and memory freed. */
-const settleSeconds = 5;
+export const settleSeconds = 5;
 
 /** Compares an idle node with the packages that it can't do without. */
 export async function benchPackages(
@@ -79,7 +79,7 @@ async function withProcess(store: string | undefined, measure: Measure): Promise
   }
 }
 
-async function useOf(url: string): Promise<Use> {
+export async function useOf(url: string): Promise<Use> {
   const text = await (await fetch(`${url}/metrics`)).text();
   const valueOf = (name: string): number => Number(new RegExp(`^${name}(?:\\{.*\\})? (.*)$`, 'm').exec(text)?.[1]);
   return { cpuMs: 1000 * valueOf('process_cpu_seconds_total'), bytes: valueOf('process_resident_memory_bytes') };

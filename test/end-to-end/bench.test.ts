@@ -26,7 +26,7 @@ describe('end to end: bench kv', () => {
   ifEtcd('measures a load of both in turn', async () => {
     const short = ['--nodes', '1', '--seconds', '1', '--rounds', '1', '--outstanding', '1,8'];
 
-    const { stdout, stderr } = await quorate('bench', 'kv', '--beside', 'etcd', ...short, '-o', 'json');
+    const { stdout, stderr } = await quorate('bench', 'kv', '--beside', 'etcd', '--warm-up', '0', ...short, '-o', 'json');
 
     const lines = stdout.split(/\n(?=.)/).map((line): Record<string, unknown> => JSON.parse(line));
     expect(

@@ -41,6 +41,7 @@ export function addBenchCommands(program: Command, context: Context): void {
     )
     .addOption(new Option('--beside <system>', 'also measure another system, in turn').choices(['etcd']))
     .option('--rounds <n>', 'how often all is measured, for medians (default 3 with --beside, else 1)', wholeNumber(1, 100))
+    .option('--warm-up <n>', 'seconds of load on each new cluster before it is measured', wholeNumber(0, 3600), 4)
     .action(async (flags: Flags<KvBench>, command: Command) => {
       const { benchKv } = await import('./kv.ts');
       const report = table<KvFigures>(command, context, {

@@ -15,6 +15,8 @@ export interface KvBench extends ClusterBench {
   readonly beside?: 'etcd';
   /** If absent, 3 with `beside` and else 1. */
   readonly rounds?: number;
+  /** Seconds for which each new cluster works before it is measured. Node.js compiles what runs often meanwhile. */
+  readonly warmUp: number;
 }
 
 export interface KvFigures extends ClusterFigures {
@@ -23,11 +25,7 @@ export interface KvFigures extends ClusterFigures {
   readonly load: LoadName;
 }
 
-/**
- * Each new cluster works for so long before it is measured. Node.js compiles what runs often, and until then a single
- * write takes three times as long.
- */
-const warmUpSeconds = 4;
+/** Calls in flight while a new cluster warms up. */
 const warmUpCalls = 64;
 
 /**
@@ -43,7 +41,7 @@ export async function benchKv(options: KvBench, report: (figures: KvFigures) => 
     for (let round = 1; round <= rounds; round++)
       for (const system of systems)
         await withTarget(system, options, async (target) => {
-          await warmUp(target, load, options);
+          await warmUp(target, load, { ...options, seconds: options.warmUp });
           for (const outstanding of options.outstanding ?? loads[load].outstanding) {
             const about = { bench: 'kv', system, load, nodes, outstanding, valueBytes, durability: 'sync' } as const;
             measured.push({ ...about, ...(await measure(target, load, outstanding, options)) });
@@ -70,7 +68,7 @@ export type Figures = Pick<KvFigures, 'opsPerSecond' | 'p50Ms' | 'p99Ms' | 'p999
 type LoadOptions = Pick<KvBench, 'seconds' | 'valueBytes' | 'interrupt'>;
 
 export const warmUp = (target: Target, load: LoadName, options: LoadOptions): Promise<unknown> =>
-  measure(target, load, warmUpCalls, { ...options, seconds: warmUpSeconds });
+  measure(target, load, warmUpCalls, options);
 
 export async function measure(
   target: Target,
