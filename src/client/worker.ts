@@ -261,9 +261,13 @@ export class Worker {
     return new QuorateError(failure('stale_generation', detail, data), { cause: error });
   }
 
-  /** A worker sends twice as many heartbeats as it must, so that one may be lost. Not if it has no task to lose. */
+  /**
+   * A worker sends twice as many heartbeats as it must, so that one may be lost. Not if it only waits for a task: its
+   * claim is a sign of life too. A judge never rests, because it learns of votes only from the answers.
+   */
   #beatIfDue(): void {
-    const maySkip = this.#isResting && this.#runner.size === 0 && this.#heartbeatMs >= minRestMs;
+    const isJudge = this.#agent.capabilities.some((name) => name.startsWith('opinion:'));
+    const maySkip = this.#isResting && this.#isClaiming && !isJudge && this.#runner.size === 0 && this.#heartbeatMs >= minRestMs;
     this.#isResting = false;
     if (!maySkip) void this.#beat();
   }

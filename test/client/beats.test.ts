@@ -29,6 +29,23 @@ describe("client: a worker's heartbeats", () => {
     expect(beats() - idle).to.be.closeTo(40, 1);
   });
 
+  it('are four while it judges: a vote may end within two of them', async () => {
+    const worker = createWorker({ client, agent: { id: 'w', capabilities: ['opinion:deploy'] } });
+    await cluster.outcome(worker.onTask('t', () => Promise.resolve()).start());
+
+    await cluster.run(100_000);
+
+    expect(beats()).to.be.closeTo(40, 1);
+  });
+
+  it('are four while it claims nothing: it has no other sign of life', async () => {
+    await cluster.outcome(createWorker({ client, agent: { id: 'w', capabilities: [] } }).start());
+
+    await cluster.run(100_000);
+
+    expect(beats()).to.be.closeTo(40, 1);
+  });
+
   it('travel in the same messages as those of other workers of its process', async () => {
     const workers = Array.from({ length: 200 }, (_, i) => createWorker({ client, agent: { id: `w${i}`, capabilities: [] } }));
     for (const each of workers) await cluster.outcome(each.start());
@@ -37,8 +54,8 @@ describe("client: a worker's heartbeats", () => {
     const before = { beats: beats(), messages: cluster.messages };
     await cluster.run(10_000);
 
-    expect(beats() - before.beats).to.equal(400);
-    expect(cluster.messages - before.messages).to.be.within(5, 50);
+    expect(beats() - before.beats).to.equal(800);
+    expect(cluster.messages - before.messages).to.be.within(10, 50);
     for (const each of workers) await cluster.outcome(each.drain());
   });
 });
