@@ -164,12 +164,14 @@ export class Node {
     const { genesis, name, logger } = config;
     const keys = nodeKeys(identity.privateKey.raw.slice(0, 32));
     const guard = guardOf(genesis);
-    this.#store = metrics.timed(opened.store);
+    // No closure may name `opened`: it has the whole log that the start has read.
+    const { store } = opened;
+    this.#store = metrics.timed(store);
     this.#startCount = new StartCount({ ...config, boot: origin.boot });
     this.#disk = new DiskSpace({
       dataDir: config.dataDir,
       name,
-      snapshotBytes: () => this.#replica.snapshots.stateBytes + opened.store.logBytes,
+      snapshotBytes: () => this.#replica.snapshots.stateBytes + store.logBytes,
       heap: heapWatch(() => this.#replica.state),
       clusterShortage: () => this.#replica.room.ofCluster,
       damage: () => this.#storeCheck.damage,
@@ -178,7 +180,7 @@ export class Node {
     this.#replica = this.#makeReplica(origin, keys, guard);
     const replica = this.#replica;
     this.#storeCheck = new StoreCheck({
-      store: opened.store,
+      store,
       replica,
       everyMs: config.storeCheckMs ?? weekMs,
       clock: systemClock,
