@@ -22,6 +22,7 @@ export interface VotesOptions {
   readonly autoApprove: readonly string[];
   /** True if, as far as this node knows, the other node is a learner that has caught up. */
   readonly mayBecomeVoter: (node: NodeId) => boolean;
+  readonly learners: () => readonly NodeId[];
   /** True if a voter lost its disk in this epoch, and it isn't too soon after its loss before. */
   readonly isRenewalDue: () => boolean;
   /** True if the node lost its disk since the last start. It may have voted without remembering it. */

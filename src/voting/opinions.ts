@@ -1,4 +1,4 @@
-import { isSuccession, sameMembersAfter, successionAction } from '../byzantine/certificates/epoch-chain.ts';
+import { isSuccession, nextConfiguration, sameMembersAfter, successionAction } from '../byzantine/certificates/epoch-chain.ts';
 import { approval, type GuardedAction, payloadDigest } from '../byzantine/certificates/guard.ts';
 import { publicKeyOf } from '../byzantine/encoding/peer-id.ts';
 import type { MemberIndex } from '../byzantine/epoch.ts';
@@ -10,7 +10,7 @@ import type { Certificates } from './certificates.ts';
 import type { VoteContext } from './context.ts';
 import type { Instance } from './instance.ts';
 import type { OpenVotes } from './open-votes.ts';
-import { changeKey, endsSoon, isSameChange, newcomersBy, type Succession } from './successions.ts';
+import { changeKey, endsSoon, newcomersBy, type Succession } from './successions.ts';
 import type { VoteQuestion } from './vote-views.ts';
 
 interface OpinionsParts extends VoteContext {
@@ -64,7 +64,9 @@ export class Opinions {
     const { open, certificates, trust } = this.#parts;
     const change = this.#keyOf(action);
     const approved = certificates.successions.approvedIn(trust.configuration.epoch);
-    const certificate = approved && changeKey(approved.proposal) === change ? certificates.bytesOf(approved.id) : undefined;
+    const id = approved.get(change);
+    if (id !== undefined && approved.size > 1 && change !== this.#renewal) return { state: 'rejected' };
+    const certificate = id && certificates.bytesOf(id);
     if (certificate !== undefined) return { state: 'approved', certificate };
     for (const { proposal } of open)
       if (
@@ -160,7 +162,7 @@ export class Opinions {
     if (instance.choice === undefined && !this.#isIntroduced)
       return refuse('unavailable', 'this node has just started and has heard from too few members to vote; try again');
     if (!instance.isComplete) return refuse('unavailable', 'the payload of the vote has not arrived at this node yet; try again');
-    if (instance.choice === undefined && this.#isBarred(instance, choice))
+    if (instance.choice === undefined && this.#isBarred(instance, choice, this.#voidedBy(instance)))
       return refuse(
         'wrong_state',
         'this node approved another change of the members in this epoch; make that one, or wait until its vote has failed',
@@ -175,18 +177,33 @@ export class Opinions {
   /**
    * Keeps an epoch from having two successors. An honest member approves a change of the members only once all votes on
    * other changes that it approved in this epoch have failed. Two approved changes would share an honest member that
-   * approved both (docs/decisions/0012). Several votes on the same change are harmless.
+   * approved both (docs/decisions/0012). Several votes on the same change are harmless. `voided` doesn't count.
    */
-  #isBarred({ proposal: { proposal } }: Instance, choice: number): boolean {
+  #isBarred({ proposal: { proposal } }: Instance, choice: number, voided?: string): boolean {
     if (!isSuccession(proposal.kind) || proposal.options[choice] !== approval) return false;
     const { open, certificates } = this.#parts;
+    const approved = [...certificates.successions.approvedIn(proposal.epoch).keys()];
     for (const { proposal: other, choice: chosen } of open) {
       const { kind, options } = other.proposal;
-      const isApproved = isSuccession(kind) && chosen !== undefined && options[chosen] === approval;
-      if (isApproved && !isSameChange(other.proposal, proposal)) return true;
+      if (isSuccession(kind) && chosen !== undefined && options[chosen] === approval) approved.push(changeKey(other.proposal));
     }
-    const successor = certificates.successions.approvedIn(proposal.epoch);
-    return successor !== undefined && !isSameChange(successor.proposal, proposal);
+    return approved.some((change) => change !== changeKey(proposal) && change !== voided);
+  }
+
+  /**
+   * The approved change that a person makes void by approving this vote, if it is a renewal. It must only add a learner
+   * to the voters. Quorums with and without that node share an honest member, so the two successors never both decide
+   * (docs/decisions/0023).
+   */
+  #voidedBy({ proposal: { proposal } }: Instance): string | undefined {
+    if (changeKey(proposal) !== this.#renewal) return undefined;
+    const { trust, certificates, learners } = this.#parts;
+    const { hashes, configuration } = trust;
+    const voters = configuration.members.map(({ nodeId }) => nodeId);
+    return learners()
+      .flatMap((learner) => nextConfiguration({ hashes, keyOf: publicKeyOf }, configuration, [...voters, learner]) ?? [])
+      .map((next) => this.#keyOf(successionAction(configuration, next)))
+      .find((change) => certificates.successions.approvedIn(configuration.epoch).has(change));
   }
 
   /**

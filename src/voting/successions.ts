@@ -27,14 +27,12 @@ export const endsSoon = (
 export type Succession =
   | { readonly state: 'approved'; readonly certificate: Uint8Array }
   | { readonly state: 'open' }
-  /** The members voted for another option than approval. */
+  /** The members voted for another option than approval, or have made their approval void. */
   | { readonly state: 'rejected' }
   /** `failed` is the number of votes on it that ended without consensus. */
   | { readonly state: 'none'; readonly failed: number };
 
-/** True if two votes of an epoch are on the same change of the members. Approving both is harmless. */
-export const isSameChange = (one: Proposal, two: Proposal): boolean => changeKey(one) === changeKey(two);
-
+/** Equal for votes of an epoch on the same change of the members. Approving several of them is harmless. */
 export const changeKey = ({ kind, items }: Pick<Proposal, 'kind' | 'items'>): string =>
   JSON.stringify([kind, ...items.map(({ subject, payloadDigest }) => [subject, payloadDigest])]);
 
@@ -56,24 +54,25 @@ export function newcomersBy(
 }
 
 /**
- * The results of votes on changes of the members: the vote that approved each epoch's successor, and the changes that
- * failed in the newest epoch.
+ * The results of votes on changes of the members: the changes that were approved in each epoch, and those that failed
+ * in the newest one.
  */
 export class Successions {
-  readonly #approved = new Map<number, { readonly id: ProposalId; readonly proposal: Proposal }>();
+  /** By epoch and `changeKey`. An epoch has one, and a renewal beside it if that has made it void. */
+  readonly #approved = new Map<number, Map<string, ProposalId>>();
   #epoch = 0;
   readonly #ended = new Map<string, { readonly rejected: boolean; readonly failed: number }>();
 
   note({ attestation: { epoch, outcome }, proposal: { id, proposal } }: Certificate): void {
     if (!isSuccession(proposal.kind)) return;
     const options = [...outcome].map((choice) => proposal.options[choice]);
-    if (options.includes(approval)) this.#approved.set(epoch, { id, proposal });
+    if (options.includes(approval)) this.#approved.set(epoch, new Map(this.approvedIn(epoch)).set(changeKey(proposal), id));
     else this.#noteFailure(epoch, proposal, options[0] !== undefined);
   }
 
-  /** The vote that approved the epoch's successor. */
-  approvedIn(epoch: number): { readonly id: ProposalId; readonly proposal: Proposal } | undefined {
-    return this.#approved.get(epoch);
+  /** The votes that approved a successor of the epoch, by `changeKey`. */
+  approvedIn(epoch: number): ReadonlyMap<string, ProposalId> {
+    return this.#approved.get(epoch) ?? new Map();
   }
 
   /** The results of the votes in the newest epoch that did not approve this change. */
@@ -83,7 +82,7 @@ export class Successions {
 
   /** The votes that approved successors. */
   get lasting(): ReadonlySet<ProposalId> {
-    return new Set([...this.#approved.values()].map(({ id }) => id));
+    return new Set([...this.#approved.values()].flatMap((ids) => [...ids.values()]));
   }
 
   #noteFailure(epoch: number, proposal: Proposal, isRejected: boolean): void {

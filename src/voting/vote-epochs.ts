@@ -24,7 +24,8 @@ interface VoteEpochsPorts {
   /** The kinds that this node approves automatically; `*` means all kinds except those that the log carries out. */
   readonly autoApprove: readonly string[];
   /** True if, as far as this node knows, the other node is a learner that has caught up. */
-  mayBecomeVoter(node: NodeId): boolean;
+  readonly mayBecomeVoter: (node: NodeId) => boolean;
+  readonly learners: () => readonly NodeId[];
   /** The voters that lost their disks in this epoch, so that they vote again only in the next. */
   lostIn(epoch: number): readonly NodeId[];
   /** Returns the newest epoch that this node has verified. */
@@ -92,7 +93,7 @@ export class VoteEpochs {
   }
 
   #enter({ configuration, from }: EpochPlace): void {
-    const { votes, self, autoApprove } = this.#ports;
+    const { votes, self, autoApprove, mayBecomeVoter, learners } = this.#ports;
     const configurationOf = (epoch: number) => this.#ports.configurationOf(epoch);
     const held = renewAll(forEpoch(this.#readmitted(this.#held), configuration.epoch), {
       self,
@@ -102,9 +103,8 @@ export class VoteEpochs {
     });
     if (configuration.members.some(({ nodeId }) => nodeId === self)) {
       const hasLostStore = this.#ports.isRejoining();
-      const mayBecomeVoter = (node: NodeId) => this.#ports.mayBecomeVoter(node);
       const isRenewalDue = () => this.#isRenewalDue(configuration.epoch);
-      const options = { self, configuration, from, configurationOf, autoApprove, mayBecomeVoter, isRenewalDue, hasLostStore };
+      const options = { self, configuration, from, configurationOf, autoApprove, mayBecomeVoter, learners, isRenewalDue, hasLostStore };
       this.#votes = new Voting(options, votes, held);
       return;
     }

@@ -135,8 +135,13 @@ export class DevCluster {
     });
   }
 
-  async down(): Promise<void> {
+  /** Kills the nodes that `join` has started. */
+  killJoined(): void {
     for (const child of this.#joined) child.kill('SIGKILL');
+  }
+
+  async down(): Promise<void> {
+    this.killJoined();
     await quorate('dev', 'down', '--dir', this.directory);
     rmSync(this.directory, { recursive: true, force: true });
     await expectDescribed();

@@ -79,6 +79,53 @@ describe('end to end: a node that joins a guarded cluster', function () {
     expect(verified.code, verified.stdout).to.equal(0);
   });
 
+  it('is approved and lost together with a voter; the others make the approval void, and can evict that voter', async () => {
+    const up = await DevCluster.up(4, ...fast, '--votes-auto-approve', 'membership,evict');
+    cluster = up;
+    const leader = await up.leader();
+    const lost = (leader % 4) + 1;
+    const [base = '', left] = [up.endpoints[leader - 1], up.endpoints.filter((_, node) => node !== lost - 1)];
+    const newcomer = await up.join('node-5', base, ...fast, '--role', 'learner');
+    const nodeId = await until('the learner', async () => (await json(`${newcomer}/v1/status`))?.['nodeId']);
+    const promote = (certificate?: unknown) => post(`${base}/v1/members`, { nodeId, role: 'voter', certificate });
+    const certificateFor = async (epoch: number, ask: () => ReturnType<typeof json>): Promise<unknown> => {
+      const { kind, subject, payload } = await until('what to vote on', async () => {
+        const answer = await ask();
+        return String(answer?.['payload']).includes(`"epoch":${epoch}`) ? answer : undefined;
+      });
+      const vote = await until('a quorum in this epoch', async () => {
+        const answer = await post(`${base}/v1/votes`, { kind, subject, payload, wait: 30_000 });
+        return answer?.['code'] === 'no_quorum' ? undefined : answer;
+      });
+      expect(vote, JSON.stringify(vote)).to.include({ outcome: 'approve' });
+      return vote['certificate'];
+    };
+    const certificate = await certificateFor(1, promote);
+    up.killJoined();
+    await up.dev('kill', lost);
+    for (const endpoint of left)
+      await until('both to be missed', async () => {
+        const { partition } = ((await json(`${endpoint}/v1/status`)) ?? {}) as { partition?: { reachable: readonly string[] } };
+        return partition?.reachable.every((name) => name !== 'node-5' && name !== `node-${lost}`) || undefined;
+      });
+
+    const stuck = await promote(certificate);
+    const kept = await json(`${base}/v1/members/node-5`, { method: 'DELETE' });
+    expect(stuck?.['detail']).to.include('void the approval');
+    expect(kept).to.include({ code: 'change_pending' });
+    const { id } = await until('the vote on a renewal', async () => {
+      const { items = [] } = ((await json(`${base}/v1/votes`)) ?? {}) as { items?: Vote[] };
+      return items.find(({ state }) => state === 'open');
+    });
+    for (const endpoint of left)
+      await until('the ballot', async () => (await post(`${endpoint}/v1/votes/${id}/ballots`, { choice: 'approve' }))?.['id']);
+    await until('the removal', async () => (await json(`${base}/v1/members/node-5`, { method: 'DELETE' }))?.['items']);
+    const eviction = await certificateFor(2, () => json(`${base}/v1/members/node-${lost}`, { method: 'DELETE' }));
+    const evicted = await json(`${base}/v1/members/node-${lost}`, { method: 'DELETE', body: JSON.stringify({ certificate: eviction }) });
+
+    expect(evicted?.['items']).to.have.length(3);
+  });
+
   it("waits for people's ballots if no policy decides; the leader at that time makes the change", async () => {
     const up = await DevCluster.up(4, ...fast);
     cluster = up;

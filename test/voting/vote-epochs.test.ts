@@ -66,6 +66,7 @@ class OneNode {
         self: self.nodeId,
         autoApprove: [],
         mayBecomeVoter: () => true,
+        learners: () => [],
         lostIn: () => [],
         current: () => this.place,
         configurationOf: (epoch) => [founding.configuration, next][epoch],
@@ -405,6 +406,36 @@ describe('A renewal of the epoch', () => {
     network.lost = voters.slice(3);
 
     expect(renewal(network)(100)).to.equal('approve');
+  });
+
+  describe('after another change was approved', () => {
+    function approved(change: GuardedAction): { readonly network: VoteNetwork; readonly id: string } {
+      const network = new VoteNetwork(4, { autoApprove: ['membership'] });
+      network.begin(0, asked(change));
+      network.pass(100);
+      return { network, id: network.begin(0, asked(changeTo(network.node(0).configuration, voters))) };
+    }
+    const stateOf = (network: VoteNetwork, change: GuardedAction): string | undefined => network.votes(1).succession(change).state;
+
+    it('makes a new voter void if people approve it, also after a restart', () => {
+      const { network, id } = approved(adding(5));
+      const before = stateOf(network, adding(5));
+
+      network.castAll([0, 1, 2], id, 'approve');
+      network.pass(100);
+      network.kill(1);
+      network.start(1);
+
+      expect(before).to.equal('approved');
+      expect(stateOf(network, adding(5))).to.equal('rejected');
+      expect(stateOf(network, changeTo(network.node(0).configuration, voters))).to.equal('approved');
+    });
+
+    it('makes no replacement of a voter void: both successors could have a quorum', () => {
+      const { network, id } = approved(changeTo(founding.configuration, [...voters.slice(1), ...newcomers.slice(0, 1)]));
+
+      expect(network.cast(0, id, 'approve').failure?.code).to.equal('wrong_state');
+    });
   });
 
   it('is approved by no policy while no voter has lost its disk', () => {

@@ -13,6 +13,7 @@ import { VoteEpochs } from '../../src/voting/vote-epochs.ts';
 import type { Voting } from '../../src/voting/votes.ts';
 import type { VoteChange, VoteRecord } from '../../src/storage/store.ts';
 import { Electorate } from '../byzantine/electorate.ts';
+import { newcomers } from './changes.ts';
 
 const tickMs = 20;
 /** More jobs than any test has between two ticks. */
@@ -220,6 +221,7 @@ export class VoteNetwork {
         self: node.id,
         autoApprove,
         mayBecomeVoter: (other) => !this.strangers.has(other),
+        learners: () => newcomers,
         lostIn: () => this.lost,
         current: () => ({ configuration: node.configuration, from: node.configuration.epoch }),
         configurationOf: (epoch) => (epoch === node.configuration.epoch ? node.configuration : this.#configurations[epoch]),

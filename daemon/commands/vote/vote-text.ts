@@ -87,7 +87,8 @@ function meaningOf({ kind, subject, payload = '' }: VoteAnswer, nameOf: (nodeId:
       const change = changeSchema.safeParse(parsed(payload));
       if (!change.success) return 'nothing: this is not a change of the members';
       const { added, removed, force = false } = change.data;
-      if (added.length + removed.length === 0) return 'the members stay; those that lost their disks vote again';
+      if (added.length + removed.length === 0)
+        return "the members stay; those that lost their disks vote again, and an approved change that isn't made yet is void";
       const parts = [...added.map((id) => `adds the voter ${named(id)}`), ...removed.map((id) => `removes the voter ${named(id)}`)];
       return `${parts.join(', ')}${force ? '; after that the cluster tolerates no liar' : ''}`;
     }

@@ -112,6 +112,7 @@ export class DriverProcess {
         self: this.nodeId,
         autoApprove: [],
         mayBecomeVoter: () => true,
+        learners: () => [],
         lostIn: () => [],
         current: () => ({ configuration: configurationOf(this.#epoch), from: this.#epoch }),
         configurationOf,

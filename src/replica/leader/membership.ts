@@ -26,6 +26,8 @@ interface PendingTransfer {
   readonly respond: Respond;
 }
 
+const voiding = 'void the approval: approve the `membership` vote that keeps the members (`quorate vote list`)';
+
 /** A learner counts as caught up if it lacks no more than this many commands. */
 const maxBehind = 4096;
 /** Limit of clients that wait for one change; others have to retry. */
@@ -177,7 +179,7 @@ export class Membership {
       const member = table.get(node);
       if (member?.promote === true) this.#pipeline.proposeNow({ op: 'PutMember', member: { ...member, promote: false } });
     }
-    this.#renew();
+    this.#renew(nowMs);
     for (const node of raft.configuration.learners) {
       const promotion = promotionOf(node);
       if (table.get(node)?.promote !== true) continue;
@@ -199,15 +201,18 @@ export class Membership {
     }
   }
 
-  /** Begins an epoch with the same members once they approve, so that a voter that lost its disk votes again. */
-  #renew(): void {
+  /**
+   * Begins an epoch with the same members once they approve. Then a voter that lost its disk votes again, and an
+   * approved change that couldn't be made is void.
+   */
+  #renew(nowMs: number): void {
     const { raft, guard, approvalOf, applier } = this.#context;
     const { epochs } = applier.state;
     const isDue = epochs.lost.length > 0 && epochs.current === guard?.current.epoch;
     const renewal = guard?.renewal;
     if (renewal === undefined) return;
     // Those that are still being repaired would miss the beginning.
-    const mayAsk = isDue && !raft.configuration.voters.some((node) => this.#isRejoining(node));
+    const mayAsk = (isDue || this.#isStuck(nowMs)) && !raft.configuration.voters.some((node) => this.#isRejoining(node));
     // An approved change must be made in any case: until then the members approve no other, not even an eviction.
     const context = approvalOf?.(renewal, mayAsk);
     if (context !== undefined) raft.proposeConfigChange({ ...promotionOf(raft.id), context });
@@ -288,6 +293,12 @@ export class Membership {
     const next = changeConfiguration(configuration, change);
     if (!next.ok) return failure('invalid_argument', next.reason);
     const { voters } = next.configuration;
+    const approved = configuration.learners.find(
+      (node) => !members(next.configuration).includes(node) && this.#approved(node) !== undefined,
+    );
+    // The members void only the approval of a learner.
+    if (approved !== undefined)
+      return failure('change_pending', `the members have approved ${approved} as a voter; promote it, and if that fails, ${voiding}`);
     // An approved change must be made, because its epoch can have no other successor. So it doesn't wait for a new
     // voter, which may be lost for good.
     const isApproved = change.context !== '' && this.#context.guard?.isCertified(change) === true;
@@ -312,7 +323,25 @@ export class Membership {
       ...(unreachable.length === 0 ? [] : [`${unreachable.length} can't be reached: ${unreachable.join(', ')}`]),
       ...(rejoining.length === 0 ? [] : [`${rejoining.length} lost their disks and have no vote yet: ${rejoining.join(', ')}`]),
     ];
+    if (isApproved && change.changes.length === 1 && voters.length > configuration.voters.length)
+      missing.push(`start one of them, or ${voiding}`);
     return failure('would_lose_quorum', `of the ${voters.length} voters there would be, ${missing.join('; ')}`, { unreachable, rejoining });
+  }
+
+  /** The promotion of a learner with its certificate, if the members have approved it. */
+  #approved(learner: NodeId): ConfigurationChange | undefined {
+    const promotion = this.#certified(promotionOf(learner), false);
+    return promotion?.context === '' ? undefined : promotion;
+  }
+
+  /** True if an approved promotion would leave too few members for a vote. */
+  #isStuck(nowMs: number): boolean {
+    const { raft, links } = this.#context;
+    const { voters, learners } = raft.configuration;
+    if (voters.every((voter) => links.isReachable(voter, nowMs))) return false;
+    return learners
+      .flatMap((node) => this.#approved(node) ?? [])
+      .some((change) => this.#refusal(change, nowMs)?.code === 'would_lose_quorum');
   }
 
   #isRejoining(node: NodeId): boolean {
