@@ -30,6 +30,7 @@ import { type NodeKeys, nodeKeys } from '../replica/audit/log-head.ts';
 import { Metrics } from './metrics.ts';
 import { NodePartition } from './partition/node-partition.ts';
 import { MemberWatch, Peers } from './peers.ts';
+import { ReachedFile } from './reached-file.ts';
 import { Replica } from '../replica/replica.ts';
 import { ticksPerHeartbeat } from '../replica/replica-options.ts';
 import { votesBeside } from './replica-votes.ts';
@@ -156,6 +157,7 @@ export class Node {
   readonly #storeCheck: StoreCheck;
   readonly #shares: ShareHolder;
   readonly #startCount: StartCount;
+  readonly #reached: ReachedFile;
   #transport: PeerTransport | undefined;
   #endTicks = (): void => {};
 
@@ -168,6 +170,7 @@ export class Node {
     const { store } = opened;
     this.#store = metrics.timed(store);
     this.#startCount = new StartCount({ ...config, boot: origin.boot });
+    this.#reached = new ReachedFile(config.dataDir, logger);
     this.#disk = new DiskSpace({
       dataDir: config.dataDir,
       name,
@@ -239,11 +242,13 @@ export class Node {
 
   async #start({ config, identity, opened }: NodeOrigin, metrics: Metrics): Promise<void> {
     const replica = this.#replica;
+    await this.#reached.read();
     const transport = await startLibp2pTransport({
       privateKey: identity.privateKey,
       listen: { host: config.peerHost, port: config.peerPort },
       clusterId: config.genesis.clusterId,
       members: this.peers.dialable(),
+      reached: this.#reached,
       handlers: {
         onFrame: (from, frame) => this.#onFrame(from, frame),
         onHeard: (from, isRest) => {
@@ -299,6 +304,7 @@ export class Node {
     this.#epochs.stop();
     await this.#gossip.stop();
     await this.#transport?.stop();
+    await this.#reached.written;
     await this.#store.close();
   }
 

@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { createLibp2p } from 'libp2p';
 import type { Libp2p } from 'libp2p';
 import { peerIdFromString } from '@libp2p/peer-id';
-import { assert, defined } from '../core/assert.ts';
+import { assert } from '../core/assert.ts';
 import type { NodeId } from '../core/ids.ts';
 import { nodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
@@ -21,6 +21,7 @@ import {
   toMultiaddr,
 } from './libp2p-settings.ts';
 import { PeerLink, type TransportCounters, type TransportHandlers, type TransportStats } from './link.ts';
+import { PeerAddresses, type ReachedAddresses } from './peer-addresses.ts';
 import type { Pubsub, PubsubChanges, PubsubOptions, PubsubParts } from './pubsub.ts';
 import type { TransportLimits } from './send-queue.ts';
 import { defaultTransportLimits } from './send-queue.ts';
@@ -46,6 +47,7 @@ interface Libp2pTransportInit {
   readonly listen: HostPort;
   /** This node's own entry is ignored. */
   readonly members: readonly TransportMember[];
+  readonly reached?: ReachedAddresses;
   readonly handlers: TransportHandlers;
   /** Called when the first peer is reached. Nothing is sent to any peer before it resolves, or if it rejects. */
   readonly beforeFirstLink?: () => Promise<void>;
@@ -105,7 +107,7 @@ export class PeerTransport {
   };
   /** One link for each configured member, and one address. */
   readonly #links = new Map<NodeId, PeerLink>();
-  readonly #addresses = new Map<NodeId, TransportMember>();
+  readonly #addresses: PeerAddresses<TransportMember>;
   #deafTo: ReadonlySet<NodeId> = new Set();
   #muteTo: ReadonlySet<NodeId> = new Set();
   /** Peers with a `redial` in progress. */
@@ -122,6 +124,7 @@ export class PeerTransport {
   constructor(init: Libp2pTransportInit) {
     this.#init = init;
     this.#self = nodeIdOf(init.privateKey);
+    this.#addresses = new PeerAddresses(init.reached);
     this.#limits = { ...defaultTransportLimits, ...init.limits };
     this.#protocols = peerProtocols(init.clusterId);
   }
@@ -319,14 +322,21 @@ export class PeerTransport {
     const node = this.#node;
     assert(node !== undefined, 'members are dialled once libp2p runs');
     const address = this.#addressOf(peer);
-    // Without `force` libp2p would return an existing connection, which may be half dead.
-    return await node.dial(toMultiaddr(address, peer), { signal, force: true });
+    try {
+      // Without `force` libp2p would return an existing connection, which may be half dead.
+      const connection = await node.dial(toMultiaddr(address, peer), { signal, force: true });
+      this.#addresses.onReached(peer, address);
+      return connection;
+    } catch (error) {
+      this.#addresses.onFailed(peer);
+      throw error;
+    }
   }
 
   /** @throws if the link is impaired: nothing new can be opened then. */
   #addressOf(peer: NodeId): HostPort {
     if (this.#isImpaired(peer)) throw new Error('the link is impaired');
-    return defined(this.#addresses.get(peer), 'only members are dialled');
+    return this.#addresses.of(peer);
   }
 
   async #replaceConnection(peer: NodeId, link: PeerLink): Promise<void> {
@@ -391,7 +401,7 @@ export class PeerTransport {
   }
 
   #denies(peer: NodeId): boolean {
-    const member = this.#addresses.get(peer);
+    const member = this.#addresses.told(peer);
     if (member !== undefined && member.dialOnly !== true) return this.#isImpaired(peer);
     this.#counters.strangersRefused++;
     const nowMs = performance.now();
