@@ -9,7 +9,7 @@ import { EventQueue } from '../event-queue.ts';
 import { Trace } from '../trace.ts';
 import { hold } from '../violation.ts';
 import { GossipChecks } from './gossip-checks.ts';
-import { GossipLiar } from './gossip-liar.ts';
+import { GossipLiar } from '../attacks/gossip-liar.ts';
 import type { GossipPlan, PlannedWrite } from './gossip-plan.ts';
 import { type GossipListener, GossipProcess } from './gossip-process.ts';
 import { LightSignatures } from './light-signatures.ts';

@@ -3,14 +3,15 @@ import { members } from '../../src/raft/configuration.ts';
 import { isVoteFrame } from '../../src/voting/vote-links.ts';
 import { isGossipFrame } from '../../src/wire/gossip.ts';
 import { isPartitionFrame } from '../../src/wire/partition.ts';
+import { StatusLies } from '../attacks/status-lies.ts';
 import { CertifiedOnly } from '../invariants/approvals.ts';
 import type { Machine } from '../world/machine.ts';
+import { simulatedKeys } from '../world/simulated-keys.ts';
 import { World, type WorldOptions } from '../world/world.ts';
 import { Deciders } from './deciders.ts';
 import { LyingGuard } from './lying-guard.ts';
 import { Minutes } from './minutes.ts';
 import { rules, Signers } from './signers.ts';
-import { StatusLies } from './status-lies.ts';
 import { voteAgain } from './still-voting.ts';
 import { VoteLies } from './vote-lies.ts';
 
@@ -40,7 +41,10 @@ export class Court {
       invariants: [new CertifiedOnly(ids.slice(0, founders), minutes, isLying)],
     });
     const random = this.world.stream(streams.lies);
-    this.#lies = ids.map((id) => ({ votes: new VoteLies(id, minutes, random), status: new StatusLies(id, random) }));
+    this.#lies = ids.map((id) => ({
+      votes: new VoteLies(id, minutes, random),
+      status: new StatusLies({ id, clusterTag: 7, keys: simulatedKeys(id), random }),
+    }));
     const { queue, machines } = this.world;
     this.#deciders = new Deciders({
       queue,

@@ -53,8 +53,8 @@ export class OneVotePerTerm implements Invariant {
   onStep({ id }: NodeView, from: NodeId, message: RaftMessage): void {
     if (message.type !== 'RequestVoteResponse' || message.preVote || !message.voteGranted) return;
     const disk = this.#facts.disks.get(from);
-    // A node may have lost its disk after it sent its vote. The vote still counts.
-    if (disk === undefined || disk.hardState.rejoining > 0) return;
+    // A node may have lost its disk after it sent its vote. The vote still counts. An attacker says what it likes.
+    if (disk === undefined || disk.hardState.rejoining > 0 || this.#facts.attackers.has(from)) return;
     const { currentTerm, votedFor } = disk.hardState;
     if (currentTerm > message.term || (currentTerm === message.term && votedFor === id)) return;
     throw new Violation(

@@ -1,9 +1,13 @@
 import type { Random } from '../../src/core/random.ts';
 import type { Term } from '../../src/core/ids.ts';
+import { members } from '../../src/raft/configuration.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { decodeFrame } from '../../src/wire/frames.ts';
+import { floods } from '../attacks/floods.ts';
+import type { Liar } from '../attacks/liar.ts';
+import { disturbance, lies } from '../attacks/lies.ts';
 import type { EventQueue } from '../event-queue.ts';
-import { disturbance, usurpation } from './usurper.ts';
+import { simulatedKeys } from './simulated-keys.ts';
 
 export interface AttackerPorts {
   readonly queue: EventQueue;
@@ -14,6 +18,8 @@ export interface AttackerPorts {
   send(from: number, to: number, frame: Uint8Array): void;
 }
 
+const allFloods = Object.values(floods);
+
 /** Frames that an attacker remembers, to send them again. */
 const maxHeard = 64;
 
@@ -21,9 +27,9 @@ const maxHeard = 64;
 const reactionUs = 50;
 
 /**
- * Dishonest members. Their nodes work like all others, and besides send lies: claims to lead, requests for votes, later
- * terms, frames of other nodes as their own, damaged frames, and rubbish. They try to spoil each election that they
- * see. None of it may have a lasting effect, so all invariants hold. In a world with certificates they also change
+ * Dishonest members. Their nodes work like all others, and besides send the lies and floods of `sim/attacks`, frames
+ * of other nodes as their own, damaged frames, and rubbish. They try to spoil each election that they see.
+ * None of it may have a lasting effect, so all invariants hold. In a world with certificates they also change
  * the frames of their own nodes (`sim/guarded/court.ts`).
  *
  * They don't lie about what they have stored or promised: Raft relies on that, and only certificates help
@@ -35,6 +41,7 @@ export class Attackers {
   readonly #heard = new Map<number, Uint8Array[]>();
   /** The newest term whose election each attacker has tried to spoil. */
   readonly #disturbed = new Map<number, Term>();
+  #rounds = 0;
 
   constructor(ports: AttackerPorts) {
     this.#ports = ports;
@@ -86,20 +93,28 @@ export class Attackers {
     this.#tell(node, (self) => this.#lies(self, heard), only);
   }
 
-  #tell(node: number, framesOf: (self: Replica) => readonly Uint8Array[], only?: number): void {
+  /** Makes a liar of a node. Its floods are small: the simulator takes no time for work. */
+  liarOf({ id, raft }: Replica): Liar {
+    const { term, leader, commitIndex: index } = raft;
+    const others = members(raft.configuration).filter((member) => member !== id);
+    const cluster = { clusterId: 'simulated', clusterTag: 7, others, term, leader, end: { index, term: raft.termAt(index) ?? 0 } };
+    return { ...cluster, id, keys: simulatedKeys(id), unixMs: 0, random: this.#ports.random, most: 3 };
+  }
+
+  #tell(node: number, framesOf: (self: Liar) => readonly Uint8Array[], only?: number): void {
     const self = this.#ports.replica(node);
     if (self === undefined) return;
-    for (const frame of framesOf(self))
+    for (const frame of framesOf(this.liarOf(self)))
       for (let to = 0; to < this.#ports.nodes; to++) if (to !== node && (only ?? to) === to) this.#ports.send(node, to, frame);
   }
 
-  #lies(self: Replica, heard: readonly Uint8Array[]): readonly Uint8Array[] {
+  #lies(self: Liar, heard: readonly Uint8Array[]): readonly Uint8Array[] {
     const some = heard[this.#below(heard.length + 1)] ?? Uint8Array.of(this.#below(256));
-    switch (this.#below(5)) {
+    switch (this.#below(8)) {
       case 0:
-        return usurpation(self);
+        return allFloods[this.#below(allFloods.length)]?.(self, this.#rounds++) ?? [];
       case 1:
-        return disturbance(self);
+        return [Uint8Array.from({ length: this.#below(200) + 1 }, () => this.#below(256))];
       case 2:
         return isPromise(some) ? [] : [some];
       case 3: {
@@ -108,7 +123,7 @@ export class Attackers {
         return isPromise(damaged) ? [] : [damaged];
       }
       default:
-        return [Uint8Array.from({ length: this.#below(200) + 1 }, () => this.#below(256))];
+        return lies[this.#below(lies.length)]?.(self, 0) ?? [];
     }
   }
 

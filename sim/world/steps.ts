@@ -1,9 +1,9 @@
 import { newestVersion } from '../../src/state/versions.ts';
 import { isAsNew } from '../../src/raft/raft-log.ts';
+import { disturbance, usurpation } from '../attacks/lies.ts';
 import type { Action, Plan, Step, Target } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
 import type { Machine } from './machine.ts';
-import { disturbance, usurpation } from './usurper.ts';
 import type { World } from './world.ts';
 
 /** Schedules the steps of a plan. */

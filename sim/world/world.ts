@@ -2,6 +2,7 @@ import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import { SeededRandom } from '../../src/core/random.ts';
 import type { Guard } from '../../src/replica/certificates/guard.ts';
+import type { Liar } from '../attacks/liar.ts';
 import { Attackers } from './attackers.ts';
 import { openGuard } from './open-guard.ts';
 import { members } from '../../src/raft/configuration.ts';
@@ -352,11 +353,12 @@ export class World implements MachineWorld {
   }
 
   /** Sends all others the frames that a dishonest node makes. */
-  tell(index: number, framesOf: (replica: Replica) => readonly Uint8Array[]): void {
+  tell(index: number, framesOf: (liar: Liar) => readonly Uint8Array[]): void {
     const { replica, isPaused } = this.machine(index);
     if (replica === undefined || isPaused) return;
     this.trace.event('lie', index);
-    for (const frame of framesOf(replica)) for (const to of this.indices) if (to !== index) this.send(index, to, frame);
+    for (const frame of framesOf(this.attackers.liarOf(replica)))
+      for (const to of this.indices) if (to !== index) this.send(index, to, frame);
   }
 
   cut(from: number, to: number): void {

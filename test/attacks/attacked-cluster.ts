@@ -1,5 +1,8 @@
 import { expect } from 'chai';
+import { floods, realFloods } from '../../sim/attacks/floods.ts';
+import { lies } from '../../sim/attacks/lies.ts';
 import { DevCluster, json, until } from '../end-to-end/dev-cluster.ts';
+import type { Attacker } from './attacker.ts';
 
 export const put = (url: string, body: unknown): Promise<Record<string, unknown> | undefined> =>
   json(url, { method: 'PUT', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
@@ -24,6 +27,15 @@ export class AttackedCluster {
 
   urls(): readonly string[] {
     return this.#honest.map((node) => this.nodes.endpoints[node - 1] ?? '');
+  }
+
+  /** Lets the attacker tell each lie and a round of each flood, and checks that the nodes go on. */
+  async endureAll(attacker: Attacker): Promise<void> {
+    attacker.isTwisting = true;
+    for (const lie of [...lies, ...Object.values({ ...floods, ...realFloods })]) attacker.tell(lie);
+    await until('lies about gossip and rows', () => attacker.twisted >= 5 || undefined);
+    attacker.isTwisting = false;
+    await this.goOn();
   }
 
   #statuses(): Promise<readonly Record<string, unknown>[]> {

@@ -1,22 +1,28 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Lie, VotingLiar } from '../../sim/attacks/liar.ts';
+import { raftFrame } from '../../sim/attacks/lies.ts';
+import { StatusLies } from '../../sim/attacks/status-lies.ts';
 import { Authenticator } from '../../src/byzantine/channel/authenticator.ts';
 import { encodeRecord, type FrameRecord, packRecords } from '../../src/byzantine/channel/records.ts';
 import { genesisConfiguration } from '../../src/byzantine/configuration.ts';
-import type { Sign } from '../../src/byzantine/crypto.ts';
 import type { EpochConfiguration } from '../../src/byzantine/epoch.ts';
 import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import { silentLogger } from '../../src/core/logger.ts';
-import { createAgreementKey, nodeHashes, signingKey, verifySignature } from '../../src/crypto/node.ts';
+import { SeededRandom } from '../../src/core/random.ts';
+import { createAgreementKey, nodeHashes, verifySignature } from '../../src/crypto/node.ts';
 import { clusterTag, type Genesis } from '../../src/node/genesis.ts';
 import { joinRequest, readJoinToken } from '../../src/node/join-token.ts';
 import type { Position, RaftMessage } from '../../src/raft/messages.ts';
+import { type NodeKeys, nodeKeys } from '../../src/replica/audit/log-head.ts';
 import { createIdentity, type Identity, loadIdentity } from '../../src/transport/identity.ts';
 import { type PeerTransport, startLibp2pTransport } from '../../src/transport/libp2p-transport.ts';
 import { Flaw } from '../../src/state/field.ts';
 import { isVoteFrame } from '../../src/voting/vote-links.ts';
 import { decodeEntry } from '../../src/wire/commands.ts';
 import { decodeFrame, encodeFrame } from '../../src/wire/frames.ts';
+import { isGossipFrame } from '../../src/wire/gossip.ts';
+import { isPartitionFrame } from '../../src/wire/partition.ts';
 import { type DevCluster, freePorts, json, post, quorate, until } from '../end-to-end/dev-cluster.ts';
 
 type Nodes = Pick<DevCluster, 'directory' | 'endpoints'>;
@@ -29,14 +35,23 @@ interface Seat {
 }
 
 /** A member's key in the wrong hands. It speaks to real nodes over their own links, and says whatever it is told to. */
-export class Attacker {
+export class Attacker implements VotingLiar {
   readonly identity: Identity;
+  readonly id: NodeId;
+  readonly clusterId: string;
   readonly clusterTag: number;
   /** The other members. */
   readonly others: readonly NodeId[];
   /** The voters at the founding, as votes have them. */
   readonly voters: EpochConfiguration;
-  readonly sign: Sign;
+  readonly keys: NodeKeys;
+  readonly random = new SeededRandom(process.pid);
+  readonly most = Infinity;
+  leader: NodeId | undefined;
+  /** While set, it answers frames of gossip and rows with lies that it makes of them. */
+  isTwisting = false;
+  /** Number of these lies. */
+  twisted = 0;
   /** The newest term and the end of the log, as far as leaders have told it. */
   term = 0;
   end: Position = { index: 0, term: 0 };
@@ -47,13 +62,17 @@ export class Attacker {
   #transport: PeerTransport | undefined;
   #pings: NodeJS.Timeout | undefined;
   readonly #authenticator: Authenticator | undefined;
+  readonly #status: StatusLies;
 
   private constructor({ identity, genesis, members }: Seat) {
     const { nodeId: self, privateKey } = identity;
     this.identity = identity;
-    this.sign = signingKey(privateKey.raw.slice(0, 32)).sign;
+    this.id = self;
+    this.keys = nodeKeys(privateKey.raw.slice(0, 32));
+    this.clusterId = genesis.clusterId;
     this.clusterTag = clusterTag(genesis.clusterId);
     this.others = members.flatMap((member) => (member.nodeId === self ? [] : nodeId(member.nodeId)));
+    this.#status = new StatusLies(this);
     const founders = genesis.members.map((member) => member.nodeId);
     this.voters = genesisConfiguration(genesis.clusterId, founders);
     // Above all numbers that the honest process had.
@@ -62,7 +81,7 @@ export class Attacker {
       this.#authenticator = new Authenticator({
         hashes: nodeHashes,
         verify: verifySignature,
-        sign: this.sign,
+        sign: this.keys.sign,
         configuration: this.voters,
         self: this.voters.members.findIndex((member) => member.nodeId === self),
         ownKey: { key: createAgreementKey(), generation },
@@ -125,6 +144,14 @@ export class Attacker {
     return attacker;
   }
 
+  get unixMs(): number {
+    return Date.now();
+  }
+
+  tell(lie: Lie<VotingLiar>, round = 0): void {
+    for (const frame of lie(this, round)) this.send(frame);
+  }
+
   /** Sends a frame to all members, or to one. */
   send(frame: Uint8Array, to: readonly NodeId[] = this.others): void {
     for (const node of to) this.#transport?.send(node, frame);
@@ -132,13 +159,13 @@ export class Attacker {
   }
 
   raft(...messages: readonly RaftMessage[]): void {
-    this.send(encodeFrame(this.clusterTag, { kind: 'raft', unixMs: Date.now(), messages }));
+    this.send(raftFrame(this, messages));
   }
 
-  /** Speaks in votes, with valid MACs. Only a voter can. */
+  /** Speaks in votes, with valid MACs. Only a voter can; a learner stays silent. */
   vote(...records: readonly FrameRecord[]): void {
     const authenticator = this.#authenticator;
-    if (authenticator === undefined) throw new Error('a learner has no words in votes');
+    if (authenticator === undefined) return;
     this.send(authenticator.announcement());
     for (const payload of packRecords(records.map(encodeRecord)))
       for (const [member, { nodeId: to }] of this.voters.members.entries()) {
@@ -152,19 +179,32 @@ export class Attacker {
     await this.#transport?.stop();
   }
 
-  #hear(_from: NodeId, bytes: Uint8Array): void {
+  #hear(from: NodeId, bytes: Uint8Array): void {
     if (isVoteFrame(bytes)) {
       this.#authenticator?.learn(bytes, performance.now());
       return;
     }
+    if (this.isTwisting) this.#twist(bytes);
     const frame = decodeFrame(this.clusterTag, bytes);
     if (typeof frame === 'string' || frame.kind !== 'raft') return;
     for (const message of frame.messages) {
       this.term = Math.max(this.term, message.term);
       if (message.type !== 'AppendEntries') continue;
+      this.leader = from;
       this.end = message.entries.at(-1) ?? { index: message.prevLogIndex, term: message.prevLogTerm };
       for (const { kind, data } of message.entries) if (kind === 'command') this.#learnSessions(data);
     }
+  }
+
+  #twist(bytes: Uint8Array): void {
+    const members = [this.id, ...this.others];
+    const lies = isGossipFrame(bytes)
+      ? this.#status.aboutGossip(members, bytes)
+      : isPartitionFrame(bytes)
+        ? this.#status.aboutRows(members, bytes, false)
+        : [];
+    for (const lie of lies) this.send(lie);
+    this.twisted += lies.length;
   }
 
   #learnSessions(entry: Uint8Array): void {

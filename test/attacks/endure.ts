@@ -3,8 +3,8 @@ import { fileURLToPath } from 'node:url';
 import { createClient } from '../../src/client/index.ts';
 import { Loops } from '../../daemon/commands/bench/loops.ts';
 import { Writers } from '../../daemon/commands/bench/writers.ts';
+import { floods, realFloods } from '../../sim/attacks/floods.ts';
 import { DevCluster, post, until } from '../end-to-end/dev-cluster.ts';
-import { floods } from './floods.ts';
 
 // Runs seven real nodes of which two flood the others, F of them, and prints what the honest ones still do:
 // `npm run test:floods -- [SECONDS] [FLOOD]`. Each flood is followed by a rest of the same length, with the same load:
@@ -14,7 +14,7 @@ const honest = [1, 2, 3, 4, 5];
 const maxPauseMs = 200;
 const flooder = fileURLToPath(new URL('flooder.js', import.meta.url));
 const [seconds = '60', only] = process.argv.slice(2);
-const names = Object.keys(floods).filter((name) => only === undefined || name.includes(only));
+const names = Object.keys({ ...floods, ...realFloods }).filter((name) => only === undefined || name.includes(only));
 const phaseMs = (Number(seconds) * 1000) / (2 * names.length);
 
 const cluster = await DevCluster.up(7, '--votes-auto-approve', 'load');

@@ -1,8 +1,9 @@
+import { floods, realFloods } from '../../sim/attacks/floods.ts';
+import { lies } from '../../sim/attacks/lies.ts';
 import { Attacker } from './attacker.ts';
-import { floods } from './floods.ts';
 
 // A process that floods the other nodes in place of a member: `node flooder.js DIRECTORY NODE ENDPOINT…`. Its parent
-// names the flood, or nothing to pause.
+// names the flood, or nothing to pause. Each flood begins with all lies, and has those about gossip and rows in it.
 
 /** Bytes a second to each node: far more than an honest member sends, and little for a network. */
 const bytesPerSecond = 2_000_000;
@@ -19,18 +20,20 @@ let owed = 0;
 process.on('message', (name: string) => {
   flood = name;
   owed = 0;
+  attacker.isTwisting = name !== '';
+  if (name !== '') for (const lie of lies) attacker.tell(lie);
 });
 process.on('disconnect', () => process.exit(0));
 
 setInterval(() => {
-  const make = floods[flood];
+  const make = floods[flood] ?? realFloods[flood];
   if (make === undefined) return;
   // A process that was paused doesn't catch up.
   owed = Math.min(owed + (bytesPerSecond * everyMs) / 1000, bytesPerSecond / 10);
   const endMs = performance.now() + workMs;
   while (owed > 0 && performance.now() < endMs) {
     const before = attacker.sentBytes;
-    for (const frame of make(attacker, round++)) attacker.send(frame);
+    attacker.tell(make, round++);
     owed -= (attacker.sentBytes - before) / attacker.others.length;
   }
 }, everyMs);

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { entryOf, heartbeat, lastTerms, laterAnswer, snapshotOf } from '../../sim/attacks/lies.ts';
 import { joinRequest, readJoinToken } from '../../src/node/join-token.ts';
 import type { Command } from '../../src/state/commands.ts';
 import { encodeSessionCommand } from '../../src/wire/commands.ts';
@@ -6,7 +7,6 @@ import { encodeFrame } from '../../src/wire/frames.ts';
 import { json, post, quorate, until } from '../end-to-end/dev-cluster.ts';
 import { AttackedCluster } from './attacked-cluster.ts';
 import { Attacker } from './attacker.ts';
-import { entriesOf, heartbeat, largest, snapshotOf } from './lies.ts';
 
 describe('attacks: a learner with a join token', function () {
   this.timeout(120_000);
@@ -24,7 +24,7 @@ describe('attacks: a learner with a join token', function () {
   });
 
   it('ends no elections by a term that nobody can follow', async () => {
-    learner.raft(heartbeat(largest), heartbeat(2 ** 52));
+    learner.tell(lastTerms);
 
     for (const status of await cluster.goOn()) expect(status['term']).to.be.lessThan(1000);
   });
@@ -32,7 +32,7 @@ describe('attacks: a learner with a join token', function () {
   it('does not lead, so its entries get into no log', async () => {
     const { term } = learner;
 
-    learner.raft(heartbeat(term + 1), entriesOf(learner, 'noop', new Uint8Array()));
+    learner.raft(heartbeat(term + 1), entryOf(learner, term + 1));
 
     for (const status of await cluster.goOn()) expect(status['term']).to.equal(term);
   });
@@ -40,7 +40,7 @@ describe('attacks: a learner with a join token', function () {
   it('ends the term of no leader', async () => {
     const { term } = learner;
 
-    learner.raft({ type: 'HeartbeatResponse', term: term + 1, context: 0, rejoining: 0, leaseMs: 0 });
+    learner.raft(laterAnswer(term + 1));
 
     for (const status of await cluster.goOn()) expect(status['term']).to.equal(term);
   });
@@ -48,7 +48,7 @@ describe('attacks: a learner with a join token', function () {
   it('replaces no state by a snapshot', async () => {
     const { index } = learner.end;
 
-    learner.raft(snapshotOf(learner, [learner.identity.nodeId]), snapshotOf(learner, learner.others.slice(0, 1)));
+    learner.raft(...[[learner.id], learner.others.slice(0, 1)].map((voters) => snapshotOf(learner, learner.term + 1, voters)));
 
     for (const status of await cluster.goOn()) expect(status['appliedIndex']).to.be.lessThan(index + 1000);
   });
@@ -112,4 +112,6 @@ describe('attacks: a learner with a join token', function () {
     expect(answer).to.include({ status: 403 });
     expect(JSON.stringify(await cluster.goOn())).not.to.contain('127.0.0.1:1"');
   });
+
+  it('stops no node by all lies and floods together', () => cluster.endureAll(learner));
 });

@@ -1,12 +1,12 @@
 import { createServer, type Server } from 'node:http';
 import { expect } from 'chai';
+import { entryOf, falseRanges, falseSnapshots, heartbeat, lastTerms, laterAnswer, proposalOf } from '../../sim/attacks/lies.ts';
 import { nodeId } from '../../src/core/ids.ts';
 import { signRoster } from '../../src/node/signed-roster.ts';
-import { encodeFrame } from '../../src/wire/frames.ts';
+import type { MemberInfo } from '../../src/state/members.ts';
 import { json, post, until } from '../end-to-end/dev-cluster.ts';
 import { AttackedCluster, put } from './attacked-cluster.ts';
 import { Attacker } from './attacker.ts';
-import { entriesOf, heartbeat, largest, proposalOf, rangeOf, snapshotOf } from './lies.ts';
 
 describe('attacks: a voter that lies', function () {
   this.timeout(120_000);
@@ -24,7 +24,7 @@ describe('attacks: a voter that lies', function () {
   });
 
   it('ends no elections by a term that nobody can follow', async () => {
-    voter.raft(heartbeat(largest), heartbeat(2 ** 52));
+    voter.tell(lastTerms);
 
     for (const status of await cluster.goOn()) expect(status['term']).to.be.lessThan(1000);
   });
@@ -32,7 +32,7 @@ describe('attacks: a voter that lies', function () {
   it('does not lead without the votes of others, so its entries get into no log', async () => {
     const { term } = voter;
 
-    voter.raft(heartbeat(term + 1), entriesOf(voter, 'noop', new Uint8Array()));
+    voter.raft(heartbeat(term + 1), entryOf(voter, term + 1));
 
     for (const status of await cluster.goOn()) expect(status['term']).to.equal(term);
   });
@@ -40,14 +40,14 @@ describe('attacks: a voter that lies', function () {
   it('gives nobody a snapshot without the epochs, or with one that never ends', async () => {
     const { index } = voter.end;
 
-    voter.raft(snapshotOf(voter, voter.others), snapshotOf(voter, voter.others, { chunks: 2 ** 20 }));
+    voter.tell(falseSnapshots);
 
     for (const status of await cluster.goOn()) expect(status['appliedIndex']).to.be.lessThan(index + 1000);
   });
 
   it('silences no other node in gossip', async () => {
     const [url = '', other = ''] = cluster.urls();
-    for (const node of voter.others) voter.send(rangeOf(voter.clusterTag, node));
+    voter.tell(falseRanges);
     await cluster.goOn();
 
     const { generation } = (await put(`${url}/v1/agents/heard`, { capabilities: ['x'], ttlMs: 60_000 })) ?? {};
@@ -63,7 +63,7 @@ describe('attacks: a voter that lies', function () {
   it('leaves room for the votes of others, whatever it proposes', async () => {
     const [url = ''] = cluster.urls();
     const payloads = [1, 2, 3, 4].map((byte) => new Uint8Array(65_536).fill(byte));
-    for (let i = 0; i < 256; i++) voter.vote(proposalOf(voter, payloads));
+    for (let i = 0; i < 256; i++) voter.vote(proposalOf(voter, i + 1, payloads));
     voter.vote(...payloads.map((bytes) => ({ type: 'blob' as const, bytes })));
     await cluster.goOn();
 
@@ -84,7 +84,7 @@ describe('attacks: a voter that lies', function () {
       asked++;
       const nonce = new URL(request.url ?? '', 'http://x').searchParams.get('nonce') ?? '';
       const roster = { index: 2 ** 50, members: members.filter((member) => member.nodeId === self) };
-      const answer = signRoster(voter.sign, nodeId(self), voter.voters.cluster, nonce, roster);
+      const answer = signRoster(voter.keys.sign, nodeId(self), voter.voters.cluster, nonce, roster);
       response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(answer));
     }).listen(port, '127.0.0.1');
 
@@ -97,17 +97,33 @@ describe('attacks: a voter that lies', function () {
   });
 
   it('leads no node to a term to which the others cannot follow', async () => {
-    const messages = [1, 2, 3, 4].map(
-      (i) => ({ type: 'HeartbeatResponse', term: i * 2 ** 20, context: 0, rejoining: 0, leaseMs: 0 }) as const,
-    );
+    const messages = [1, 2, 3, 4].map((i) => laterAnswer(i * 2 ** 20));
 
     // Only a leader stands again for one voter, and only after a pause.
     await until('a later term', async () => {
-      voter.send(encodeFrame(voter.clusterTag, { kind: 'raft', unixMs: Date.now(), messages }));
+      voter.raft(...messages);
       const statuses = await Promise.all(cluster.urls().map((url) => json(`${url}/v1/status`)));
       return statuses.some((status) => Number(status?.['term']) >= 2 ** 22) ? true : undefined;
     });
 
     for (const status of await cluster.goOn()) expect(status['term']).to.be.greaterThan(2 ** 22 - 1);
+  });
+
+  it('stops no node by all lies and floods together', () => cluster.endureAll(voter));
+
+  it('keeps no nodes apart by false addresses in the log, also after they all restart', async () => {
+    const [url = ''] = cluster.urls();
+    const [{ members } = {}] = await cluster.goOn();
+    // The same command as a voter can forward.
+    for (const { nodeId: id, name, http } of members as readonly MemberInfo[])
+      await until(
+        'the false address',
+        async () => (await post(`${url}/v1/members`, { nodeId: id, name, http, peer: '127.0.0.1:1' }))?.['items'],
+      );
+    await cluster.goOn();
+
+    for (const command of ['kill', 'restart']) for (const node of [1, 2, 3]) await cluster.nodes.dev(command, node);
+
+    expect(await cluster.goOn()).to.have.length(3);
   });
 });

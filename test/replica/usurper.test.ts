@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { calmPlan } from '../../sim/plan/plan.ts';
-import { disturbance, usurpation } from '../../sim/world/usurper.ts';
+import { disturbance, usurpation } from '../../sim/attacks/lies.ts';
 import { World } from '../../sim/world/world.ts';
 
 const clients = { writers: 0, readers: 0, agents: 0, deciders: 0, people: 0 };

@@ -9,46 +9,48 @@ import { createSealer } from '../../src/wire/gossip-batch.ts';
 import { decodeGossip, encodeBatchFrame, encodeGossip } from '../../src/wire/gossip.ts';
 import { decodePartitionFrame, encodePartitionFrame, type PartitionFrame } from '../../src/wire/partition.ts';
 import { type Places, placesOf, signedRow } from '../../src/wire/rows.ts';
-import { GossipLiar } from '../gossip/gossip-liar.ts';
-import { simulatedKeys } from '../world/simulated-keys.ts';
-
-const clusterTag = 7;
+import { GossipLiar } from './gossip-liar.ts';
+import type { Liar } from './liar.ts';
 
 /**
  * An attacker's lies about who has written what, and who hears whom. Each is well-formed and signed with its own key,
- * and goes before a frame of its own node.
+ * and is made from a true frame.
  */
 export class StatusLies {
   readonly #self: NodeId;
+  readonly #clusterTag: number;
+  readonly #keys: Liar['keys'];
   readonly #random: Random;
   readonly #gossip: GossipLiar;
   #boot = 1;
 
-  constructor(self: NodeId, random: Random) {
+  constructor({ id: self, clusterTag, keys, random }: Pick<Liar, 'id' | 'clusterTag' | 'keys' | 'random'>) {
+    this.#clusterTag = clusterTag;
+    this.#keys = keys;
     this.#self = self;
     this.#random = random;
-    this.#gossip = new GossipLiar(self, createSealer({ clusterTag, ...simulatedKeys(self) }), random);
+    this.#gossip = new GossipLiar(self, createSealer({ clusterTag, ...keys }), random);
   }
 
   /** Raises the counters in a digest, or returns what a `GossipLiar` makes up: batches and ranges of others. */
   aboutGossip(members: readonly NodeId[], bytes: Uint8Array): readonly Uint8Array[] {
-    const message = this.#random.below(4) === 0 ? decodeGossip(clusterTag, bytes)?.message : undefined;
+    const message = this.#random.below(4) === 0 ? decodeGossip(this.#clusterTag, bytes)?.message : undefined;
     if (message === undefined) return [];
     this.#gossip.hear(message);
     const keys = members.filter((node) => node !== this.#self).map((node) => `node:${node}`);
     const lie = 'have' in message ? { ...message, have: message.have.map((dot) => this.#raised(dot)) } : this.#gossip.lie(this.#boot, keys);
-    return lie === undefined ? [] : [frameOf(lie)];
+    return lie === undefined ? [] : [frameOf(this.#clusterTag, lie)];
   }
 
   /** @param mayComplain true if it may lie about its own links. The others can't tell that from a split. */
   aboutRows(members: readonly NodeId[], bytes: Uint8Array, mayComplain: boolean): readonly Uint8Array[] {
     if (this.#random.below(4) > 0) return [];
     const places = placesOf(members);
-    const frame = decodePartitionFrame(clusterTag, places, bytes);
+    const frame = decodePartitionFrame(this.#clusterTag, places, bytes);
     const own = typeof frame !== 'string' && frame.kind === 'rows' ? frame.rows[0] : undefined;
     if (own === undefined) return [];
     this.#boot = own.boot;
-    return [encodePartitionFrame(clusterTag, places, this.#lieAbout(own, places, mayComplain))];
+    return [encodePartitionFrame(this.#clusterTag, places, this.#lieAbout({ ...own, node: this.#self }, places, mayComplain))];
   }
 
   /** Makes a false row of its own, a later row of another node, or a probe that calls another node dead. */
@@ -56,7 +58,7 @@ export class StatusLies {
     const below = (bound: number): number => this.#random.below(bound);
     const { members } = places;
     const someone = (): NodeId => members[below(members.length)] ?? this.#self;
-    const signed = (row: Row): Row => ({ ...row, signature: simulatedKeys(this.#self).sign(signedRow(clusterTag, places, row)) });
+    const signed = (row: Row): Row => ({ ...row, signature: this.#keys.sign(signedRow(this.#clusterTag, places, row)) });
     const heard = members.filter(() => below(2) === 0);
     const told = { ...own, heard, leader: someone(), term: own.term + below(3), commitIndex: below(2 ** 20), electable: below(2) === 0 };
     const node = someone();
@@ -81,5 +83,5 @@ export class StatusLies {
   }
 }
 
-const frameOf = (message: GossipMessage): Uint8Array =>
+const frameOf = (clusterTag: number, message: GossipMessage): Uint8Array =>
   message.type === 'batch' ? encodeBatchFrame(clusterTag, message.batch, 1) : encodeGossip(clusterTag, message);
