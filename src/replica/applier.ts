@@ -41,7 +41,7 @@ const maxPerSlice = 1_000;
 /**
  * The state machine and its position in the log. Committed entries are applied as they come. If there are too many for
  * one heartbeat interval, the rest waits here and is applied in slices. Entries also wait while a snapshot replaces the
- * state. They take no extra memory, because Raft's log, which is not compacted meanwhile, holds the same entries.
+ * state.
  *
  * Configuration changes take effect in Raft at once. A node that didn't know the newest committed configuration might
  * win an election with votes that no longer count.

@@ -19,7 +19,7 @@ export interface Trail {
   readonly heads: readonly SignedHead[];
 }
 
-/** Limit of the entries that are kept for auditors. Raft's log shares most of their memory. */
+/** Limit of the entries that are kept for auditors. The tail of Raft's log shares their memory. */
 const maxKeptBytes = 32 * 1024 * 1024;
 /** Estimated memory of an entry beside its data. */
 const entryBytes = 300;
@@ -46,7 +46,7 @@ export class KeptEntries {
       this.#before = { index: oldest.index, chain: oldest.chain };
       this.#bytes -= sizeOf(oldest);
     }
-    if (this.#first <= this.#entries.length / 2) return;
+    if (this.#first <= this.#entries.length / 8) return;
     this.#entries = this.#entries.slice(this.#first);
     this.#first = 0;
   }
