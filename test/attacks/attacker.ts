@@ -48,6 +48,8 @@ export class Attacker implements VotingLiar {
   readonly random = new SeededRandom(process.pid);
   readonly most = Infinity;
   leader: NodeId | undefined;
+  /** Another attacker, whose lies this one doesn't believe. */
+  accomplice: NodeId | undefined;
   /** While set, it answers frames of gossip and rows with lies that it makes of them. */
   isTwisting = false;
   /** Number of these lies. */
@@ -180,6 +182,7 @@ export class Attacker implements VotingLiar {
   }
 
   #hear(from: NodeId, bytes: Uint8Array): void {
+    if (from === this.accomplice) return;
     if (isVoteFrame(bytes)) {
       this.#authenticator?.learn(bytes, performance.now());
       return;

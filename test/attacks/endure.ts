@@ -1,8 +1,10 @@
 import { type ChildProcess, fork } from 'node:child_process';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createClient } from '../../src/client/index.ts';
 import { Loops } from '../../daemon/commands/bench/loops.ts';
 import { Writers } from '../../daemon/commands/bench/writers.ts';
+import { readGenesis } from '../../daemon/node/genesis.ts';
 import { floods, realFloods } from '../../sim/attacks/floods.ts';
 import { DevCluster, post, until } from '../end-to-end/dev-cluster.ts';
 
@@ -23,9 +25,11 @@ const print = (...cells: readonly (string | number)[]): void => {
   process.stdout.write(`${first.padEnd(38)}${rest.map((cell) => cell.padStart(10)).join('')}\n`);
 };
 
-async function corrupt(node: number): Promise<ChildProcess> {
+async function corrupt(node: number, accomplice: number): Promise<ChildProcess> {
+  const { members } = await readGenesis(join(cluster.directory, 'genesis.json'));
   await cluster.dev('kill', node);
-  const child = fork(flooder, [cluster.directory, String(node), ...cluster.endpoints]);
+  const child = fork(flooder, [cluster.directory, String(node), members[accomplice - 1]?.nodeId ?? '', ...cluster.endpoints]);
+  child.on('error', () => void end(1));
   await new Promise((resolve) => child.once('message', resolve));
   return child;
 }
@@ -85,7 +89,8 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => 
 
 let isEndured = false;
 try {
-  for (const node of [6, 7]) attackers.push(await corrupt(node));
+  attackers.push(await corrupt(6, 7));
+  attackers.push(await corrupt(7, 6));
   await until('a leader', () => cluster.leader());
   load.start(
     loops,

@@ -1,9 +1,11 @@
 import { floods, realFloods } from '../../sim/attacks/floods.ts';
 import { lies } from '../../sim/attacks/lies.ts';
+import { nodeId } from '../../src/core/ids.ts';
 import { Attacker } from './attacker.ts';
 
-// A process that floods the other nodes in place of a member: `node flooder.js DIRECTORY NODE ENDPOINT…`. Its parent
-// names the flood, or nothing to pause. Each flood begins with all lies, and has those about gossip and rows in it.
+// A process that floods the other nodes in place of a member: `node flooder.js DIRECTORY NODE ACCOMPLICE ENDPOINT…`.
+// Its parent names the flood, or nothing to pause. Each flood begins with all lies, and has those about gossip and rows
+// in it.
 
 /** Bytes a second to each node: far more than an honest member sends, and little for a network. */
 const bytesPerSecond = 2_000_000;
@@ -11,8 +13,9 @@ const everyMs = 10;
 /** Time in which it makes frames. It runs on the machine of the others, and must not win by taking their processor. */
 const workMs = 1;
 
-const [directory = '', node = '', ...endpoints] = process.argv.slice(2);
+const [directory = '', node = '', accomplice = '', ...endpoints] = process.argv.slice(2);
 const attacker = await Attacker.inPlaceOf({ directory, endpoints }, Number(node));
+attacker.accomplice = nodeId(accomplice);
 let flood = '';
 let round = 0;
 let owed = 0;
