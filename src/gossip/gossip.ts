@@ -313,7 +313,7 @@ export class Gossip {
     const updates = this.#sealer.open(batch);
     if (updates === undefined || !isOfHeader(updates, batch.header)) return this.refusals.reject('malformed', origin);
     if (updates.some(({ vector }) => vector.some((dot) => this.#isAhead(dot)))) return this.#missed(from, batch.header, 'ahead', now);
-    this.#budgets.serve(origin, prices.update * count, () => {});
+    this.#budgets.serve(origin, prices.signedUpdate * count, () => {});
     return this.#apply(from, batch.header, updates, now);
   }
 

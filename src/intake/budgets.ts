@@ -25,6 +25,8 @@ export const prices = {
   comparison: 500,
   /** A value of gossip: to read and merge it, or to answer with it. */
   update: 3,
+  /** A value that its writer has signed: to merge it, to act on it, and to pass it on. */
+  signedUpdate: 14,
   /** Each key here, to find those that a peer and this node don't have alike. */
   key: 0.4,
   /** Each node in the version vector of such a value. */

@@ -402,11 +402,11 @@ describe('gossip: which node may write what', () => {
       .map((verdict) => ('why' in verdict ? verdict.why : verdict.type));
   };
 
-  it('takes 30,000 updates a second of one origin', () => {
+  it('takes 8,000 updates a second of one origin', () => {
     const circle = new Circle([n1, n2]);
 
     for (let second = 0; second < 3; second++) {
-      expect(new Set(flood(circle, 30_000))).to.deep.equal(new Set(['taken']));
+      expect(new Set(flood(circle, 8000))).to.deep.equal(new Set(['taken']));
       circle.nowMs += 1000;
     }
   });
