@@ -3,17 +3,19 @@ import { join } from 'node:path';
 import { isName, type NodeId, nodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
 import { writeDurably } from '../storage/files.ts';
-import type { HostPort } from '../transport/libp2p-settings.ts';
-import type { ReachedAddresses } from '../transport/peer-addresses.ts';
+import type { Reached, ReachedAddresses } from '../transport/peer-addresses.ts';
 
-/** As many as a cluster may have members. Beyond it the oldest is forgotten. */
+/** As many as a cluster may have members. Further ones aren't kept, so that a liar's nodes displace none. */
 const maxAddresses = 1024;
 
-/** The addresses at which this node has reached members, in its file `reached`: a line with id, host and port each. */
+/**
+ * The addresses at which this node has reached members, in its file `reached`: lines with id, host and port, for each
+ * member the first address and then the last.
+ */
 export class ReachedFile implements ReachedAddresses {
   readonly #path: string;
   readonly #logger: Logger;
-  readonly #addresses = new Map<NodeId, HostPort>();
+  readonly #addresses = new Map<NodeId, Reached>();
   #isDue = false;
   /** Resolves when the file is up to date. */
   written = Promise.resolve();
@@ -26,24 +28,36 @@ export class ReachedFile implements ReachedAddresses {
   /** Skips what it can't read: the log has addresses too. */
   async read(): Promise<void> {
     const text = await readFile(this.#path, 'utf8').catch(() => '');
-    for (const [, id = '', host = '', port] of text.matchAll(/^(\S+) (\S+) (\d{1,5})$/gm))
-      if (isName(id)) this.#addresses.set(nodeId(id), { host, port: Number(port) });
+    for (const [, id = '', host = '', port] of text.matchAll(/^(\S+) (\S+) (\d{1,5})$/gm)) {
+      const last = { host, port: Number(port) };
+      if (isName(id)) this.#addresses.set(nodeId(id), { first: this.get(nodeId(id))?.first ?? last, last });
+    }
   }
 
-  get(peer: NodeId): HostPort | undefined {
+  get(peer: NodeId): Reached | undefined {
     return this.#addresses.get(peer);
   }
 
-  set(peer: NodeId, address: HostPort): void {
-    this.#addresses.set(peer, address);
-    for (const oldest of this.#addresses.keys()) if (this.#addresses.size > maxAddresses) this.#addresses.delete(oldest);
+  set(peer: NodeId, reached: Reached): void {
+    if (this.#addresses.size >= maxAddresses && !this.#addresses.has(peer)) return;
+    this.#addresses.set(peer, reached);
+    this.#writeSoon();
+  }
+
+  delete(peer: NodeId): void {
+    if (this.#addresses.delete(peer)) this.#writeSoon();
+  }
+
+  #writeSoon(): void {
     if (!this.#isDue) this.written = this.written.then(() => this.#write());
     this.#isDue = true;
   }
 
   async #write(): Promise<void> {
     this.#isDue = false;
-    const lines = [...this.#addresses].map(([peer, { host, port }]) => `${peer} ${host} ${port}\n`);
+    const lines = [...this.#addresses].flatMap(([peer, { first, last }]) =>
+      [first, last].map(({ host, port }) => `${peer} ${host} ${port}\n`),
+    );
     await writeDurably(this.#path, lines.join('')).catch((error: unknown) =>
       this.#logger.warn({ err: error }, `cannot write ${this.#path}`),
     );

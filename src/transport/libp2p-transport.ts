@@ -292,7 +292,10 @@ export class PeerTransport {
       limits: this.#limits,
       counters: this.#counters,
       open: (signal) => this.#open(peer, signal),
-      connect: async (secret) => await direct.connect(peer, this.#addressOf(peer), secret),
+      connect: async (secret) => {
+        this.#checkUnimpaired(peer);
+        return await this.#addresses.beside(peer, (address) => direct.connect(peer, address, secret));
+      },
       offer: (take) => direct.offer(peer, take),
       disconnect: (reason) => {
         for (const connection of this.#connections(peer)) connection.abort(new Error(reason));
@@ -305,7 +308,7 @@ export class PeerTransport {
    * that fails is never used again.
    */
   async #open(peer: NodeId, stopped: AbortSignal): Promise<Stream> {
-    if (this.#isImpaired(peer)) throw new Error('the link is impaired');
+    this.#checkUnimpaired(peer);
     const signal = AbortSignal.any([stopped, AbortSignal.timeout(openTimeoutMs)]);
     const connection = this.#newest(peer) ?? (await this.#dial(peer, signal));
     try {
@@ -321,22 +324,17 @@ export class PeerTransport {
   async #dial(peer: NodeId, signal: AbortSignal): Promise<Connection> {
     const node = this.#node;
     assert(node !== undefined, 'members are dialled once libp2p runs');
-    const address = this.#addressOf(peer);
-    try {
-      // Without `force` libp2p would return an existing connection, which may be half dead.
-      const connection = await node.dial(toMultiaddr(address, peer), { signal, force: true });
-      this.#addresses.onReached(peer, address);
-      return connection;
-    } catch (error) {
-      this.#addresses.onFailed(peer);
-      throw error;
-    }
+    this.#checkUnimpaired(peer);
+    const address = this.#addresses.next(peer, performance.now());
+    // Without `force` libp2p would return an existing connection, which may be half dead.
+    const connection = await node.dial(toMultiaddr(address, peer), { signal, force: true });
+    this.#addresses.onReached(peer, address);
+    return connection;
   }
 
   /** @throws if the link is impaired: nothing new can be opened then. */
-  #addressOf(peer: NodeId): HostPort {
+  #checkUnimpaired(peer: NodeId): void {
     if (this.#isImpaired(peer)) throw new Error('the link is impaired');
-    return this.#addresses.of(peer);
   }
 
   async #replaceConnection(peer: NodeId, link: PeerLink): Promise<void> {
