@@ -100,11 +100,13 @@ function fail(error: unknown): never {
       ? `${vote}; then the same with --cert FILE`
       : error.sentCode === 'locked'
         ? `${vote}; then quorate vote enact FILE${asked}`
-        : isDistrust(error)
-          ? 'name the certificates to trust with --ca'
-          : error.code === 'unavailable' && error.status === 0
-            ? 'run `quorate start`, or name other nodes with --endpoints; `quorate doctor --data-dir DIR` checks a local node'
-            : undefined;
+        : kind === 'membership'
+          ? `to void the approval, unless that vote is open: quorate vote open ${quoted(subject)} --kind membership${asked} --open-for 10m`
+          : isDistrust(error)
+            ? 'name the certificates to trust with --ca'
+            : error.code === 'unavailable' && error.status === 0
+              ? 'run `quorate start`, or name other nodes with --endpoints; `quorate doctor --data-dir DIR` checks a local node'
+              : undefined;
   throw new ApiError(error.sentCode, error.failure.detail, error.status, { next, cause: error.cause });
 }
 

@@ -26,7 +26,7 @@ interface PendingTransfer {
   readonly respond: Respond;
 }
 
-const voiding = 'void the approval: approve the `membership` vote that keeps the members (`quorate vote list`)';
+const voiding = 'void the approval: approve the `membership` vote that keeps the members (`quorate vote list`), or open it';
 
 /** A learner counts as caught up if it lacks no more than this many commands. */
 const maxBehind = 4096;
@@ -211,8 +211,8 @@ export class Membership {
     const isDue = epochs.lost.length > 0 && epochs.current === guard?.current.epoch;
     const renewal = guard?.renewal;
     if (renewal === undefined) return;
-    // Those that are still being repaired would miss the beginning.
-    const mayAsk = (isDue || this.#isStuck(nowMs)) && !raft.configuration.voters.some((node) => this.#isRejoining(node));
+    // Those that are still being repaired would miss the beginning. But a liar must not keep an approval from being void.
+    const mayAsk = (isDue && !raft.configuration.voters.some((node) => this.#isRejoining(node))) || this.#isStuck(nowMs);
     // An approved change must be made in any case: until then the members approve no other, not even an eviction.
     const context = approvalOf?.(renewal, mayAsk);
     if (context !== undefined) raft.proposeConfigChange({ ...promotionOf(raft.id), context });
@@ -296,9 +296,11 @@ export class Membership {
     const approved = configuration.learners.find(
       (node) => !members(next.configuration).includes(node) && this.#approved(node) !== undefined,
     );
+    // The leader may open no vote on it, so the refusals say what to vote on.
+    const renewal = { ...this.#context.guard?.renewal };
     // The members void only the approval of a learner.
     if (approved !== undefined)
-      return failure('change_pending', `the members have approved ${approved} as a voter; promote it, and if that fails, ${voiding}`);
+      return failure('change_pending', `the members have approved ${approved} as a voter; promote it, or ${voiding}`, renewal);
     // An approved change must be made, because its epoch can have no other successor. So it doesn't wait for a new
     // voter, which may be lost for good.
     const isApproved = change.context !== '' && this.#context.guard?.isCertified(change) === true;
@@ -323,9 +325,10 @@ export class Membership {
       ...(unreachable.length === 0 ? [] : [`${unreachable.length} can't be reached: ${unreachable.join(', ')}`]),
       ...(rejoining.length === 0 ? [] : [`${rejoining.length} lost their disks and have no vote yet: ${rejoining.join(', ')}`]),
     ];
-    if (isApproved && change.changes.length === 1 && voters.length > configuration.voters.length)
-      missing.push(`start one of them, or ${voiding}`);
-    return failure('would_lose_quorum', `of the ${voters.length} voters there would be, ${missing.join('; ')}`, { unreachable, rejoining });
+    const mayBeVoid = isApproved && change.changes.length === 1 && voters.length > configuration.voters.length;
+    if (mayBeVoid) missing.push(`start one of them, or ${voiding}`);
+    const data = { unreachable, rejoining, ...(mayBeVoid && renewal) };
+    return failure('would_lose_quorum', `of the ${voters.length} voters there would be, ${missing.join('; ')}`, data);
   }
 
   /** The promotion of a learner with its certificate, if the members have approved it. */
@@ -338,7 +341,13 @@ export class Membership {
   #isStuck(nowMs: number): boolean {
     const { raft, links } = this.#context;
     const { voters, learners } = raft.configuration;
-    if (voters.every((voter) => links.isReachable(voter, nowMs))) return false;
+    if (learners.length === 0) return false;
+    const { progress } = raft.status();
+    const counts = (voter: NodeId): boolean => {
+      const { match = 0, isRejoining = false } = progress.get(voter) ?? {};
+      return links.isReachable(voter, nowMs) && match > 0 && !isRejoining;
+    };
+    if (voters.every(counts)) return false;
     return learners
       .flatMap((node) => this.#approved(node) ?? [])
       .some((change) => this.#refusal(change, nowMs)?.code === 'would_lose_quorum');

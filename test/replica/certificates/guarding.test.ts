@@ -389,6 +389,44 @@ describe('node: certified epochs', () => {
     expect(made?.ok === true && made.value.voters).to.have.length(5);
   });
 
+  it('an approved voter can be made void although a voter says for good that it lost its disk', () => {
+    const cluster = new Cluster(5, 4);
+    const { guard, raft } = cluster.replica(cluster.leader);
+    const renewal = defined(guard?.renewal, 'a guarded epoch can be renewed');
+    const promotion = { type: 'add-voter', node: cluster.id(4) } as const;
+    cluster.world.machine(4).crash();
+    cluster.change(cluster.leader, '', { type: 'add-learner', node: cluster.id(4) });
+    const liar = (cluster.leader + 1) % 4;
+    const machine = cluster.world.machine(liar);
+    machine.damage('lose');
+    machine.start();
+    const isRejoining = () => raft.status().progress.get(cluster.id(liar))?.isRejoining === true;
+    const { nowUs } = cluster.world.queue;
+    for (let us = 0; us < 5 * second && !isRejoining(); us += 100) cluster.world.runUntil(nowUs + us);
+    machine.crash();
+    cluster.approves = true;
+    cluster.wanted.add(defined(guard?.requirementOf({ transition: 'auto', changes: [promotion], context: '' }), 'it is guarded').payload);
+
+    cluster.pass(5);
+
+    expect(guard?.current.members).to.have.length(4);
+    expect(cluster.wanted).to.include(renewal.payload);
+  });
+
+  it('says what to vote on to get rid of an approved learner without making it a voter', () => {
+    const cluster = new Cluster(5, 4);
+    const { guard } = cluster.replica(cluster.leader);
+    const promotion = { type: 'add-voter', node: cluster.id(4) } as const;
+    cluster.change(0, '', { type: 'add-learner', node: cluster.id(4) });
+    cluster.approves = true;
+    cluster.wanted.add(defined(guard?.requirementOf({ transition: 'auto', changes: [promotion], context: '' }), 'it is guarded').payload);
+
+    const kept = cluster.change(0, '', { type: 'remove', node: cluster.id(4) });
+
+    expect(codeOf(kept)).to.equal('change_pending');
+    expect(kept?.ok === false && kept.failure.data).to.deep.equal(guard?.renewal);
+  });
+
   it('the same members begin a new epoch after one lost its disk, once they have approved it', () => {
     const cluster = new Cluster(4, 4);
     const lost = (cluster.leader + 1) % 4;
