@@ -25,12 +25,16 @@ const lookMs = 2000;
 
 /** Header of a forwarded request. The receiver must not forward it again. */
 const passedOn = 'quorate-passed-on';
+const passedOnTwice = failure('unavailable', `this node does not vote, and forwards no request with the header ${passedOn}; use a voter`);
 
 /** Wraps a route so that a node that doesn't vote forwards the request to a voter. */
 export const byVoter = (node: NodeService, given: Route, votes = () => !isLearner(node)): Route => ({
   ...given,
   handle(parts, rest) {
-    return !votes() && rest.header(passedOn) === undefined ? askVoters(node, rest) : given.handle(parts, rest);
+    if (votes()) return given.handle(parts, rest);
+    if (rest.header(passedOn) === undefined) return askVoters(node, rest);
+    // The leader ignores such commands of a learner, so the request would time out.
+    return isLearner(node) ? Promise.reject(new QuorateError(passedOnTwice)) : given.handle(parts, rest);
   },
 });
 

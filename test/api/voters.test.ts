@@ -104,4 +104,12 @@ describe('api: a node that has no part in votes', () => {
   it('passes nothing on that was passed on', async () => {
     expect(await ask('GET', [http], { 'quorate-passed-on': '1' })).to.deep.equal({ body: 'own' });
   });
+
+  it('rejects at once what was passed on to it as a learner', async () => {
+    const node = { status: () => ({ nodeId: 'l', members: [{ nodeId: 'l', voter: false }] }) } as never;
+
+    const answer = byVoter(node, own).handle({ params: {}, query: {}, body: undefined }, { header: () => '1' } as never);
+
+    expect(await Promise.resolve(answer).catch((error: unknown) => error)).to.include({ code: 'unavailable' });
+  });
 });
