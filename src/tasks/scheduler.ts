@@ -45,6 +45,8 @@ interface Work {
   readonly version: number;
   readonly registry: Registry;
   readonly tasks: { readonly queue: Pick<PendingQueue, 'groups' | 'served'> };
+  /** The tokens that registered the agents. */
+  readonly tokens: { get(id: string): { readonly swarm: string | undefined } | undefined };
 }
 
 /** Assigns a task to an agent. */
@@ -102,7 +104,7 @@ type Crowd = ReadonlyMap<string | undefined, Heap<Place>>;
  * depends little on the number of types, because clients may give each task one of its own, and not on that of tasks.
  */
 export function schedule(
-  { version, registry, tasks }: Work,
+  { version, registry, tasks, tokens }: Work,
   demand: Demand,
   nowTs: number,
   inFlight: InFlight,
@@ -113,7 +115,7 @@ export function schedule(
   const { all, isCut } = affordable(tasks.queue.groups(), registry, demand);
   // Otherwise thousands of groups that no agent takes would delay each task of the others until its next turn.
   const examined = isCut ? [...new Set([...all, ...affordable(tasks.queue.served(), registry, demand).all])] : all;
-  const workers = new Workers(registry, demand, inFlight, new Set(examined.map(({ type }) => type)));
+  const workers = new Workers({ registry, tokens }, demand, inFlight, new Set(examined.map(({ type }) => type)));
   const heads = new Heap<Head>(hasTurnBefore);
   const advance = (group: Candidates, rest: Iterator<StoredTask, void>, passedOver: number): void => {
     for (let next = rest.next(); next.done !== true; next = rest.next()) {
@@ -168,7 +170,7 @@ function affordable(groups: Iterable<PendingGroup>, registry: Registry, demand: 
 }
 
 /** True if a registered agent can do one of the pending tasks. Cheap, however many agents have open claims. */
-export function hasWork({ registry, tasks }: Omit<Work, 'version'>): boolean {
+export function hasWork({ registry, tasks }: Pick<Work, 'registry' | 'tasks'>): boolean {
   for (const group of tasks.queue.groups()) if (canBeDone(registry, group)) return true;
   return tasks.queue.served().some((group) => canBeDone(registry, group));
 }
@@ -194,6 +196,7 @@ function hasTurnBefore(a: Head, b: Head): boolean {
  */
 class Workers {
   readonly #registry: Registry;
+  readonly #tokens: Work['tokens'];
   readonly #demand: Demand;
   /** The types of the tasks to assign. Agents may accept many others. */
   readonly #wanted: ReadonlySet<string>;
@@ -206,8 +209,9 @@ class Workers {
   /** Total of free slots of the known workers. */
   #free = 0;
 
-  constructor(registry: Registry, demand: Demand, inFlight: InFlight, wanted: ReadonlySet<string>) {
+  constructor({ registry, tokens }: Pick<Work, 'registry' | 'tokens'>, demand: Demand, inFlight: InFlight, wanted: ReadonlySet<string>) {
     this.#registry = registry;
+    this.#tokens = tokens;
     this.#demand = demand;
     this.#wanted = wanted;
     for (const id of inFlight.values()) this.#coming.set(id, (this.#coming.get(id) ?? 0) + 1);
@@ -222,22 +226,22 @@ class Workers {
     const { type, requires, swarm } = group;
     if (this.#crowds.size >= maxCrowds) {
       this.#crowds.clear();
-      this.#asked ??= this.#crowdOf([], undefined);
+      this.#asked ??= this.#crowdOf([], undefined, () => true);
     }
     const isAsked = this.#asked === undefined || this.#asked.has(type) || this.#asked.has(undefined);
     if (!isAsked) return [];
     const needs = needsOf(group);
-    const crowd = this.#crowds.get(needs) ?? this.#crowdOf(requires, swarm);
+    const crowd = this.#crowds.get(needs) ?? this.#crowdOf(requires, swarm, (agent) => this.#mayWorkIn(swarm, agent));
     this.#crowds.set(needs, crowd);
     return [type, undefined].flatMap((each) => crowd.get(each) ?? []);
   }
 
-  #crowdOf(requires: readonly string[], swarm: string | undefined): Crowd {
+  #crowdOf(requires: readonly string[], swarm: string | undefined, isAllowed: (agent: Agent) => boolean): Crowd {
     const crowd = new Map<string | undefined, Heap<Place>>();
     const able = this.#registry.rarest(requires, swarm);
     for (const id of able === undefined || able.size > this.#demand.size ? this.#demand.keys() : able) {
       const worker = this.#of(id);
-      if (worker === undefined || worker.free === 0 || !this.#registry.satisfies(id, requires, swarm)) continue;
+      if (worker === undefined || worker.free === 0 || !isAllowed(worker.agent) || !this.#registry.satisfies(id, requires, swarm)) continue;
       for (const type of worker.types ?? [undefined]) {
         if (type !== undefined && !this.#wanted.has(type)) continue;
         const heap = crowd.get(type) ?? new Heap<Place>(isLessLoaded);
@@ -263,6 +267,11 @@ class Workers {
     return { agent, types: asked.types, load, free: Math.max(0, Math.min(asked.slots, capacityOf(agent) - load)) };
   }
 
+  /** An agent whose token is for one swarm gets no tasks that are of no swarm. */
+  #mayWorkIn(swarm: string | undefined, { by }: Agent): boolean {
+    return swarm !== undefined || by === undefined || this.#tokens.get(by)?.swarm === undefined;
+  }
+
   #isIdleBackup({ role, group }: Agent): boolean {
     return role === 'backup' && group !== undefined && this.#registry.hasPrimary(group);
   }
@@ -278,7 +287,7 @@ class Workers {
       const asked = this.#demand.get(id);
       const isTaker = agent !== undefined && asked !== undefined && !this.#isIdleBackup(agent) && asked.types?.has(type) !== false;
       // `mayAssign` of version 1 counts them all.
-      if (isTaker || version < 2) takers.push(id);
+      if ((isTaker && this.#mayWorkIn(swarm, agent)) || version < 2) takers.push(id);
       if (takers.length > maxExcluded) break;
     }
     return takers;

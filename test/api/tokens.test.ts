@@ -140,6 +140,20 @@ describe('api: tokens', function () {
     expect(await ask('GET', '/v1/tasks/theirs', admin)).to.include({ state: 'dead' });
   });
 
+  it('of a swarm get no tasks that are of no swarm', async () => {
+    const [token, earlier] = [await create({ scopes: ['work'], swarm: 'red' }), await create({ id: 'earlier', scopes: ['work'] })];
+    const register = async (id: string, as: string): Promise<unknown> =>
+      Object(await ask('PUT', `/v1/agents/${id}`, as, { capabilities: [], swarms: ['red'] })).generation;
+    const [own, left] = [await register('red', token), await register('left', earlier)];
+    await ask('DELETE', '/v1/tokens/earlier', admin);
+    await ask('POST', '/v1/tasks', admin, [{ type: 'pay' }, { id: 'red', type: 'pay', swarm: 'red' }]);
+    const claim = (id: string, generation: unknown) =>
+      ask('POST', `/v1/agents/${id}/claims`, token, { generation, waitMs: 9000, types: ['pay'] });
+
+    expect(await claim('red', own)).to.have.nested.property('items[0].taskId', 'red');
+    expect(await claim('left', left), 'with the agent of a revoked token').to.include({ status: 403 });
+  });
+
   it('own the agents that they register, and are named in the history of tasks', async () => {
     const [token, other] = [await create({ id: 'one', scopes: ['read', 'submit', 'work'] }), await create({ scopes: ['work'] })];
     const claim = async (as: string, generation: unknown) => await ask('POST', '/v1/agents/owned/claims', as, { generation });

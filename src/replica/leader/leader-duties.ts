@@ -282,14 +282,14 @@ export class LeaderDuties {
 
   /** Assigns tasks until no open claim or no task is left. */
   #assign(
-    { registry, version }: ClusterState,
+    { registry, version, tokens }: ClusterState,
     tasks: Pick<ClusterState['tasks'], 'queue' | 'get'>,
     ts: number,
     nowMs: number,
     propose: (command: Command) => LogIndex | undefined,
   ): void {
     for (;;) {
-      const assignments = schedule({ version, registry, tasks }, this.#demand(nowMs), ts, this.#inFlight, maxAssignmentsPerCommand);
+      const assignments = schedule({ version, registry, tasks, tokens }, this.#demand(nowMs), ts, this.#inFlight, maxAssignmentsPerCommand);
       if (assignments.length === 0) return;
       const nodes = version < 2 ? {} : { nodes: this.#nodesFor(assignments, tasks, nowMs) };
       const index = propose({ op: 'AssignTasks', assignments, ...nodes });
