@@ -1,8 +1,10 @@
+import { hash } from 'node:crypto';
 import { failure, type Failure } from '../core/errors.ts';
-import type { Command } from '../state/commands.ts';
+import type { Command, CommandOf } from '../state/commands.ts';
 import { maxNameLength } from '../state/bounds.ts';
 import { changeRule, isOneChange } from '../state/commands/transact-keys.ts';
 import { subjectOf } from '../state/rights.ts';
+import { submissionOf } from '../state/submission.ts';
 import type { Caller } from './callers.ts';
 import { writeNeeds } from './needs.ts';
 
@@ -115,12 +117,22 @@ export function streamRefusal(command: Command, caller: Caller): Failure | undef
   const json = command.op === 'SubmitTask' ? command.payload : command.op === 'CompleteTask' ? command.result : undefined;
   if (json === undefined) return undefined;
   try {
-    parseJson(json);
-    return undefined;
+    const value = parseJson(json);
+    const isForged = command.op === 'SubmitTask' && isOfOneSwarm(caller) && command.digest !== digestOf(command, value);
+    return isForged ? refuse("the digest is not the SHA-256 of the task's fields and payload") : undefined;
   } catch (error) {
     return refuse(`the ${command.op === 'SubmitTask' ? 'payload' : 'result'} is not JSON: ${String(error)}`);
   }
 }
+
+/**
+ * With the id and digest of another swarm's next task, such a client would have that task answered as a repeat, and
+ * never run. Other clients may cancel any task anyway, so the node saves the time to check their digests.
+ */
+const isOfOneSwarm = (caller: Caller): boolean => caller.refusalOf('submit', () => ({ swarms: [undefined] })) !== undefined;
+
+const digestOf = ({ op: _op, task, digest: _digest, ...body }: CommandOf<'SubmitTask'>, payload: unknown): string =>
+  submissionOf(task, { ...body, payload }, (text) => hash('sha256', text)).digest;
 
 function tagsOf(command: Command): readonly string[] {
   if (command.op === 'SubmitTask') return [command.type, ...command.requires, ...(command.swarm === undefined ? [] : [command.swarm])];

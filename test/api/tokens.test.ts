@@ -5,6 +5,7 @@ import { Access, type Caller } from '../../src/api/callers.ts';
 import { streamNeeds, writeNeeds } from '../../src/api/needs.ts';
 import { checkRequest, failureOf } from '../../src/api/stream-requests.ts';
 import { streamRefusal } from '../../src/api/text.ts';
+import { submission } from '../../src/client/arguments.ts';
 import { createClient, type QuorateError } from '../../src/client/index.ts';
 import { taskId } from '../../src/core/ids.ts';
 import type { NodeService } from '../../src/node/service.ts';
@@ -152,6 +153,16 @@ describe('api: tokens', function () {
 
     expect(await claim('red', own)).to.have.nested.property('items[0].taskId', 'red');
     expect(await claim('left', left), 'with the agent of a revoked token').to.include({ status: 403 });
+  });
+
+  it("of a swarm can't pass their task off as that of another", async () => {
+    const access = new Access(node.node.service, { asksTokens: true, operatorToken: undefined });
+    const caller = await access.admit('token', await create({ scopes: ['submit'], swarm: 'red' }));
+    const own = submission({ type: 'x', swarm: 'red', payload: { b: 1, a: [2] } }, 'nightly');
+    const { digest } = Object(submission({ type: 'backup', swarm: 'blue' }, 'nightly'));
+
+    expect(streamRefusal(own, caller)).to.equal(undefined);
+    expect(streamRefusal({ ...own, digest } as Command, caller)?.detail).to.contain('digest');
   });
 
   it('own the agents that they register, and are named in the history of tasks', async () => {
