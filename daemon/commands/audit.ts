@@ -10,6 +10,7 @@ import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { alreadyExists } from '../cli/files.ts';
 import { type Http, pause } from '../cli/http.ts';
+import { fieldText } from '../cli/output.ts';
 import { openSession, printerOf } from '../cli/session.ts';
 import { readGenesis } from '../node/genesis.ts';
 
@@ -24,7 +25,8 @@ const entrySchema = z.object({
 });
 const headSchema = z.object({ node: z.string().transform(nodeId), index: z.int(), chain: bytes('hex'), signature: bytes('base64') });
 const firstLine = z.object({ clusterId: z.string(), after: z.object({ index: z.int(), chain: bytes('hex') }) });
-const partSchema = firstLine.extend({ entries: z.array(entrySchema), heads: z.array(headSchema) });
+const sessionsSchema = z.array(z.object({ id: z.int(), by: z.string() })).default([]);
+const partSchema = firstLine.extend({ entries: z.array(entrySchema), heads: z.array(headSchema), sessions: sessionsSchema });
 /** The same as text, for a file. */
 const indexed = z.looseObject({ index: z.int() });
 const rawSchema = z.object({ clusterId: z.string(), after: indexed, entries: z.array(indexed), heads: z.array(indexed) });
@@ -51,9 +53,9 @@ export function addAuditCommands(program: Command, context: Context): void {
     .option('--all', 'also what the leader does by itself, such as assigning tasks')
     .action(async (flags: { readonly from?: number; readonly follow?: boolean; readonly all?: boolean }, command: Command) => {
       const { http, printer } = openSession(command, context);
-      const withToken = tokenNamer();
+      const withTokens = tokenNamer();
       for await (const part of partsOf(http, flags.from ?? 0, flags.follow === true, context.interrupt))
-        for (const deed of partSchema.parse(part).entries.flatMap(deedsOf).map(withToken))
+        for (const deed of withTokens(partSchema.parse(part)))
           if (flags.all === true || deed.by !== 'leader' || deed.what === 'configuration') printer.event(deed, () => deedText(deed));
     });
   audit
@@ -99,18 +101,24 @@ async function* partsOf(http: Http, from: number, follows: boolean, interrupt: A
   }
 }
 
-/** Returns a function that names the token instead of a session, if it has seen the token open that session. */
-function tokenNamer(): (deed: Deed) => Deed {
+/**
+ * Returns a function that gives the deeds of a part. It names the token instead of a session, if the session is still
+ * open or it has seen the token open it.
+ */
+function tokenNamer(): (part: z.infer<typeof partSchema>) => readonly Deed[] {
   const tokens = new AgingMap<string, string>();
-  return (deed) => {
-    if (deed.what === 'OpenSession' && deed.by !== 'session 0') tokens.set(`session ${deed.index}`, deed.by);
-    if (tokens.size > maxSessions) tokens.delete(tokens.oldest ?? '');
-    return { ...deed, by: tokens.get(deed.by) ?? deed.by };
+  return ({ entries, sessions }) => {
+    const owners = new Map(sessions.map(({ id, by }) => [`session ${id}`, by]));
+    return entries.flatMap(deedsOf).map((deed) => {
+      if (deed.what === 'OpenSession' && deed.by !== 'session 0') tokens.set(`session ${deed.index}`, deed.by);
+      if (tokens.size > maxSessions) tokens.delete(tokens.oldest ?? '');
+      return { ...deed, by: tokens.get(deed.by) ?? owners.get(deed.by) ?? deed.by };
+    });
   };
 }
 
 function deedText({ index, at = '-', by, what, about }: Deed): string {
-  const told = Object.entries(about).map(([name, value]) => `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
+  const told = Object.entries(about).map(([name, value]) => fieldText(name, value));
   return [at, index, what, ...told, `by=${by}`].join('  ');
 }
 

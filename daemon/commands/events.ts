@@ -2,6 +2,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import * as z from 'zod';
 import { formerly, list, wholeNumber } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
+import { fieldText } from '../cli/output.ts';
 import { openSession, type Session } from '../cli/session.ts';
 
 const eventTypes = ['task', 'agent', 'key', 'member', 'partition', 'vote', 'decision', 'divergence'] as const;
@@ -59,8 +60,6 @@ async function printEvents(
 export function eventText(event: unknown): string {
   const { kind, index, ts, ...facts } = eventSchema.parse(event);
   const time = ts === undefined ? '-' : new Date(ts).toISOString();
-  const told = Object.entries(facts).flatMap(([name, value]) =>
-    value === null || value === undefined ? [] : `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`,
-  );
+  const told = Object.entries(facts).flatMap(([name, value]) => (value === null || value === undefined ? [] : fieldText(name, value)));
   return [time, index, kind, ...told].join('  ');
 }

@@ -273,6 +273,7 @@ export const auditAnswer = z.object({
   after: z.object({ index, chain }),
   entries: z.array(z.object({ index, term: z.int(), kind: text, count: z.int(), data: text.describe('base64'), chain })),
   heads: z.array(z.object({ node, index, chain, signature: text.describe('base64') })),
+  sessions: z.array(z.object({ id: index, by: text })).describe('the tokens of open sessions, unless there are no entries'),
 });
 export const writtenSecretAnswer = z.object({ name: text, version: index });
 export const secretsAnswer = listOf(

@@ -3,7 +3,7 @@ import type { Entry } from '../raft/messages.ts';
 import { nodeKeys } from '../replica/audit/log-head.ts';
 import type { ChainHead } from '../replica/audit/log-chain.ts';
 import { TrailCheck } from '../replica/audit/trail.ts';
-import { isLeadersCommand, type SessionCommand } from '../state/commands.ts';
+import { type CommandOf, isLeadersCommand, type SessionCommand } from '../state/commands.ts';
 import { Flaw } from '../state/field.ts';
 import { newestVersion } from '../state/versions.ts';
 import { decodeEntry } from '../wire/commands.ts';
@@ -24,7 +24,7 @@ export interface Deed {
 }
 
 /** Fields that say what a command is about. The others may be long or confidential. */
-const subjects = ['id', 'key', 'name', 'task', 'agent', 'node', 'nodeId', 'type', 'swarm', 'version', 'reason', 'scopes', 'token'];
+const subjects = ['id', 'key', 'keys', 'name', 'task', 'agent', 'node', 'nodeId', 'type', 'swarm', 'version', 'reason', 'scopes', 'token'];
 
 /** The commands of an entry, and who gave them. */
 export function deedsOf({ index, count, kind, data }: Entry): readonly Deed[] {
@@ -40,10 +40,13 @@ export function deedsOf({ index, count, kind, data }: Entry): readonly Deed[] {
     const place = { index: index - count + 1 + i, at: timeOf(ts) };
     if (each instanceof Flaw) return { ...place, by: 'unknown', what: 'malformed', about: {} };
     const { command, session, by }: SessionCommand & { readonly by?: string | undefined } = each;
-    const fields = 'member' in command ? command.member : command;
+    const fields = 'member' in command ? command.member : command.op === 'TransactKeys' ? { keys: changedKeys(command) } : command;
     const about = Object.fromEntries(Object.entries(fields).filter(([name, value]) => subjects.includes(name) && value !== undefined));
     return { ...place, by: by ?? (isLeadersCommand(command, newestVersion) ? 'leader' : `session ${session}`), what: command.op, about };
   });
 }
+
+const changedKeys = ({ changes }: CommandOf<'TransactKeys'>): readonly string[] =>
+  changes.filter((change) => change.value !== undefined || change.delete).map(({ key }) => key);
 
 const timeOf = (ts: number | undefined): string | undefined => (ts === undefined ? undefined : new Date(ts).toISOString());

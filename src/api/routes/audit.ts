@@ -22,6 +22,7 @@ export const auditRoutes = (node: NodeService): Route[] => [
           after: { index: after.index, chain: toHex(after.chain) },
           entries: entries.map(({ data, chain, ...entry }) => ({ ...entry, data: base64(data), chain: toHex(chain) })),
           heads: heads.map((head) => ({ ...head, chain: toHex(head.chain), signature: base64(head.signature) })),
+          sessions: entries.length === 0 ? [] : [...node.state().sessions].flatMap(({ id, by }) => (by === undefined ? [] : { id, by })),
         },
       };
     },
