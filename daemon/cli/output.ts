@@ -24,7 +24,7 @@ export const visible = (text: string, kept = '', hasColours = false): string =>
 const escaped = (text: string): string =>
   text.replaceAll(/[^\x20-\x7e]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
-/** Formats `name=value`. Quotes a value that could pass for further fields or lines: clients choose keys and subjects. */
+/** Formats `name=value`. Quotes a value that could pass for further fields or lines: clients choose keys. */
 export const fieldText = (name: string, value: unknown): string =>
   `${name}=${typeof value === 'string' && !/[\p{Cc}"=]| {2}/u.test(value) ? value : JSON.stringify(value)}`;
 

@@ -21,9 +21,9 @@ const lastingMs = 30_000;
 const isSame = (a: HostPort, b: HostPort | undefined): boolean => a.host === b?.host && a.port === b.port;
 
 /**
- * Where to dial each member. Any voter can write a false address into the log, also that of a relay, at which the member
- * proves itself. So until a link lasts, dials take turns among the last proved address, the told one and the first
- * proved one. Nothing in the log changes their order.
+ * Where to dial each member. Any voter can write a false address into the log, also that of a relay, at which the
+ * member proves itself. So until a link lasts, dials take turns among the last proved address, the told one and the
+ * first proved one. Nothing in the log changes their order.
  */
 export class PeerAddresses<Member extends HostPort> {
   readonly #told = new Map<NodeId, Member>();

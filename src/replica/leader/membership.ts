@@ -211,7 +211,7 @@ export class Membership {
     const isDue = epochs.lost.length > 0 && epochs.current === guard?.current.epoch;
     const renewal = guard?.renewal;
     if (renewal === undefined) return;
-    // Those that are still being repaired would miss the beginning. But a liar must not keep an approval from being void.
+    // Those that are still being repaired would miss the beginning. But no liar may hold up a voiding so.
     const mayAsk = (isDue && !raft.configuration.voters.some((node) => this.#isRejoining(node))) || this.#isStuck(nowMs);
     // An approved change must be made in any case: until then the members approve no other, not even an eviction.
     const context = approvalOf?.(renewal, mayAsk);
