@@ -48,7 +48,7 @@ describe('daemon: the text that people see of a vote', () => {
       'means   adds the voter node-9 (x), removes the voter node-1 (a); after that the cluster tolerates no liar',
     );
     expect(shown({ kind: 'membership', payload: '{"added":[],"removed":[]}' })).to.include(
-      'means   the members stay; those that lost their disks vote again',
+      "means   the members stay; those that lost their disks vote again, and an approved change that isn't made yet is void",
     );
     expect(shown({ kind: 'evict', payload: '{}' })).to.include('means   nothing: this is not a change of the members');
     expect(shown({ ...unlock, payload: '{"version":8,"forMs":5000}' })).to.include(
