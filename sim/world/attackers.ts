@@ -29,8 +29,8 @@ const reactionUs = 50;
 /**
  * Dishonest members. Their nodes work like all others, and besides send the lies and floods of `sim/attacks`, frames
  * of other nodes as their own, damaged frames, and rubbish. They try to spoil each election that they see.
- * None of it may have a lasting effect, so all invariants hold. In a world with certificates they also change
- * the frames of their own nodes (`sim/guarded/court.ts`).
+ * None of it may have a lasting effect, so all invariants hold. In a world with certificates they also change the
+ * frames of their own nodes (`sim/guarded/court.ts`).
  *
  * They don't lie about what they have stored or promised: Raft relies on that, and only certificates help
  * (docs/byzantine.md).

@@ -192,7 +192,7 @@ export class Opinions {
 
   /**
    * The approved change that a person makes void by approving this vote, if it is a renewal. It must only add a learner
-   * to the voters. Quorums with and without that node share an honest member, so the two successors never both decide
+   * to the voters. Quorums with and without that node share an honest member, so the two successors never both certify
    * (docs/decisions/0023).
    */
   #voidedBy({ proposal: { proposal } }: Instance): string | undefined {
