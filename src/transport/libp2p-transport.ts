@@ -112,6 +112,8 @@ export class PeerTransport {
   #muteTo: ReadonlySet<NodeId> = new Set();
   /** Peers with a `redial` in progress. */
   readonly #redialling = new Set<NodeId>();
+  /** The links that wait for a dial, and would take a connection of the peer instead. */
+  readonly #waiting = new Map<NodeId, (connection: Connection) => void>();
   #direct: DirectConnections | undefined;
   #firstLink: Promise<void> | undefined;
   #node: Libp2p | undefined;
@@ -183,8 +185,8 @@ export class PeerTransport {
   }
 
   /**
-   * Replaces the members. Closes the links to former members and keeps the others. A changed address is used from the
-   * next dial on.
+   * Replaces the members. Closes the links to former members and keeps the others. A changed address is dialled in turn
+   * with those at which the member was reached.
    */
   setMembers(members: readonly TransportMember[]): void {
     if (this.#stopped !== undefined) return;
@@ -310,7 +312,7 @@ export class PeerTransport {
   async #open(peer: NodeId, stopped: AbortSignal): Promise<Stream> {
     this.#checkUnimpaired(peer);
     const signal = AbortSignal.any([stopped, AbortSignal.timeout(openTimeoutMs)]);
-    const connection = this.#newest(peer) ?? (await this.#dial(peer, signal));
+    const connection = this.#newest(peer) ?? (await this.#nextConnection(peer, signal));
     try {
       const stream = await connection.newStream(this.#protocols, { signal });
       await (this.#firstLink ??= this.#init.beforeFirstLink?.());
@@ -319,6 +321,12 @@ export class PeerTransport {
       connection.abort(new Error('no stream could be opened on the connection'));
       throw error;
     }
+  }
+
+  /** The peer may connect first: a dial at an address that it has left can take its whole time. */
+  async #nextConnection(peer: NodeId, signal: AbortSignal): Promise<Connection> {
+    const inbound = new Promise<Connection>((resolve) => this.#waiting.set(peer, resolve));
+    return await Promise.race([this.#dial(peer, signal), inbound]).finally(() => this.#waiting.delete(peer));
   }
 
   async #dial(peer: NodeId, signal: AbortSignal): Promise<Connection> {
@@ -375,6 +383,7 @@ export class PeerTransport {
       return;
     }
     for (const old of this.#connections(peer).slice(0, -maxConnectionsPerMember)) old.abort(new Error('too many connections'));
+    if (connection.direction === 'inbound') this.#waiting.get(peer)?.(connection);
     link.hurry();
   }
 

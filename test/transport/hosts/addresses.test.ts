@@ -79,6 +79,20 @@ describe('The addresses of members', () => {
     await eventually(() => allLinked([a, b]), 'the link is back', 5000);
   });
 
+  it('delay no link to a node that has moved, if its old host is silent', async () => {
+    const [a, b] = await pair();
+    await b.transport.stop();
+    const member = { ...b.member, port: await freePort() };
+    a.transport.setMembers([member]);
+    const silent = createServer().listen(b.member.port, b.member.host);
+    const [dial] = (await once(silent, 'connection')) as [Socket];
+    silent.close();
+
+    const moved = await cluster.start({ ...b, member }, [a.member]);
+
+    await eventually(() => allLinked([a, moved]), 'the link is back', 2000).finally(() => dial.destroy());
+  });
+
   it('lead a direct connection to a node that has moved and has dialled first', async () => {
     const [a, b] = await pair();
     await b.transport.stop();
