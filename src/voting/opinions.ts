@@ -165,7 +165,9 @@ export class Opinions {
     if (instance.choice === undefined && this.#isBarred(instance, choice, this.#voidedBy(instance)))
       return refuse(
         'wrong_state',
-        'this node approved another change of the members in this epoch; make that one, or wait until its vote has failed',
+        this.#approvedAddition() === undefined
+          ? 'this node approved another change of the members in this epoch; make that one, or wait until its vote has failed'
+          : 'the members have approved a learner as a voter; promote it, or void the approval: `quorate member remove` of that learner says how',
       );
     const obstacle = instance.choice === undefined ? this.#obstacleTo(instance, choice) : undefined;
     if (obstacle !== undefined) return done({ ok: false, failure: obstacle });
@@ -196,7 +198,11 @@ export class Opinions {
    * (docs/decisions/0023).
    */
   #voidedBy({ proposal: { proposal } }: Instance): string | undefined {
-    if (changeKey(proposal) !== this.#renewal) return undefined;
+    return changeKey(proposal) === this.#renewal ? this.#approvedAddition() : undefined;
+  }
+
+  /** The `changeKey` of this epoch's approved change, if it only adds a learner to the voters. */
+  #approvedAddition(): string | undefined {
     const { trust, certificates, learners } = this.#parts;
     const { hashes, configuration } = trust;
     const voters = configuration.members.map(({ nodeId }) => nodeId);

@@ -431,6 +431,13 @@ describe('A renewal of the epoch', () => {
       expect(stateOf(network, changeTo(network.node(0).configuration, voters))).to.equal('approved');
     });
 
+    it('is named to those who want a further change instead of the new voter', () => {
+      const { network } = approved(adding(5));
+      const id = network.begin(0, asked(changeTo(founding.configuration, [...voters.slice(1), ...newcomers.slice(0, 1)])));
+
+      expect(network.cast(0, id, 'approve').failure?.detail).to.include('void the approval');
+    });
+
     it('makes no replacement of a voter void: both successors could have a quorum', () => {
       const { network, id } = approved(changeTo(founding.configuration, [...voters.slice(1), ...newcomers.slice(0, 1)]));
 
