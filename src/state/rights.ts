@@ -63,8 +63,11 @@ export function refusalBeyond(
     if (owner !== id && tokens.get(owner) !== undefined)
       return failure('forbidden', `agent ${name} was registered with token ${owner}; register it again to take it over`);
     // The scheduler knows only the token that registered the agent, and would give it tasks of no swarm.
-    if (swarm !== undefined && agent !== undefined && about.isNew !== true && agent.by !== id)
-      return failure('forbidden', `agent ${name} was not registered with token ${id}; register it again to take it over`);
+    if (swarm !== undefined && agent !== undefined && about.isNew !== true && agent.by !== id) {
+      // Its node did not ask for tokens yet. With this code, a worker registers again by itself.
+      const code = agent.by === undefined ? 'stale_generation' : 'forbidden';
+      return failure(code, `agent ${name} was not registered with token ${id}; register it again to take it over`);
+    }
   }
   const task = about.task === undefined ? undefined : tasks.get(about.task);
   const swarms = [...(about.swarms ?? []), ...(task === undefined ? [] : [task.swarm])];

@@ -155,6 +155,17 @@ describe('api: tokens', function () {
     expect(await claim('left', left), 'with the agent of a revoked token').to.include({ status: 403 });
   });
 
+  it('of a swarm have an agent register again that a node has taken without asking for tokens', async () => {
+    const token = await create({ scopes: ['work'], swarm: 'red' });
+    const open = await node.serve({ asksTokens: false });
+    const client = createClient({ endpoints: [`http://127.0.0.1:${open.port}`], token });
+    const { generation } = await client.agents.register({ id: 'open', capabilities: [], swarms: ['red'] });
+    client.close();
+    await open.stop();
+
+    expect(await ask('POST', '/v1/agents/open/claims', token, { generation })).to.include({ status: 409, code: 'stale_generation' });
+  });
+
   it("of a swarm can't pass their task off as that of another", async () => {
     const access = new Access(node.node.service, { asksTokens: true, operatorToken: undefined });
     const caller = await access.admit('token', await create({ scopes: ['submit'], swarm: 'red' }));
