@@ -20,9 +20,12 @@ export function submission(task: TaskSubmission, made: string): Command {
   const payload: unknown = JSON.parse(jsonOf('payload', task.payload, maxPayloadLength));
   checkFields('task', task, taskFields);
   // One by one, because spreads would take longer than all the rest.
-  const { id, type, swarm, deadlineMs, requires = taskDefaults.requires, priority = taskDefaults.priority } = task;
+  const { id, type, requires = taskDefaults.requires, priority = taskDefaults.priority } = task;
   const { maxAttempts = taskDefaults.maxAttempts, leaseMs = taskDefaults.leaseMs } = task;
-  const { delayMs = taskDefaults.delayMs, backoff = taskDefaults.backoff } = task;
+  const { delayMs = taskDefaults.delayMs } = task;
+  // A node may check the digest, so it covers only what is sent: no null, and no other fields of the backoff.
+  const { baseMs, factor, maxMs } = task.backoff ?? taskDefaults.backoff;
+  const [backoff, swarm, deadlineMs] = [{ baseMs, factor, maxMs }, task.swarm ?? undefined, task.deadlineMs ?? undefined];
   const body = { backoff, deadlineMs, delayMs, leaseMs, maxAttempts, payload, priority, requires, swarm, type };
   return submissionOf(taskNamed(id ?? made), body, sha256);
 }

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { expect } from 'chai';
 import { taskBody } from '../../src/api/schemas.ts';
+import { submission } from '../../src/client/arguments.ts';
 import type { TaskSubmission } from '../../src/client/types.ts';
 import { agentId, taskId } from '../../src/core/ids.ts';
 import { submissionOf } from '../../src/state/submission.ts';
@@ -39,6 +40,15 @@ describe('client: a submission that is repeated over HTTP', () => {
       client.close();
     });
   }
+});
+
+describe("client: a submission's digest", () => {
+  it('covers only what is sent, because a node may check it', () => {
+    const backoff = { baseMs: 1, factor: 3, maxMs: 9 };
+    const untyped = { type: 't', swarm: null, deadlineMs: null, backoff: { ...backoff, jitter: true } } as unknown as TaskSubmission;
+
+    expect(submission(untyped, 'one')).to.deep.equal(submission({ type: 't', backoff }, 'one'));
+  });
 });
 
 describe('client: an idempotency key', () => {
