@@ -30,8 +30,8 @@ const maxRetryMs = 2000;
 const earlierClaimWaitMs = 30_000;
 /** How long a new connection has to answer what the last one did not, for all workers of the client. */
 const answerMs = 1000;
-/** Shortest interval at which an idle worker sends no extra heartbeats. It is suspect a quarter of it later. */
-const minRestMs = 4000;
+/** Shortest interval at which an idle worker sends no extra heartbeats. It has to pass two silent nodes within it. */
+const minRestMs = 5000;
 /** How long handlers have to end when the worker stops. */
 const graceMs = 2500;
 /** How long a stopping worker tries to have its drain logged. */
@@ -64,6 +64,7 @@ export class Worker {
   #heardMs = Infinity;
   /** The last heartbeat said that the worker has no task, and was accepted. */
   #isResting = false;
+  #hasSkipped = false;
   #isClaiming = false;
   #claimWaitMs = maxClaimWaitMs;
   /** Each ends a wait for a free slot, or for the end of all tasks. */
@@ -269,10 +270,13 @@ export class Worker {
     const isJudge = this.#agent.capabilities.some((name) => name.startsWith('opinion:'));
     const maySkip = this.#isResting && this.#isClaiming && !isJudge && this.#runner.size === 0 && this.#heartbeatMs >= minRestMs;
     this.#isResting = false;
-    if (!maySkip) void this.#beat();
+    if (!maySkip) void this.#beat(this.#hasSkipped);
+    this.#hasSkipped = maySkip;
   }
 
-  async #beat(): Promise<void> {
+  /** `isLate`: only one interval of the time to live is left, so a failure must leave time to reach another node. */
+  async #beat(isLate = false): Promise<void> {
+    const timeoutMs = this.#heartbeatMs - (isLate ? answerMs : 0);
     const { id, concurrency = 1 } = this.#agent;
     const { busy, size } = this.#runner;
     this.#runner.reportStuck();
@@ -280,13 +284,15 @@ export class Worker {
     const report = { status, load: busy / concurrency } as const;
     const generation = this.#generation;
     try {
-      const { commands } = await this.#client.agents.heartbeat(id, generation, report, { timeoutMs: this.#heartbeatMs });
+      const { commands } = await this.#client.agents.heartbeat(id, generation, report, { timeoutMs });
       if (this.#heardMs === Infinity) this.#onHeard();
       this.#heardMs = this.#surroundings.now();
       this.#isResting = size === 0;
       this.#runner.check(commands.flatMap((command) => (command.type === 'cancel' ? [command.taskId] : [])));
       if (commands.length > 0) this.#onCommands(commands);
     } catch (error) {
+      // A frozen node accepts a connection, and its handshake would time out too late.
+      if (isLate && failedWith(error, 'unavailable')) this.#client.reconnect(answerMs);
       const replaced = this.#handlers.size === 0 ? this.#replacedBy(error) : undefined;
       if (isTemporary(error)) this.#onUnheard(error);
       else if (!isForgotten(error) || replaced !== undefined) this.#onError(replaced ?? error);

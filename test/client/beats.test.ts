@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { VirtualSocket } from '../../sim/clients/virtual-socket.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { createWorker } from '../../src/client/worker.ts';
 import { MemoryCluster } from './memory-cluster.ts';
@@ -27,6 +28,20 @@ describe("client: a worker's heartbeats", () => {
 
     expect(idle).to.be.closeTo(20, 1);
     expect(beats() - idle).to.be.closeTo(40, 1);
+  });
+
+  it('reach the third node within its time to live if two freeze while it is idle', async () => {
+    const worker = createWorker({ client, agent: { id: 'w', capabilities: [], ttlMs: 10_000 } });
+    await cluster.outcome(worker.onTask('t', () => Promise.resolve()).start());
+    while (beats() < 3) await cluster.run(10);
+
+    for (const node of cluster.nodes.slice(0, 1)) node.isSilent = true;
+    const connect = cluster.connect.bind(cluster);
+    const never = (): undefined => undefined;
+    cluster.connect = (url) => (url.includes('n2') ? VirtualSocket.connect(never, never) : connect(url));
+    await cluster.run(9500);
+
+    expect(cluster.nodes[2]?.asked).to.include('beat');
   });
 
   it('are four while it judges: a vote may end within two of them', async () => {
