@@ -14,8 +14,8 @@ const agentBytes = 64;
 /**
  * Heartbeats that report nothing new, which are nearly all of them. Their node answers them from its own state and
  * reports the agents to the leader, all of a turn in one frame. The leader passes that on to the other members. So an
- * idle agent costs neither a question to the leader nor gossip. A lost frame does no harm, because an agent sends
- * several heartbeats in its time to live.
+ * idle agent costs neither a question to the leader nor gossip. A lost frame rarely does harm, because an agent
+ * sends several heartbeats in its time to live, or a claim.
  */
 export class Pulse {
   readonly #context: Context;
