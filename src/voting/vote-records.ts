@@ -349,4 +349,10 @@ export class Renewals {
     if (renewal === undefined) return id;
     return renewal.next === undefined ? 'void' : this.latest(renewal.next);
   }
+
+  /** The vote, and all that continue it. */
+  chain(id: ProposalId): readonly ProposalId[] {
+    const next = this.#renewals.get(id)?.next;
+    return next === undefined ? [id] : [id, ...this.chain(next)];
+  }
 }

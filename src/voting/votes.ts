@@ -310,8 +310,9 @@ export class Voting {
   /** The vote with this id. If the vote's epoch ended, it is the vote that continues it. */
   #named(id: string): VoteName | undefined {
     const name = parseVoteName(id);
-    if (name === undefined || this.#certificates.has(name.proposal)) return name;
-    const latest = this.#renewals.latest(name.proposal);
+    if (name === undefined) return undefined;
+    const decided = this.#renewals.chain(name.proposal).find((each) => this.#certificates.has(each));
+    const latest = decided ?? this.#renewals.latest(name.proposal);
     return latest === 'void' ? name : { ...name, proposal: latest };
   }
 
@@ -326,12 +327,17 @@ export class Voting {
     return this.#configurationOf(epoch) ?? this.configuration;
   }
 
-  /** Asks the other members for a vote that is unknown here. It may have been decided while this node was down. */
+  /**
+   * Asks the other members for a vote that is unknown here. It may have been decided while this node was down, or just
+   * before its epoch ended: then no vote continues it.
+   */
   seek(id: string): void {
-    const proposal = this.#named(id)?.proposal;
-    if (proposal === undefined || this.#certificates.has(proposal) || this.#open.has(proposal)) return;
-    this.#certificates.seek(proposal);
-    this.#links.pushToAll({ type: 'get', digest: proposal });
+    const [first, named] = [parseVoteName(id)?.proposal, this.#named(id)?.proposal];
+    if (first === undefined || named === undefined || this.#certificates.has(named) || this.#open.has(named)) return;
+    for (const proposal of this.#renewals.chain(first)) {
+      this.#certificates.seek(proposal);
+      this.#links.pushToAll({ type: 'get', digest: proposal });
+    }
     this.#deferTurn();
   }
 

@@ -24,6 +24,21 @@ describe('node: votes that their epoch left undecided', () => {
     expect(network.view(3, id)?.certificate?.attestation.epoch).to.equal(1);
   });
 
+  it('are found by a member that missed their decision just before the end, although no vote continues them', () => {
+    const network = new VoteNetwork(5);
+    const id = network.begin(0);
+    network.cutOff(3);
+    network.castAll([0, 1, 2, 4], id, 'approve');
+    network.enter([4]);
+    network.heal();
+    network.pass(1000);
+
+    network.votes(3).seek(id);
+    network.pass(1000);
+
+    expect(network.view(3, id)).to.include({ id, outcome: 'approve' });
+  });
+
   it('are approved again by the policies, with their payloads', () => {
     const network = new VoteNetwork(5);
     const payload = new Uint8Array(10_000).fill(7);
