@@ -192,9 +192,8 @@ export class Leadership {
     // The follower has the snapshot, but the log was compacted beyond it meanwhile. Send the next one at once (openraft
     // afd6508b).
     else if (progress.chunks !== undefined && progress.match >= progress.chunks.snapshot.index) progress.becomeProbe();
-    if (!isNews) return;
-    this.#maybeCommit();
-    if (from === this.#transferee && progress.match === this.#log.lastIndex) this.#sendTimeoutNow(from);
+    if (isNews) this.#maybeCommit();
+    if (isNews || isDone) this.#continueTransfer(from, progress);
   }
 
   /**
@@ -320,6 +319,7 @@ export class Leadership {
     this.#lease.onAck(from, context, leaseMs);
     this.#rounds.onAck(from, context);
     this.#answerReads();
+    this.#continueTransfer(from, progress);
   }
 
   /**
@@ -426,8 +426,16 @@ export class Leadership {
     // A repeated request must not extend the timeout, because proposals are rejected until then.
     if (to !== this.#transferee) this.#transferElapsed = 0;
     this.#transferee = to;
-    if (progress.match === this.#log.lastIndex) this.#sendTimeoutNow(to);
+    this.#continueTransfer(to, progress);
     return true;
+  }
+
+  /**
+   * Asks the target to campaign once it has the whole log, and again after each heartbeat, because the message may be
+   * lost. A target in `probe` must answer first: after a restart it may know no leader yet, or be unable to send.
+   */
+  #continueTransfer(id: NodeId, { state, match }: Progress): void {
+    if (id === this.#transferee && state === 'replicate' && match === this.#log.lastIndex) this.#sendTimeoutNow(id);
   }
 
   /**

@@ -300,6 +300,29 @@ describe('raft: leadership transfer (thesis §3.10)', () => {
     expect(leader.role).to.equal('follower');
   });
 
+  it('asks again if the request is lost', () => {
+    const network = new Network(three, { preVote: true, checkQuorum: true });
+    const leader = network.elect(n1);
+    leader.transferLeadership(n2);
+    drain(leader);
+
+    network.tick(electionTicks - 1);
+
+    expect(network.at(n2).role).to.equal('leader');
+  });
+
+  it('asks a node whose connection was lost only after it has answered, because it may be unable to campaign', () => {
+    const network = new Network(three, { preVote: true, checkQuorum: true });
+    const leader = network.elect(n1);
+    leader.reportUnreachable(n2);
+
+    leader.transferLeadership(n2);
+
+    expect(ofType(drain(leader), 'TimeoutNow')).to.deep.equal([]);
+    network.tick(electionTicks - 1);
+    expect(network.at(n2).role).to.equal('leader');
+  });
+
   it('is cancelled after an election timeout', () => {
     const network = new Network(three);
     const leader = network.elect(n1);

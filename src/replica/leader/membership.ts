@@ -53,12 +53,11 @@ export class Membership {
   /** The last patrol, and the first one after the last pause of this process. */
   #patrolledMs = 0;
   #resumedMs = -Infinity;
-  /**
-   * Changes that lack reachable members. They are checked again, because a new leader may not have heard from all
-   * members yet.
-   */
-  #unheard: { readonly change: ConfigurationChange; readonly respond: Respond; readonly patrols: number }[] = [];
+  /** Changes for the next patrol: a new leader may not have heard from all members yet, or a transfer is under way. */
+  #postponed: { readonly change: ConfigurationChange; readonly respond: Respond; readonly patrols: number }[] = [];
   #transfer: PendingTransfer | undefined;
+  /** When a transfer last timed out. */
+  #notTakenMs = -Infinity;
   /** Nodes that want another leader, until this one has led for a while. */
   readonly #wishes = new Map<NodeId, { readonly question: QuestionOf<'transfer'>; readonly respond: Respond }>();
   /** When this node last handed over because another one asked. */
@@ -104,7 +103,7 @@ export class Membership {
 
   /** Leadership is over. Clients retry with the next leader. */
   end(): void {
-    this.#unheard = [];
+    this.#postponed = [];
     this.#wishes.clear();
     this.#change = undefined;
     this.#transfer = undefined;
@@ -156,7 +155,7 @@ export class Membership {
     const { raft } = this.#context;
     if (this.#wasPaused(nowMs)) this.#resumedMs = nowMs;
     this.#patrolledMs = nowMs;
-    for (const { change, respond, patrols } of this.#unheard.splice(0)) this.#answerChange(change, nowMs, respond, patrols + 1);
+    for (const { change, respond, patrols } of this.#postponed.splice(0)) this.#answerChange(change, nowMs, respond, patrols + 1);
     for (const [asker, { question, respond }] of this.#isYoung(nowMs) ? [] : this.#wishes) {
       this.#wishes.delete(asker);
       this.#answerTransfer(asker, question, nowMs, respond);
@@ -164,6 +163,7 @@ export class Membership {
     if (this.#transfer !== undefined && nowMs >= this.#transfer.deadlineMs) {
       const { to, respond } = this.#transfer;
       this.#transfer = undefined;
+      this.#notTakenMs = nowMs;
       respond(refused('timeout', `node ${to} did not take over in time; this node is still the leader`));
     }
     this.#noteStrangers(table, nowMs);
@@ -239,24 +239,20 @@ export class Membership {
     // Members may have lost their disks during a pause, and say so in their next answers. If the disk is slow, each
     // patrol seems to follow a pause.
     const mayKnowMore = patrols < enoughPatrols && (this.#wasPaused(nowMs) || nowMs - this.#resumedMs < 3 * this.#context.heartbeatMs);
-    if (mayKnowMore && this.#unheard.length < maxWaiting) {
-      this.#unheard.push({ change, respond, patrols });
-      return undefined;
-    }
+    const postpone = (): void => {
+      if (this.#postponed.length < maxWaiting) this.#postponed.push({ change, respond, patrols });
+      else respond(refused('change_pending', 'too many membership changes are waiting; try again later'));
+    };
+    if (mayKnowMore) return postpone();
     const wrong = this.#refusal(change, nowMs);
-    if (wrong !== undefined) {
-      const isYoung = nowMs - this.#beganMs < this.#context.electionTimeoutMs;
-      if (wrong.code === 'would_lose_quorum' && isYoung && this.#unheard.length < maxWaiting)
-        this.#unheard.push({ change, respond, patrols });
-      else respond({ kind: 'failure', failure: wrong });
-      return undefined;
-    }
-    const forbidden = this.#forbids(change);
+    if (wrong?.code === 'would_lose_quorum' && nowMs - this.#beganMs < this.#context.electionTimeoutMs) return postpone();
+    const forbidden = wrong ?? this.#forbids(change);
     if (forbidden !== undefined) return respond({ kind: 'failure', failure: forbidden });
     const successor = this.#successor(change, nowMs);
-    if (successor !== undefined) return this.#handOver(successor, nowMs, respond);
+    if (successor !== undefined) return this.#handOver(successor, nowMs, postpone);
     const proposed = raft.proposeConfigChange(change);
     if (proposed.ok) this.#change = { change: text, index: proposed.index, waiting: [respond] };
+    else if (proposed.refused === 'transferring') postpone();
     else if (proposed.refused === 'invalid-change')
       respond(refused('invalid_argument', proposed.reason ?? 'the change is not valid for the current members'));
     else if (proposed.refused !== 'not-leader') respond(refused('change_pending', `the change can't be made now: ${proposed.refused}`));
@@ -400,10 +396,11 @@ export class Membership {
   /**
    * Chooses the node that should make a change which removes this leader as a voter. Otherwise the cluster would have
    * no leader until an election timeout has passed. Handing over first costs only a round trip (thesis §4.2.2 allows
-   * either).
+   * either). If a transfer has just failed, this leader makes the change itself.
    */
   #successor(change: ConfigurationChange, nowMs: number): NodeId | undefined {
-    const { raft } = this.#context;
+    const { raft, electionTimeoutMs } = this.#context;
+    if (nowMs - this.#notTakenMs < 2 * electionTimeoutMs) return undefined;
     const next = changeConfiguration(raft.configuration, change);
     if (!next.ok || next.configuration.voters.includes(raft.id)) return undefined;
     return this.#mostUpToDate(

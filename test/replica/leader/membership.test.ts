@@ -153,6 +153,18 @@ describe('node: changes of the members', () => {
     expect(cluster.replica(cluster.leader()).raft.configuration.voters).to.have.length(2);
   });
 
+  it('a leader removes itself if its successor does not take over', () => {
+    const cluster = new Cluster(5, 5);
+    const leader = cluster.leader();
+    cluster.world.trouble(Infinity);
+    cluster.world.machine(cluster.follower()).pause();
+
+    const answer = cluster.change(leader, change({ type: 'remove', node: nodeId(`n${leader + 1}`) }));
+
+    expect(answer).to.deep.include({ ok: true });
+    expect(cluster.replica(cluster.leader()).raft.configuration.voters).to.have.length(4);
+  });
+
   it('a follower learns its removal from its own log', () => {
     const cluster = new Cluster(3, 3);
     const removed = cluster.follower();
