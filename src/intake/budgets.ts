@@ -8,7 +8,7 @@ export const prices = {
   /** To receive a frame, and each KiB of it. */
   frame: 10,
   kibibyte: 1,
-  /** A KiB of small values instead, such as numbers and the ids of nodes. */
+  /** A KiB of small values instead, such as numbers, the ids of nodes and the items of a proposal. */
   listedKibibyte: 20,
   /** To decode a value of msgpack. A frame can have one in each byte. */
   value: 0.15,
@@ -106,9 +106,13 @@ export class Budgets<Sender> {
     return true;
   }
 
-  /** Charges the sender that is being served only if it can pay. Returns false if it can't. */
+  /**
+   * Charges the sender that is being served only if it can pay; otherwise returns false. A large price must leave a
+   * reserve: a liar can make an honest member ask for large answers, and that member's other frames must get through.
+   */
   afford(price: number): boolean {
-    if (this.#payer !== undefined && this.#payer.left < price) return false;
+    const reserve = Math.min(4 * price, this.#perSecond / 2);
+    if (this.#payer !== undefined && this.#payer.left < price + reserve) return false;
     this.charge(price);
     return true;
   }

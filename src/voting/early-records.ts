@@ -1,6 +1,7 @@
 import type { MemberIndex } from '../byzantine/epoch.ts';
 import type { ProposalId } from '../byzantine/proposal.ts';
 import { encodeRecord, type FrameRecord } from '../byzantine/channel/records.ts';
+import { defined } from '../core/assert.ts';
 
 /**
  * The most bytes of records that are kept. Each member has an equal share, so that a flood from one displaces no
@@ -12,6 +13,8 @@ const recordBytes = 2048;
 /** How long records wait for their proposal, and how often it is requested. */
 const earlyMs = 5000;
 const askEveryMs = 200;
+/** The pause after a proposal that there was no room for. */
+const noRoomMs = 1000;
 
 /** A record that belongs to one vote. */
 export type VoteWord = Exclude<FrameRecord, { readonly type: 'proposal' | 'certificate' | 'get' | 'blob' | 'policy' }>;
@@ -19,7 +22,8 @@ export type VoteWord = Exclude<FrameRecord, { readonly type: 'proposal' | 'certi
 interface Early {
   readonly records: { readonly from: MemberIndex; readonly record: VoteWord; readonly bytes: number }[];
   readonly sinceMs: number;
-  askedMs: number;
+  dueMs: number;
+  timesAsked: number;
 }
 
 /**
@@ -45,7 +49,8 @@ export class EarlyRecords {
     if (held > maxEarlyBytes / this.#bytes.length) return;
     this.#bytes[from] = held;
     const waiting = this.#votes.get(id);
-    if (waiting === undefined) this.#votes.set(id, { records: [{ from, record, bytes }], sinceMs: nowMs, askedMs: nowMs });
+    if (waiting === undefined)
+      this.#votes.set(id, { records: [{ from, record, bytes }], sinceMs: nowMs, dueMs: nowMs + askEveryMs, timesAsked: 0 });
     else waiting.records.push({ from, record, bytes });
   }
 
@@ -57,13 +62,23 @@ export class EarlyRecords {
     return early.records;
   }
 
-  /** Asks the senders of early records for the proposal, and drops records that have waited too long. */
-  tick(nowMs: number, ask: (members: ReadonlySet<MemberIndex>, id: ProposalId) => void): void {
+  /** The proposal has arrived, but its proposer has too many open votes here. */
+  postpone(id: ProposalId, nowMs: number): void {
+    const early = this.#votes.get(id);
+    if (early !== undefined) early.dueMs = nowMs + noRoomMs;
+  }
+
+  /**
+   * Asks the senders of early records for the proposal, and drops records that have waited too long. It asks one sender
+   * at a time, because a proposal may be large.
+   */
+  tick(nowMs: number, ask: (member: MemberIndex, id: ProposalId) => void): void {
     for (const [id, early] of this.#votes) {
       if (nowMs - early.sinceMs > earlyMs) this.take(id);
-      if (nowMs - early.askedMs < askEveryMs) continue;
-      early.askedMs = nowMs;
-      ask(new Set(early.records.map(({ from }) => from)), id);
+      if (nowMs < early.dueMs) continue;
+      early.dueMs = nowMs + askEveryMs;
+      const senders = [...new Set(early.records.map(({ from }) => from))];
+      ask(defined(senders[early.timesAsked++ % senders.length], 'early records have a sender'), id);
     }
   }
 }

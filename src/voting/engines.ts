@@ -147,7 +147,7 @@ export class Engines {
     const spreads = this.#spread(instance);
     const others = links.others();
     const asked = others[instance.reminders % others.length];
-    const share = Math.ceil(maxPayloadsAsked / open.sizeOf(instance.proposal.proposal.proposer));
+    const share = Math.ceil(maxPayloadsAsked * open.partOf(instance));
     for (const payload of missing.slice(0, share)) if (asked !== undefined) links.push(asked, { type: 'get', digest: payload });
     if (attested !== undefined) links.pushToAll({ type: 'attestation', attestation: attested });
     if (attested !== undefined || instance.engine === undefined) links.pushToAll({ type: 'get', digest: instance.proposal.id });

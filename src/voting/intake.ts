@@ -5,6 +5,7 @@ import type { Digest } from '../byzantine/digest.ts';
 import { decodeSignedProposal, encodeSignedProposal } from '../byzantine/encoding/encoding.ts';
 import type { MemberIndex } from '../byzantine/epoch.ts';
 import type { ProposalId } from '../byzantine/proposal.ts';
+import { priceOf, prices } from '../intake/budgets.ts';
 import type { VoteWord } from './early-records.ts';
 import type { Engines, EnginesParts } from './engines.ts';
 import type { Opinions } from './opinions.ts';
@@ -33,7 +34,8 @@ export class Intake {
     const { budgets, configuration } = this.#parts;
     // Early records are taken again when another member sends the proposal.
     const sender = configuration.members[from]?.nodeId;
-    if (sender !== undefined) budgets.serve(sender, 0, () => this.#take(from, record));
+    const price = record.type === 'proposal' || record.type === 'certificate' ? priceOf(record.bytes, prices.listedKibibyte) : 0;
+    if (sender !== undefined) budgets.serve(sender, price, () => this.#take(from, record));
   }
 
   #take(from: MemberIndex, record: FrameRecord): void {
@@ -65,6 +67,7 @@ export class Intake {
     // The member asks for the others. A liar's proposals are large, and it may announce a key each time.
     let hasRoom = true;
     for (const instance of open) {
+      instance.heard.delete(member);
       hasRoom &&= links.answer(member, { type: 'proposal', bytes: encodeSignedProposal(instance.proposal) });
       instance.engine?.reconnected(member, clock.monotonicMs());
       instance.arm(clock.monotonicMs());
@@ -79,10 +82,7 @@ export class Intake {
       this.#policiesDueMs = nowMs + askForPolicyEveryMs;
       for (const member of links.others()) if (links.knows(member) && !opinions.hasPolicyOf(member)) this.#askForPolicy(member);
     }
-    early.tick(nowMs, (members, id) => {
-      const record = { type: 'get', digest: id } as const;
-      for (const member of members) links.push(member, record);
-    });
+    early.tick(nowMs, (member, id) => links.push(member, { type: 'get', digest: id }));
   }
 
   /**
@@ -106,7 +106,8 @@ export class Intake {
     if (signed !== undefined && (open.has(signed.id) || certificates.has(signed.id))) return;
     if (signed === undefined) return this.#refuse();
     const { proposer, proposerSeq } = signed.proposal;
-    if (proposerSeq <= boot.forgottenOf(signed.proposal) || !open.hasRoomFor(proposer, 0)) return;
+    if (proposerSeq <= boot.forgottenOf(signed.proposal)) return;
+    if (!open.hasRoomFor(proposer, 0)) return early.postpone(signed.id, clock.monotonicMs());
     if (invalidField(signed, trust.configuration, trust.verify) !== undefined) return this.#refuse();
     const instance = open.begin(signed);
     if (!instance.isComplete) instance.arm(clock.monotonicMs());
@@ -135,7 +136,7 @@ export class Intake {
     if (certificate !== undefined) return void links.answer(from, { type: 'certificate', bytes: certificate });
     const instance = open.get(wanted);
     if (instance !== undefined) {
-      links.answer(from, { type: 'proposal', bytes: encodeSignedProposal(instance.proposal) });
+      if (!instance.heard.has(from)) links.answer(from, { type: 'proposal', bytes: encodeSignedProposal(instance.proposal) });
       if (instance.attested !== undefined) links.answer(from, { type: 'attestation', attestation: instance.attested });
       return;
     }

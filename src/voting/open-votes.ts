@@ -1,6 +1,7 @@
 import type { Motion } from '../byzantine/ballots/ballot.ts';
 import { type Digest, digestOf } from '../byzantine/digest.ts';
 import { Engine } from '../byzantine/engine.ts';
+import { encodeSignedProposal } from '../byzantine/encoding/encoding.ts';
 import type { MemberIndex } from '../byzantine/epoch.ts';
 import type { ProposalId, SignedProposal } from '../byzantine/proposal.ts';
 import { emptyMemory, type Memory } from '../byzantine/ready.ts';
@@ -17,6 +18,8 @@ import { newsOf } from './vote-views.ts';
  */
 const maxOpen = 4096;
 const maxOpenPerProposer = 256;
+/** A larger proposal counts as several votes. */
+const bytesPerVote = 8192;
 /** The most bytes of payloads of open votes. Each proposer has an equal share of them, too. */
 const maxPayloadBytes = 64 * 1024 * 1024;
 
@@ -52,9 +55,9 @@ export class OpenVotes {
     return this.#instances.size;
   }
 
-  /** Number of open votes of this proposer. */
-  sizeOf(proposer: MemberIndex): number {
-    return this.#byProposer[proposer] ?? 0;
+  /** The part that this vote has of all open votes of its proposer, from 0 to 1. */
+  partOf({ proposal }: Instance): number {
+    return weightOf(proposal) / (this.#byProposer[proposal.proposal.proposer] ?? 1);
   }
 
   get(id: ProposalId): Instance | undefined {
@@ -67,7 +70,7 @@ export class OpenVotes {
 
   /** True if there is room for another vote of this proposer with this many bytes of payloads. */
   hasRoomFor(proposer: MemberIndex, payloadBytes: number): boolean {
-    return this.sizeOf(proposer) < this.#maxPerProposer && this.#hasRoomForPayload(proposer, payloadBytes);
+    return (this.#byProposer[proposer] ?? 0) < this.#maxPerProposer && this.#hasRoomForPayload(proposer, payloadBytes);
   }
 
   /** True if the token's share of this node's votes has room. One client can't keep the others from opening votes. */
@@ -118,7 +121,7 @@ export class OpenVotes {
     const { id, proposal } = instance.proposal;
     if (!this.#instances.delete(id)) return;
     this.#dirty.delete(instance);
-    this.#byProposer[proposal.proposer] = (this.#byProposer[proposal.proposer] ?? 0) - 1;
+    this.#byProposer[proposal.proposer] = (this.#byProposer[proposal.proposer] ?? 0) - weightOf(instance.proposal);
     this.#count(proposal.proposer, -instance.payloadBytes);
     for (const { payloadDigest } of proposal.items) {
       const votes = this.#byPayload.get(payloadDigest);
@@ -163,7 +166,7 @@ export class OpenVotes {
       this.#engineFor(signed, memory),
     );
     this.#instances.set(signed.id, instance);
-    this.#byProposer[proposer] = (this.#byProposer[proposer] ?? 0) + 1;
+    this.#byProposer[proposer] = (this.#byProposer[proposer] ?? 0) + weightOf(signed);
     this.#count(proposer, instance.payloadBytes);
     for (const { payloadDigest } of items) {
       if (payloadDigest === this.#emptyPayload) instance.payloads.set(payloadDigest, emptyBytes);
@@ -184,3 +187,5 @@ export class OpenVotes {
       );
   }
 }
+
+const weightOf = (signed: SignedProposal): number => Math.ceil(encodeSignedProposal(signed).length / bytesPerVote);

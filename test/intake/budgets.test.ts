@@ -49,9 +49,9 @@ describe('intake: the budget of a member', () => {
     expect(spend(1)).to.equal(true);
   });
 
-  it('is not overdrawn by what the member could not afford', () => {
+  it('pays for large answers with half of it at most', () => {
     const afforded: boolean[] = [];
-    budgets.serve('honest', 0, () => afforded.push(budgets.afford(100_000), budgets.afford(100_000), budgets.afford(20_000)));
+    budgets.serve('honest', 0, () => afforded.push(budgets.afford(50_000), budgets.afford(50_000), budgets.afford(10_000)));
 
     expect(afforded).to.deep.equal([true, false, true]);
     expect(budgets.admits('honest')).to.equal(true);

@@ -70,6 +70,39 @@ describe('node: members that lie', () => {
     expect(network.open(0).failure).to.equal(undefined);
   });
 
+  const large = (network: VoteNetwork, proposerSeq: number) => {
+    const payloadDigest = digestOf(nodeHashes.sha256(new Uint8Array(0)));
+    const items = Array.from({ length: 1000 }, (_, i) => ({ subject: `${i}`.padEnd(256, 'x'), payloadDigest }));
+    return network.electorate.proposal({ proposer: 3, proposerSeq, items });
+  };
+
+  it('fill that share with a few large proposals', () => {
+    const network = new VoteNetwork(4);
+    const liar = network.corrupt(3);
+
+    for (let i = 1; i <= 10; i++) liar.say(0, { type: 'proposal', bytes: encodeSignedProposal(large(network, i)) });
+    network.settle();
+
+    expect(network.votes(0).counters.open).to.equal(8);
+  });
+
+  it('make honest members send each other a large proposal once, and not at each request', () => {
+    const network = new VoteNetwork(4);
+    const liar = network.corrupt(3);
+    for (let i = 1; i <= 8; i++) liar.say(0, { type: 'proposal', bytes: encodeSignedProposal(large(network, i)) });
+    const signed = network.electorate.proposal({ ...large(network, 9).proposal, timeoutMs: 100 });
+    for (const to of [1, 2]) liar.say(to, { type: 'proposal', bytes: encodeSignedProposal(signed) });
+    let sent = 0;
+    network.onWay = (frame, from) => {
+      if (from !== 3 && frame.length > 256_000) sent++;
+      return frame;
+    };
+
+    network.pass(1000);
+
+    expect(sent).to.equal(1);
+  });
+
   it('fill no more than their own share of payloads, and can still be evicted', () => {
     const network = new VoteNetwork(4);
     const liar = network.corrupt(3);
