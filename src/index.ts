@@ -20,7 +20,7 @@ export { isAnswerTo, type SignedRoster } from './node/signed-roster.ts';
 export { foundStore, readStoredLog, type StoppedLog } from './node/new-cluster.ts';
 export { Node, type NodeConfig, startNode, version } from './node/node.ts';
 export { inspectSnapshot, loadSnapshot, type SnapshotContents, SnapshotFileError } from './node/snapshot-file.ts';
-export { syncPath, writeDurably } from './storage/files.ts';
+export { LatestFile, syncPath, writeDurably } from './storage/files.ts';
 export { lockDirectory } from './storage/level-store.ts';
 export { isMount } from './storage/node-store.ts';
 export type { MemberInfo } from './state/members.ts';

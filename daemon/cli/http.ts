@@ -92,22 +92,20 @@ const clientOf = ({ tls, ...settings }: HttpSettings): ClientHttp => {
 function fail(error: unknown): never {
   if (!(error instanceof HttpError)) throw error;
   if (error.code === 'aborted' && error.status === 0) throw interrupted();
+  throw new ApiError(error.sentCode, error.failure.detail, error.status, { next: nextStep(error), cause: error.cause });
+}
+
+function nextStep(error: HttpError): string | undefined {
   const { kind, subject, payload } = problemSchema.safeParse(error.failure.data).data ?? {};
   const asked = payload === undefined ? '' : ` --payload ${quoted(payload)}`;
-  const vote = `quorate vote open ${quoted(subject)} --kind ${quoted(kind)}${asked} --open-for 10m --wait --cert FILE`;
-  const next =
-    error.sentCode === 'certificate_required'
-      ? `${vote}; then the same with --cert FILE`
-      : error.sentCode === 'locked'
-        ? `${vote}; then quorate vote enact FILE${asked}`
-        : kind === 'membership'
-          ? `to void the approval, unless that vote is open: quorate vote open ${quoted(subject)} --kind membership${asked} --open-for 10m`
-          : isDistrust(error)
-            ? 'name the certificates to trust with --ca'
-            : error.code === 'unavailable' && error.status === 0
-              ? 'run `quorate start`, or name other nodes with --endpoints; `quorate doctor --data-dir DIR` checks a local node'
-              : undefined;
-  throw new ApiError(error.sentCode, error.failure.detail, error.status, { next, cause: error.cause });
+  const vote = `quorate vote open ${quoted(subject)} --kind ${quoted(kind)}${asked} --open-for 10m`;
+  if (error.sentCode === 'certificate_required') return `${vote} --wait --cert FILE; then the same with --cert FILE`;
+  if (error.sentCode === 'locked') return `${vote} --wait --cert FILE; then quorate vote enact FILE${asked}`;
+  if (kind === 'membership') return `to void the approval, unless that vote is open: ${vote}`;
+  if (isDistrust(error)) return 'name the certificates to trust with --ca';
+  if (error.code === 'unavailable' && error.status === 0)
+    return 'run `quorate start`, or name other nodes with --endpoints; `quorate doctor --data-dir DIR` checks a local node';
+  return undefined;
 }
 
 /** Quotes a word for the shell, so that text from a node can't run a command. */

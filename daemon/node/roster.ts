@@ -5,6 +5,7 @@ import type { Tls } from '../../src/api/client-port.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import {
   isAnswerTo,
+  LatestFile,
   type Logger,
   type MemberInfo,
   type Node,
@@ -57,38 +58,26 @@ export async function readRoster(path: string): Promise<Roster | undefined> {
   }
 }
 
-/** Written durably, because a node that lost its store needs it to find the others. */
-export const writeRoster = (path: string, roster: Roster): Promise<void> => writeDurably(path, `${JSON.stringify(roster, undefined, 2)}\n`);
+const textOf = (roster: Roster): string => `${JSON.stringify(roster, undefined, 2)}\n`;
 
-/** Writes rosters one at a time. If several are waiting, only the latest is written. */
+/** Written durably, because a node that lost its store needs it to find the others. */
+export const writeRoster = (path: string, roster: Roster): Promise<void> => writeDurably(path, textOf(roster));
+
+/** Writes rosters in the background. A failure is not fatal: the file is needed only if the store is lost. */
 export class RosterKeeper {
-  readonly #path: string;
-  readonly #logger: Logger;
-  #next: Roster | undefined;
-  #writing: Promise<void> | undefined;
+  readonly #file: LatestFile;
 
   constructor(path: string, logger: Logger) {
-    this.#path = path;
-    this.#logger = logger;
+    this.#file = new LatestFile(path, (error) => logger.error({ err: error }, `cannot write ${path}`));
   }
 
   keep(roster: Roster): void {
-    this.#next = roster;
-    this.#writing ??= this.#write();
+    this.#file.write(() => textOf(roster));
   }
 
   /** Resolves when all rosters are written. */
-  async end(): Promise<void> {
-    await this.#writing;
-  }
-
-  async #write(): Promise<void> {
-    for (let roster = this.#next; roster !== undefined; roster = this.#next) {
-      this.#next = undefined;
-      // Not fatal: the log has the roster too. The file is needed only if the store is lost.
-      await writeRoster(this.#path, roster).catch((error: unknown) => this.#logger.error({ err: error }, `cannot write ${this.#path}`));
-    }
-    this.#writing = undefined;
+  end(): Promise<void> {
+    return this.#file.written;
   }
 }
 

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isName, type NodeId, nodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
-import { writeDurably } from '../storage/files.ts';
+import { LatestFile } from '../storage/files.ts';
 import type { Reached, ReachedAddresses } from '../transport/peer-addresses.ts';
 
 /** As many as a cluster may have members. Further ones aren't kept, so that a liar's nodes displace none. */
@@ -14,15 +14,17 @@ const maxAddresses = 1024;
  */
 export class ReachedFile implements ReachedAddresses {
   readonly #path: string;
-  readonly #logger: Logger;
+  readonly #file: LatestFile;
   readonly #addresses = new Map<NodeId, Reached>();
-  #isDue = false;
-  /** Resolves when the file is up to date. */
-  written = Promise.resolve();
 
   constructor(dataDir: string, logger: Logger) {
     this.#path = join(dataDir, 'reached');
-    this.#logger = logger;
+    this.#file = new LatestFile(this.#path, (error) => logger.warn({ err: error }, `cannot write ${this.#path}`));
+  }
+
+  /** Resolves when the file is up to date. */
+  get written(): Promise<void> {
+    return this.#file.written;
   }
 
   /** Skips what it can't read: the log has addresses too. */
@@ -49,17 +51,10 @@ export class ReachedFile implements ReachedAddresses {
   }
 
   #writeSoon(): void {
-    if (!this.#isDue) this.written = this.written.then(() => this.#write());
-    this.#isDue = true;
-  }
-
-  async #write(): Promise<void> {
-    this.#isDue = false;
-    const lines = [...this.#addresses].flatMap(([peer, { first, last }]) =>
-      [first, last].map(({ host, port }) => `${peer} ${host} ${port}\n`),
-    );
-    await writeDurably(this.#path, lines.join('')).catch((error: unknown) =>
-      this.#logger.warn({ err: error }, `cannot write ${this.#path}`),
+    this.#file.write(() =>
+      [...this.#addresses]
+        .flatMap(([peer, { first, last }]) => [first, last].map(({ host, port }) => `${peer} ${host} ${port}\n`))
+        .join(''),
     );
   }
 }

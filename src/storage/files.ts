@@ -32,6 +32,31 @@ export async function writeDurably(path: string, data: string | Uint8Array, mode
   await syncPath(dirname(path));
 }
 
+/** A small file that is written durably in the background. If several contents wait, only the latest is written. */
+export class LatestFile {
+  readonly #path: string;
+  readonly #onError: (error: unknown) => void;
+  #next: (() => string) | undefined;
+  /** Resolves when the file is up to date, or its write has failed. */
+  written = Promise.resolve();
+
+  constructor(path: string, onError: (error: unknown) => void) {
+    this.#path = path;
+    this.#onError = onError;
+  }
+
+  write(content: () => string): void {
+    if (this.#next === undefined) this.written = this.written.then(() => this.#writeNext()).catch(this.#onError);
+    this.#next = content;
+  }
+
+  async #writeNext(): Promise<void> {
+    const content = this.#next;
+    this.#next = undefined;
+    if (content !== undefined) await writeDurably(this.#path, content());
+  }
+}
+
 /** Makes a file durable, or the names in a directory. */
 export const syncPath = (path: string): Promise<void> => withFile(path, 'r', (file) => file.sync());
 

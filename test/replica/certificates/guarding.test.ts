@@ -85,6 +85,19 @@ class Cluster {
     this.pass(3);
   }
 
+  /** The node tells the leader that it lost its disk, and is never heard again. */
+  rejoinForGood(node: number): void {
+    const { raft } = this.replica(this.leader);
+    const machine = this.world.machine(node);
+    machine.damage('lose');
+    machine.start();
+    const isRejoining = () => raft.status().progress.get(this.id(node))?.isRejoining === true;
+    const { nowUs } = this.world.queue;
+    for (let us = 0; us < 5 * second && !isRejoining(); us += 100) this.world.runUntil(nowUs + us);
+    machine.crash();
+    expect(isRejoining()).to.equal(true);
+  }
+
   pass(seconds: number): void {
     this.world.runUntil(this.world.queue.nowUs + seconds * second);
   }
@@ -391,19 +404,12 @@ describe('node: certified epochs', () => {
 
   it('an approved voter can be made void although a voter says for good that it lost its disk', () => {
     const cluster = new Cluster(5, 4);
-    const { guard, raft } = cluster.replica(cluster.leader);
+    const { guard } = cluster.replica(cluster.leader);
     const renewal = defined(guard?.renewal, 'a guarded epoch can be renewed');
     const promotion = { type: 'add-voter', node: cluster.id(4) } as const;
     cluster.world.machine(4).crash();
     cluster.change(cluster.leader, '', { type: 'add-learner', node: cluster.id(4) });
-    const liar = (cluster.leader + 1) % 4;
-    const machine = cluster.world.machine(liar);
-    machine.damage('lose');
-    machine.start();
-    const isRejoining = () => raft.status().progress.get(cluster.id(liar))?.isRejoining === true;
-    const { nowUs } = cluster.world.queue;
-    for (let us = 0; us < 5 * second && !isRejoining(); us += 100) cluster.world.runUntil(nowUs + us);
-    machine.crash();
+    cluster.rejoinForGood((cluster.leader + 1) % 4);
     cluster.approves = true;
     cluster.wanted.add(defined(guard?.requirementOf({ transition: 'auto', changes: [promotion], context: '' }), 'it is guarded').payload);
 
@@ -479,16 +485,8 @@ describe('node: certified epochs', () => {
 
   it('an approved renewal waits for no voter that says it lost its disk: a liar could keep off its eviction for good', () => {
     const cluster = new Cluster(4, 4);
-    const { guard, raft } = cluster.replica(cluster.leader);
-    const liar = (cluster.leader + 1) % 4;
-    const machine = cluster.world.machine(liar);
-    machine.damage('lose');
-    machine.start();
-    const isRejoining = () => raft.status().progress.get(cluster.id(liar))?.isRejoining === true;
-    const { nowUs } = cluster.world.queue;
-    for (let us = 0; us < 5 * second && !isRejoining(); us += 100) cluster.world.runUntil(nowUs + us);
-    machine.crash();
-    expect(isRejoining()).to.equal(true);
+    const { guard } = cluster.replica(cluster.leader);
+    cluster.rejoinForGood((cluster.leader + 1) % 4);
 
     cluster.approves = true;
     cluster.wanted.add(defined(guard?.renewal, 'a guarded epoch can be renewed').payload);
