@@ -308,7 +308,7 @@ export class ClientConnection {
         const [generation, max, waitMs] = [r.int(), r.int(1, 256), r.int(0, maxClaimWaitMs)];
         const types = r.optional(() => r.texts(maxTags, maxNameLength));
         await knowRegistration(node, generation);
-        check({ agent });
+        check({ agent, generation });
         if (agent === undefined || signal?.aborted === true) return [];
         this.#speaksFor(agent, generation);
         const inTurn = this.#replies.inTurn.bind(this.#replies, id);

@@ -8,6 +8,8 @@ import type { Token } from './tokens.ts';
 /** Everything in a request that a token can be narrowed to. */
 export interface Subject {
   readonly agent?: string | undefined;
+  /** The registration of the agent for which the request speaks. */
+  readonly generation?: number;
   /** The agent is registered again, which also takes it over from another token. */
   readonly isNew?: boolean;
   /** Undefined for a task of no swarm. */
@@ -43,10 +45,13 @@ export function subjectOf(command: Command): Subject {
 export function refusalBeyond(
   { id, scopes, agents, swarm, keys }: Pick<Token, 'id' | 'scopes'> & Partial<Token>,
   subject: () => Subject,
-  { tasks, registry, tokens }: Pick<Machine, 'tasks' | 'registry' | 'tokens'>,
+  { tasks, registry, tokens, index }: Pick<Machine, 'tasks' | 'registry' | 'tokens' | 'index'>,
 ): Failure | undefined {
   if (scopes.includes('admin')) return undefined;
   const about = subject();
+  // Another token may get this generation before the request reaches the leader.
+  if (about.generation !== undefined && about.generation > index)
+    return failure('unknown_agent', `no agent has the generation ${about.generation}; register it first`);
   const refused = (what: string, to: string): Failure => failure('forbidden', `token ${id} is for ${to}, not for ${what}`);
   const holders = (about.held ?? []).map((held) => {
     const task = tasks.get(held.task);

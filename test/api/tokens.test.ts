@@ -199,6 +199,20 @@ describe('api: tokens', function () {
     expect(await ask('POST', '/v1/agents/new/claims', other, { generation })).to.include({ status: 403, code: 'forbidden' });
   });
 
+  it("can't claim tasks for a registration that is yet to come, which may be another's", async () => {
+    const token = await create({ scopes: ['work'], swarm: 'red' });
+    const generation = node.node.service.state().index + 1;
+    let isPassedOn = false;
+    onClaim = () => (isPassedOn = true);
+
+    expect(await ask('POST', '/v1/agents/next/claims', token, { generation })).to.include({ code: 'unknown_agent' });
+    const client = createClient({ endpoints: [node.base], token });
+    expect(await client.agents.claim('next', generation + 100, {}).catch(({ code }: QuorateError) => code)).to.equal('unknown_agent');
+    client.close();
+
+    expect(isPassedOn).to.equal(false);
+  });
+
   it('are not refused their own agent and task at a node that still knows their earlier owner', async () => {
     const [first, second] = [await create({ scopes: ['work'] }), await create({ scopes: ['work'] })];
     const take = async (token: string) => {

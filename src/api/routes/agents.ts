@@ -126,7 +126,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
     answers: { 200: heartbeatAnswer },
     handle: async ({ params: { id }, body: { generation, ...report }, check, signal }) => {
       await knowRegistration(node, generation);
-      check({ agent: id });
+      check({ agent: id, generation });
       return { body: await node.heartbeat(agentId(id), generation, report, { signal }) };
     },
   }),
@@ -143,7 +143,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
     handle: async ({ params: { id }, body: { generation, max, waitMs, types }, check, turn, signal }) => {
       const agent = agentId(id);
       await knowRegistration(node, generation);
-      check({ agent });
+      check({ agent, generation });
       const items = await node.claim({ agent, generation, max, waitMs, types }, { signal }).catch((error: unknown) => {
         if (signal.aborted) node.onConnectionLost(agent, generation);
         throw error;
