@@ -133,7 +133,9 @@ export class ClientConnection {
     this.#room.requests.leave();
     this.#room.messages.leave();
     // A worker that has a task renews it at once. The answers with the others may not have arrived.
-    for (const agent of this.#agents.keys()) this.#node.takeBack(agent);
+    // Another registration of the name may be another token's.
+    const { registry } = this.#node.state();
+    for (const [agent, { generation }] of this.#agents) if (registry.get(agent)?.generation === generation) this.#node.takeBack(agent);
     if (code !== goodbye) for (const [agent, { generation }] of this.#agents) this.#node.onConnectionLost(agent, generation);
   }
 

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { expect } from 'chai';
 import * as z from 'zod';
 import { WebSocket } from 'ws';
@@ -13,6 +14,7 @@ import type { Command } from '../../src/state/commands.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { type Scope, scopes } from '../../src/state/tokens.ts';
 import { FieldReader } from '../../src/wire/reader.ts';
+import { encodeStreamMessage } from '../../src/wire/stream.ts';
 import { until } from '../end-to-end/dev-cluster.ts';
 import { type LocalNode, localNode } from './local-node.ts';
 
@@ -211,6 +213,27 @@ describe('api: tokens', function () {
     client.close();
 
     expect(isPassedOn).to.equal(false);
+  });
+
+  it("take no task from another's agent by ending a stream that spoke for its name before", async () => {
+    const [token, other] = [await create({ scopes: ['work'], swarm: 'blue' }), await create({ scopes: ['work'], swarm: 'red' })];
+    const socket = new WebSocket(`${node.base.replace('http', 'ws')}/v1/stream`, { headers: { authorization: `Bearer ${other}` } });
+    await once(socket, 'message');
+    socket.send(encodeStreamMessage([[1, 'beat', 'later', 1, {}]]));
+    await once(socket, 'message');
+    const client = createClient({ endpoints: [node.base], token });
+    const { generation } = await client.agents.register({ id: 'later', capabilities: [], swarms: ['blue'] });
+    await ask('POST', '/v1/tasks', admin, { id: 'later', type: 'later', swarm: 'blue' });
+    await client.agents.claim('later', generation, { waitMs: 9000, types: ['later'] });
+
+    socket.close();
+    await once(socket, 'close');
+    // A requeue would be in the log before the second of these.
+    for (const value of ['1', '2']) await ask('PUT', '/v1/kv/later', admin, { value });
+
+    const { state } = Object(await ask('GET', '/v1/tasks/later', admin));
+    client.close();
+    expect(state).to.equal('assigned');
   });
 
   it('are not refused their own agent and task at a node that still knows their earlier owner', async () => {
