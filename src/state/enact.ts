@@ -76,8 +76,11 @@ function unlock({ version, secrets, ts }: Machine, name: string, payload: string
       `the members approved version ${terms.version} of the secret, and it is at ${secret.version}; vote again`,
     );
   const untilTs = ts + terms.forMs;
-  if (isPlain(secret)) return () => secrets.put({ ...secret, unlockedUntilTs: untilTs });
   const { to, commit } = terms;
+  // The members were shown one recipient.
+  if (isPlain(secret) && to !== undefined)
+    return refused('invalid_argument', 'the secret is in clear text, and every client could read it: the payload must name no recipient');
+  if (isPlain(secret)) return () => secrets.put({ ...secret, unlockedUntilTs: untilTs });
   if (to?.length !== keyLength || commit !== commitOf(secret.value))
     return refused('invalid_argument', 'the payload must also name the public key of the recipient, "to", and the "commit" of the secret');
   if (secret.openings.length >= maxOpenings)

@@ -160,6 +160,13 @@ describe('tasks: decisions that the log carries out', () => {
       expect(log.code(unlocking({ payload })), payload).to.equal('invalid_argument');
   });
 
+  it('unlocks no secret in clear text for one recipient, because every client could read it', () => {
+    const log = withSecret();
+
+    expect(log.code(unlocking({ payload: '{"version":1,"to":"key"}' }))).to.equal('invalid_argument');
+    expect(isLocked(log)).to.equal(true);
+  });
+
   it('holds so many secrets, and forgets those that are deleted', () => {
     const log = withSecret({ maxSecrets: 1 });
 
