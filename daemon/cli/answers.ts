@@ -27,6 +27,7 @@ export const statusSchema = z.object({
   removed: z.boolean().default(false),
   partition: z.object({ state: z.string(), reachable: z.array(z.string()) }),
   lost: z.enum(['store', 'log']).nullable().default(null),
+  httpHost: z.string().optional(),
   mayVote: z.boolean().optional(),
   logEnd: z.object({ index: z.number(), term: z.number() }).default({ index: 0, term: 0 }),
   disk: z.object({ isShort: z.boolean(), damage: z.string().nullish(), damagedStores: z.number().optional() }).default({ isShort: false }),

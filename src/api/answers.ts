@@ -70,6 +70,7 @@ export const statusAnswer = named(
       .enum(['store', 'log'])
       .nullable()
       .describe('what the node lost from its disk, until it is repaired; without its store it cannot vote, without its log it cannot lead'),
+    httpHost: text.describe('the address on which the client port listens'),
     mayVote: z.boolean().describe('takes part in Byzantine votes'),
     logEnd: z.object({ index, term: z.int() }).describe('last entry of its log, or of the lost log'),
     disk: z.object({

@@ -68,12 +68,12 @@ const noSchemas = (): never => {
 
 function routesOf(
   node: NodeService,
-  { diagnostics, onLeft, hasOpenMetrics }: Pick<ApiOptions, 'diagnostics' | 'onLeft' | 'hasOpenMetrics'>,
+  { host, diagnostics, onLeft, hasOpenMetrics }: Pick<ApiOptions, 'host' | 'diagnostics' | 'onLeft' | 'hasOpenMetrics'>,
 ): readonly Route[] {
   // The leader takes such changes from voters only.
   const administered = (each: Route): Route => (each.method === 'GET' || each.needs === 'operator' ? each : byVoter(node, each));
   const routes: Route[] = [
-    ...nodeRoutes(node, diagnostics, hasOpenMetrics),
+    ...nodeRoutes(node, diagnostics, { host, hasOpenMetrics }),
     ...memberRoutes(node, onLeft).map(administered),
     ...kvRoutes(node),
     ...agentRoutes(node),
@@ -102,7 +102,7 @@ function routesOf(
 
 /** Opens the client port: the HTTP API and the stream. @throws Error with a one-line message if the port is in use. */
 export async function startApi(node: NodeService, { host, port, tls, starting, logger, ...rules }: ApiOptions): Promise<Api> {
-  const routes = routesOf(node, rules);
+  const routes = routesOf(node, { ...rules, host });
   const app = fastify({
     bodyLimit: maxBodyBytes,
     routerOptions: { maxParamLength },

@@ -8,15 +8,18 @@ import { askStatus, type MemberView } from './member-view.ts';
 /** A dishonest member may have any text as its address. */
 const hostOf = ({ http }: MemberView): string => (URL.canParse(http) ? new URL(http).hostname : http);
 
+/** Whether only programs of its own machine reach a member. It may listen on more addresses than the cluster knows. */
+const isLocal = (view: MemberView): boolean => isLoopback(hostOf(view)) && isLoopback(view.status?.httpHost ?? 'localhost');
+
 /** Says which members clients reach without TLS; undefined if none. Ports on loopback need none. */
 export function withoutTls(views: readonly MemberView[]): string | undefined {
-  const plain = views.filter((view) => view.http.startsWith('http:') && !isLoopback(hostOf(view))).map(({ name }) => name);
+  const plain = views.filter((view) => view.http.startsWith('http:') && !isLocal(view)).map(({ name }) => name);
   return plain.length === 0 ? undefined : `clients reach ${plain.join(', ')} without TLS: others can read their tokens and data`;
 }
 
 /** Names of members whose client port answers without a token. Ports on loopback are not asked. */
 export async function openPorts(views: readonly MemberView[], { settings, context }: Session): Promise<readonly string[]> {
-  const asked = views.filter((view) => view.status !== undefined && !isLoopback(hostOf(view)));
+  const asked = views.filter((view) => view.status !== undefined && !isLocal(view));
   const { tls } = settings;
   const stranger = { at: (url: string) => new Http({ endpoints: [url], tls, timeoutMs: 1_000, signal: context.interrupt }) };
   const answers = await Promise.all(asked.map(({ http }) => askStatus(http, stranger)));

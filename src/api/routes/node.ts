@@ -7,7 +7,11 @@ import { route, type Route } from '../route.ts';
 import { historyQuery, noQuery, readyQuery, viewQuery } from '../schemas.ts';
 
 /** @param diagnostics facts about the process for bug reports. */
-export const nodeRoutes = (node: NodeService, diagnostics: () => Readonly<Record<string, unknown>>, hasOpenMetrics: boolean): Route[] => [
+export const nodeRoutes = (
+  node: NodeService,
+  diagnostics: () => Readonly<Record<string, unknown>>,
+  { host, hasOpenMetrics }: { readonly host: string; readonly hasOpenMetrics: boolean },
+): Route[] => [
   route({
     method: 'GET',
     path: '/livez',
@@ -62,7 +66,7 @@ export const nodeRoutes = (node: NodeService, diagnostics: () => Readonly<Record
     answers: { 200: statusAnswer },
     handle: async ({ query: { consistency }, read }) => {
       await read(consistency);
-      return { body: node.status() };
+      return { body: { ...node.status(), httpHost: host } };
     },
   }),
   route({

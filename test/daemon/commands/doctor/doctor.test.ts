@@ -86,6 +86,17 @@ describe('daemon: security of a cluster', () => {
     expect(checks[0]?.detail).to.contain('clients reach node-3 without TLS');
   });
 
+  it('names a member that listens on all addresses, although the cluster knows it on loopback', async () => {
+    const alone = [{ ...members[0], http: 'http://127.0.0.1:7401' }];
+    const node = await fakeNode({ 'GET /v1/status': [200, { ...statusOf('node-1'), members: alone, httpHost: '0.0.0.0' }] });
+
+    const { out } = await run('doctor', ...node.at, '-o', 'json');
+    node.stop();
+
+    const { checks } = JSON.parse(out) as { checks: Check[] };
+    expect(failed(checks)).to.include('TLS');
+  });
+
   it('is checked also if a dishonest member has an address that is none', () => {
     const odd = views().map((view) => (view.name === 'node-3' ? { ...view, http: 'nowhere' } : view));
 
