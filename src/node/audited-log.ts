@@ -24,7 +24,23 @@ export interface Deed {
 }
 
 /** Fields that say what a command is about. The others may be long or confidential. */
-const subjects = ['id', 'key', 'keys', 'name', 'task', 'agent', 'node', 'nodeId', 'type', 'swarm', 'version', 'reason', 'scopes', 'token'];
+const subjects = [
+  'id',
+  'key',
+  'keys',
+  'name',
+  'task',
+  'agent',
+  'node',
+  'nodeId',
+  'type',
+  'swarm',
+  'version',
+  'reason',
+  'scopes',
+  'token',
+  'subject',
+];
 
 /** The commands of an entry, and who gave them. */
 export function deedsOf({ index, count, kind, data }: Entry): readonly Deed[] {

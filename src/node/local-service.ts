@@ -5,7 +5,7 @@ import type { AgentId, LogIndex, NodeId, TaskId } from '../core/ids.ts';
 import { nodeHashes } from '../crypto/node.ts';
 import type { ConfigurationChange } from '../raft/configuration-change.ts';
 import type { Configuration, SnapshotMeta } from '../raft/messages.ts';
-import { type Command, notYetKnown, refusalOf, type SessionCommand } from '../state/commands.ts';
+import { type Command, type CommandOf, notYetKnown, refusalOf, type SessionCommand } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import type { HandedTask, ClaimRequest } from '../replica/requests/claims.ts';
 import type { ReadConsistency, ReadPoint } from '../replica/requests/reads.ts';
@@ -245,10 +245,20 @@ export class LocalService implements NodeService {
   async enact(
     bytes: Uint8Array,
     what: { readonly subject: string | undefined; readonly payload: string },
-    options: RequestBounds = {},
+    options: SubmitOptions = {},
   ): Promise<LogIndex> {
-    const { index } = await this.#ask({ kind: 'enact', ...enactment(nodeHashes, bytes, what) }, options, true);
+    const enacted = enactment(nodeHashes, bytes, what);
+    await this.audit({ op: 'AskDecision', subject: enacted.action.subject }, options);
+    const { index } = await this.#ask({ kind: 'enact', ...enacted }, options, true);
     return index;
+  }
+
+  async audit(command: CommandOf<'AskChange' | 'AskDecision'>, options: SubmitOptions): Promise<void> {
+    if (options.by === undefined) return;
+    await this.submit(command, options).catch((error: unknown) => {
+      // A cluster that is short of room refuses commands, and what the token asks for may be the way out.
+      if (!(error instanceof QuorateError) || error.code !== 'overloaded') throw error;
+    });
   }
 
   async transferLeadership(to: NodeId | undefined, options: RequestBounds = {}): Promise<NodeId> {

@@ -17,7 +17,7 @@ import type { PartitionStatus } from './partition/partition-views.ts';
 import type { PartitionState } from '../partition/partition-state.ts';
 import type { ReadConsistency, ReadPoint } from '../replica/requests/reads.ts';
 import type { AuditResult } from '../replica/audit/state-audit.ts';
-import type { Command, SessionCommand } from '../state/commands.ts';
+import type { Command, CommandOf, SessionCommand } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import type { ClusterState } from '../state/state.ts';
 import type { Task } from '../tasks/task.ts';
@@ -205,6 +205,8 @@ export interface NodeService {
 
   /** Proposes in this node's own session: applied exactly once, despite leader changes. */
   submit(command: Command, options?: SubmitOptions): Promise<CommandResult>;
+  /** Tells the audit what a token asks for, if that is no command. Does nothing without a token. */
+  audit(command: CommandOf<'AskChange' | 'AskDecision'>, options: SubmitOptions): Promise<void>;
   /**
    * Proposes a command of a client's own session (the stream's fast path). `done` is called once. A repeated (session,
    * seq) is answered from the session. `bytes` is the command encoded by `encodeSessionCommand` of `wire`, which the
@@ -247,7 +249,7 @@ export interface NodeService {
   enact(
     certificate: Uint8Array,
     what: { readonly subject: string | undefined; readonly payload: string },
-    options?: RequestBounds,
+    options?: SubmitOptions,
   ): Promise<LogIndex>;
   /** The epochs that this node has verified. */
   readonly guard: Pick<Guard, 'current' | 'founding' | 'isGuarded'>;

@@ -4,6 +4,7 @@ import type { Machine, CommandOutcome } from './machine.ts';
 import type { CommandType } from './command.ts';
 import { agentsDown } from './commands/agents-down.ts';
 import { askChange } from './commands/ask-change.ts';
+import { askDecision } from './commands/ask-decision.ts';
 import { assignTasks } from './commands/assign-tasks.ts';
 import { auditState } from './commands/audit-state.ts';
 import { cancelAck } from './commands/cancel-ack.ts';
@@ -85,6 +86,7 @@ const types = [
   splitShare,
   takeShare,
   askChange,
+  askDecision,
 ] as const;
 
 type In<Type> = Type extends CommandType<string, infer One> ? One : never;

@@ -22,7 +22,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * registrations has a limit, and that of tasks includes what they require and their errors. Only the leader gives
  * `ForgetMember`. `CancelTask` may be repeated. A session tells a repeated command from another one with the same
  * number, and each token has sessions of its own. `SetStateVersion` requeues tasks that no node has begun to deliver.
- * `AskChange` says which token asked for a change of the members.
+ * `AskChange` and `AskDecision` say which token asked for a change of the members, or to carry out a decision.
  */
 export const newestVersion = 2;
 

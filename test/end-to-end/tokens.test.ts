@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { createClient } from '../../src/client/index.ts';
 import { createIdentity, loadIdentity } from '../../src/transport/identity.ts';
-import { executable, freePorts, quorate, until } from './dev-cluster.ts';
+import { Electorate } from '../byzantine/electorate.ts';
+import { executable, freePorts, json, quorate, until } from './dev-cluster.ts';
 
 describe('end to end: a cluster that asks for tokens', function () {
   this.timeout(60_000);
@@ -122,6 +123,16 @@ describe('end to end: a cluster that asks for tokens', function () {
     expect(removed.code, removed.stderr).to.equal(0);
     expect(stdout).to.match(/RegisterAgent .* by=admin\n/);
     expect(stdout).to.match(/AskChange +type=remove +node=(\w+) +by=admin\n.*configuration +type=remove +node=\1/);
+  });
+
+  it('says in its audit which token asked to carry out a decision', async () => {
+    const certificate = Buffer.from(new Electorate(4).approval({ kind: 'force', subject: 'task:t1', payload: '' })).toString('base64');
+    const headers = { authorization: `Bearer ${admin()}`, 'content-type': 'application/json' };
+
+    await json(`${url}/v1/decisions`, { method: 'POST', headers, body: JSON.stringify({ certificate }) });
+    const { stdout } = await quorate('audit', 'tail', '--endpoints', url, '--token', admin());
+
+    expect(stdout).to.match(/AskDecision +subject=task:t1 +by=admin\n/);
   });
 
   it("shows a learner no administrator's token, unless it is named as an endpoint", async () => {

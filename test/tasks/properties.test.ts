@@ -170,6 +170,8 @@ function commandOf(step: Step, state: ClusterState): Command {
       return { op: step.op, token: `k${step.small}` };
     case 'AskChange':
       return { op: step.op, type: 'remove', node: nodeId('n1') };
+    case 'AskDecision':
+      return { op: step.op, subject: 'secret:db' };
     case 'RegisterAgent':
       return registration({
         agent,

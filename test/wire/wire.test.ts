@@ -70,6 +70,7 @@ const commands: readonly Command[] = [
   },
   { op: 'RevokeToken', token: 'ci' },
   { op: 'AskChange', type: 'remove', node: nodeId('n1') },
+  { op: 'AskDecision', subject: 'secret:db' },
   {
     op: 'RegisterAgent',
     agent,

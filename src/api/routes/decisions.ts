@@ -13,8 +13,8 @@ export const decisionRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: decisionBody,
     answers: { 201: indexAnswer },
-    handle: async ({ body: { certificate, subject, payload }, signal }) => {
-      const index = await node.enact(Buffer.from(certificate, 'base64'), { subject, payload }, { signal });
+    handle: async ({ body: { certificate, subject, payload }, by, signal }) => {
+      const index = await node.enact(Buffer.from(certificate, 'base64'), { subject, payload }, { by, signal });
       return { status: 201, headers: indexHeader(index), body: { index } };
     },
   }),

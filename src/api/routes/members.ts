@@ -243,13 +243,8 @@ interface Asker {
 
 /** Asks the leader for a change. */
 async function change(node: NodeService, { by, signal, certificate: context = '' }: Asker, ...changes: MemberChange[]): Promise<void> {
-  if (by !== undefined) for (const each of changes) await node.submit({ op: 'AskChange', ...each }, { by, signal }).catch(unlessFull);
+  for (const each of changes) await node.audit({ op: 'AskChange', ...each }, { by, signal });
   await withNames(node, node.changeMembers({ transition: 'auto', changes, context }, { signal }));
-}
-
-/** A cluster that is short of room refuses commands, and a change of the members may be the way out. */
-function unlessFull(error: unknown): void {
-  if (!(error instanceof QuorateError) || error.code !== 'overloaded') throw error;
 }
 
 /**

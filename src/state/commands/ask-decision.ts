@@ -1,0 +1,12 @@
+import { command } from '../command.ts';
+import { text } from '../field.ts';
+import { done } from '../machine.ts';
+
+/** Has no effect. It tells the audit which token asked to carry out a decision, because the members' entry doesn't. */
+export const askDecision = command({
+  op: 'AskDecision',
+  number: 41,
+  since: 2,
+  fields: { subject: text(1, 256) },
+  apply: () => done,
+});
