@@ -141,7 +141,8 @@ export class TaskRunner {
   /** Length of the last result, and of all that the cluster has yet to take. */
   #resultLength = 0;
   #untakenText = 0;
-  #isWatching = false;
+  /** When `#watch` is due; Infinity while it has nothing to check. */
+  #watchDueMs = Infinity;
 
   constructor(parts: TaskRunnerParts) {
     this.#parts = parts;
@@ -280,6 +281,8 @@ export class TaskRunner {
     // go to another worker.
     if (!mayBegin)
       while (held.givenUp === undefined && !(await this.#renew(held))) await pause(this.#surroundings, retryMs, held.abort.signal);
+    // Handlers that only compute would follow each other without a pause: no result, heartbeat or task would leave.
+    while (held.givenUp === undefined && this.#surroundings.now() > this.#watchDueMs + watchMs) await pause(this.#surroundings, 1);
     // Handlers may have blocked this process, or it slept, so that `#watch` came too late.
     if (this.#surroundings.now() >= held.leaseEndsMs) this.#giveUp(held, 'lost');
     const outcome = held.givenUp === undefined ? await this.#call(held) : nothing;
@@ -384,10 +387,10 @@ export class TaskRunner {
 
   /** Checks the leases and the waiting tasks, as long as there are any. A handler that ignores its signal has none. */
   #watch(): void {
-    if (this.#isWatching) return;
-    this.#isWatching = true;
+    if (this.#watchDueMs < Infinity) return;
+    this.#watchDueMs = this.#surroundings.now() + watchMs;
     this.#surroundings.after(watchMs, () => {
-      this.#isWatching = false;
+      this.#watchDueMs = Infinity;
       const nowMs = this.#surroundings.now();
       for (const held of this.#held.values()) {
         if (nowMs >= held.leaseEndsMs) this.#giveUp(held, 'lost');

@@ -425,6 +425,30 @@ describe('client: worker', () => {
     expect(task('next')?.history[2]).to.include({ state: 'pending', reason: 'released' });
   });
 
+  it('returns tasks that came ahead, and goes on reporting, when handlers compute without a pause', async () => {
+    const now = cluster.now.bind(cluster);
+    let computedMs = 0;
+    cluster.now = () => now() + computedMs;
+    /** For each handler, how many earlier results the cluster lacked when it began. */
+    const untold: number[] = [];
+    const ids = Array.from({ length: 200 }, (_, i) => `t${i}`);
+    const running = worker().onTask('t', ({ payload }) => {
+      if (payload === 100) untold.push(untold.length - ids.filter((id) => task(id)?.state === 'succeeded').length);
+      computedMs += Number(payload);
+      return Promise.resolve();
+    });
+    await cluster.outcome(running.start());
+    await submit('quick', { payload: 0 });
+    await cluster.run(100);
+
+    await cluster.outcome(client.tasks.submitAll(ids.map((id) => ({ id, type: 't', payload: 100, leaseMs: 60_000 }))));
+    await cluster.run(500);
+
+    expect(Math.max(...untold)).to.be.within(0, 3);
+    expect(task('t50')?.history[2]).to.include({ state: 'pending', reason: 'released' });
+    await cluster.outcome(running.drain());
+  });
+
   it('begins the next task while the result of the last one is on its way', async () => {
     const running = worker().onTask('t', timed);
     await cluster.outcome(running.start());
