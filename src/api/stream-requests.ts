@@ -101,6 +101,7 @@ export async function claimFor(
     node.takeBack(
       request.agent,
       tasks.map(({ fence }) => fence),
+      false,
     );
     throw error;
   }

@@ -285,8 +285,8 @@ export class LocalService implements NodeService {
     return settle((done) => this.#replica.requests.claim(request, done), options.signal, false);
   }
 
-  takeBack(agent: AgentId, fences?: readonly number[]): void {
-    this.#replica.requests.takeBack(agent, fences);
+  takeBack(agent: AgentId, fences?: readonly number[], wasSent?: boolean): void {
+    this.#replica.requests.takeBack(agent, fences, wasSent);
   }
 
   async snapshot(options: RequestBounds = {}): Promise<SnapshotDownload> {

@@ -274,8 +274,11 @@ export interface NodeService {
   waitForVote(id: string, waitMs: number, signal?: Interruption): Promise<void>;
   /** Waits up to `waitMs` for work; empty if there is none. An aborted claim loses its place in the queue. */
   claim(request: ClaimRequest, options?: RequestBounds): Promise<readonly HandedTask[]>;
-  /** Requeues tasks whose answer did not reach the agent: those with these fences, or all that it has not begun. */
-  takeBack(agent: AgentId, fences?: readonly number[]): void;
+  /**
+   * Requeues tasks whose answer did not reach the agent: those with these fences, or all that it has not begun. It costs
+   * them nothing if `wasSent` is false: no byte of the answer has left this node.
+   */
+  takeBack(agent: AgentId, fences?: readonly number[], wasSent?: boolean): void;
 
   /** Resolves with the task when it is terminal, or in its current state after `waitMs`; undefined if unknown. */
   waitForTask(task: TaskId, waitMs: number, signal?: Interruption): Promise<Task | undefined>;

@@ -289,8 +289,9 @@ describe('api: tokens', function () {
         const found = node.node.service.state().tasks.get(taskId(way));
         return found?.state === 'pending' ? found : undefined;
       });
-      expect(task).to.include({ attempt: 0 });
       client.close();
+      // Otherwise the open claims of some dozen agents with this token would make it dead.
+      expect(task).to.include({ attempt: 0, releases: 0 });
     });
 
   it('permit the same on a stream', async () => {

@@ -159,10 +159,18 @@ export const agentRoutes = (node: NodeService): Route[] => [
         return undefined;
       };
       // Thousands of agents may get tasks together.
-      await turn().catch((error: unknown) => {
-        onEnded(false);
+      try {
+        await turn();
+        // The token may have been revoked while the claim waited.
+        check();
+      } catch (error) {
+        node.takeBack(
+          agent,
+          items.map(({ fence }) => fence),
+          false,
+        );
         throw error;
-      });
+      }
       // As text, because the payloads take many times as much memory as objects.
       const answerWith = (tasks: readonly HandedTask[]): RouteAnswer => ({
         onEnded,

@@ -83,10 +83,10 @@ export class Deliveries {
   }
 
   /** Requeues tasks whose answer was lost: those with these fences, or all that the agent has not begun. */
-  takeBack(agent: AgentId, fences?: readonly number[]): void {
+  takeBack(agent: AgentId, fences?: readonly number[], wasSent = true): void {
     for (const task of this.#context.applier.state.tasks.assignedTo(agent))
       if (task.via !== undefined && fences?.includes(task.fence) !== false && this.#delivered.delete(task.fence))
-        this.#addStray(task, true);
+        this.#addStray(task, wasSent, 0);
     if (this.#isDue) return;
     // Requeue them together: thousands of agents may lose their connections at once.
     this.#isDue = true;
@@ -121,12 +121,12 @@ export class Deliveries {
   #check(task: Task): void {
     // In state version 1, no node can requeue a task before its lease ends.
     if (task.via === undefined && !this.#isCurrent) this.#delivered.add(task.fence);
-    if (task.via === this.#context.id && !this.#delivered.has(task.fence)) this.#addStray(task, false);
+    if (task.via === this.#context.id && !this.#delivered.has(task.fence)) this.#addStray(task, false, strayMs);
   }
 
-  #addStray({ id, fence }: Task, wasSent: boolean): void {
+  #addStray({ id, fence }: Task, wasSent: boolean, waitMs: number): void {
     const nowMs = this.#context.clock.monotonicMs();
-    this.#strays.set(fence, { task: id, wasSent, requeueMs: wasSent ? nowMs : nowMs + strayMs });
+    this.#strays.set(fence, { task: id, wasSent, requeueMs: nowMs + waitMs });
   }
 
   onTick(nowMs: number): void {

@@ -127,8 +127,8 @@ export class Requests {
   }
 
   /** Requeues tasks whose answer did not reach the agent: those with these fences, or all that it has not begun. */
-  takeBack(agent: AgentId, fences?: readonly number[]): void {
-    this.#queues.deliveries.takeBack(agent, fences);
+  takeBack(agent: AgentId, fences?: readonly number[], wasSent?: boolean): void {
+    this.#queues.deliveries.takeBack(agent, fences, wasSent);
   }
 
   /** Number of commands without an outcome. */
