@@ -3,8 +3,17 @@ import { connect } from 'node:net';
 import { expect } from 'chai';
 import { taskId } from '../../src/core/ids.ts';
 import type { NodeService } from '../../src/node/service.ts';
+import type { HandedTask } from '../../src/replica/requests/claims.ts';
 import { until } from '../end-to-end/dev-cluster.ts';
 import { type LocalNode, localNode } from './local-node.ts';
+
+const changedBy = (changed: Partial<NodeService>) => (service: NodeService) =>
+  new Proxy(service, {
+    get(_, name: keyof NodeService) {
+      const value: unknown = changed[name] ?? service[name];
+      return typeof value === 'function' ? value.bind(service) : value;
+    },
+  });
 
 describe('api: claims over HTTP', () => {
   let local: LocalNode;
@@ -48,7 +57,7 @@ describe('api: claims over HTTP', () => {
     await until('all tasks to be pending again', () =>
       tasksOf('lost').every(({ state, fence, attempt }) => state === 'pending' && fence > 0 && attempt === 0) ? true : undefined,
     );
-    expect(tasksOf('lost')[0]?.history.at(-1)).to.include({ reason: 'undelivered' });
+    expect(tasksOf('lost')[0]?.history.at(-1)).to.include({ reason: 'released' });
   });
 
   it('a repeat with the same key gives no task that the agent has lost since', async () => {
@@ -137,6 +146,44 @@ describe('api: claims over HTTP', () => {
   });
 });
 
+describe('api: claims at a node that the leader gives up', () => {
+  /** The answer to a claim, and then the task. The leader requeues it before or after the node has answered. */
+  async function claimed(when: 'before' | 'after') {
+    const requeue = ({ taskId: task, fence }: HandedTask) =>
+      local.node.service.submit({ op: 'RequeueTasks', tasks: [{ task, fence, wasSent: false }] });
+    const handed: HandedTask[] = [];
+    const changed: Partial<NodeService> = {
+      claim: async (request) => {
+        handed.push(...(await local.node.service.claim(request)));
+        if (when === 'before') await Promise.all(handed.map(requeue));
+        return handed;
+      },
+      // The node is lost before this reaches the leader.
+      taskHeartbeat: async () => ({ leaseMs: 1, cancelRequested: false }),
+    };
+    const local: LocalNode = await localNode({}, changedBy(changed));
+    const call = async (method: string, path: string, body: unknown) =>
+      (await (await fetch(local.base + path, { method, body: JSON.stringify(body) })).json()) as Record<string, unknown>;
+    const { generation } = await call('PUT', '/v1/agents/a', { capabilities: [] });
+    await call('POST', '/v1/tasks', { id: 't', type: 't' });
+    const { items } = await call('POST', '/v1/agents/a/claims', { generation, waitMs: 5000 });
+    if (when === 'after') await Promise.all(handed.map(requeue));
+    const state = local.node.service.state().tasks.get(taskId('t'))?.state;
+    await local.stop();
+    return { items, state };
+  }
+
+  it('give no task that is back in the queue', async () => {
+    expect(await claimed('before')).to.deep.equal({ items: [], state: 'pending' });
+  });
+
+  it('leave a task with the agent that has the answer', async () => {
+    expect(await claimed('after'))
+      .to.include({ state: 'assigned' })
+      .and.have.nested.property('items[0].taskId', 't');
+  });
+});
+
 describe('api: claims whose answers are not read', function () {
   this.timeout(60_000);
 
@@ -149,22 +196,16 @@ describe('api: claims whose answers are not read', function () {
       claim: async () => [
         { taskId: taskId('t'), type: 't', payload, attempt: 1, fence: ++fence, leaseMs: 1, deadlineMs: undefined, mustBegin: false },
       ],
-      takeBack: (_, fences = []) => void returned.push(...fences),
+      submit: async (command) => {
+        if (command.op === 'ReleaseTask') returned.push(command.fence);
+        return { ok: true, index: 1, value: { kind: 'none' } };
+      },
       taskHeartbeat: async (_, held) => {
         begun.add(held);
         return { leaseMs: 1, cancelRequested: false };
       },
     };
-    const local = await localNode(
-      {},
-      (service) =>
-        new Proxy(service, {
-          get(_, name: keyof NodeService) {
-            const value: unknown = changed[name] ?? service[name];
-            return typeof value === 'function' ? value.bind(service) : value;
-          },
-        }),
-    );
+    const local = await localNode({}, changedBy(changed));
     const { port, hostname } = new URL(local.base);
     const claim = async () => {
       const socket = connect(Number(port), hostname);

@@ -1,5 +1,5 @@
 import { failure, QuorateError } from '../../core/errors.ts';
-import { agentId } from '../../core/ids.ts';
+import { type AgentId, agentId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
 import { registrationLength } from '../../registry/agent.ts';
 import { heartbeatMsOf } from '../../replica/liveness.ts';
@@ -16,7 +16,7 @@ import {
   swarmsAnswer,
 } from '../answers.ts';
 import { knowRegistration } from '../callers.ts';
-import { indexHeader, resultOf, route, type Route, type RouteAnswer } from '../route.ts';
+import { indexHeader, resultOf, route, type Route, type RouteAnswer, type Submit } from '../route.ts';
 import {
   agentBody,
   agentsQuery,
@@ -140,37 +140,26 @@ export const agentRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: claimBody,
     answers: { 200: claimAnswer },
-    handle: async ({ params: { id }, body: { generation, max, waitMs, types }, check, turn, signal }) => {
+    handle: async ({ params: { id }, body: { generation, max, waitMs, types }, check, submit, turn, signal }) => {
       const agent = agentId(id);
       await knowRegistration(node, generation);
       check({ agent, generation });
-      const items = await node.claim({ agent, generation, max, waitMs, types }, { signal }).catch((error: unknown) => {
+      const claimed = await node.claim({ agent, generation, max, waitMs, types }, { signal }).catch((error: unknown) => {
         if (signal.aborted) node.onConnectionLost(agent, generation);
         throw error;
       });
+      const items = await received(node, agent, claimed, submit);
       const onEnded = (wasSent: boolean): void => {
-        if (!wasSent)
-          return node.takeBack(
-            agent,
-            items.map(({ fence }) => fence),
-          );
+        if (!wasSent) return release(node, items);
         // Renews the leases for the agent, which may never send a heartbeat. Otherwise no attempt would begin.
         for (const { taskId, fence } of items) node.taskHeartbeat(taskId, fence, undefined).catch(() => {});
         return undefined;
       };
       // Thousands of agents may get tasks together.
-      try {
-        await turn();
-        // The token may have been revoked while the claim waited.
-        check();
-      } catch (error) {
-        node.takeBack(
-          agent,
-          items.map(({ fence }) => fence),
-          false,
-        );
+      await turn().catch((error: unknown) => {
+        onEnded(false);
         throw error;
-      }
+      });
       // As text, because the payloads take many times as much memory as objects.
       const answerWith = (tasks: readonly HandedTask[]): RouteAnswer => ({
         onEnded,
@@ -225,3 +214,32 @@ export const agentRoutes = (node: NodeService): Route[] => [
     },
   }),
 ];
+
+/**
+ * Logs that the tasks are the agent's, and returns them; none if one has gone back to the queue. The agent begins as soon
+ * as it has the answer. Without this, the leader would give them to another one if this node is lost or was frozen.
+ */
+async function received(node: NodeService, agent: AgentId, items: readonly HandedTask[], submit: Submit): Promise<readonly HandedTask[]> {
+  // In state version 1, the node has started them.
+  if (items.length === 0 || node.state().version < 2) return items;
+  const tasks = items.map(({ taskId: task, fence }) => ({ task, fence }));
+  const takeBack = (): void =>
+    node.takeBack(
+      agent,
+      tasks.map(({ fence }) => fence),
+      false,
+    );
+  const { ok } = await submit({ op: 'ReceiveTasks', tasks }).catch((error: unknown) => {
+    // For example, the token was revoked while the claim waited.
+    if (error instanceof QuorateError && error.isDefinite) takeBack();
+    else release(node, items);
+    throw error;
+  });
+  if (!ok) takeBack();
+  return ok ? items : [];
+}
+
+/** Returns tasks to the queue whose answer was not sent. If that fails, their leases end, and no attempt counts. */
+function release(node: NodeService, items: readonly HandedTask[]): void {
+  for (const { taskId: task, fence } of items) node.submit({ op: 'ReleaseTask', task, fence }).catch(() => {});
+}
