@@ -7,6 +7,7 @@ describe('public API', () => {
       'FatalTaskError',
       'GossipHost',
       'InvariantError',
+      'LatestFile',
       'Node',
       'QuorateClient',
       'QuorateError',
