@@ -120,7 +120,7 @@ describe('end to end: a node that leaves', function () {
     const refused = await leave(living);
 
     expect(refused).to.include({ code: 5 });
-    expect(refused.stderr).to.match(/of the 2 voters there would be, 1 can't be reached: node-/);
+    expect(refused.stderr).to.match(/of the 2 voters there would be, 1 can't be reached or can't write: node-/);
     expect(await json(`${urlOf(living)}/v1/status`)).to.include({ removed: false });
     await cluster.dev('restart', dead);
     await reaches(leader, dead, true);

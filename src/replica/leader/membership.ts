@@ -2,6 +2,7 @@ import { failure, type Failure, type FailureCode } from '../../core/errors.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { byzantineQuorum } from '../../byzantine/quorum.ts';
 import { majority } from '../../core/quorum.ts';
+import { prices } from '../../intake/budgets.ts';
 import { changeConfiguration, isJoint, isVoter, members } from '../../raft/configuration.ts';
 import { type ConfigurationChange, leaveJoint, type MemberChange } from '../../raft/configuration-change.ts';
 import type { Configuration } from '../../raft/messages.ts';
@@ -12,6 +13,22 @@ import type { Context } from '../context.ts';
 import type { Pipeline } from '../requests/pipeline.ts';
 
 type Respond = (reply: Reply) => void;
+
+/**
+ * An entry that is written after a change was asked for. A voter counts only if it has saved it: one that was heard a
+ * moment ago may be frozen or have lost its disk since, and one whose disk hangs is still heard.
+ */
+interface Probe {
+  readonly index: LogIndex;
+  /** How many more patrols the voters have for it. */
+  readonly patrols: number;
+}
+
+interface Asked {
+  readonly change: ConfigurationChange;
+  readonly respond: Respond;
+  readonly probe?: Probe;
+}
 
 interface PendingChange {
   /** The change as JSON, to recognise a repeat. */
@@ -32,8 +49,6 @@ const voiding = 'void the approval: approve the `membership` vote that keeps the
 const maxBehind = 4096;
 /** Limit of clients that wait for one change; others have to retry. */
 const maxWaiting = 256;
-/** Patrols between which every member that can be heard has answered. */
-const enoughPatrols = 3;
 /** How long a node that got another leader from this one waits for the next. */
 const transferPauseMs = 60_000;
 /** How long a node may take from its record in the table until it is a member. */
@@ -50,11 +65,8 @@ export class Membership {
   readonly #pipeline: Pipeline;
   #change: PendingChange | undefined;
   #beganMs = 0;
-  /** The last patrol, and the first one after the last pause of this process. */
-  #patrolledMs = 0;
-  #resumedMs = -Infinity;
-  /** Changes for the next patrol: a new leader may not have heard from all members yet, or a transfer is under way. */
-  #postponed: { readonly change: ConfigurationChange; readonly respond: Respond; readonly patrols: number }[] = [];
+  /** Requests for the next patrol: they wait for the voters' answers, or for the end of a transfer. */
+  #postponed: Asked[] = [];
   #transfer: PendingTransfer | undefined;
   /** When a transfer last timed out. */
   #notTakenMs = -Infinity;
@@ -77,7 +89,7 @@ export class Membership {
   }
 
   answer(asker: NodeId, question: QuestionOf<'members' | 'transfer'>, nowMs: number, respond: Respond): void {
-    if (question.kind === 'members') this.#answerChange(question.change, nowMs, respond);
+    if (question.kind === 'members') this.#answerChange({ change: question.change, respond }, nowMs);
     else if (asker === this.#context.raft.id || !this.#isYoung(nowMs) || this.#isDone(question))
       this.#answerTransfer(asker, question, nowMs, respond);
     // Each transfer holds up writes, and each new leader would grant a liar its wish.
@@ -97,7 +109,6 @@ export class Membership {
   /** Leadership begins. */
   begin(nowMs: number): void {
     this.#beganMs = nowMs;
-    this.#patrolledMs = nowMs;
     this.#strangers.clear();
   }
 
@@ -153,9 +164,7 @@ export class Membership {
    */
   patrol(table: MemberTable, nowMs: number): void {
     const { raft } = this.#context;
-    if (this.#wasPaused(nowMs)) this.#resumedMs = nowMs;
-    this.#patrolledMs = nowMs;
-    for (const { change, respond, patrols } of this.#postponed.splice(0)) this.#answerChange(change, nowMs, respond, patrols + 1);
+    for (const asked of this.#postponed.splice(0)) this.#answerChange(asked, nowMs);
     for (const [asker, { question, respond }] of this.#isYoung(nowMs) ? [] : this.#wishes) {
       this.#wishes.delete(asker);
       this.#answerTransfer(asker, question, nowMs, respond);
@@ -218,8 +227,8 @@ export class Membership {
     if (context !== undefined) raft.proposeConfigChange({ ...promotionOf(raft.id), context });
   }
 
-  /** `patrols`: how many the change has waited for. */
-  #answerChange(change: ConfigurationChange, nowMs: number, respond: Respond, patrols = 0): void {
+  #answerChange(asked: Asked, nowMs: number): void {
+    const { change, respond } = asked;
     const { raft } = this.#context;
     const { configuration } = raft;
     const text = JSON.stringify(change);
@@ -236,16 +245,12 @@ export class Membership {
       this.#change = { change: text, index: raft.appliedIndex, waiting: [respond] };
       return undefined;
     }
-    // Members may have lost their disks during a pause, and say so in their next answers. If the disk is slow, each
-    // patrol seems to follow a pause.
-    const mayKnowMore = patrols < enoughPatrols && (this.#wasPaused(nowMs) || nowMs - this.#resumedMs < 3 * this.#context.heartbeatMs);
-    const postpone = (): void => {
-      if (this.#postponed.length < maxWaiting) this.#postponed.push({ change, respond, patrols });
-      else respond(refused('change_pending', 'too many membership changes are waiting; try again later'));
-    };
-    if (mayKnowMore) return postpone();
-    const wrong = this.#refusal(change, nowMs);
-    if (wrong?.code === 'would_lose_quorum' && nowMs - this.#beganMs < this.#context.electionTimeoutMs) return postpone();
+    const wrong = this.#refusal(change, nowMs, asked.probe?.index ?? Infinity);
+    if (wrong?.code === 'would_lose_quorum' && asked.probe?.patrols !== 0) {
+      const { index, patrols } = asked.probe ?? this.#probe();
+      return this.#postpone({ change, respond, probe: { index, patrols: patrols - 1 } });
+    }
+    const postpone = (): void => this.#postpone({ change, respond });
     const forbidden = wrong ?? this.#forbids(change);
     if (forbidden !== undefined) return respond({ kind: 'failure', failure: forbidden });
     const successor = this.#successor(change, nowMs);
@@ -259,9 +264,16 @@ export class Membership {
     return undefined;
   }
 
-  /** True if this process has stood still since the last patrol. */
-  #wasPaused(nowMs: number): boolean {
-    return nowMs - this.#patrolledMs > 3 * this.#context.heartbeatMs;
+  #probe(): Probe {
+    const { raft, budgets, electionTimeoutMs, heartbeatMs } = this.#context;
+    budgets.charge(prices.idleCommand);
+    const index = this.#pipeline.proposeNow({ op: 'Tick' }) ?? raft.status().lastIndex;
+    return { index, patrols: Math.ceil(electionTimeoutMs / heartbeatMs) };
+  }
+
+  #postpone(asked: Asked): void {
+    if (this.#postponed.length < maxWaiting) this.#postponed.push(asked);
+    else asked.respond(refused('change_pending', 'too many membership changes are waiting; try again later'));
   }
 
   /** Reason why the change lacks a valid certificate, if it needs one. */
@@ -280,8 +292,11 @@ export class Membership {
     return context === undefined ? undefined : { ...promotion, context };
   }
 
-  /** Returns the reason if the change could leave a cluster that can't make decisions. */
-  #refusal(change: ConfigurationChange, nowMs: number): Failure | undefined {
+  /**
+   * Returns the reason if the change could leave a cluster that can't make decisions. Voters count if they have
+   * acknowledged the entry at `index`: one that has not answered this leader yet may have lost its log.
+   */
+  #refusal(change: ConfigurationChange, nowMs: number, index: LogIndex = 1): Failure | undefined {
     const { raft, links } = this.#context;
     const { configuration } = raft;
     if (isJoint(configuration) && change.changes.length > 0)
@@ -310,15 +325,14 @@ export class Membership {
     const { progress } = raft.status();
     // A node that lost its disk needs the others to rejoin, so it can't count towards the majority.
     const rejoining = voters.filter((node) => this.#isRejoining(node) && links.isReachable(node, nowMs));
-    // A node that has not answered this leader yet may have lost its log.
     const unreachable = voters.filter(
-      (node) => !rejoining.includes(node) && (!links.isReachable(node, nowMs) || (progress.get(node)?.match ?? 0) === 0),
+      (node) => !rejoining.includes(node) && (!links.isReachable(node, nowMs) || (progress.get(node)?.match ?? 0) < index),
     );
     // If a majority can write, but too few are left for a vote, the members could never change again.
     const needed = this.#context.guard?.isGuarded === true ? byzantineQuorum(voters.length) : majority(voters.length);
     if (voters.length - unreachable.length - rejoining.length >= needed) return undefined;
     const missing = [
-      ...(unreachable.length === 0 ? [] : [`${unreachable.length} can't be reached: ${unreachable.join(', ')}`]),
+      ...(unreachable.length === 0 ? [] : [`${unreachable.length} can't be reached or can't write: ${unreachable.join(', ')}`]),
       ...(rejoining.length === 0 ? [] : [`${rejoining.length} lost their disks and have no vote yet: ${rejoining.join(', ')}`]),
     ];
     const mayBeVoid = isApproved && change.changes.length === 1 && voters.length > configuration.voters.length;

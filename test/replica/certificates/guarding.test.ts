@@ -91,11 +91,14 @@ class Cluster {
     const machine = this.world.machine(node);
     machine.damage('lose');
     machine.start();
-    const isRejoining = () => raft.status().progress.get(this.id(node))?.isRejoining === true;
-    const { nowUs } = this.world.queue;
-    for (let us = 0; us < 5 * second && !isRejoining(); us += 100) this.world.runUntil(nowUs + us);
+    this.passUntil(() => raft.status().progress.get(this.id(node))?.isRejoining === true);
     machine.crash();
-    expect(isRejoining()).to.equal(true);
+  }
+
+  passUntil(isThere: () => boolean): void {
+    const { nowUs } = this.world.queue;
+    for (let us = 0; us < 5 * second && !isThere(); us += 100) this.world.runUntil(nowUs + us);
+    expect(isThere()).to.equal(true);
   }
 
   pass(seconds: number): void {
@@ -516,6 +519,10 @@ describe('node: certified epochs', () => {
     const context = cluster.permit(cluster.founding, [0, 1, 2, 3, 4]);
     const promotion = { transition: 'auto', changes: [{ type: 'add-voter', node: cluster.id(4) }], context } as const;
     cluster.replica(at).requests.ask({ kind: 'members', change: promotion }, 2000, () => {});
+    const { raft } = cluster.replica(at);
+    const { lastIndex } = raft.status();
+    // The first entry asks which voters can write.
+    cluster.passUntil(() => raft.status().lastIndex > lastIndex + 1);
 
     const enacted = cluster.enact(at, deployment, cluster.membersOf(cluster.founding).approval(deployment));
 

@@ -157,13 +157,38 @@ describe('node: changes of the members', () => {
     const cluster = new Cluster(5, 5);
     const leader = cluster.leader();
     cluster.world.trouble(Infinity);
-    cluster.world.machine(cluster.follower()).pause();
+    let answer: Answer<unknown> | undefined;
+    const removal = change({ type: 'remove', node: nodeId(`n${leader + 1}`) });
+    cluster.replica(leader).requests.ask({ kind: 'members', change: removal }, 5000, (given) => (answer = given));
+    const { lastIndex } = cluster.replica(leader).raft.status();
+    cluster.passUntil(
+      () =>
+        (cluster
+          .replica(leader)
+          .raft.status()
+          .progress.get(nodeId(`n${cluster.follower() + 1}`))?.match ?? 0) > lastIndex,
+    );
 
-    const answer = cluster.change(leader, change({ type: 'remove', node: nodeId(`n${leader + 1}`) }));
+    cluster.world.machine(cluster.follower()).pause();
+    cluster.pass(6);
 
     expect(answer).to.deep.include({ ok: true });
     expect(cluster.replica(cluster.leader()).raft.configuration.voters).to.have.length(4);
   });
+
+  for (const removed of ['the leader', 'the other follower'])
+    it(`refuses to remove ${removed} if the disk of a follower has just begun to hang`, () => {
+      const cluster = new Cluster(3, 3);
+      const [leader, hung] = [cluster.leader(), cluster.follower()];
+      cluster.world.trouble(Infinity);
+      cluster.world.machine(hung).slowDisk(600_000);
+
+      const node = nodeId(`n${1 + (removed === 'the leader' ? leader : 3 - leader - hung)}`);
+      const answer = cluster.change(leader, change({ type: 'remove', node }));
+
+      expect(codeOf(answer)).to.equal('would_lose_quorum');
+      expect(cluster.replica(cluster.leader()).raft.configuration.voters).to.have.length(3);
+    });
 
   it('a follower learns its removal from its own log', () => {
     const cluster = new Cluster(3, 3);
@@ -196,7 +221,8 @@ describe('node: changes of the members', () => {
     cluster.change(leader, change({ type: 'add-learner', node: n4 }));
     const { lastIndex } = cluster.replica(leader).raft.status();
     cluster.replica(leader).requests.ask({ kind: 'members', change: change({ type: 'remove', node: n4 }) }, 5000, () => {});
-    cluster.passUntil(() => cluster.replica(cluster.follower()).raft.status().lastIndex > lastIndex);
+    // The first entry asks which voters can write.
+    cluster.passUntil(() => cluster.replica(cluster.follower()).raft.status().lastIndex > lastIndex + 1);
 
     world.trouble(Infinity);
     world.machine(leader).crash();
@@ -379,7 +405,8 @@ describe('node: changes of the members', () => {
       cluster.replica(leader).requests.ask({ kind: 'members', change: change({ type, node: nodeId(`n${leader + 1}`) }) }, 5000, () => {});
       const passedUs = cluster.passUntil(isOther);
 
-      expect(passedUs).to.be.below(second / 10);
+      // The request waits a heartbeat for the voters' answers.
+      expect(passedUs).to.be.below(2 * (second / 10));
       cluster.pass(1);
       expect(cluster.leader()).to.not.equal(leader);
       expect(cluster.replica(leader).raft.configuration.voters).to.have.length(2);
@@ -420,6 +447,7 @@ describe('node: changes of the members', () => {
     cluster.world.machine(lost).damage('lose');
     cluster.world.machine(lost).start();
     cluster.passUntil(isRejoining);
+    cluster.world.machine(lost).slowDisk(600_000);
 
     const answer = cluster.change(leader, change({ type: 'remove', node: nodeId(`n${other + 1}`) }));
 
