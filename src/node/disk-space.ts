@@ -126,6 +126,12 @@ export class DiskSpace {
   refusalOf(command: Command): Failure | undefined {
     const least = grows(command) ? 1 : finishing.has(command.op) ? 2 : undefined;
     if (least === undefined) return undefined;
+    // The node may not start again, and LevelDB may end the process when it merges new data with the damaged file.
+    if (least === 1 && this.#parts.damage() !== undefined)
+      return failure(
+        'unavailable',
+        `the store of ${this.#parts.name} is damaged, so it takes no new keys and tasks: see \`quorate doctor\``,
+      );
     const why = this.shortage >= least ? this.detail : this.memoryShortage >= least ? this.memoryDetail : undefined;
     if (this.#parts.clusterShortage() >= least) return failure('overloaded', why ?? othersShort);
     // Clients follow the leader, and leave it for this code: otherwise one short disk would end all their writes.

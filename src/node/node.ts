@@ -387,6 +387,7 @@ export class Node {
         logger,
         defer: (job) => void setImmediate(job),
         onFatal: (error) => config.onFatal(error),
+        onDamage: (error) => this.#storeCheck.onDamage(error),
         diskShortage: () => this.#disk.shortage,
         memoryShortage: () => this.#disk.memoryShortage,
         onMembers: () => {

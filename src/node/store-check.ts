@@ -74,22 +74,26 @@ export class StoreCheck {
   #check(): void {
     const { store, replica, everyMs, logger } = this.#parts;
     const pace = (bytes: number, goOn: () => void): void => {
+      if (this.#damage !== undefined) return undefined;
       this.#sinceBytes += bytes;
       if (this.#sinceBytes < sliceBytes) return goOn();
       this.#sinceBytes = 0;
       return this.#after(pauseMs, goOn);
     };
     store.check(pace, (error, snapshot) => {
-      if (this.#isStopped) return;
+      if (this.#isStopped || this.#damage !== undefined) return;
       const isReplaced = error !== undefined && snapshot !== undefined && replica.snapshots.replaceDamaged(snapshot, error);
-      if (!isReplaced && error instanceof StorageError && error.code === 'damaged') return this.#onDamage(error);
+      if (!isReplaced && error instanceof StorageError && error.code === 'damaged') return this.onDamage(error);
       if (error === undefined) logger.info({}, 'checked the store: no damage');
       else if (!isReplaced) logger.warn({ err: error }, 'could not check the store');
       this.#after(everyMs, () => this.#check());
     });
   }
 
-  #onDamage(error: Error): void {
+  /** Handles damage that a check or another read has found. */
+  onDamage(error: Error): void {
+    if (this.#damage !== undefined) return;
+    this.#cancel();
     this.#damage = error.cause instanceof Error ? error.cause.message : error.message;
     this.#parts.logger.error(
       { err: error },

@@ -89,6 +89,8 @@ export interface ReplicaPorts {
   defer(job: () => void): void;
   /** Stops the node: the disk failed or an invariant broke. */
   onFatal(error: Error): void;
+  /** The disk has lost a part of the log. The replica goes on with what it has in memory. */
+  readonly onDamage?: (error: Error) => void;
   /**
    * How short of space the disk is: 1 if it takes no new data, 2 if it takes no results of tasks either. Above 0,
    * snapshots are taken early, because each frees the log and deleted data.

@@ -100,6 +100,8 @@ export class DurableStore implements RaftStore, VoteStore, Checkable {
   #waiting: Job[] = [];
   #isWriting = false;
   #failure: Error | undefined;
+  /** True once a read has found damage in the database. */
+  #isDamaged = false;
   #isClosing = false;
 
   constructor(directory: string, engine: StorageEngine, { head, headChecksum, snapshot, places, ledger }: Recovered) {
@@ -228,7 +230,9 @@ export class DurableStore implements RaftStore, VoteStore, Checkable {
         if (--left > 0) return;
         if (failure === undefined) return done(undefined, entries);
         // A compaction may have deleted them meanwhile.
-        done(range.after < this.#log.baseIndex ? undefined : this.#storageError('a read from', failure), []);
+        if (range.after < this.#log.baseIndex) return done(undefined, []);
+        this.#isDamaged ||= failure instanceof Damage;
+        done(this.#storageError('a read from', failure), []);
       });
     return undefined;
   }
@@ -242,6 +246,7 @@ export class DurableStore implements RaftStore, VoteStore, Checkable {
         engine.readAtRest(name, offset, length, (error, bytes) => pace(length, () => take(error, bytes))),
     };
     engine.checkDatabase(pace, (error) => {
+      this.#isDamaged ||= error instanceof Damage;
       const snapshot = this.#snapshot;
       if (error !== undefined || snapshot === undefined) return end(error);
       // A newer snapshot may have replaced it meanwhile. The next check reads that one.
@@ -411,7 +416,8 @@ export class DurableStore implements RaftStore, VoteStore, Checkable {
     const last = garbage.at(-1);
     if (first === undefined || last === undefined) return;
     const step = (from: number): void => {
-      if (this.#isClosing || this.#failure !== undefined) return;
+      // Deleting makes the database merge its tables, and a damaged one may end the process.
+      if (this.#isClosing || this.#isDamaged || this.#failure !== undefined) return;
       // Otherwise the database may keep deleted data until something is written near it.
       if (from >= garbage.length) return this.#engine.reclaim(first, last);
       const some = garbage.slice(from, from + discardedKeys).map((key): Operation => ({ type: 'del', key }));

@@ -28,13 +28,14 @@ describe('node: a disk or a heap that fills up', () => {
     let snapshotBytes = 0;
     let others = 0;
     let heapBytes = 100;
+    let damage: string | undefined;
     const disk = new DiskSpace({
       dataDir,
       name: 'n1',
       snapshotBytes: () => snapshotBytes,
       heap: () => ({ freeBytes: heapBytes, neededBytes: 100 }),
       clusterShortage: () => others,
-      damage: () => undefined,
+      damage: () => damage,
       logger: silentLogger,
     });
     await disk.start();
@@ -58,6 +59,8 @@ describe('node: a disk or a heap that fills up', () => {
     }
     heapBytes = 100;
     for (others = 0; others <= 2; others++) expect(refused('overloaded'), `those of others: ${others}`).to.deep.equal(wanted[others]);
+    [others, damage] = [0, 'a table is damaged'];
+    expect(refused('unavailable'), 'a damaged store').to.deep.equal(['PutKey']);
   });
 
   /** A heap of 1000 MB. The returned function sets the megabytes of keys and of all that is used, and looks for room. */

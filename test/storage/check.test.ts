@@ -7,7 +7,7 @@ import { readPastCache } from '../../src/storage/files.ts';
 import { openLevelStore } from '../../src/storage/level-store.ts';
 import { StorageError } from '../../src/storage/storage-error.ts';
 import type { Checkable } from '../../src/storage/store.ts';
-import { entries, entry, identity, meta, noise, save, saveSnapshot, settled, withDirectory } from './support.ts';
+import { compact, entries, entry, identity, meta, noise, save, saveSnapshot, settled, withDirectory } from './support.ts';
 
 const check = (store: Checkable): Promise<void> => settled((done) => store.check((_bytes, goOn) => goOn(), done));
 
@@ -99,6 +99,19 @@ describe('storage: a check of a store in use', () => {
       for (const name of await readdir(join(directory, 'db'))) if (name.startsWith('MANIFEST')) await rot(join(directory, 'db', name), 20);
 
       expect([alone, await damagedSnapshot()]).to.deep.equal([200, undefined]);
+    }));
+
+  it('keeps a damaged table from being merged when the log is cut, because LevelDB may end the process there', () =>
+    withStore(async (store, directory) => {
+      const table = (await readdir(join(directory, 'db'))).find((name) => name.endsWith('.ldb')) ?? '';
+      await rot(join(directory, 'db', table), 100);
+      await check(store).catch(() => {});
+
+      await compact(store, 200);
+      for (let index = 601; index < 620; index++) await save(store, { entries: [entry(index)] });
+      await store.close();
+
+      expect(await readdir(join(directory, 'db'))).to.include(table);
     }));
 
   it('finds nothing while the store is written, merged and cut, however slow the check is', () =>

@@ -235,6 +235,7 @@ export class SnapshotKeeper {
       turns.run(() => {
         if (error === undefined) return report(entries);
         logger.error({ err: error }, "the log can't be read, and a follower gets a snapshot instead: check the disk");
+        if (error instanceof StorageError && error.code === 'damaged') this.#context.onDamage?.(error);
         return this.fresh(read.upTo, (meta) => {
           if (meta !== undefined) raft.compact(read.upTo, 0);
           report([]);

@@ -39,4 +39,13 @@ describe("node: a follower that is behind the log's tail in memory", () => {
     expect(joined.state.keys.size).to.equal(keys);
     expect(joined.counters.snapshotsInstalled).to.equal(1);
   });
+
+  it('brings the damage to light, so that the leader is repaired', () => {
+    pair.disk.isLogRotten = true;
+
+    pair.startLearner();
+    pair.pass(5000);
+
+    expect(String(pair.damage)).to.include('an entry is changed');
+  });
 });

@@ -44,6 +44,7 @@ export class Pair {
   readonly #replicas = new Map<NodeId, Replica>();
   readonly disk = new RottingStore(emptyDisk, (job) => void this.#jobs.push(job));
   readonly fatal: Error[] = [];
+  readonly damage: Error[] = [];
   /** Whether both disks are almost full. */
   isDiskShort = false;
   /** Speed of the link to the learner. */
@@ -76,7 +77,8 @@ export class Pair {
       defer: (job) => void this.#jobs.push(job),
       onFatal: (error) => void this.fatal.push(error),
     });
-    const replica = new Replica(options, ports, store.state, new ClusterState());
+    const onDamage = (error: Error): void => void this.damage.push(error);
+    const replica = new Replica(options, { ...ports, onDamage }, store.state, new ClusterState());
     this.#replicas.set(id, replica);
     return replica;
   }
