@@ -6,6 +6,7 @@ import { agentRoutes } from '../../src/api/routes/agents.ts';
 import { kvRoutes } from '../../src/api/routes/kv.ts';
 import { taskRoutes } from '../../src/api/routes/tasks.ts';
 import { parseJson } from '../../src/api/text.ts';
+import { assert } from '../../src/core/assert.ts';
 import { QuorateError } from '../../src/core/errors.ts';
 import type { NodeService } from '../../src/node/service.ts';
 
@@ -15,6 +16,12 @@ export interface HttpRequest {
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string | undefined;
   readonly signal: AbortSignal;
+}
+
+interface HttpResponse {
+  readonly status: number;
+  readonly text: string;
+  readonly onEnded?: RouteAnswer['onEnded'] | undefined;
 }
 
 interface Place {
@@ -44,9 +51,9 @@ export class HttpDoor {
     this.#open.stop();
   }
 
-  async answer({ method, url, headers, body, signal: left }: HttpRequest): Promise<{ readonly status: number; readonly text: string }> {
+  async answer({ method, url, headers, body, signal: left }: HttpRequest): Promise<HttpResponse> {
     const found = this.#places.find(({ route, pattern }) => route.method === method && pattern.test(url.pathname));
-    if (found === undefined) return { status: 404, text: '{}' };
+    assert(found !== undefined, `simulated clients use the routes of keys, agents and tasks, not ${method} ${url.pathname}`);
     const { groups = {} } = found.pattern.exec(url.pathname) ?? {};
     const params = Object.fromEntries(Object.entries(groups).map(([name, text]) => [name, decodeURIComponent(text)]));
     const parts = { params, query: Object.fromEntries(url.searchParams), body: body === undefined ? undefined : parseJson(body) };
@@ -67,7 +74,8 @@ export class HttpDoor {
           throw new Error('only streams write their answers themselves');
         },
       });
-      return { status: answer.status ?? 200, text: typeof answer.body === 'string' ? answer.body : JSON.stringify(answer.body) };
+      const text = typeof answer.body === 'string' ? answer.body : JSON.stringify(answer.body);
+      return { status: answer.status ?? 200, text, onEnded: answer.onEnded };
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
       const problem = problemOf(error.failure);

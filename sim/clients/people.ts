@@ -1,4 +1,5 @@
 import { ClientConnection } from '../../src/api/connection.ts';
+import { parseJson } from '../../src/api/text.ts';
 import { QuorateClient } from '../../src/client/client.ts';
 import type { HttpAnswer, HttpInit } from '../../src/client/secure-fetch.ts';
 import type { Surroundings } from '../../src/client/surroundings.ts';
@@ -17,6 +18,7 @@ import type { Observer } from '../invariants/observer.ts';
 import { Violation } from '../violation.ts';
 import { Customers } from './customers.ts';
 import type { HttpDoor } from './http-door.ts';
+import { runPlainAgent } from './plain-agent.ts';
 import { type Travel, VirtualSocket } from './virtual-socket.ts';
 
 /** The interface of one life of a node for its clients. */
@@ -61,7 +63,8 @@ interface Errand {
 
 /**
  * Simulated users of the unmodified client library. Some submit tasks and wait for them. Others run workers that take
- * time, fail, leave and come back. They use the production stream protocol over virtual sockets.
+ * time, fail, leave and come back. They use the production stream protocol over virtual sockets. The fourth
+ * worker uses plain HTTP instead.
  *
  * Two handlers never run for one task at the same time. Every call must be answered in time. In a world without faults
  * no call is rejected, each task starts soon, and no task is dead before its handler was called.
@@ -90,7 +93,8 @@ export class People {
   start(workers: number): void {
     this.#workers = workers;
     const submitter = this.#client();
-    for (let number = 0; number < workers; number++) this.#after(this.#below(500), () => void this.#work(number));
+    for (let number = 0; number < workers; number++)
+      this.#after(this.#below(500), () => void (number === 3 ? this.#workPlainly() : this.#work(number)));
     this.#after(this.#below(1000), () => this.#submit(submitter));
     this.#customers.start(this.#parts.isCalm);
     if (this.#parts.isCalm) this.#look();
@@ -180,11 +184,7 @@ export class People {
       this.#parts.observer.asking(id, isThere && free > 0);
     };
     worker.onTask('errand', async (task, { signal }) => {
-      const errand = defined(this.#errands.get(task.id), 'all tasks come from here');
-      if (errand.signal?.aborted === false)
-        this.#fail(new Violation('one-agent-at-a-time', `${id} began ${task.id} while another handler ran`));
-      errand.signal = signal;
-      errand.begun++;
+      const errand = this.#begin(id, task.id, signal);
       take(1);
       // At the worst moment: the cluster must not take the task for lost.
       if (!this.#parts.isCalm && this.#below(20) === 0) {
@@ -206,6 +206,37 @@ export class People {
     await worker.drain({ deadlineMs: 1000 + this.#below(4000) });
     client.close();
     this.#after(this.#below(2000), () => void this.#work(number));
+  }
+
+  #workPlainly(): Promise<never> {
+    const url = urlOf(this.#below(this.#parts.nodes));
+    return runPlainAgent({
+      send: async (method, path, body) => {
+        const late = new AbortController();
+        this.#after(timeoutMs, () => late.abort());
+        const init = { method, headers: {}, body: JSON.stringify(body), signal: late.signal };
+        const answer = await this.#fetch(new URL(path, url), init).catch(() => undefined);
+        return answer?.ok === true ? parseJson(await answer.text()) : undefined;
+      },
+      work: async (task, maxMs) => {
+        const working = new AbortController();
+        this.#begin('a plain agent', task, working.signal);
+        await this.#pause(Math.min(maxMs, 10 + this.#below(1000)));
+        working.abort();
+      },
+      pause: (ms) => this.#pause(ms),
+      now: () => this.#parts.queue.nowUs / 1000,
+    });
+  }
+
+  /** An agent works on the task until the signal aborts. */
+  #begin(agent: string, task: string, signal: AbortSignal): Errand {
+    const errand = defined(this.#errands.get(task), 'all tasks come from here');
+    if (errand.signal?.aborted === false)
+      this.#fail(new Violation('one-agent-at-a-time', `${agent} began ${task} while another handler ran`));
+    errand.signal = signal;
+    errand.begun++;
+    return errand;
   }
 
   /**
@@ -307,7 +338,9 @@ export class People {
         const door = this.#parts.doorOf(nodeOf(url.href));
         if (door === undefined) return reject(new Error('connection refused'));
         const reply = async (): Promise<void> => {
-          const { status, text } = await door.http.answer({ method, url, headers, body, signal });
+          const { status, text, onEnded } = await door.http.answer({ method, url, headers, body, signal });
+          // Late, so that faults often come between the answer and what the node does next.
+          if (onEnded !== undefined) door.timers.after(this.#below(500), () => onEnded(!signal.aborted));
           door.timers.defer(() =>
             this.#after(1, () => resolve({ ok: status < 300, status, body: null, text: () => Promise.resolve(text) })),
           );

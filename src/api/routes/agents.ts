@@ -216,8 +216,8 @@ export const agentRoutes = (node: NodeService): Route[] => [
 ];
 
 /**
- * Logs that the tasks are the agent's, and returns them; none if one has gone back to the queue. The agent begins as soon
- * as it has the answer. Without this, the leader would give them to another one if this node is lost or was frozen.
+ * Logs that the tasks are the agent's, and returns them; none if one has gone back to the queue. The agent begins once
+ * it has the answer. Without this, the leader would give them to another one if this node is lost or was frozen.
  */
 async function received(node: NodeService, agent: AgentId, items: readonly HandedTask[], submit: Submit): Promise<readonly HandedTask[]> {
   // In state version 1, the node has started them.
