@@ -84,10 +84,8 @@ async function* pieces(body: AsyncIterable<Uint8Array>, failed: (error: unknown)
   }
 }
 
-const clientOf = ({ tls, ...settings }: HttpSettings): ClientHttp => {
-  const ask = tls === undefined ? fetch : secureFetch(tls);
-  return new ClientHttp({ ...settings, surroundings: { ...systemTimers, fetch: ask, now: () => performance.now() } });
-};
+const clientOf = ({ tls, ...settings }: HttpSettings): ClientHttp =>
+  new ClientHttp({ ...settings, surroundings: { ...systemTimers, fetch: secureFetch(tls), now: () => performance.now() } });
 
 function fail(error: unknown): never {
   if (!(error instanceof HttpError)) throw error;

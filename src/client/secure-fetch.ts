@@ -1,3 +1,4 @@
+import type { Agent } from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { ClientTls } from './types.ts';
 
@@ -22,14 +23,18 @@ export interface HttpsOptions extends ClientTls {
   readonly keepAlive?: false;
 }
 
-/** `fetch` with certificates of the client's own choice, for which the built-in one has no option. */
-export function secureFetch(tls: HttpsOptions): (url: string, init: HttpInit) => Promise<HttpAnswer> {
-  // Loaded here, because it would delay the start of every command.
-  const loading = import('node:https').then(({ Agent, request }) => ({ request, agent: new Agent({ keepAlive: true, ...tls }) }));
-  return async (url, init) => {
-    if (!url.startsWith('https:')) return fetch(url, init);
-    const { method, headers, body, signal } = init;
-    const { request, agent } = await loading;
+/**
+ * `fetch` with certificates of the client's own choice. The built-in one has no option for that, and loading it takes
+ * longer than a whole command of the executable.
+ */
+export function secureFetch(tls: HttpsOptions = {}): (url: string, init: HttpInit) => Promise<HttpAnswer> {
+  const agents = new Map<string, Agent>();
+  return async (url, { method, headers, body, signal }) => {
+    const { protocol } = new URL(url);
+    // Loaded here, because it would delay the start of every command.
+    const { Agent: Pool, request } = await (protocol === 'https:' ? import('node:https') : import('node:http'));
+    const agent = agents.get(protocol) ?? new Pool({ keepAlive: true, ...tls });
+    agents.set(protocol, agent);
     return new Promise<HttpAnswer>((resolve, reject) => {
       const asked = request(url, { agent, method, headers, signal }, (answer) => {
         const { statusCode: status = 0 } = answer;
@@ -38,6 +43,8 @@ export function secureFetch(tls: HttpsOptions): (url: string, init: HttpInit) =>
       asked.once('error', reject);
       // A change to another protocol, which no one asked for, closes the connection without an answer or an error.
       asked.once('close', () => reject(new Error('the connection was closed without an answer')));
+      // Node.js sends the body of a DELETE without its length.
+      if (body !== undefined) asked.setHeader('content-length', Buffer.byteLength(body));
       asked.end(body);
     });
   };
