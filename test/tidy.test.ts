@@ -34,9 +34,9 @@ const narrow: Readonly<Record<string, readonly string[]>> = {
 /** Packages that only some folders may import. */
 const doors: Readonly<Record<string, readonly string[]>> = {
   msgpackr: ['src/wire'],
-  level: ['src/storage'],
-  libp2p: ['src/transport'],
-  '@libp2p/': ['src/transport'],
+  level: ['src/storage', 'tools'],
+  libp2p: ['src/transport', 'tools'],
+  '@libp2p/': ['src/transport', 'tools'],
   '@chainsafe/': ['src/transport'],
   '@noble/hashes': ['src/state', 'sim'],
   '@hpke/': ['src/crypto'],

@@ -2,6 +2,8 @@ import { spawn, spawnSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { build } from 'esbuild';
 import type { Context } from '../daemon/cli/context.ts';
 import { pause } from '../daemon/cli/http.ts';
 import { exitOf } from '../daemon/commands/bench/loops.ts';
@@ -9,13 +11,14 @@ import { lanes, median } from '../daemon/commands/bench/measuring.ts';
 import { freeRange } from '../daemon/node/addresses.ts';
 import { initCluster } from '../daemon/node/genesis.ts';
 import { createClient } from '../src/client/client.ts';
-import { settleSeconds, useOf } from './packages.ts';
 
 const [nodes, writes, keys, inFlight] = [3, 200_000, 100_000, 256];
+/** After a start, code is still compiled and memory freed. */
+const settleSeconds = 5;
 const idleSeconds = 10;
 
 export interface Footprint {
-  /** Time that `quorate version` takes. */
+  /** Time that `quorate version` takes, or `node -e 0`. */
   readonly versionMs: number;
   /** From the start of three new nodes to the answer to their first write. */
   readonly firstWriteMs: number;
@@ -25,41 +28,90 @@ export interface Footprint {
   readonly busyMegabytes: number;
 }
 
-/** Measures what a cluster of three takes to start, to idle and after many writes. Returns the medians. */
-export async function benchFootprint(rounds: number, context: Context): Promise<Footprint> {
-  const all: Footprint[] = [];
-  for (let round = 0; round < rounds; round++) {
-    const directory = await mkdtemp(join(tmpdir(), 'quorate-bench-'));
-    try {
-      all.push(await measure(directory, context));
-    } finally {
-      await rm(directory, { recursive: true, force: true });
-    }
-  }
-  const of = (key: keyof Footprint): number => Math.round(10 * median(all.map((one) => one[key]))) / 10;
-  return {
-    versionMs: of('versionMs'),
-    firstWriteMs: of('firstWriteMs'),
-    idlePercent: of('idlePercent'),
-    idleMegabytes: of('idleMegabytes'),
-    busyMegabytes: of('busyMegabytes'),
-  };
+/** What is measured. The commands are arguments of Node.js. */
+interface Subject {
+  readonly version: readonly string[];
+  readonly nodes: readonly (readonly string[])[];
+  /** Makes all writes. */
+  fill(endpoints: readonly string[]): Promise<void>;
 }
 
-async function measure(directory: string, { executable, interrupt }: Context): Promise<Footprint> {
-  const askedMs = performance.now();
-  spawnSync(process.execPath, [executable, 'version']);
-  const versionMs = performance.now() - askedMs;
-  const port = await freeRange(2 * nodes);
+type Prepare = (directory: string, port: number, context: Context) => Promise<Subject>;
+
+const writeOf = (i: number): readonly [key: string, value: string] => [`bench-${i % keys}`, 'v'.repeat(256)];
+
+const quorate: Prepare = async (directory, port, { executable, interrupt }) => {
   const { members } = await initCluster({ nodes, directory, httpPort: port, peerPort: port + nodes, isToy: true });
-  const endpoints = members.map(({ http }) => http);
+  return {
+    version: [executable, 'version'],
+    nodes: members.map(({ name }) => [executable, 'start', '--data-dir', join(directory, name)]),
+    fill: async (endpoints) => {
+      const client = createClient({ endpoints });
+      let next = 0;
+      const write = async (): Promise<boolean> => next < writes && (await client.kv.put(...writeOf(next++)).then(() => true));
+      await lanes(inFlight, write, interrupt).finally(() => client.close());
+    },
+  };
+};
+
+const bare: Prepare = async (directory, port, { interrupt }) => {
+  const beside = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
+  const outfile = beside('footprint-node.bundle.js');
+  // A bundle like the executable, because loading the modules one by one would take longer than all else.
+  const banner = { js: "const require=process.getBuiltinModule('module').createRequire(import.meta.url);" };
+  const options = { bundle: true, minify: true, format: 'esm', platform: 'node', banner } as const;
+  await build({ ...options, entryPoints: [beside('footprint-node.js')], external: ['level'], outfile });
+  return {
+    version: ['-e', '0'],
+    nodes: Array.from({ length: nodes }, (_, i) => [outfile, join(directory, String(i)), String(port), String(i)]),
+    fill: async ([url]) => {
+      for (let next = 0; next < writes; next += inFlight) {
+        const body = JSON.stringify(Array.from({ length: inFlight }, (_, i) => writeOf(next + i)));
+        await fetch(`${url}/writes`, { method: 'PUT', body, signal: interrupt });
+      }
+    },
+  };
+};
+
+/**
+ * Measures what a cluster of three takes to start, to idle and after many writes, in turn with three bare processes.
+ * Returns the medians.
+ */
+export async function benchFootprint(rounds: number, context: Context): Promise<Record<'quorate' | 'bare', Footprint>> {
+  const all: (readonly [Footprint, Footprint])[] = [];
+  for (let round = 0; round < rounds; round++) all.push([await measureAnew(quorate, context), await measureAnew(bare, context)]);
+  const mediansOf = (which: 0 | 1): Footprint => {
+    const of = (key: keyof Footprint): number => Math.round(10 * median(all.map((pair) => pair[which][key]))) / 10;
+    return {
+      versionMs: of('versionMs'),
+      firstWriteMs: of('firstWriteMs'),
+      idlePercent: of('idlePercent'),
+      idleMegabytes: of('idleMegabytes'),
+      busyMegabytes: of('busyMegabytes'),
+    };
+  };
+  return { quorate: mediansOf(0), bare: mediansOf(1) };
+}
+
+async function measureAnew(prepare: Prepare, context: Context): Promise<Footprint> {
+  const directory = await mkdtemp(join(tmpdir(), 'quorate-bench-'));
+  try {
+    const port = await freeRange(2 * nodes);
+    const endpoints = Array.from({ length: nodes }, (_, i) => `http://127.0.0.1:${port + i}`);
+    return await measure(await prepare(directory, port, context), endpoints, context);
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}
+
+async function measure(subject: Subject, endpoints: readonly string[], { interrupt }: Context): Promise<Footprint> {
+  const askedMs = performance.now();
+  spawnSync(process.execPath, subject.version);
+  const versionMs = performance.now() - askedMs;
   const uses = () => Promise.all(endpoints.map(useOf));
   const megabytes = async (): Promise<number> => Math.max(...(await uses()).map(({ bytes }) => bytes / 1e6));
-  const client = createClient({ endpoints });
   const startedMs = performance.now();
-  const daemons = members.map(({ name }) =>
-    spawn(process.execPath, [executable, 'start', '--data-dir', join(directory, name)], { stdio: 'ignore' }),
-  );
+  const daemons = subject.nodes.map((args) => spawn(process.execPath, args, { stdio: 'ignore' }));
   try {
     // Not by the client, whose pauses between tries would count.
     const first = { method: 'PUT', body: '{"value":""}', signal: interrupt };
@@ -72,17 +124,16 @@ async function measure(directory: string, { executable, interrupt }: Context): P
     const idlePercent = Math.max(...(await uses()).map(({ cpuMs }, at) => (cpuMs - (before[at]?.cpuMs ?? 0)) / (10 * idleSeconds)));
     const idleMegabytes = await megabytes();
 
-    let next = 0;
-    const write = async (): Promise<boolean> => {
-      if (next >= writes) return false;
-      await client.kv.put(`bench-${next++ % keys}`, 'v'.repeat(256));
-      return true;
-    };
-    await lanes(inFlight, write, interrupt);
+    await subject.fill(endpoints);
     return { versionMs, firstWriteMs, idlePercent, idleMegabytes, busyMegabytes: await megabytes() };
   } finally {
-    client.close();
     for (const daemon of daemons) daemon.kill('SIGKILL');
     await Promise.all(daemons.map(exitOf));
   }
+}
+
+async function useOf(url: string): Promise<{ readonly cpuMs: number; readonly bytes: number }> {
+  const text = await (await fetch(`${url}/metrics`)).text();
+  const valueOf = (name: string): number => Number(new RegExp(`^${name}(?:\\{.*\\})? (.*)$`, 'm').exec(text)?.[1]);
+  return { cpuMs: 1000 * valueOf('process_cpu_seconds_total'), bytes: valueOf('process_resident_memory_bytes') };
 }

@@ -88,17 +88,18 @@ function createTools(main: Context): Command {
 function addFootprintBench(bench: Command, context: Context, isJson: () => boolean): void {
   bench
     .command('footprint')
-    .description('a cluster of three: time to its first write, processor time and memory when idle, memory after 200,000 writes')
+    .description('three nodes beside three bare processes: first write, idle processor time and memory, memory after 200,000 writes')
     .option('--rounds <n>', 'how often it is measured, for medians', wholeNumber(1, 100), 3)
     .action(async ({ rounds }: { readonly rounds: number }) => {
       const { benchFootprint } = await import('./footprint.ts');
-      const figures = await benchFootprint(rounds, context);
-      const { versionMs, firstWriteMs, idlePercent, idleMegabytes, busyMegabytes } = figures;
-      const lines = [
-        `quorate version: ${versionMs} ms; first write of three new nodes: ${firstWriteMs} ms`,
-        `a node: ${idlePercent} % of a core and ${idleMegabytes} MB when idle, ${busyMegabytes} MB after 200,000 writes`,
-      ];
-      context.out(`${isJson() ? JSON.stringify({ bench: 'footprint', ...figures }) : lines.join('\n')}\n`);
+      for (const [subject, figures] of Object.entries(await benchFootprint(rounds, context))) {
+        const { versionMs, firstWriteMs, idlePercent, idleMegabytes, busyMegabytes } = figures;
+        const lines = [
+          `${subject.padEnd(8)} a command: ${versionMs} ms; first write of three new nodes: ${firstWriteMs} ms`,
+          `         a node: ${idlePercent} % of a core and ${idleMegabytes} MB when idle, ${busyMegabytes} MB after 200,000 writes`,
+        ];
+        context.out(`${isJson() ? JSON.stringify({ bench: 'footprint', subject, ...figures }) : lines.join('\n')}\n`);
+      }
     });
 }
 
@@ -119,7 +120,7 @@ function addSnapshotBench(bench: Command, context: Context, isJson: () => boolea
     });
 }
 
-/** Measurements beside another queue, bare packages, and another commit. */
+/** Measurements beside another queue and another commit. */
 function addComparisons(bench: Command, context: Context, isJson: () => boolean): void {
   const print = (figures: unknown, text: string): void => context.out(`${isJson() ? JSON.stringify(figures) : text}\n`);
   bench
@@ -137,19 +138,6 @@ function addComparisons(bench: Command, context: Context, isJson: () => boolean)
         const { queue, slots, load, jobsPerSecond, took } = figures;
         const name = `${queue.padEnd(8)} ${String(slots).padStart(4)} slots, ${load.padEnd(8)}`;
         print(figures, `${name} ${String(jobsPerSecond).padStart(6)} jobs/s, ${took.p50Ms} ms at the median, ${took.p99Ms} ms at p99`);
-      });
-    });
-  bench
-    .command('packages')
-    .description('an idle node beside the packages that it needs: processor time of a start, memory, idle processor time')
-    .option('--rounds <n>', 'how often each is measured, for medians', wholeNumber(1, 100), 3)
-    .option('--seconds <n>', 'seconds of each measurement, after 5 s of rest', wholeNumber(1, 3600), 10)
-    .action(async (flags: { readonly rounds: number; readonly seconds: number }) => {
-      const { benchPackages } = await import('./packages.ts');
-      await benchPackages(flags, context, (figures) => {
-        const { process: name, startMs, megabytes, idlePercent } = figures;
-        const text = `${name.padEnd(24)} started in ${startMs} ms of processor time, ${megabytes} MB, idle ${idlePercent} % of a core`;
-        print(figures, text);
       });
     });
   bench
