@@ -289,6 +289,10 @@ export class LocalService implements NodeService {
     this.#replica.requests.takeBack(agent, fences, wasSent);
   }
 
+  release(tasks: readonly HandedTask[]): void {
+    this.#replica.requests.release(tasks);
+  }
+
   async snapshot(options: RequestBounds = {}): Promise<SnapshotDownload> {
     const { index: point } = await this.readPoint('linearizable', options);
     const meta = await new Promise<SnapshotMeta | undefined>((resolve) => this.#replica.freshSnapshot(point, resolve));

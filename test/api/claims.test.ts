@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { expect } from 'chai';
+import { failure, QuorateError } from '../../src/core/errors.ts';
 import { taskId } from '../../src/core/ids.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import type { HandedTask } from '../../src/replica/requests/claims.ts';
@@ -184,6 +185,40 @@ describe('api: claims at a node that the leader gives up', () => {
   });
 });
 
+describe('api: claims at a node that is cut off or frozen', () => {
+  let local: LocalNode;
+
+  afterEach(() => local.stop());
+
+  const call = async (method: string, path: string, body: unknown, headers = {}) =>
+    (await (await fetch(local.base + path, { method, headers, body: JSON.stringify(body) })).json()) as Record<string, unknown>;
+
+  /** Starts a node with an agent and a task, and returns the agent's claim. */
+  async function claimAt(changed: Partial<NodeService>) {
+    local = await localNode({}, changedBy(changed));
+    const { generation } = await call('PUT', '/v1/agents/a', { capabilities: [], ttlMs: 300_000 });
+    await call('POST', '/v1/tasks', { id: 't', type: 't', leaseMs: 3_600_000 });
+    return () => call('POST', '/v1/agents/a/claims', { generation, waitMs: 5000 }, { 'idempotency-key': 'k' });
+  }
+
+  it('return the task if the majority is lost while the log takes that it has arrived', async () => {
+    let isCutOff = false;
+    const claim = await claimAt({
+      submit: async (command) => {
+        if (isCutOff) throw new QuorateError(failure('no_quorum', 'cut off'));
+        const result = await local.node.service.submit(command);
+        isCutOff = command.op === 'ReceiveTasks';
+        if (isCutOff) throw new QuorateError(failure('outcome_unknown', 'cut off'));
+        return result;
+      },
+    });
+
+    expect(await claim()).to.include({ code: 'outcome_unknown' });
+
+    await until('the task to return', () => (local.node.service.state().tasks.get(taskId('t'))?.state === 'pending' ? true : undefined));
+  });
+});
+
 describe('api: claims whose answers are not read', function () {
   this.timeout(60_000);
 
@@ -196,10 +231,8 @@ describe('api: claims whose answers are not read', function () {
       claim: async () => [
         { taskId: taskId('t'), type: 't', payload, attempt: 1, fence: ++fence, leaseMs: 1, deadlineMs: undefined, mustBegin: false },
       ],
-      submit: async (command) => {
-        if (command.op === 'ReleaseTask') returned.push(command.fence);
-        return { ok: true, index: 1, value: { kind: 'none' } };
-      },
+      submit: async () => ({ ok: true, index: 1, value: { kind: 'none' } }),
+      release: (tasks) => void returned.push(...tasks.map((task) => task.fence)),
       taskHeartbeat: async (_, held) => {
         begun.add(held);
         return { leaseMs: 1, cancelRequested: false };

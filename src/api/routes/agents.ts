@@ -150,7 +150,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
       });
       const items = await received(node, agent, claimed, submit);
       const onEnded = (wasSent: boolean): void => {
-        if (!wasSent) return release(node, items);
+        if (!wasSent) return node.release(items);
         // Renews the leases for the agent, which may never send a heartbeat. Otherwise no attempt would begin.
         for (const { taskId, fence } of items) node.taskHeartbeat(taskId, fence, undefined).catch(() => {});
         return undefined;
@@ -232,14 +232,9 @@ async function received(node: NodeService, agent: AgentId, items: readonly Hande
   const { ok } = await submit({ op: 'ReceiveTasks', tasks }).catch((error: unknown) => {
     // For example, the token was revoked while the claim waited.
     if (error instanceof QuorateError && error.isDefinite) takeBack();
-    else release(node, items);
+    else node.release(items);
     throw error;
   });
   if (!ok) takeBack();
   return ok ? items : [];
-}
-
-/** Returns tasks to the queue whose answer was not sent. If that fails, their leases end, and no attempt counts. */
-function release(node: NodeService, items: readonly HandedTask[]): void {
-  for (const { taskId: task, fence } of items) node.submit({ op: 'ReleaseTask', task, fence }).catch(() => {});
 }

@@ -4,7 +4,7 @@ import { maxItems } from '../../state/bounds.ts';
 import type { Command } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import type { StateEvent } from '../../tasks/events.ts';
-import type { Task } from '../../tasks/task.ts';
+import { isHeld, type Task } from '../../tasks/task.ts';
 import type { Context } from '../context.ts';
 import type { Pipeline } from './pipeline.ts';
 
@@ -37,6 +37,8 @@ export class Deliveries {
   readonly #delivered = new Set<number>();
   /** Keyed by fence. */
   readonly #strays = new Map<number, Stray>();
+  /** Tasks to release, by fence, with the time to try again. */
+  readonly #unsent = new Map<number, { readonly task: TaskId; readonly againMs: number }>();
   /**
    * False until this process has confirmed a linearizable read. After a start, the node applies assignments again that
    * an earlier process may have delivered. All of them were committed before that read.
@@ -96,6 +98,26 @@ export class Deliveries {
     });
   }
 
+  /**
+   * Returns a task whose answer was not sent, although the log may say that it has arrived. Nobody else would before
+   * the end of its lease, so this is repeated until it takes effect.
+   */
+  release(task: TaskId, fence: number): void {
+    this.#unsent.set(fence, { task, againMs: this.#context.clock.monotonicMs() + againMs });
+    this.#submit({ op: 'ReleaseTask', task, fence }, (answer) => {
+      if (answer.ok) this.#unsent.delete(fence);
+    });
+  }
+
+  #releaseAgain(nowMs: number): void {
+    for (const [fence, unsent] of this.#unsent) {
+      if (nowMs < unsent.againMs) continue;
+      const task = this.#context.applier.state.tasks.get(unsent.task);
+      if (task?.fence === fence && isHeld(task.state)) this.release(task.id, fence);
+      else this.#unsent.delete(fence);
+    }
+  }
+
   /** Called after the open claims had their choice. */
   onEvent(event: StateEvent & { readonly kind: 'task' }): void {
     if (event.state === 'assigned') {
@@ -130,6 +152,7 @@ export class Deliveries {
   }
 
   onTick(nowMs: number): void {
+    this.#releaseAgain(nowMs);
     if (this.#strays.size === 0 || !this.#context.applier.isUpToDate) return;
     const { tasks: known } = this.#context.applier.state;
     // Its agent has the task after all.

@@ -131,6 +131,11 @@ export class Requests {
     this.#queues.deliveries.takeBack(agent, fences, wasSent);
   }
 
+  /** Returns tasks whose answer was not sent. Never refused: without a majority, it waits for one. */
+  release(tasks: readonly HandedTask[]): void {
+    for (const { taskId, fence } of tasks) this.#queues.deliveries.release(taskId, fence);
+  }
+
   /** Number of commands without an outcome. */
   get pendingCommands(): number {
     return this.#queues.pipeline.size;
