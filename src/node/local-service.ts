@@ -281,6 +281,10 @@ export class LocalService implements NodeService {
     return { version, members };
   }
 
+  now(): number {
+    return this.#parts.clock.monotonicMs();
+  }
+
   claim(request: ClaimRequest, options: RequestBounds = {}): Promise<readonly HandedTask[]> {
     return settle((done) => this.#replica.requests.claim(request, done), options.signal, false);
   }

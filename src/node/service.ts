@@ -272,6 +272,8 @@ export interface NodeService {
   castBallot(id: string, option: string, options?: RequestBounds): Promise<void>;
   /** Resolves when this node has a certificate for the vote, or after `waitMs`. */
   waitForVote(id: string, waitMs: number, signal?: Interruption): Promise<void>;
+  /** This node's monotonic clock, in milliseconds. */
+  now(): number;
   /** Waits up to `waitMs` for work; empty if there is none. An aborted claim loses its place in the queue. */
   claim(request: ClaimRequest, options?: RequestBounds): Promise<readonly HandedTask[]>;
   /**

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { expect } from 'chai';
 import { failure, QuorateError } from '../../src/core/errors.ts';
-import { taskId } from '../../src/core/ids.ts';
+import { agentId, taskId } from '../../src/core/ids.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import type { HandedTask } from '../../src/replica/requests/claims.ts';
 import { until } from '../end-to-end/dev-cluster.ts';
@@ -216,6 +216,22 @@ describe('api: claims at a node that is cut off or frozen', () => {
     expect(await claim()).to.include({ code: 'outcome_unknown' });
 
     await until('the task to return', () => (local.node.service.state().tasks.get(taskId('t'))?.state === 'pending' ? true : undefined));
+  });
+
+  it('give no task that the agent has lost while the node was frozen', async () => {
+    let nowMs = 0;
+    const claim = await claimAt({
+      now: () => nowMs,
+      submit: async (command) => {
+        const result = await local.node.service.submit(command);
+        if (command.op !== 'ReceiveTasks' || nowMs > 0) return result;
+        nowMs = 60_000;
+        await local.node.service.submit({ op: 'DeregisterAgent', agent: agentId('a'), generation: undefined });
+        return result;
+      },
+    });
+
+    expect(await claim()).to.deep.equal({ items: [] });
   });
 });
 

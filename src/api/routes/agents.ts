@@ -34,6 +34,9 @@ import {
 import { shownJson } from '../text.ts';
 import { agentView, fitting } from '../views.ts';
 
+/** After so long, a confirmation that tasks are the agent's may no longer hold: half of the shortest time to live. */
+const lateMs = 500;
+
 export const agentRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
@@ -229,6 +232,7 @@ async function received(node: NodeService, agent: AgentId, items: readonly Hande
       tasks.map(({ fence }) => fence),
       false,
     );
+  const sentMs = node.now();
   const { ok } = await submit({ op: 'ReceiveTasks', tasks }).catch((error: unknown) => {
     // For example, the token was revoked while the claim waited.
     if (error instanceof QuorateError && error.isDefinite) takeBack();
@@ -236,5 +240,13 @@ async function received(node: NodeService, agent: AgentId, items: readonly Hande
     throw error;
   });
   if (!ok) takeBack();
-  return ok ? items : [];
+  if (!ok) return [];
+  if (node.now() - sentMs < lateMs) return items;
+  // This node may have been frozen, and others may have the tasks by now.
+  const second = await submit({ op: 'ReceiveTasks', tasks }).catch((error: unknown) => {
+    node.release(items);
+    throw error;
+  });
+  if (!second.ok) node.release(items);
+  return second.ok ? items : [];
 }
