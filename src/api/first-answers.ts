@@ -22,7 +22,9 @@ export class FirstAnswers {
     const name = nameOf(request);
     while (this.#running.has(name)) await this.#running.get(name);
     const kept = this.#kept.get(name);
-    const again = kept?.again === undefined ? kept : kept.again();
+    const again = kept?.again === undefined ? kept : await kept.again();
+    // Meanwhile the answer may have been undone, or another repeat may have begun anew.
+    if (kept?.again !== undefined && this.#kept.get(name) !== kept) return await this.give(request, answer);
     if (again !== undefined) return again;
     this.forget(request);
     const first = Promise.resolve().then(answer);

@@ -49,7 +49,7 @@ export interface RouteAnswer {
   /** Called when the response has ended: it was handed to the system as a whole, or the connection was lost before. */
   readonly onEnded?: (wasSent: boolean) => void;
   /** The answer to a repeat with the same key, if it may differ. Undefined: the repeat is executed again. */
-  readonly again?: () => RouteAnswer | undefined;
+  readonly again?: () => Promise<RouteAnswer | undefined>;
 }
 
 export interface Route {

@@ -233,6 +233,22 @@ describe('api: claims at a node that is cut off or frozen', () => {
 
     expect(await claim()).to.deep.equal({ items: [] });
   });
+
+  it('are not repeated from a state that may be old', async () => {
+    let isCutOff = false;
+    const claim = await claimAt({
+      readPoint: async (consistency) => {
+        if (isCutOff) throw new QuorateError(failure('no_quorum', 'cut off'));
+        return await local.node.service.readPoint(consistency);
+      },
+    });
+
+    const first = await claim();
+    isCutOff = true;
+    expect(await claim()).to.include({ code: 'no_quorum' });
+    isCutOff = false;
+    expect(await claim()).to.deep.equal(first);
+  });
 });
 
 describe('api: claims whose answers are not read', function () {

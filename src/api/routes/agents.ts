@@ -170,7 +170,9 @@ export const agentRoutes = (node: NodeService): Route[] => [
         body: JSON.stringify({ items: tasks.map(({ payload, ...item }) => ({ ...item, payload: shownJson(payload) })) }),
       });
       // Without this, a repeat would give the agent a task that it has finished, or that another one has.
-      const again = (): RouteAnswer | undefined => {
+      const again = async (): Promise<RouteAnswer | undefined> => {
+        // A node that is cut off or was frozen doesn't know what became of them.
+        if (items.length > 0) await node.readPoint('linearizable');
         const { tasks } = node.state();
         const kept = items.filter(({ taskId, fence }) => {
           const task = tasks.get(taskId);
