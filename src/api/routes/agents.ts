@@ -228,27 +228,20 @@ async function received(node: NodeService, agent: AgentId, items: readonly Hande
   // In state version 1, the node has started them.
   if (items.length === 0 || node.state().version < 2) return items;
   const tasks = items.map(({ taskId: task, fence }) => ({ task, fence }));
-  const takeBack = (): void =>
-    node.takeBack(
-      agent,
-      tasks.map(({ fence }) => fence),
-      false,
-    );
+  const fences = tasks.map(({ fence }) => fence);
+  const release = (): void => node.release(items);
+  const confirm = async (onRefused: () => void): Promise<boolean> => {
+    const { ok } = await submit({ op: 'ReceiveTasks', tasks }).catch((error: unknown) => {
+      // For example, the token was revoked while the claim waited.
+      if (error instanceof QuorateError && error.isDefinite) onRefused();
+      else release();
+      throw error;
+    });
+    if (!ok) onRefused();
+    return ok;
+  };
   const sentMs = node.now();
-  const { ok } = await submit({ op: 'ReceiveTasks', tasks }).catch((error: unknown) => {
-    // For example, the token was revoked while the claim waited.
-    if (error instanceof QuorateError && error.isDefinite) takeBack();
-    else node.release(items);
-    throw error;
-  });
-  if (!ok) takeBack();
-  if (!ok) return [];
-  if (node.now() - sentMs < lateMs) return items;
-  // This node may have been frozen, and others may have the tasks by now.
-  const second = await submit({ op: 'ReceiveTasks', tasks }).catch((error: unknown) => {
-    node.release(items);
-    throw error;
-  });
-  if (!second.ok) node.release(items);
-  return second.ok ? items : [];
+  if (!(await confirm(() => node.takeBack(agent, fences, false)))) return [];
+  // If it took long, this node may have been frozen, and others may have the tasks by now.
+  return node.now() - sentMs < lateMs || (await confirm(release)) ? items : [];
 }
