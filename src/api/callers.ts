@@ -7,6 +7,7 @@ import { hashOf, tokenIdIn } from '../node/client-token.ts';
 import type { NodeService } from '../node/service.ts';
 import { refusalBeyond, type Subject } from '../state/rights.ts';
 import type { Scope, Token } from '../state/tokens.ts';
+import { indexOfFence } from '../tasks/task.ts';
 import type { Need } from './needs.ts';
 
 /** The sender of a request or stream, as far as its token tells. */
@@ -131,6 +132,9 @@ const lacking = (scope: Scope, { id, scopes }: Rights): Failure =>
 export async function knowRegistration(node: Pick<NodeService, 'state' | 'readPoint'>, generation: number): Promise<void> {
   if (node.state().index < generation) await node.readPoint('linearizable');
 }
+
+/** Whether this node has yet to apply the assignment with this fence. Until then, it can't tell whose task it is. */
+export const lacksAssignment = (node: Pick<NodeService, 'state'>, fence: number): boolean => node.state().index < indexOfFence(fence);
 
 /** The token of a header `Authorization`. */
 export const bearerOf = (authorization: string | undefined): string | undefined => /^Bearer (.+)$/i.exec(authorization ?? '')?.[1];

@@ -11,7 +11,7 @@ import type { Subject } from '../state/rights.ts';
 import { maxClaimWaitMs, maxSharedBeats } from '../wire/limits.ts';
 import { FieldReader } from '../wire/reader.ts';
 import { eventsReply, failureReply, sizeOf, type StreamReply, type StreamRequest, type StreamSocket } from '../wire/stream.ts';
-import { anyone, type Caller, knowRegistration } from './callers.ts';
+import { anyone, type Caller, knowRegistration, lacksAssignment } from './callers.ts';
 import {
   type Arrived,
   type Beat,
@@ -302,7 +302,8 @@ export class ClientConnection {
       case 'tbeat': {
         const [task, fence] = [r.name(taskId), r.int()];
         const progress = r.optional(() => r.number(-maxProgress, maxProgress));
-        check(task && { held: [{ task, fence }] });
+        if (this.#caller.id !== undefined && lacksAssignment(node, fence)) await node.readPoint('linearizable');
+        check(task && { held: [{ task, fence }], fence });
         return task === undefined ? null : node.taskHeartbeat(task, fence, progress);
       }
       case 'claim': {

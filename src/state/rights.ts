@@ -1,5 +1,6 @@
 import { type Failure, failure } from '../core/errors.ts';
 import { agentId, type TaskId } from '../core/ids.ts';
+import { indexOfFence } from '../tasks/task.ts';
 import type { Command } from './commands.ts';
 import { type Holding, isFenced } from './holding.ts';
 import type { Machine } from './machine.ts';
@@ -10,6 +11,8 @@ export interface Subject {
   readonly agent?: string | undefined;
   /** The registration of the agent for which the request speaks. */
   readonly generation?: number;
+  /** The fence of a heartbeat. That is no command, so `apply` doesn't ask again. */
+  readonly fence?: number;
   /** The agent is registered again, which also takes it over from another token. */
   readonly isNew?: boolean;
   /** Undefined for a task of no swarm. */
@@ -52,6 +55,9 @@ export function refusalBeyond(
   // Another token may get this generation before the request reaches the leader.
   if (about.generation !== undefined && about.generation > index)
     return failure('unknown_agent', `no agent has the generation ${about.generation}; register it first`);
+  // Another token's agent may get this fence in the same way.
+  if (about.fence !== undefined && indexOfFence(about.fence) > index)
+    return failure('stale_fence', `no task is held under fence ${about.fence}`);
   const refused = (what: string, to: string): Failure => failure('forbidden', `token ${id} is for ${to}, not for ${what}`);
   const holders = (about.held ?? []).map((held) => {
     const task = tasks.get(held.task);

@@ -257,6 +257,28 @@ describe('api: tokens', function () {
     expect(await late('/v1/tasks/handed/complete', { fence, result: 1 })).to.include({ status: 200 });
   });
 
+  it("can't start or renew another's task at a node that has yet to learn of the assignment", async () => {
+    const [token, other] = [await create({ scopes: ['work'], swarm: 'blue' }), await create({ scopes: ['work'], swarm: 'red' })];
+    const { generation } = Object(await ask('PUT', '/v1/agents/holder', token, { capabilities: [], swarms: ['blue'] }));
+    await ask('POST', '/v1/tasks', admin, { id: 'guessed', type: 'guessed', swarm: 'blue' });
+    const before = [...node.node.service.state().snapshot()];
+    const { items } = Object(await ask('POST', '/v1/agents/holder/claims', token, { generation, waitMs: 9000, types: ['guessed'] }));
+    const [{ fence }] = items;
+
+    early = ClusterState.restore(before);
+    const overHttp = await ask('POST', '/v1/tasks/guessed/heartbeat', other, { fence, progress: 1 });
+    const socket = new WebSocket(`${node.base.replace('http', 'ws')}/v1/stream`, { headers: { authorization: `Bearer ${other}` } });
+    await once(socket, 'message');
+    early = ClusterState.restore(before);
+    socket.send(encodeStreamMessage([[1, 'tbeat', 'guessed', fence, 1]]));
+    const [reply] = await once(socket, 'message');
+    socket.close();
+    early = undefined;
+
+    expect(overHttp).to.include({ status: 403, code: 'forbidden' });
+    expect(String(reply)).to.contain('forbidden');
+  });
+
   it('end when they are revoked', async () => {
     const token = await create({ id: 'brief', scopes: ['read'] });
 

@@ -7,6 +7,7 @@ import type { CommandResult } from '../../state/results.ts';
 import { keyConflict, submissionOf } from '../../state/submission.ts';
 import { maxPayloadLength, maxResultLength } from '../../state/bounds.ts';
 import { purgedAnswer, submittedAnswer, taskAnswer, taskChangeAnswer, taskHeartbeatAnswer, tasksAnswer } from '../answers.ts';
+import { lacksAssignment } from '../callers.ts';
 import { resultOf, indexHeader, route, type RouteAnswer, type Route, type Submit } from '../route.ts';
 import {
   completeBody,
@@ -146,8 +147,9 @@ export const taskRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: taskHeartbeatBody,
     answers: { 200: taskHeartbeatAnswer },
-    handle: async ({ params: { id }, body: { fence, progress }, check, signal }) => {
-      check({ held: [{ task: taskId(id), fence }] });
+    handle: async ({ params: { id }, body: { fence, progress }, by, check, signal }) => {
+      if (by !== undefined && lacksAssignment(node, fence)) await node.readPoint('linearizable', { signal });
+      check({ held: [{ task: taskId(id), fence }], fence });
       return { body: await node.taskHeartbeat(taskId(id), fence, progress, { signal }) };
     },
   }),
