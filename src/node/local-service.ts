@@ -202,7 +202,10 @@ export class LocalService implements NodeService {
   async heartbeat(agent: AgentId, generation: number, report: HeardReport, options: BeatOptions = {}): Promise<BeatAnswer> {
     const reply = await this.#ask({ kind: 'beat', agent, generation, report }, options, false);
     const cancelled = reply.cancelled.map((taskId) => ({ type: 'cancel', taskId }));
-    const messages = this.#parts.broadcasts.take(agent, options.hasRoom);
+    // Messages wait under the name, which an agent of other swarms may have had before, or may have by now.
+    const known = this.#replica.state.registry.get(agent);
+    const waiting = known?.generation === generation ? this.#parts.broadcasts.take(agent, options.hasRoom) : [];
+    const messages = waiting.filter(({ swarm }) => known?.swarms.includes(swarm));
     return { ttlMs: reply.ttlMs, commands: [...cancelled, ...this.#questionsFor(agent), ...messages] };
   }
 

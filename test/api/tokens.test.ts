@@ -279,6 +279,17 @@ describe('api: tokens', function () {
     expect(String(reply)).to.contain('forbidden');
   });
 
+  it('get no messages of another swarm by taking the name of an agent that has left', async () => {
+    const [token, other] = [await create({ scopes: ['work'], swarm: 'green' }), await create({ scopes: ['work'], swarm: 'red' })];
+    await ask('PUT', '/v1/agents/heir', token, { capabilities: [], swarms: ['green'] });
+    expect(await ask('POST', '/v1/swarms/green/broadcast', admin, { message: 'for green' })).to.include({ delivered: 1 });
+    await ask('DELETE', '/v1/agents/heir', token, {});
+
+    const { generation } = Object(await ask('PUT', '/v1/agents/heir', other, { capabilities: [], swarms: ['red'] }));
+
+    expect(await ask('POST', '/v1/agents/heir/heartbeat', other, { generation })).to.deep.include({ status: 200, commands: [] });
+  });
+
   it('end when they are revoked', async () => {
     const token = await create({ id: 'brief', scopes: ['read'] });
 
