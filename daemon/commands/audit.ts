@@ -77,8 +77,7 @@ export function addAuditCommands(program: Command, context: Context): void {
     .option('--allow-uncertified', 'accept epochs without a certificate; only for a chain from a source you trust')
     .action(async (path: string, flags: TrustFlags, command: Command) => {
       const found = await verify(path, await trustedBy(flags));
-      const text = `valid up to entry ${found.index}, signed by ${found.signers.join(', ')}; it begins with entry ${found.from + 1}`;
-      printerOf(command, context).value(found, () => text);
+      printerOf(command, context).value(found, () => verifiedText(found, flags));
     });
 }
 
@@ -177,11 +176,24 @@ async function trustedBy({ genesis, chain, allowUncertified = false }: TrustFlag
   }
 }
 
+/** A file has the entries after `from` up to `to`. Signatures prove them up to `index`. */
+interface Verified {
+  readonly from: number;
+  readonly index: number;
+  readonly to: number;
+  readonly signers: readonly string[];
+}
+
+function verifiedText({ from, index, to, signers }: Verified, { genesis }: TrustFlags): string {
+  const lines = [`valid up to entry ${index}, signed by ${signers.join(', ')}; it begins with entry ${from + 1}`];
+  if (to > index)
+    lines.push(`entries ${index + 1} to ${to} are NOT proven: too few members signed them. Export again with --from ${index}`);
+  if (genesis === undefined) lines.push('Without --genesis, any key counts as a member: a forger can sign with its own');
+  return lines.join('\n');
+}
+
 /** @throws CliError that names the first entry that doesn't fit, or says that too few members signed. */
-async function verify(
-  path: string,
-  trusted: Trusted | undefined,
-): Promise<{ readonly from: number; readonly index: number; readonly signers: readonly string[] }> {
+async function verify(path: string, trusted: Trusted | undefined): Promise<Verified> {
   const wrong = (detail: string): CliError => new CliError(exitCodes.unhealthy, `${path}: ${detail}`);
   const file = await open(path);
   let check: ReturnType<typeof startLogCheck> | undefined;
@@ -210,7 +222,8 @@ async function verify(
   if (signers.length < needed) throw wrong(`${signers.length} members signed it; ${needed} required`);
   // Up to there enough members have signed, so that one of them is honest.
   const index = signers.map(([, upTo]) => upTo).toSorted((a, b) => b - a)[needed - 1] ?? 0;
-  return { from, index, signers: signers.map(([node]) => trusted?.members.get(node) ?? node) };
+  if (index <= from) throw wrong(`too few members signed entry ${from + 1} or a later one`);
+  return { from, index, to: check?.head.index ?? from, signers: signers.map(([node]) => trusted?.members.get(node) ?? node) };
 }
 
 function parsed<T>(schema: z.ZodType<T>, text: string): T | undefined {

@@ -1,10 +1,15 @@
 import { execFile } from 'node:child_process';
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { createClient } from '../../../src/client/index.ts';
+import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
+import { nodeId } from '../../../src/core/ids.ts';
+import { nodeHashes, signingKey } from '../../../src/crypto/node.ts';
+import { nextChain } from '../../../src/replica/audit/log-chain.ts';
+import { nodeKeys, signHead } from '../../../src/replica/audit/log-head.ts';
 import { localNode } from '../../api/local-node.ts';
 import { run } from '../run.ts';
 
@@ -68,5 +73,42 @@ describe('daemon: audit export', () => {
 
     expect(error, out).to.include({ code: 1 });
     expect(isLeft).to.equal(false);
+  });
+});
+
+describe('daemon: audit verify', () => {
+  const seed = new Uint8Array(32).fill(1);
+  const member = nodeId(peerIdOf(signingKey(seed).publicKey));
+
+  /** Verifies a file with the entries 11 to 13, which a member has signed up to `signed`. */
+  async function verify(signed: number) {
+    const lines: object[] = [];
+    let chain: Uint8Array = new Uint8Array(32);
+    for (let index = 10; index <= 13; index++) {
+      const entry = { index, term: 1, kind: 'noop', count: 1, data: new Uint8Array() } as const;
+      chain = nextChain(nodeHashes, chain, entry);
+      const head = { index, chain: Buffer.from(chain).toString('hex') };
+      lines.push(index === 10 ? { clusterId: 'c', after: head } : { ...entry, ...head, data: '' });
+      const { signature } = signHead(nodeKeys(seed), 'c', member, { index, chain });
+      if (index === signed) lines.push({ ...head, node: member, signature: Buffer.from(signature).toString('base64') });
+    }
+    const file = join(tmpdir(), `quorate-signed-${process.pid}.ndjson`);
+    writeFileSync(file, lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
+    return await run('audit', 'verify', file).finally(() => rmSync(file));
+  }
+
+  it('names the entries after the signatures, which anybody may have written', async () => {
+    expect((await verify(11)).out).to.contain('entries 12 to 13 are NOT proven');
+    expect((await verify(13)).out)
+      .to.contain('valid up to entry 13')
+      .and.not.to.contain('NOT proven');
+  });
+
+  it('rejects a file of which no entry is signed', async () => {
+    expect(await verify(10)).to.include({ code: 8 });
+  });
+
+  it('says that signatures prove nothing without a genesis', async () => {
+    expect((await verify(13)).out).to.contain('Without --genesis');
   });
 });
