@@ -14,21 +14,23 @@ import { fieldText } from '../cli/output.ts';
 import { openSession, printerOf } from '../cli/session.ts';
 import { readGenesis } from '../node/genesis.ts';
 
-const bytes = (encoding: 'hex' | 'base64') => z.string().transform((text) => new Uint8Array(Buffer.from(text, encoding)));
+const whole = z.int().min(0);
+const bytes = z.string().transform((text) => new Uint8Array(Buffer.from(text, 'base64')));
+const hash = z.hash('sha256').transform((text) => new Uint8Array(Buffer.from(text, 'hex')));
 const entrySchema = z.object({
-  index: z.int(),
-  term: z.int(),
+  index: whole,
+  term: whole,
   kind: z.enum(['noop', 'command', 'configuration', 'rejoin', 'guarded']),
-  count: z.int(),
-  data: bytes('base64'),
-  chain: bytes('hex'),
+  count: z.uint32(),
+  data: bytes,
+  chain: hash,
 });
-const headSchema = z.object({ node: z.string().transform(nodeId), index: z.int(), chain: bytes('hex'), signature: bytes('base64') });
-const firstLine = z.object({ clusterId: z.string(), after: z.object({ index: z.int(), chain: bytes('hex') }) });
+const headSchema = z.object({ node: z.string().transform(nodeId), index: whole, chain: hash, signature: bytes });
+const firstLine = z.object({ clusterId: z.string(), after: z.object({ index: whole, chain: hash }) });
 const sessionsSchema = z.array(z.object({ id: z.int(), by: z.string() })).default([]);
 const partSchema = firstLine.extend({ entries: z.array(entrySchema), heads: z.array(headSchema), sessions: sessionsSchema });
 /** The same as text, for a file. */
-const indexed = z.looseObject({ index: z.int() });
+const indexed = z.looseObject({ index: whole });
 const rawSchema = z.object({ clusterId: z.string(), after: indexed, entries: z.array(indexed), heads: z.array(indexed) });
 
 const laterLine = z.union([entrySchema, headSchema]);
@@ -139,6 +141,7 @@ async function exportTo(path: string, parts: AsyncIterable<unknown>): Promise<{ 
       to = entries.at(-1)?.index ?? to;
       await file.writeFile(lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
     }
+    if (to === 0) throw new CliError(exitCodes.error, `the log has no entry after ${from ?? 0}`);
     await file.sync();
     return { from: from ?? 0, to };
   } catch (error) {

@@ -6,7 +6,7 @@ import { Budgets } from '../intake/budgets.ts';
 import { hashOf, tokenIdIn } from '../node/client-token.ts';
 import type { NodeService } from '../node/service.ts';
 import { refusalBeyond, type Subject } from '../state/rights.ts';
-import type { Scope, Token } from '../state/tokens.ts';
+import { operatorId, type Scope, type Token } from '../state/tokens.ts';
 import { indexOfFence } from '../tasks/task.ts';
 import type { Need } from './needs.ts';
 
@@ -73,7 +73,7 @@ export class Access {
       return anyone;
     }
     if (hash === undefined) throw new QuorateError(tokenNeeded(need));
-    const caller = isOperator ? this.#callerWith('operator', () => this.#operatorRights) : await this.#bearerOf(bearer ?? '', hash);
+    const caller = isOperator ? this.#callerWith(operatorId, () => this.#operatorRights) : await this.#bearerOf(bearer ?? '', hash);
     const refused = caller.refusalOf(need);
     if (refused !== undefined) throw new QuorateError(refused);
     if (!this.#requests.serve(caller.id ?? '', 1, () => {})) throw new QuorateError(tooMany);
@@ -99,7 +99,7 @@ export class Access {
   /** The operator may read. Until there is an administrator it is one, to create the cluster's first token. */
   get #operatorRights(): Rights {
     const hasAdmin = [...this.#node.state().tokens.all()].some(({ scopes }) => scopes.includes('admin'));
-    return { id: 'operator', scopes: hasAdmin ? ['read'] : ['admin'] };
+    return { id: operatorId, scopes: hasAdmin ? ['read'] : ['admin'] };
   }
 
   #callerWith(id: string, rights: () => Rights | undefined): Caller {

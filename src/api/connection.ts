@@ -405,7 +405,9 @@ export class ClientConnection {
     if (this.#subscriptions.size >= maxSubscriptions)
       throw new QuorateError(failure('overloaded', `too many subscriptions on this stream; the limit is ${maxSubscriptions}`));
     if (!this.#room.requests.take(subscriptionBytes)) throw new QuorateError(tooMuch);
-    const feed = new EventFeed(this.#node, this.#room.events, after, (events) => this.#replies.send(eventsReply(events, id)));
+    const feed = new EventFeed(this.#node, this.#room.events, after, (events) => {
+      if (this.#caller.refusalOf('read') === undefined) this.#replies.send(eventsReply(events, id));
+    });
     this.#subscriptions.set(id, () => {
       feed.end();
       this.#room.requests.free(subscriptionBytes);

@@ -21,7 +21,7 @@ import { refusalBeyond, subjectOf } from './rights.ts';
 import { Secrets } from './secrets.ts';
 import { Sessions } from './sessions.ts';
 import { freezeRecords, type FrozenState, lineOf, RecordReader, writeRecords } from './snapshot/snapshot.ts';
-import { Tokens } from './tokens.ts';
+import { operatorId, Tokens } from './tokens.ts';
 import { LaterState, newestVersion, upgradeThis } from './versions.ts';
 
 /** A state that is being restored from the records of a snapshot. */
@@ -210,12 +210,17 @@ export class ClusterState {
 
   #execute(command: Command, by: string | undefined, events: StateEvent[]): CommandResult {
     const before = events.length;
-    const token = by === undefined ? undefined : this.tokens.get(by);
-    const forbidden = token && refusalBeyond(token, () => subjectOf(command), this);
+    const forbidden = by === undefined || by === operatorId ? undefined : this.#refusalOf(by, command);
     if (forbidden !== undefined) return { ok: false, index: this.#index, failure: forbidden };
     const result = this.#resultOf(execute(this.#machine(events, by), command));
     if (by !== undefined) events.push(...events.splice(before).map((event) => ({ ...event, by })));
     return result;
+  }
+
+  #refusalOf(by: string, command: Command): Failure | undefined {
+    const token = this.tokens.get(by);
+    if (token === undefined) return failure('unauthorized', `token ${by} has expired or was revoked`);
+    return refusalBeyond(token, () => subjectOf(command), this);
   }
 
   #advance(index: LogIndex, ts: number): void {

@@ -29,6 +29,9 @@ export interface Token {
   readonly index: LogIndex;
 }
 
+/** Stands for a node's operator where a token's id is expected. No token has this id. */
+export const operatorId = 'operator';
+
 /** The first token of a cluster, of which the genesis has the hash. */
 export const foundingToken = (hash: string): Token => ({
   id: 'admin',

@@ -290,6 +290,17 @@ describe('api: tokens', function () {
     expect(await ask('POST', '/v1/agents/heir/heartbeat', other, { generation })).to.deep.include({ status: 200, commands: [] });
   });
 
+  it('get no further event once they are revoked', async () => {
+    const token = await create({ id: 'follower', scopes: ['read'] });
+    const events = await fetch(`${node.base}/v1/events?kinds=key`, { headers: { authorization: `Bearer ${token}` } });
+
+    await ask('DELETE', '/v1/tokens/follower', admin);
+    await ask('PUT', '/v1/kv/after-the-revocation', admin, { value: 'v' });
+
+    expect(events.status).to.equal(200);
+    expect(await events.text()).to.not.include('after-the-revocation');
+  });
+
   it('end when they are revoked', async () => {
     const token = await create({ id: 'brief', scopes: ['read'] });
 

@@ -2,18 +2,27 @@ import { expect } from 'chai';
 import type { Command } from '../../src/state/commands.ts';
 import { forNewCluster } from '../../src/state/snapshot/snapshot.ts';
 import { ClusterState } from '../../src/state/state.ts';
+import { foundingToken } from '../../src/state/tokens.ts';
 import { a1, a2, Log, registration, startTs, submission, t1, tokenCreation } from './support.ts';
 
 const idsIn = ({ tokens }: ClusterState): string[] => [...tokens.all()].map(({ id }) => id);
+
+/** A log that has known these administrators from its beginning. */
+function logWith(...ids: readonly string[]): Log {
+  const log = new Log();
+  for (const id of ids) log.state.tokens.put({ ...foundingToken('a'.repeat(64)), id });
+  return log;
+}
 
 describe('state: tokens of clients', () => {
   it('are known by their id until they are revoked', () => {
     const log = new Log();
 
-    log.applyBy('admin', tokenCreation({ keys: 'design/' }));
+    log.applyBy('operator', tokenCreation({ keys: 'design/' }));
 
-    expect(log.state.tokens.get('ci')).to.include({ creator: 'admin', keys: 'design/', endTs: undefined, index: 1 });
+    expect(log.state.tokens.get('ci')).to.include({ creator: 'operator', keys: 'design/', endTs: undefined, index: 1 });
     expect(log.refusal(tokenCreation({ hash: 'b'.repeat(64) })), 'an id stands for one token').to.equal('id_conflict');
+    expect(log.refusal(tokenCreation({ token: 'operator' })), 'it would have no limits').to.equal('invalid_argument');
     log.must({ op: 'RevokeToken', token: 'ci' });
     expect(idsIn(log.state)).to.deep.equal([]);
     expect(log.refusal({ op: 'RevokeToken', token: 'ci' })).to.equal('not_found');
@@ -54,7 +63,7 @@ describe('state: tokens of clients', () => {
 
 describe('state: commands that tokens gave', () => {
   it('are named in histories, events and registrations, also after a snapshot', () => {
-    const log = new Log();
+    const log = logWith('ci', 'worker');
 
     log.applyBy('ci', submission());
     log.applyBy('worker', registration());
@@ -76,7 +85,7 @@ describe('state: commands that tokens gave', () => {
   });
 
   it('of one session are all of the token that opened it, and another gets a session of its own', () => {
-    const log = new Log();
+    const log = logWith('ci', 'other');
     const opened = log.applyBy('ci', { op: 'OpenSession', nonce: 'n' });
     const session = opened.index;
 
@@ -116,6 +125,13 @@ describe('state: commands that tokens gave', () => {
     expect(log.applyBy('theirs', { op: 'CompleteTask', task: t1, fence, result: '1' })).to.include({ ok: true });
   });
 
+  it('change nothing if the token was revoked while they were on their way', () => {
+    const log = logWith('ci');
+    log.must({ op: 'RevokeToken', token: 'ci' });
+
+    expect(log.applyBy('ci', submission())).to.have.nested.property('failure.code', 'unauthorized');
+  });
+
   it("can't take over an agent of another swarm", () => {
     const log = new Log();
     log.must(tokenCreation({ token: 'mine', scopes: ['work'], swarm: 'one' }));
@@ -127,7 +143,7 @@ describe('state: commands that tokens gave', () => {
   });
 
   it('have idempotency keys of their own', () => {
-    const log = new Log();
+    const log = logWith('ci', 'other');
     const put = { op: 'PutKey', key: 'k', value: 'v', ifVersion: undefined } as const;
     const [first, second] = ['ci', 'other'].map((by) => log.applyBy(by, { op: 'OpenSession', nonce: by }).index);
 

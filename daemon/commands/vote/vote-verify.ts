@@ -31,7 +31,7 @@ export function addVerify(vote: Command, context: Context): void {
     .option('--option <option>', 'reject any other result, for example approve')
     .option('--chain <file>', 'chain of epochs since the founding, written by `quorate vote epoch FILE`')
     .option('--allow-uncertified', 'accept epochs without a certificate; only for a chain from a source you trust')
-    .option('--at-present', 'reject it if it has expired; with --chain also if its members are of an earlier epoch')
+    .option('--at-present', 'reject it if it has expired; with --chain also if it is older than the last epoch but one')
     .option('--allow-no-fault-tolerance', 'accept clusters of fewer than 4 members, which tolerate no Byzantine node')
     .action(async (argument: string | undefined, { cert, ...flags }: VerifyFlags, command: Command) => {
       const session = openSession(command, context);
@@ -75,6 +75,8 @@ async function verify(file: string, flags: VerifyFlags & { readonly genesis: str
     const [kind, subject, ...others] = flags.approves;
     if (kind === undefined || subject === undefined || others.length > 0)
       throw usageError('--approves takes a kind and a subject', 'for example --approves deploy deploy:web');
+    if ((flags.kind ?? kind) !== kind || (flags.subject ?? subject) !== subject || (flags.option ?? 'approve') !== 'approve')
+      throw usageError('--kind, --subject or --option contradicts --approves', 'leave it out');
     return withGenesis(flags.genesis, () => verifyApproval(certificate, genesis, { ...known, kind, subject, payload: payload ?? '' }));
   }
   const expected: Expectation = {

@@ -85,7 +85,8 @@ export function eventRoutes(node: NodeService): Route[] {
         }
         const unsubscribe = followInTurns(node, turns, (events) => {
           const wanted = wantedOf(events);
-          if (!send(wanted)) raw.destroy();
+          if (wanted.length > 0 && !isAllowed(check)) end();
+          else if (!send(wanted)) raw.destroy();
           return wanted.length;
         });
         const timer = setInterval(() => {

@@ -2,7 +2,7 @@ import { digestLength, maxDelayMs, maxKeyLength, maxNameLength } from '../bounds
 import { command } from '../command.ts';
 import { name, optional, setOf, text, whole } from '../field.ts';
 import { done, refused } from '../machine.ts';
-import { scopes } from '../tokens.ts';
+import { operatorId, scopes } from '../tokens.ts';
 
 /** Lets the bearer of a token use client ports. The log holds only the token's hash. */
 export const createToken = command({
@@ -19,6 +19,7 @@ export const createToken = command({
     ttlMs: optional(whole(1, maxDelayMs)),
   },
   apply({ tokens, limits, index, ts, by }, { token: id, ttlMs, ...rest }) {
+    if (id === operatorId) return refused('invalid_argument', `the id ${id} stands for a node's operator; choose another`);
     tokens.expire(ts);
     if (tokens.get(id) !== undefined) return refused('id_conflict', `there is a token ${id} already`);
     if (tokens.size >= limits.maxTokens) return refused('overloaded', `there are ${limits.maxTokens} tokens; revoke some`);
