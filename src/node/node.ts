@@ -310,7 +310,7 @@ export class Node {
 
   #onFrame(from: NodeId, frame: Uint8Array): void {
     if (isPartitionFrame(frame)) return this.#serve(from, frame, this.#partition.protocol);
-    if (isGossipFrame(frame)) this.#serve(from, frame, this.#gossip.driver);
+    if (isGossipFrame(frame)) this.#gossip.onFrame(from, frame);
     else if (isBroadcastFrame(frame)) this.#serve(from, frame, this.#broadcasts);
     else this.#deliver(from, frame);
   }

@@ -4,7 +4,7 @@ import { countValues } from './pack.ts';
 import { isPartitionFrame } from './partition.ts';
 
 /**
- * The price of a frame that is read as soon as it arrives. Its values are counted first, because each may be a single
+ * The price of a frame that is not for Raft or votes. Its values are counted first, because each may be a single
  * byte. The updates in a batch of gossip have a price of their own.
  */
 export function priceOfUrgent(frame: Uint8Array): number {

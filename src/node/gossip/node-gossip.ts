@@ -3,6 +3,8 @@ import type { NodeId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
 import { members } from '../../raft/configuration.ts';
 import type { Budgets } from '../../intake/budgets.ts';
+import { Inbox } from '../../intake/inbox.ts';
+import { priceOfUrgent } from '../../wire/frame-price.ts';
 import type { PeerTransport } from '../../transport/libp2p-transport.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { NodeKeys } from '../../replica/audit/log-head.ts';
@@ -38,12 +40,16 @@ export class NodeGossip {
   readonly driver: GossipDriver;
   readonly #replica: Replica;
   readonly #agents: AgentGossip;
+  readonly #budgets: Budgets<NodeId>;
+  readonly #inbox: Inbox<NodeId>;
   #epoch = 1;
   #timer: NodeJS.Timeout | undefined;
   #unsubscribe = (): void => {};
 
   constructor({ boot, keys, clusterTag, settings, budgets, replica, transport, send, nameOf, onRow, logger }: NodeGossipParts) {
     this.#replica = replica;
+    this.#budgets = budgets;
+    this.#inbox = new Inbox(budgets, replica.counters);
     this.#agents = new AgentGossip({
       self: replica.id,
       agentOf: (agent) => replica.state.registry.get(agent),
@@ -88,6 +94,20 @@ export class NodeGossip {
     clearInterval(this.#timer);
     this.#unsubscribe();
     await this.driver.stop();
+  }
+
+  onFrame(from: NodeId, frame: Uint8Array): void {
+    if (this.#inbox.isEmpty) setImmediate(() => this.#read());
+    this.#inbox.put(from, frame);
+  }
+
+  /** A few milliseconds at a time: one read of a socket may bring all that a member's budget allows for a second. */
+  #read(): void {
+    this.#inbox.read(systemClock, (from, frame) => {
+      this.#budgets.charge(priceOfUrgent(frame));
+      this.driver.onFrame(from, frame);
+    });
+    if (!this.#inbox.isEmpty) setImmediate(() => this.#read());
   }
 
   /** The configuration of the log entry at `index` is in force. */
