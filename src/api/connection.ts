@@ -62,6 +62,7 @@ export type StreamService = Pick<
   | 'status'
   | 'submitEncoded'
   | 'readPoint'
+  | 'atReadPoint'
   | 'state'
   | 'heartbeat'
   | 'taskHeartbeat'
@@ -238,10 +239,29 @@ export class ClientConnection {
       this.#replies.send(reply);
     };
     this.#requests.set(id, wait);
-    this.#serve(id, kind, new FieldReader(args), wait?.signal).then(
-      (value) => end([id, 0, value]),
-      (error: unknown) => end(failureReply(id, failureOf(error))),
-    );
+    const answer = (value: unknown): void => end([id, 0, value]);
+    const fail = (error: unknown): void => end(failureReply(id, failureOf(error)));
+    if (kind === 'get') this.#get(id, new FieldReader(args), answer, fail);
+    else this.#serve(id, kind, new FieldReader(args), wait?.signal).then(answer, fail);
+  }
+
+  /** Reads a key. Promises would take a fifth of its time. */
+  #get(id: number, r: FieldReader, answer: (value: unknown) => void, fail: (error: unknown) => void): void {
+    const key = r.text(maxKeyLength);
+    const consistency = r.oneOf(['linearizable', 'leader', 'local']) ?? 'linearizable';
+    try {
+      checkRequest('get', r, this.#caller, { keys: [key] });
+    } catch (error) {
+      return fail(error);
+    }
+    return this.#node.atReadPoint(consistency, (point) => {
+      if (!point.ok) return fail(new QuorateError(point.failure));
+      const value = this.#replies.inTurn(id, () => {
+        const record = this.#node.state().keys.get(key);
+        return record === undefined ? [null, 0] : [{ value: record.value, version: record.version }, record.value.length];
+      });
+      return value instanceof Promise ? void value.then(answer, fail) : answer(value);
+    });
   }
 
   /** The hot path: the command arrives in the encoding of the log. No promise, no schema, no second encoding. */
@@ -276,16 +296,6 @@ export class ClientConnection {
         const nonce = r.text(maxNameLength, 1);
         check();
         return await this.#openSession(nonce);
-      }
-      case 'get': {
-        const key = r.text(maxKeyLength);
-        const consistency = r.oneOf(['linearizable', 'leader', 'local']) ?? 'linearizable';
-        check({ keys: [key] });
-        await node.readPoint(consistency);
-        return this.#replies.inTurn(id, () => {
-          const record = node.state().keys.get(key);
-          return record === undefined ? [null, 0] : [{ value: record.value, version: record.version }, record.value.length];
-        });
       }
       case 'beat': {
         const beat = beatIn(r);

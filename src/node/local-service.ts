@@ -195,6 +195,10 @@ export class LocalService implements NodeService {
     return settle((done) => this.#replica.requests.read(consistency, options.timeoutMs, done), options.signal, false);
   }
 
+  atReadPoint(consistency: ReadConsistency, done: (answer: Answer<ReadPoint>) => void): void {
+    this.#replica.requests.read(consistency, undefined, done);
+  }
+
   onConnectionLost(agent: AgentId, generation: number): void {
     this.#replica.liveness.onConnectionLost(agent, generation, this.#parts.clock.monotonicMs());
   }

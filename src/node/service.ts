@@ -216,6 +216,8 @@ export interface NodeService {
 
   /** Resolves when `state()` may be read with that consistency. Rejects with no_quorum, no_leader or timeout. */
   readPoint(consistency: ReadConsistency, options?: RequestBounds): Promise<ReadPoint>;
+  /** The same without a promise. `done` may be called at once, or within a turn: it must not throw. */
+  atReadPoint(consistency: ReadConsistency, done: (answer: Answer<ReadPoint>) => void): void;
   /**
    * The state machine. Read it synchronously after a `readPoint`, never change it, and don't keep it: an installed
    * snapshot replaces it.
