@@ -281,6 +281,8 @@ async function serve(
   const asked = [request.url, key, header('authorization'), body];
   // Thousands of small requests may arrive together, too. Without its answer to a liveness probe, a node is restarted.
   if (each.isStream === true || (each.path !== '/livez' && !open.hasTime())) await turn();
+  // The token was admitted with the headers, and the body may have come much later.
+  check();
   const answer = each.method === 'POST' && key !== undefined ? await firstAnswers.give(asked, handle) : await handle();
   const { onEnded } = answer;
   // The token may have been revoked while the request waited. An answer to a write says what has happened.

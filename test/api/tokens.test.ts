@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { request } from 'node:http';
 import { expect } from 'chai';
 import * as z from 'zod';
 import { WebSocket } from 'ws';
@@ -299,6 +300,20 @@ describe('api: tokens', function () {
 
     expect(events.status).to.equal(200);
     expect(await events.text()).to.not.include('after-the-revocation');
+  });
+
+  it('permit nothing if they are revoked between the headers and the body of a request', async () => {
+    const token = await create({ id: 'slow', scopes: ['admin'] });
+    const slow = request(`${node.base}/v1/members/nobody`, {
+      method: 'DELETE',
+      headers: { authorization: `Bearer ${token}`, 'content-length': 2, expect: '100-continue' },
+    });
+    await once(slow, 'continue');
+    await ask('DELETE', '/v1/tokens/slow', admin);
+
+    const [response] = await once(slow.end('{}'), 'response');
+
+    expect(response.resume().statusCode).to.equal(401);
   });
 
   it('end when they are revoked', async () => {
