@@ -262,10 +262,12 @@ export class LocalService implements NodeService {
 
   async audit(command: CommandOf<'AskChange' | 'AskDecision'>, options: SubmitOptions): Promise<void> {
     if (options.by === undefined) return;
-    await this.submit(command, options).catch((error: unknown) => {
+    const result = await this.submit(command, options).catch((error: unknown) => {
       // A cluster that is short of room refuses commands, and what the token asks for may be the way out.
       if (!(error instanceof QuorateError) || error.code !== 'overloaded') throw error;
     });
+    // The token was revoked before this node knew.
+    if (result?.ok === false && result.failure.code === 'unauthorized') throw new QuorateError(result.failure);
   }
 
   async transferLeadership(to: NodeId | undefined, options: RequestBounds = {}): Promise<NodeId> {

@@ -316,6 +316,22 @@ describe('api: tokens', function () {
     expect(response.resume().statusCode).to.equal(401);
   });
 
+  it('change no members, leader or version at a node that has yet to learn of their revocation', async () => {
+    const token = await create({ id: 'dismissed', scopes: ['admin'] });
+    const before = [...node.node.service.state().snapshot()];
+    await ask('DELETE', '/v1/tokens/dismissed', admin);
+    const late = async (method: string, path: string): Promise<number> => {
+      early = ClusterState.restore(before);
+      const { status } = await ask(method, path, token, {});
+      early = undefined;
+      return status;
+    };
+
+    expect(await late('DELETE', `/v1/members/${node.node.service.status().name}`)).to.equal(401);
+    expect(await late('POST', '/v1/leader/transfer')).to.equal(401);
+    expect(await late('POST', '/v1/upgrade')).to.equal(401);
+  });
+
   it('end when they are revoked', async () => {
     const token = await create({ id: 'brief', scopes: ['read'] });
 

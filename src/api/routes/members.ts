@@ -175,9 +175,10 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
     query: noQuery,
     body: transferBody,
     answers: { 200: transferAnswer },
-    handle: async ({ body, signal }) => ({
-      body: { leader: await node.transferLeadership(body?.to === undefined ? undefined : idOf(node, body.to), { signal }) },
-    }),
+    handle: async ({ body, by, check, signal }) => {
+      await confirmToken(node, { by, signal }, check);
+      return { body: { leader: await node.transferLeadership(body?.to === undefined ? undefined : idOf(node, body.to), { signal }) } };
+    },
   }),
   route({
     method: 'GET',
@@ -196,7 +197,8 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
     query: noQuery,
     body: upgradeBody,
     answers: { 200: upgradeAnswer },
-    handle: async ({ body, signal }) => {
+    handle: async ({ body, by, check, signal }) => {
+      await confirmToken(node, { by, signal }, check);
       const without = (body?.without ?? []).map((name) => idOf(node, name));
       return { body: await withNames(node, node.upgrade({ without }, { signal })) };
     },
@@ -241,6 +243,13 @@ interface Asker {
   readonly by?: string | undefined;
   readonly signal: Interruption;
   readonly certificate?: string | undefined;
+}
+
+/** For what the leader does without a command of the token: this node may have yet to learn of a revocation. */
+async function confirmToken(node: NodeService, { by, signal }: Asker, check: () => void): Promise<void> {
+  if (by === undefined) return;
+  await node.readPoint('linearizable', { signal });
+  check();
 }
 
 /** Asks the leader for a change. */
