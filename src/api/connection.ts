@@ -257,10 +257,14 @@ export class ClientConnection {
     return this.#node.atReadPoint(consistency, (point) => {
       if (!point.ok) return fail(new QuorateError(point.failure));
       const value = this.#replies.inTurn(id, () => {
+        // The token may have been revoked while the request waited.
+        const refused = this.#caller.refusalOf('read');
+        if (refused !== undefined) return [new QuorateError(refused), 0];
         const record = this.#node.state().keys.get(key);
         return record === undefined ? [null, 0] : [{ value: record.value, version: record.version }, record.value.length];
       });
-      return value instanceof Promise ? void value.then(answer, fail) : answer(value);
+      const end = (found: unknown): void => (found instanceof QuorateError ? fail(found) : answer(found));
+      return value instanceof Promise ? void value.then(end, fail) : end(value);
     });
   }
 

@@ -40,7 +40,7 @@ describe('api: tokens', function () {
     new Proxy(service, {
       get(_, name: keyof NodeService) {
         if (name === 'state') return () => early ?? service.state();
-        if (name === 'readPoint') early = undefined;
+        if (name === 'readPoint' || name === 'atReadPoint') early = undefined;
         if (name === 'claim') onClaim();
         const value: unknown = service[name];
         return typeof value === 'function' ? value.bind(service) : value;
@@ -330,6 +330,22 @@ describe('api: tokens', function () {
     expect(await late('DELETE', `/v1/members/${node.node.service.status().name}`)).to.equal(401);
     expect(await late('POST', '/v1/leader/transfer')).to.equal(401);
     expect(await late('POST', '/v1/upgrade')).to.equal(401);
+  });
+
+  it('read no key over a stream that was written after their revocation, at a node that lags', async () => {
+    const token = await create({ id: 'reader', scopes: ['read'] });
+    const socket = new WebSocket(`${node.base.replace('http', 'ws')}/v1/stream`, { headers: { authorization: `Bearer ${token}` } });
+    await once(socket, 'message');
+    const before = [...node.node.service.state().snapshot()];
+    await ask('DELETE', '/v1/tokens/reader', admin);
+    await ask('PUT', '/v1/kv/password', admin, { value: 'the new one' });
+
+    early = ClusterState.restore(before);
+    socket.send(encodeStreamMessage([[1, 'get', 'password', 'linearizable']]));
+    const [reply] = await once(socket, 'message');
+    socket.close();
+
+    expect(String(reply)).to.contain('unauthorized');
   });
 
   it('end when they are revoked', async () => {
