@@ -15,6 +15,8 @@ const maxUnsentWhenFull = 256 * 1024;
 const [maxAheadBytes, aheadPauseMs] = [4 * 1024 * 1024, 50];
 /** Approximate size of the largest reply. There must be room for one before it is built. */
 const maxReplyBytes = 1024 * 1024;
+/** One for all: a stream may close on thousands of requests, and a stack for each would delay heartbeats. */
+const aborted = new QuorateError(failure('aborted', 'the request was aborted'));
 
 /** The replies of one stream. Those of a turn share a message, and large ones wait until the client reads. */
 export class Replies {
@@ -68,7 +70,7 @@ export class Replies {
     if (this.isOpen && !this.#isPausing && this.#fits(maxBytes)) return this.#build(make);
     return new Promise((resolve, reject) => {
       const build = (isWanted: boolean): void => {
-        if (!isWanted) return reject(new QuorateError(failure('aborted', 'the request was aborted')));
+        if (!isWanted) return reject(aborted);
         try {
           return resolve(this.#build(make));
         } catch (error) {
