@@ -78,7 +78,7 @@ export class Http {
   readonly #calls: Lane;
   readonly #waits: Lane;
   #current = 0;
-  /** Endpoints that have answered. */
+  /** Endpoints that have begun an answer. */
   readonly #answered = new Set<string>();
 
   constructor(options: HttpOptions) {
@@ -218,8 +218,8 @@ export class Http {
         signal: abort.signal,
         ...(init.body === undefined ? {} : { body: JSON.stringify(init.body) }),
       });
-      const text = await response.text();
       this.#answered.add(endpoint);
+      const text = await response.text();
       const answer = parseJson(text);
       if (!response.ok || (answer === undefined && text !== '')) throw problemOf(endpoint, response.status, answer, method === 'GET');
       return answer;
@@ -244,6 +244,7 @@ export class Http {
     const stop = within(answerMs);
     try {
       const response = await surroundings.fetch(urlOf(endpoint, path, query), { method: 'GET', headers, signal: abort.signal });
+      this.#answered.add(endpoint);
       if (response.ok && response.body !== null) return piecesOf(response.body, () => within(silenceMs), failed);
       throw problemOf(endpoint, response.status, parseJson(await response.text()), true);
     } catch (error) {

@@ -57,6 +57,18 @@ describe('client: HTTP', () => {
       ),
     );
 
+  it('suspects TLS only if a node closes the connection before it has begun to answer', async () => {
+    const reset = Object.assign(new Error('aborted'), { code: 'ECONNRESET' });
+    const detailWith = (node: Handler): Promise<unknown> => {
+      serve(node, node, node);
+      const asking = http().request('GET', '/v1/status');
+      return cluster.outcome(asking.catch((error: HttpError) => error.failure.detail));
+    };
+
+    expect(await detailWith(broken)).to.include('TLS');
+    expect(await detailWith(() => ({ ...answer(null), text: () => Promise.reject(reset) }))).not.to.include('TLS');
+  });
+
   it('names every node that is not there', async () => {
     serve(absent, absent, absent);
 
