@@ -67,6 +67,8 @@ const [maxCalls, maxWaits] = [64, 256];
 /** A node sends a comment every 15 s while there are no events. */
 const eventSilenceMs = 35_000;
 const eventPauseMs = 250;
+/** While requests wait at a node, the client asks this often whether the node still answers. */
+const watchMs = 3000;
 /** Failures in a row that end a reader of events. For a minute, all nodes may be restarting. */
 const absences = 60_000 / eventPauseMs;
 /** Before a download begins, the node may have to write a snapshot of a large state. */
@@ -80,6 +82,8 @@ export class Http {
   #current = 0;
   /** Endpoints that have begun an answer. */
   readonly #answered = new Set<string>();
+  /** For each endpoint at which requests wait: what ends each of them, and what ends the watch. */
+  readonly #watches = new Map<string, { readonly waits: Set<(why: Failure) => void>; stop: () => void }>();
 
   constructor(options: HttpOptions) {
     this.#options = options;
@@ -190,6 +194,28 @@ export class Http {
     });
   }
 
+  /** Gives up a long wait if its node is frozen, so that it goes on at another. The returned function cancels that. */
+  #watch(endpoint: string, giveUp: (why: Failure) => void): () => void {
+    if (this.#options.endpoints.length === 1) return () => {};
+    const watch = this.#watches.get(endpoint) ?? { waits: new Set(), stop: () => {} };
+    const look = async (): Promise<void> => {
+      await this.#knock(endpoint).catch(() => {
+        for (const each of watch.waits) each(failure('timeout', 'the node does not answer'));
+      });
+      if (watch.waits.size > 0) lookLater();
+    };
+    const lookLater = (): void => {
+      watch.stop = this.#options.surroundings.after(watchMs, () => void look());
+    };
+    if (watch.waits.add(giveUp).size === 1) lookLater();
+    this.#watches.set(endpoint, watch);
+    return () => {
+      if (!watch.waits.delete(giveUp) || watch.waits.size > 0) return;
+      watch.stop();
+      this.#watches.delete(endpoint);
+    };
+  }
+
   get #endpoint(): string {
     return this.#options.endpoints[this.#current % this.#options.endpoints.length] ?? '';
   }
@@ -209,6 +235,7 @@ export class Http {
     const stops = [
       limit(surroundings, { signal: init.signal, timeoutMs }, giveUp),
       limit(surroundings, { signal, timeoutMs: Infinity }, giveUp),
+      ...((waitMs ?? 0) > 2 * watchMs ? [this.#watch(endpoint, giveUp)] : []),
     ];
     try {
       const wait = waitMs === undefined ? undefined : `${waitMs}ms`;
@@ -235,17 +262,23 @@ export class Http {
     const headers = { ...this.#headers({}, accept), ...(lastId === undefined ? {} : { 'last-event-id': lastId }) };
     const abort = new AbortController();
     const ends: Failure[] = [];
-    const within = (timeoutMs: number): (() => void) =>
-      limit(surroundings, { signal, timeoutMs }, (why) => {
-        ends.push(why);
-        abort.abort();
-      });
+    const giveUp = (why: Failure): void => {
+      ends.push(why);
+      abort.abort();
+    };
+    const within = (timeoutMs: number): (() => void) => limit(surroundings, { signal, timeoutMs }, giveUp);
+    const silence = (): (() => void) => {
+      const stops = [within(silenceMs), ...(accept === 'text/event-stream' ? [this.#watch(endpoint, giveUp)] : [])];
+      return () => {
+        for (const each of stops) each();
+      };
+    };
     const failed = (error: unknown): HttpError => (error instanceof HttpError ? error : this.#failureOf(error, endpoint, true, ends[0]));
     const stop = within(answerMs);
     try {
       const response = await surroundings.fetch(urlOf(endpoint, path, query), { method: 'GET', headers, signal: abort.signal });
       this.#answered.add(endpoint);
-      if (response.ok && response.body !== null) return piecesOf(response.body, () => within(silenceMs), failed);
+      if (response.ok && response.body !== null) return piecesOf(response.body, silence, failed);
       throw problemOf(endpoint, response.status, parseJson(await response.text()), true);
     } catch (error) {
       throw failed(error);

@@ -148,13 +148,27 @@ describe('client: HTTP', () => {
     expect(await cluster.outcome(http().request('GET', '/v1/tasks/t', { waitMs: 30_000 }))).to.equal('late');
   });
 
+  it('leaves a frozen node long before its wait is over', async () => {
+    serve(hang, () => answer('ended'));
+
+    const found = await cluster.outcome(http().request('GET', '/v1/tasks/t', { waitMs: 30_000 }));
+
+    expect(found).to.equal('ended');
+    expect(cluster.now()).to.be.below(10_000);
+  });
+
   it('waits once, not at each node in turn', async () => {
-    serve(hang, hang, () => answer('now'));
+    const stuck: Handler = (url, init) => (url.pathname === '/livez' ? answer('well') : hang(url, init));
+    serve(stuck, stuck, () => answer('now'));
 
     expect(await cluster.outcome(http().request('GET', '/v1/tasks/t', { waitMs: 30_000 }))).to.equal('now');
 
     expect(cluster.now()).to.equal(30_000 + 6000);
-    expect(asked).to.deep.equal(['n1 /v1/tasks/t?wait=30000ms', 'n2 /v1/tasks/t?wait=0ms', 'n3 /v1/tasks/t?wait=0ms']);
+    expect(asked.filter((each) => !each.endsWith('/livez'))).to.deep.equal([
+      'n1 /v1/tasks/t?wait=30000ms',
+      'n2 /v1/tasks/t?wait=0ms',
+      'n3 /v1/tasks/t?wait=0ms',
+    ]);
   });
 
   it('goes on when a node stops, and repeats only what may be repeated', async () => {
@@ -280,7 +294,14 @@ describe('client: HTTP', () => {
       expect(await read(60_000)).to.deep.equal([1]);
       asked = [];
       expect(await read(110_000)).to.deep.equal([1, 2]);
-      expect(asked).to.have.length(2);
+      expect(asked.filter((each) => !each.endsWith('/livez'))).to.have.length(2);
+    });
+
+    it('go on at the next node within seconds when one is frozen', async () => {
+      const first = stream(['id: 1\ndata: 1\n\n', 0]);
+      serve((url, init) => (url.pathname === '/livez' ? hang : first)(url, init), stream(['id: 2\ndata: 2\n\n', 0]));
+
+      expect(await read(10_000)).to.deep.equal([1, 2]);
     });
 
     it('miss nothing when a node is lost before the first event', async () => {
