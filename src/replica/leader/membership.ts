@@ -163,8 +163,11 @@ export class Membership {
    * on a serving leader.
    */
   patrol(table: MemberTable, nowMs: number): void {
-    const { raft } = this.#context;
-    for (const asked of this.#postponed.splice(0)) this.#answerChange(asked, nowMs);
+    // What the members have approved goes first. Otherwise a liar could begin a change of learners at every patrol.
+    if (this.#change === undefined) this.#makeOwnChanges(table, nowMs);
+    const postponed = this.#postponed.splice(0);
+    const approved = new Set(postponed.filter(({ change }) => this.#isApproved(change)));
+    for (const asked of new Set([...approved, ...postponed])) this.#answerChange(asked, nowMs);
     for (const [asker, { question, respond }] of this.#isYoung(nowMs) ? [] : this.#wishes) {
       this.#wishes.delete(asker);
       this.#answerTransfer(asker, question, nowMs, respond);
@@ -177,7 +180,10 @@ export class Membership {
     }
     this.#noteStrangers(table, nowMs);
     this.#forgetDeparted();
-    if (this.#change !== undefined) return;
+  }
+
+  #makeOwnChanges(table: MemberTable, nowMs: number): void {
+    const { raft } = this.#context;
     if (isJoint(raft.configuration)) {
       // No one can change the members until it is left, and a dishonest leader may have entered it for that.
       if (!raft.configuration.autoLeave && this.#context.guard?.isGuarded === true) raft.proposeConfigChange(leaveJoint);
@@ -233,9 +239,10 @@ export class Membership {
     const { configuration } = raft;
     const text = JSON.stringify(change);
     if (this.#change !== undefined) {
-      if (this.#change.change !== text)
-        respond(refused('change_pending', 'another membership change is under way; try again when it is done'));
-      else if (this.#change.waiting.length < maxWaiting) this.#change.waiting.push(respond);
+      if (this.#change.change === text) {
+        if (this.#change.waiting.length < maxWaiting) this.#change.waiting.push(respond);
+      } else if (this.#isApproved(change)) this.#postpone(asked);
+      else respond(refused('change_pending', 'another membership change is under way; try again when it is done'));
       return;
     }
     if (isInForce(configuration, change)) return respond({ kind: 'members', configuration });
@@ -276,6 +283,10 @@ export class Membership {
     else asked.respond(refused('change_pending', 'too many membership changes are waiting; try again later'));
   }
 
+  #isApproved(change: ConfigurationChange): boolean {
+    return change.context !== '' && this.#context.guard?.isCertified(change) === true;
+  }
+
   /** Reason why the change lacks a valid certificate, if it needs one. */
   #forbids(change: ConfigurationChange): Failure | undefined {
     return this.#context.guard?.refusalOf(change) ?? (change.context === '' ? undefined : this.#divergence.refusal());
@@ -314,7 +325,7 @@ export class Membership {
       return failure('change_pending', `the members have approved ${approved} as a voter; promote it, or ${voiding}`, renewal);
     // An approved change must be made, because its epoch can have no other successor. So it doesn't wait for a new
     // voter, which may be lost for good.
-    const isApproved = change.context !== '' && this.#context.guard?.isCertified(change) === true;
+    const isApproved = this.#isApproved(change);
     const behind = isApproved ? undefined : voters.find((node) => !isVoter(configuration, node) && !this.#isCaughtUp(node));
     if (behind !== undefined) {
       const detail = configuration.learners.includes(behind)

@@ -162,6 +162,18 @@ class Cluster {
     return answer;
   }
 
+  /** The voter adds and removes the learner by turns, for as long as the leader does it. */
+  churn(voter: number, learner: number): void {
+    const ask = (type: 'add-learner' | 'remove'): void => {
+      const change = { transition: 'auto', changes: [{ type, node: this.id(learner) }], context: '' } as const;
+      this.replica(voter).requests.ask({ kind: 'members', change }, 2000, ({ ok }) => {
+        if (ok) ask(type === 'remove' ? 'add-learner' : 'remove');
+      });
+    };
+    ask('add-learner');
+    this.pass(1.05);
+  }
+
   leadBy(node: number): void {
     this.replica(this.leader).requests.ask({ kind: 'transfer', from: this.id(this.leader), to: this.id(node) }, 2000, () => {});
     this.pass(2);
@@ -496,6 +508,38 @@ describe('node: certified epochs', () => {
     cluster.pass(5);
 
     expect(guard?.current.epoch).to.equal(1);
+  });
+
+  it('a voter that adds and removes learners all the time can not keep off its eviction', () => {
+    const cluster = new Cluster(5, 4);
+    const liar = (cluster.leader + 1) % 4;
+    const others = [0, 1, 2, 3].filter((node) => node !== liar);
+    const next = defined(
+      nextConfiguration(
+        rules,
+        cluster.founding,
+        others.map((node) => cluster.id(node)),
+      ),
+      'they have keys',
+    );
+    const context = Buffer.from(cluster.membersOf(cluster.founding).approval(successionAction(cluster.founding, next))).toString('base64');
+    cluster.churn(liar, 4);
+
+    const answer = cluster.change((liar + 1) % 4, context, { type: 'remove', node: cluster.id(liar) });
+
+    expect(codeOf(answer)).to.equal(undefined);
+    expect(cluster.replica(cluster.leader).raft.configuration.voters).to.have.length(3);
+  });
+
+  it('a voter that adds and removes learners all the time can not keep off an approved renewal', () => {
+    const cluster = new Cluster(5, 4);
+    cluster.churn((cluster.leader + 1) % 4, 4);
+
+    cluster.wanted.add(defined(cluster.replica(cluster.leader).guard?.renewal, 'a guarded epoch can be renewed').payload);
+    cluster.approves = true;
+    cluster.pass(3);
+
+    expect(cluster.replica(cluster.leader).state.epochs.current).to.equal(cluster.founding.epoch + 1);
   });
 
   it('a certificate of a past epoch permits nothing; commands applied before stay applied', () => {
