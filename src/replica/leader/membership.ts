@@ -89,6 +89,8 @@ export class Membership {
   }
 
   answer(asker: NodeId, question: QuestionOf<'members' | 'transfer'>, nowMs: number, respond: Respond): void {
+    // One frame may have thousands of questions, and each change writes an entry. An honest node asks again.
+    if (this.#context.budgets.isOverdrawn) return;
     if (question.kind === 'members') this.#answerChange({ change: question.change, respond }, nowMs);
     else if (asker === this.#context.raft.id || !this.#isYoung(nowMs) || this.#isDone(question))
       this.#answerTransfer(asker, question, nowMs, respond);

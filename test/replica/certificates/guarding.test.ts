@@ -542,6 +542,18 @@ describe('node: certified epochs', () => {
     expect(cluster.replica(cluster.leader).state.epochs.current).to.equal(cluster.founding.epoch + 1);
   });
 
+  it('a frame with thousands of changes makes the leader write no more entries than its sender can pay for', () => {
+    const cluster = new Cluster(4, 4);
+    const { raft } = cluster.replica(cluster.leader);
+    const { lastIndex } = raft.status();
+    const change = { transition: 'auto', changes: [{ type: 'remove', node: cluster.id(cluster.leader) }], context: '' } as const;
+
+    for (let i = 0; i < 1000; i++) cluster.replica((cluster.leader + 1) % 4).requests.ask({ kind: 'members', change }, 500, () => {});
+    cluster.pass(0.5);
+
+    expect(raft.status().lastIndex - lastIndex).to.be.below(50);
+  });
+
   it('a certificate of a past epoch permits nothing; commands applied before stay applied', () => {
     const cluster = new Cluster(5, 4);
     const before = cluster.membersOf(cluster.founding);
