@@ -47,8 +47,9 @@ export class Bundler {
     if (!opinions.isLeftToMachines(request)) return newVotes.open(request, undefined, done);
     const refused = newVotes.refusal([request]);
     if (refused !== undefined) return done({ ok: false, failure: refused });
-    const { kind, options, minSupport, timeoutMs, validMs } = request;
-    const terms = JSON.stringify([kind, options, minSupport, timeoutMs, validMs]);
+    const { kind, options, minSupport, timeoutMs, validMs, by } = request;
+    // A bundle counts towards the share of one token.
+    const terms = JSON.stringify([kind, options, minSupport, timeoutMs, validMs, by]);
     const waiting = this.#waiting.get(terms) ?? [];
     this.#waiting.set(terms, waiting);
     waiting.push({ request, done });

@@ -39,7 +39,7 @@ export class NewVotes {
   /** Opens a vote on this request alone. Answers once it is durable here. */
   open(request: VoteRequest, key: string | undefined, done: (answer: Answer<OpenedVote>) => void): void {
     const { repeats, clock } = this.#parts;
-    const opened = (key === undefined ? undefined : repeats.find(key, request)) ?? this.#propose([request], request.by);
+    const opened = (key === undefined ? undefined : repeats.find(key, request)) ?? this.#propose([request]);
     if (key !== undefined && typeof opened === 'string') repeats.keep(key, request, opened, clock.unixMs());
     this.#answer(opened, (answer) => done(answer.ok ? { ok: true, value: { id: answer.value, proposal: answer.value, item: 0 } } : answer));
   }
@@ -60,13 +60,13 @@ export class NewVotes {
     return this.#parts.flush.afterSave(() => done({ ok: true, value: opened }));
   }
 
-  #propose(requests: readonly VoteRequest[], by?: string): ProposalId | Failure {
+  #propose(requests: readonly VoteRequest[]): ProposalId | Failure {
     const refused = this.refusal(requests);
     if (refused !== undefined) return refused;
     return this.#put(
       this.#proposalOf(requests),
       requests.map(({ payload }) => payload),
-      by,
+      requests[0]?.by,
     );
   }
 
@@ -118,8 +118,8 @@ export class NewVotes {
       return failure('invalid_argument', 'a vote on the members may take a day at most, and need no more ballots than a quorum');
     const payloadBytes = requests.reduce((sum, { payload }) => sum + payload.length, 0);
     if (!open.hasRoomFor(self, payloadBytes)) return failure('overloaded', 'this node has too many open votes; try again later');
-    const [{ by } = {}, ...others] = requests;
-    if (by === undefined || others.length > 0 || open.hasShareFor(by, payloadBytes)) return undefined;
+    const by = requests[0]?.by;
+    if (by === undefined || open.hasShareFor(by, payloadBytes)) return undefined;
     return failure('overloaded', `token ${by} has too many open votes at this node; try again later`);
   }
 

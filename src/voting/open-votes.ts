@@ -76,7 +76,10 @@ export class OpenVotes {
   /** True if the token's share of this node's votes has room. One client can't keep the others from opening votes. */
   hasShareFor(token: string, payloadBytes: number): boolean {
     const room = new Room<string | undefined>(this.#maxPerProposer, maxPayloadBytes / this.#payloadBytes.length);
-    for (const { proposal, by, payloadBytes: bytes } of this) if (proposal.proposal.proposer === this.#context.self) room.add(by, bytes);
+    for (const instance of this) {
+      const { proposal, by } = instance;
+      if (proposal.proposal.proposer === this.#context.self) room.add(by, instance.payloadBytes, weightOf(proposal));
+    }
     return room.fits(token, payloadBytes);
   }
 
@@ -188,4 +191,10 @@ export class OpenVotes {
   }
 }
 
-const weightOf = (signed: SignedProposal): number => Math.ceil(encodeSignedProposal(signed).length / bytesPerVote);
+const weights = new WeakMap<SignedProposal, number>();
+
+function weightOf(signed: SignedProposal): number {
+  const weight = weights.get(signed) ?? Math.ceil(encodeSignedProposal(signed).length / bytesPerVote);
+  weights.set(signed, weight);
+  return weight;
+}

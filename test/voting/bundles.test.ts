@@ -46,6 +46,17 @@ describe('node: bundles of votes', () => {
     expect(new Set(differing.map(({ proposal }) => proposal)).size).to.equal(3);
   });
 
+  it('of one token leave room for the votes of others', () => {
+    const network = new VoteNetwork(4, { autoApprove: ['deploy'] });
+    network.kill(3);
+    const large = Array.from({ length: 1000 }, () => ({ by: 'greedy', subject: 'x'.repeat(256), minSupport: 4, timeoutMs: 604_800_000 }));
+
+    for (let i = 0; i < 8; i++) openAll(network, large);
+
+    expect(network.open(0, { by: 'modest' }).failure).to.equal(undefined);
+    expect(network.open(0, { by: 'greedy' }).failure?.code).to.equal('overloaded');
+  });
+
   it('are not made of what people decide on, nor of what a client wants on its own', () => {
     const network = new VoteNetwork(4, { autoApprove: ['deploy'] });
 
