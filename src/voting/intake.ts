@@ -145,7 +145,11 @@ export class Intake {
   }
 
   #onPayload(bytes: Uint8Array): void {
-    for (const instance of this.#parts.open.hold(bytes)) this.#parts.opinions.consider(instance);
+    const { open, opinions, clock } = this.#parts;
+    for (const instance of open.hold(bytes)) {
+      if (!instance.isComplete) instance.hurry(clock.monotonicMs());
+      opinions.consider(instance);
+    }
   }
 
   #onVote(from: MemberIndex, id: ProposalId, record: VoteWord): void {

@@ -57,6 +57,16 @@ describe('node: bundles of votes', () => {
     expect(network.open(0, { by: 'greedy' }).failure?.code).to.equal('overloaded');
   });
 
+  it('are decided within seconds if members have to ask for a thousand payloads', () => {
+    const network = new VoteNetwork(4, { autoApprove: ['deploy'] });
+    const requests = Array.from({ length: 1000 }, (_, i) => ({ payload: text(`${i}`.padEnd(5000)) }));
+
+    const [first] = openAll(network, requests);
+    network.pass(6000);
+
+    expect(network.outcomes(first?.id ?? '')).to.deep.equal(['approve', 'approve', 'approve', 'approve']);
+  });
+
   it('are not made of what people decide on, nor of what a client wants on its own', () => {
     const network = new VoteNetwork(4, { autoApprove: ['deploy'] });
 
