@@ -191,10 +191,4 @@ export class OpenVotes {
   }
 }
 
-const weights = new WeakMap<SignedProposal, number>();
-
-function weightOf(signed: SignedProposal): number {
-  const weight = weights.get(signed) ?? Math.ceil(encodeSignedProposal(signed).length / bytesPerVote);
-  weights.set(signed, weight);
-  return weight;
-}
+const weightOf = (signed: SignedProposal): number => Math.ceil(encodeSignedProposal(signed).length / bytesPerVote);
