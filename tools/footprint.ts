@@ -28,7 +28,7 @@ export interface Footprint {
   readonly busyMegabytes: number;
 }
 
-/** What is measured. The commands are arguments of Node.js. */
+/** A kind of cluster. The commands are arguments of Node.js. */
 interface Subject {
   readonly version: readonly string[];
   readonly nodes: readonly (readonly string[])[];

@@ -23,7 +23,7 @@ export class FirstAnswers {
     while (this.#running.has(name)) await this.#running.get(name);
     const kept = this.#kept.get(name);
     const again = kept?.again === undefined ? kept : await kept.again();
-    // Meanwhile the answer may have been undone, or another repeat may have begun anew.
+    // Meanwhile the answer may have been undone, or another repeat may have begun.
     if (kept?.again !== undefined && this.#kept.get(name) !== kept) return await this.give(request, answer);
     if (again !== undefined) return again;
     this.forget(request);

@@ -194,7 +194,7 @@ export class Http {
     });
   }
 
-  /** Gives up a long wait if its node is frozen, so that it goes on at another. The returned function cancels that. */
+  /** Ends a long wait if its node is frozen, so that it goes on at another. The returned function cancels that. */
   #watch(endpoint: string, giveUp: (why: Failure) => void): () => void {
     if (this.#options.endpoints.length === 1) return () => {};
     const watch = this.#watches.get(endpoint) ?? { waits: new Set(), stop: () => {} };

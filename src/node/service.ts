@@ -283,7 +283,7 @@ export interface NodeService {
    * costs them nothing if `wasSent` is false: no byte of the answer has left this node.
    */
   takeBack(agent: AgentId, fences?: readonly number[], wasSent?: boolean): void;
-  /** Returns tasks whose answer was not sent, although the log may say that they have arrived. Tries until it is done. */
+  /** Returns tasks whose answer was not sent, although the log may say that they have arrived. Never fails. */
   release(tasks: readonly HandedTask[]): void;
 
   /** Resolves with the task when it is terminal, or in its current state after `waitMs`; undefined if unknown. */

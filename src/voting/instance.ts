@@ -141,7 +141,7 @@ export class Instance {
     this.remindAtMs = nowMs + this.#reminderMs;
   }
 
-  /** A payload has arrived, so the pauses begin anew: each reminder asks for only some of the missing ones. */
+  /** A payload has arrived, so the pauses are short again: each reminder asks for only some of the missing ones. */
   hurry(nowMs: number): void {
     this.#reminderMs = Math.min(this.#reminderMs, this.#viewMs() / 2);
     this.remindAtMs = Math.min(this.remindAtMs, nowMs + this.#viewMs());

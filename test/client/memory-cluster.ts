@@ -219,10 +219,10 @@ export class MemoryCluster implements Surroundings {
         await admit('read');
         return { index: this.state.index, term: 1, ageMs: 0 };
       },
-      atReadPoint: (_consistency, done) =>
+      atReadPoint: (_consistency, answer) =>
         void admit('read').then(
-          () => done({ ok: true, value: { index: this.state.index, term: 1, ageMs: 0 } }),
-          (error: QuorateError) => done({ ok: false, failure: error.failure }),
+          () => answer({ ok: true, value: { index: this.state.index, term: 1, ageMs: 0 } }),
+          (error: QuorateError) => answer({ ok: false, failure: error.failure }),
         ),
       heartbeat: async (agent, generation, _report, { hasRoom = () => true } = {}) => {
         await admit('beat');

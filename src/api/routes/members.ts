@@ -153,7 +153,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
     answers: { 200: leftAnswer },
     handle: async ({ body: { certificate, force } }) => {
       const { name, nodeId: id } = node.status();
-      // The leader removes this node even if the client gives up, and then the node must still stop.
+      // The leader removes this node even if the client stops waiting, and then the node must still stop.
       const { signal } = new AbortController();
       const removed = await change(node, { signal, certificate }, { type: 'remove', node: id }).then(
         () => true,

@@ -165,7 +165,7 @@ export class Membership {
    * on a serving leader.
    */
   patrol(table: MemberTable, nowMs: number): void {
-    // What the members have approved goes first. Otherwise a liar could begin a change of learners at every patrol.
+    // Approved changes go first. Otherwise a liar could begin a change of learners at every patrol.
     if (this.#change === undefined) this.#makeOwnChanges(table, nowMs);
     const postponed = this.#postponed.splice(0);
     const approved = new Set(postponed.filter(({ change }) => this.#isApproved(change)));

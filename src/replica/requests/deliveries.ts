@@ -99,7 +99,7 @@ export class Deliveries {
   }
 
   /**
-   * Returns a task whose answer was not sent, although the log may say that it has arrived. Nobody else would before
+   * Returns a task whose answer was not sent, although the log may say that it has arrived. No one else would before
    * the end of its lease, so this is repeated until it takes effect.
    */
   release(task: TaskId, fence: number): void {
