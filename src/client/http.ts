@@ -69,6 +69,8 @@ const eventSilenceMs = 35_000;
 const eventPauseMs = 250;
 /** While requests wait at a node, the client asks this often whether the node still answers. */
 const watchMs = 3000;
+/** The most time that the node has for that answer. A long timeout is meant for the wait: `task wait --timeout 5m`. */
+const maxLookMs = 5000;
 /** Failures in a row that end a reader of events. For a minute, all nodes may be restarting. */
 const absences = 60_000 / eventPauseMs;
 /** Before a download begins, the node may have to write a snapshot of a large state. */
@@ -183,9 +185,9 @@ export class Http {
    * Rejects if the node doesn't answer at all, so that another one gets the write or the long download. A paused node
    * accepts a request, and may carry it out when it wakes.
    */
-  async #knock(endpoint: string): Promise<void> {
+  async #knock(endpoint: string, timeoutMs?: number): Promise<void> {
     if (this.#options.endpoints.length === 1) return;
-    await this.#once(endpoint, 'GET', '/livez', { isRepeatable: true }).catch((error: unknown) => {
+    await this.#once(endpoint, 'GET', '/livez', { isRepeatable: true, timeoutMs }).catch((error: unknown) => {
       if (!(error instanceof HttpError)) throw error;
       // Any answer will do.
       if (error.status !== 0) return;
@@ -196,10 +198,11 @@ export class Http {
 
   /** Ends a long wait if its node is frozen, so that it goes on at another. The returned function cancels that. */
   #watch(endpoint: string, giveUp: (why: Failure) => void): () => void {
-    if (this.#options.endpoints.length === 1) return () => {};
+    const { endpoints, timeoutMs } = this.#options;
+    if (endpoints.length === 1) return () => {};
     const watch = this.#watches.get(endpoint) ?? { waits: new Set(), stop: () => {} };
     const look = async (): Promise<void> => {
-      await this.#knock(endpoint).catch(() => {
+      await this.#knock(endpoint, Math.min(timeoutMs, maxLookMs * endpoints.length)).catch(() => {
         for (const each of watch.waits) each(failure('timeout', 'the node does not answer'));
       });
       if (watch.waits.size > 0) lookLater();

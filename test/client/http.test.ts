@@ -157,6 +157,13 @@ describe('client: HTTP', () => {
     expect(cluster.now()).to.be.below(10_000);
   });
 
+  it('leaves a frozen node as soon when its timeout is long', async () => {
+    serve(hang, () => answer('ended'));
+
+    expect(await cluster.outcome(http(300_000).request('GET', '/v1/tasks/t', { waitMs: 30_000 }))).to.equal('ended');
+    expect(cluster.now()).to.be.below(10_000);
+  });
+
   it('waits once, not at each node in turn', async () => {
     const stuck: Handler = (url, init) => (url.pathname === '/livez' ? answer('well') : hang(url, init));
     serve(stuck, stuck, () => answer('now'));
