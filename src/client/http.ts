@@ -71,6 +71,8 @@ const eventPauseMs = 250;
 const watchMs = 3000;
 /** The most time that the node has for that answer. A long timeout is meant for the wait: `task wait --timeout 5m`. */
 const maxLookMs = 5000;
+/** Looks in a row at a node that isn't ready before a reader of events leaves it: longer than an election. */
+const maxUnreadyLooks = 3;
 /** Failures in a row that end a reader of events. For a minute, all nodes may be restarting. */
 const absences = 60_000 / eventPauseMs;
 /** Before a download begins, the node may have to write a snapshot of a large state. */
@@ -219,6 +221,30 @@ export class Http {
     };
   }
 
+  /** Gives up the events of a node that is cut off: it answers, but only the others have new ones. */
+  #watchReadiness(endpoint: string, giveUp: (why: Failure) => void): () => void {
+    const { endpoints, surroundings } = this.#options;
+    if (endpoints.length === 1) return () => {};
+    const over = new AbortController();
+    const { signal } = over;
+    const isUnready = (): Promise<boolean> =>
+      this.#once(endpoint, 'GET', '/readyz', { isRepeatable: true, signal }).then(
+        () => false,
+        (error: unknown) => error instanceof HttpError && error.status === 503,
+      );
+    const look = async (unready: number): Promise<void> => {
+      const count = (await isUnready()) ? unready + 1 : 0;
+      if (signal.aborted) return;
+      if (count >= maxUnreadyLooks) giveUp(failure('timeout', 'the node is not ready'));
+      else stop = surroundings.after(watchMs, () => void look(count));
+    };
+    let stop = surroundings.after(watchMs, () => void look(0));
+    return () => {
+      stop();
+      over.abort();
+    };
+  }
+
   get #endpoint(): string {
     return this.#options.endpoints[this.#current % this.#options.endpoints.length] ?? '';
   }
@@ -271,7 +297,8 @@ export class Http {
     };
     const within = (timeoutMs: number): (() => void) => limit(surroundings, { signal, timeoutMs }, giveUp);
     const silence = (): (() => void) => {
-      const stops = [within(silenceMs), ...(accept === 'text/event-stream' ? [this.#watch(endpoint, giveUp)] : [])];
+      const watches = accept === 'text/event-stream' ? [this.#watch(endpoint, giveUp), this.#watchReadiness(endpoint, giveUp)] : [];
+      const stops = [within(silenceMs), ...watches];
       return () => {
         for (const each of stops) each();
       };

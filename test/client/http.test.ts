@@ -301,7 +301,7 @@ describe('client: HTTP', () => {
       expect(await read(60_000)).to.deep.equal([1]);
       asked = [];
       expect(await read(110_000)).to.deep.equal([1, 2]);
-      expect(asked.filter((each) => !each.endsWith('/livez'))).to.have.length(2);
+      expect(asked.filter((each) => !each.endsWith('/livez') && !each.endsWith('/readyz'))).to.have.length(2);
     });
 
     it('go on at the next node within seconds when one is frozen', async () => {
@@ -309,6 +309,18 @@ describe('client: HTTP', () => {
       serve((url, init) => (url.pathname === '/livez' ? hang : first)(url, init), stream(['id: 2\ndata: 2\n\n', 0]));
 
       expect(await read(10_000)).to.deep.equal([1, 2]);
+    });
+
+    it('go on at the next node when one stays cut off from the others, but not after an election', async () => {
+      const first = stream(['id: 1\ndata: 1\n\n', 0]);
+      let readyMs = Infinity;
+      const node: Handler = (url, init) =>
+        url.pathname === '/readyz' && cluster.now() < readyMs ? problem(503, 'unavailable') : first(url, init);
+      serve(node, stream(['id: 2\ndata: 2\n\n', 0]));
+
+      expect(await read(12_000)).to.deep.equal([1, 2]);
+      readyMs = cluster.now() + 5000;
+      expect(await read(30_000)).to.deep.equal([1]);
     });
 
     it('miss nothing when a node is lost before the first event', async () => {
