@@ -47,6 +47,8 @@ const [patientLooks, trialMs, patientMs] = [16, 10_000, 60_000];
 const maxDeafLooks = 44;
 /** The same while the node knows no leader and the client follows events: other nodes may still have new ones. */
 const maxLeaderlessLooks = 20;
+/** The same before a client that only follows events asks something, so that an answer is due. */
+const maxQuietLooks = 6;
 /** How long a node that was left or lost is not preferred, even if others still call it the leader. */
 const shunMs = 5000;
 /** How long a node's failure counts. If all nodes failed within this time, the callers get the error. */
@@ -260,6 +262,7 @@ export class ClientStream {
 
   #look(): void {
     const isDue = !this.#session.isIdle || [...this.#requests.values()].some(({ kind }) => !patient.has(kind));
+    if (!isDue && this.#subscriptions.size > 0 && this.#deafLooks >= maxQuietLooks) this.#ask('status', [], () => {});
     this.#silentLooks = isDue ? this.#silentLooks + 1 : 0;
     this.#leaderlessLooks = this.#isLeaderless && this.#subscriptions.size > 0 ? this.#leaderlessLooks + 1 : 0;
     const isCutOff = this.#leaderlessLooks > maxLeaderlessLooks;

@@ -126,6 +126,28 @@ describe('client: events', () => {
     await events.end;
   });
 
+  it('leaves a frozen node within seconds, and stays at one that only has no events', async () => {
+    const cluster = new MemoryCluster(3);
+    const sockets: ReturnType<typeof cluster.connect>[] = [];
+    const connect = cluster.connect.bind(cluster);
+    cluster.connect = (...args) => {
+      const socket = connect(...args);
+      sockets.push(socket);
+      return socket;
+    };
+    const client = cluster.client();
+    const { end } = read(client);
+    await cluster.run(20_000);
+    expect(sockets).to.have.length(1);
+
+    for (const socket of sockets) socket.send = () => {};
+    await cluster.run(7000);
+
+    expect(sockets).to.have.length(2);
+    client.close();
+    await end;
+  });
+
   it('holds a bounded number for a slow reader, who misses none', async () => {
     const cluster = new MemoryCluster();
     const client = cluster.client();
