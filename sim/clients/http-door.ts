@@ -52,7 +52,7 @@ export class HttpDoor {
   }
 
   async answer({ method, url, headers, body, signal: left }: HttpRequest): Promise<HttpResponse> {
-    if (url.pathname === '/livez') return { status: 200, text: '{}' };
+    if (url.pathname === '/livez' || url.pathname === '/readyz') return { status: 200, text: '{}' };
     const found = this.#places.find(({ route, pattern }) => route.method === method && pattern.test(url.pathname));
     assert(found !== undefined, `simulated clients use the routes of keys, agents and tasks, not ${method} ${url.pathname}`);
     const { groups = {} } = found.pattern.exec(url.pathname) ?? {};

@@ -1,5 +1,6 @@
 import { isDistrust, isUnconnected } from '../core/connect-errors.ts';
 import { codeOf, type Failure, failure, failureCode, type FailureCode, QuorateError } from '../core/errors.ts';
+import { type Look, NodeWatch, watchMs } from './node-watch.ts';
 import { Lane } from './lane.ts';
 import type { Surroundings } from './surroundings.ts';
 import { limit, pause } from './timers.ts';
@@ -67,12 +68,8 @@ const [maxCalls, maxWaits] = [64, 256];
 /** A node sends a comment every 15 s while there are no events. */
 const eventSilenceMs = 35_000;
 const eventPauseMs = 250;
-/** While requests wait at a node, the client asks this often whether the node still answers. */
-const watchMs = 3000;
-/** The most time that the node has for that answer. A long timeout is meant for the wait: `task wait --timeout 5m`. */
+/** The most time that a node has to show that it runs, if others remain. A long timeout is meant for the work. */
 const maxLookMs = 5000;
-/** Looks in a row at a node that isn't ready before a reader of events leaves it: longer than an election. */
-const maxUnreadyLooks = 3;
 /** Failures in a row that end a reader of events. For a minute, all nodes may be restarting. */
 const absences = 60_000 / eventPauseMs;
 /** Before a download begins, the node may have to write a snapshot of a large state. */
@@ -86,13 +83,13 @@ export class Http {
   #current = 0;
   /** Endpoints that have begun an answer. */
   readonly #answered = new Set<string>();
-  /** For each endpoint at which requests wait: what ends each of them, and what ends the watch. */
-  readonly #watches = new Map<string, { readonly waits: Set<(why: Failure) => void>; stop: () => void }>();
+  readonly #watch: NodeWatch;
 
   constructor(options: HttpOptions) {
     this.#options = options;
     this.#calls = new Lane(options.surroundings, maxCalls);
     this.#waits = new Lane(options.surroundings, maxWaits);
+    this.#watch = new NodeWatch(options.surroundings, this.#look);
   }
 
   /** True while requests with a `waitMs` wait for others to end. */
@@ -123,7 +120,9 @@ export class Http {
     for (let at = first; at < first + endpoints.length; at++) {
       const endpoint = endpoints[at % endpoints.length] ?? '';
       try {
-        if (method !== 'GET') await this.#knock(endpoint);
+        // The last one gets its whole share of the time, because all links may be slow.
+        const isLast = at === first + endpoints.length - 1;
+        if (method !== 'GET') await this.#knock(endpoint, isLast ? undefined : this.#lookMs);
         // A node that hung has used up the wait; the next one answers without waiting.
         const waitMs = init.waitMs === undefined ? undefined : Math.max(0, Math.ceil(waitEndsMs - surroundings.now()));
         return await this.#once(endpoint, method, path, { ...init, isRepeatable, waitMs });
@@ -163,7 +162,8 @@ export class Http {
    */
   async *events(path: string, query: Query): AsyncGenerator<ServerEvent> {
     const { endpoints, signal, surroundings, timeoutMs } = this.#options;
-    const read = { path, query, accept: 'text/event-stream', answerMs: timeoutMs / endpoints.length, silenceMs: eventSilenceMs };
+    const answerMs = endpoints.length === 1 ? timeoutMs : this.#lookMs / endpoints.length;
+    const read = { path, query, accept: 'text/event-stream', answerMs, silenceMs: eventSilenceMs };
     let lastId: string | undefined;
     let failures = 0;
     let maxFailures = 3 * endpoints.length;
@@ -198,51 +198,19 @@ export class Http {
     });
   }
 
-  /** Ends a long wait if its node is frozen, so that it goes on at another. The returned function cancels that. */
-  #watch(endpoint: string, giveUp: (why: Failure) => void): () => void {
-    const { endpoints, timeoutMs } = this.#options;
-    if (endpoints.length === 1) return () => {};
-    const watch = this.#watches.get(endpoint) ?? { waits: new Set(), stop: () => {} };
-    const look = async (): Promise<void> => {
-      await this.#knock(endpoint, Math.min(timeoutMs, maxLookMs * endpoints.length)).catch(() => {
-        for (const each of watch.waits) each(failure('timeout', 'the node does not answer'));
-      });
-      if (watch.waits.size > 0) lookLater();
-    };
-    const lookLater = (): void => {
-      watch.stop = this.#options.surroundings.after(watchMs, () => void look());
-    };
-    if (watch.waits.add(giveUp).size === 1) lookLater();
-    this.#watches.set(endpoint, watch);
-    return () => {
-      if (!watch.waits.delete(giveUp) || watch.waits.size > 0) return;
-      watch.stop();
-      this.#watches.delete(endpoint);
-    };
-  }
+  readonly #look: Look = (endpoint, signal) =>
+    this.#once(endpoint, 'GET', '/readyz', { isRepeatable: true, signal, timeoutMs: this.#lookMs }).then(
+      () => 'ready',
+      (error: unknown) => {
+        const status = error instanceof HttpError ? error.status : 0;
+        return status === 0 ? 'silent' : status === 503 ? 'unready' : 'ready';
+      },
+    );
 
-  /** Gives up the events of a node that is cut off: it answers, but only the others have new ones. */
-  #watchReadiness(endpoint: string, giveUp: (why: Failure) => void): () => void {
-    const { endpoints, surroundings } = this.#options;
-    if (endpoints.length === 1) return () => {};
-    const over = new AbortController();
-    const { signal } = over;
-    const isUnready = (): Promise<boolean> =>
-      this.#once(endpoint, 'GET', '/readyz', { isRepeatable: true, signal }).then(
-        () => false,
-        (error: unknown) => error instanceof HttpError && error.status === 503,
-      );
-    const look = async (unready: number): Promise<void> => {
-      const count = (await isUnready()) ? unready + 1 : 0;
-      if (signal.aborted) return;
-      if (count >= maxUnreadyLooks) giveUp(failure('timeout', 'the node is not ready'));
-      else stop = surroundings.after(watchMs, () => void look(count));
-    };
-    let stop = surroundings.after(watchMs, () => void look(0));
-    return () => {
-      stop();
-      over.abort();
-    };
+  /** The timeout of a look at a node, of which each endpoint gets its share. */
+  get #lookMs(): number {
+    const { timeoutMs, endpoints } = this.#options;
+    return Math.min(timeoutMs, maxLookMs * endpoints.length);
   }
 
   get #endpoint(): string {
@@ -264,7 +232,7 @@ export class Http {
     const stops = [
       limit(surroundings, { signal: init.signal, timeoutMs }, giveUp),
       limit(surroundings, { signal, timeoutMs: Infinity }, giveUp),
-      ...((waitMs ?? 0) > 2 * watchMs ? [this.#watch(endpoint, giveUp)] : []),
+      ...(endpoints.length > 1 && (waitMs ?? 0) > 2 * watchMs ? [this.#watch.add(endpoint, giveUp)] : []),
     ];
     try {
       const wait = waitMs === undefined ? undefined : `${waitMs}ms`;
@@ -297,8 +265,8 @@ export class Http {
     };
     const within = (timeoutMs: number): (() => void) => limit(surroundings, { signal, timeoutMs }, giveUp);
     const silence = (): (() => void) => {
-      const watches = accept === 'text/event-stream' ? [this.#watch(endpoint, giveUp), this.#watchReadiness(endpoint, giveUp)] : [];
-      const stops = [within(silenceMs), ...watches];
+      const isWatched = accept === 'text/event-stream' && this.#options.endpoints.length > 1;
+      const stops = [within(silenceMs), ...(isWatched ? [this.#watch.add(endpoint, giveUp)] : [])];
       return () => {
         for (const each of stops) each();
       };

@@ -39,7 +39,7 @@ describe('api: readers of events', () => {
       const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}), request: { ip: '' } });
       const connection = new AbortController();
       connections.push(connection);
-      const context = { header: () => undefined, signal: connection.signal, reply } as never;
+      const context = { header: () => undefined, check() {}, signal: connection.signal, reply } as never;
       void events?.handle({ params: {}, query: {}, body: undefined }, context);
       return raw;
     };

@@ -164,14 +164,21 @@ describe('client: HTTP', () => {
     expect(cluster.now()).to.be.below(10_000);
   });
 
+  it('takes a write past a frozen node within seconds, also when its timeout is long', async () => {
+    serve(hang, () => answer('done'));
+
+    expect(await cluster.outcome(http(300_000).request('POST', '/v1/tasks'))).to.equal('done');
+    expect(cluster.now()).to.be.below(10_000);
+  });
+
   it('waits once, not at each node in turn', async () => {
-    const stuck: Handler = (url, init) => (url.pathname === '/livez' ? answer('well') : hang(url, init));
+    const stuck: Handler = (url, init) => (url.pathname === '/readyz' ? answer('well') : hang(url, init));
     serve(stuck, stuck, () => answer('now'));
 
     expect(await cluster.outcome(http().request('GET', '/v1/tasks/t', { waitMs: 30_000 }))).to.equal('now');
 
     expect(cluster.now()).to.equal(30_000 + 6000);
-    expect(asked.filter((each) => !each.endsWith('/livez'))).to.deep.equal([
+    expect(asked.filter((each) => !each.endsWith('/readyz'))).to.deep.equal([
       'n1 /v1/tasks/t?wait=30000ms',
       'n2 /v1/tasks/t?wait=0ms',
       'n3 /v1/tasks/t?wait=0ms',
@@ -301,12 +308,12 @@ describe('client: HTTP', () => {
       expect(await read(60_000)).to.deep.equal([1]);
       asked = [];
       expect(await read(110_000)).to.deep.equal([1, 2]);
-      expect(asked.filter((each) => !each.endsWith('/livez') && !each.endsWith('/readyz'))).to.have.length(2);
+      expect(asked.filter((each) => !each.endsWith('/readyz'))).to.have.length(2);
     });
 
     it('go on at the next node within seconds when one is frozen', async () => {
       const first = stream(['id: 1\ndata: 1\n\n', 0]);
-      serve((url, init) => (url.pathname === '/livez' ? hang : first)(url, init), stream(['id: 2\ndata: 2\n\n', 0]));
+      serve((url, init) => (url.pathname === '/readyz' ? hang : first)(url, init), stream(['id: 2\ndata: 2\n\n', 0]));
 
       expect(await read(10_000)).to.deep.equal([1, 2]);
     });

@@ -177,7 +177,8 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
     answers: { 200: transferAnswer },
     handle: async ({ body, by, check, signal }) => {
       await confirmToken(node, { by, signal }, check);
-      return { body: { leader: await node.transferLeadership(body?.to === undefined ? undefined : idOf(node, body.to), { signal }) } };
+      const to = body?.to === undefined ? undefined : idOf(node, body.to);
+      return { body: { leader: await withNames(node, node.transferLeadership(to, { signal })) } };
     },
   }),
   route({

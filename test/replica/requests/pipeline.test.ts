@@ -9,7 +9,6 @@ import type { Command, SessionCommand } from '../../../src/state/commands.ts';
 import type { CommandResult } from '../../../src/state/results.ts';
 import { Flaw } from '../../../src/state/field.ts';
 import { ClusterState } from '../../../src/state/state.ts';
-import { foundingToken } from '../../../src/state/tokens.ts';
 import { decodeEntry, decodeSessionCommand, encodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts';
 import { contextOf } from '../support.ts';
 
@@ -738,7 +737,6 @@ describe('replica: the way of commands into the log', () => {
     for (let seed = 1; seed <= 20; seed++) {
       const random = new SeededRandom(seed);
       const node = Node.opened();
-      for (const id of ['a', 'b']) node.state.tokens.put({ ...foundingToken(''), id });
       const answers: (readonly [string, Answer<CommandResult>])[] = [];
       let given = 0;
       const lead = (role: Role): void => {
@@ -752,7 +750,7 @@ describe('replica: the way of commands into the log', () => {
       const events = [
         () => {
           const key = `key ${given++}`;
-          const by = ['a', 'b'][random.below(2)];
+          const by = ['operator', undefined][random.below(2)];
           const deadlineMs = node.nowMs + 100 + random.below(5000);
           const command = put(key, 'x'.repeat(random.below(2 ** 19)));
           node.pipeline.submit(command, undefined, deadlineMs, (answer) => answers.push([key, answer]), by);
