@@ -51,6 +51,13 @@ export class HttpError extends QuorateError {
   }
 }
 
+/** A request at one node. */
+interface Attempt extends RequestOptions {
+  readonly isRepeatable: boolean;
+  /** True for a read that other nodes can still answer. */
+  readonly mayLeave?: boolean;
+}
+
 /** A read whose response may have any length. */
 interface LongRead {
   readonly path: string;
@@ -125,7 +132,7 @@ export class Http {
         if (method !== 'GET') await this.#knock(endpoint, isLast ? undefined : this.#lookMs);
         // A node that hung has used up the wait; the next one answers without waiting.
         const waitMs = init.waitMs === undefined ? undefined : Math.max(0, Math.ceil(waitEndsMs - surroundings.now()));
-        return await this.#once(endpoint, method, path, { ...init, isRepeatable, waitMs });
+        return await this.#once(endpoint, method, path, { ...init, isRepeatable, waitMs, mayLeave: method === 'GET' && !isLast });
       } catch (error) {
         if (!(error instanceof HttpError) || !mayGoOn(error, isRepeatable)) throw error;
         worst = worse(worst, error);
@@ -217,12 +224,13 @@ export class Http {
     return this.#options.endpoints[this.#current % this.#options.endpoints.length] ?? '';
   }
 
-  async #once(endpoint: string, method: Method, path: string, init: RequestOptions & { readonly isRepeatable: boolean }): Promise<unknown> {
+  async #once(endpoint: string, method: Method, path: string, init: Attempt): Promise<unknown> {
     const { surroundings, endpoints, signal } = this.#options;
     // A repeatable request leaves time for the other endpoints: a paused node accepts connections but never answers.
     const share = (init.timeoutMs ?? this.#options.timeoutMs) / (init.isRepeatable ? endpoints.length : 1);
     const { waitMs } = init;
     const timeoutMs = (waitMs ?? 0) + Math.ceil(share);
+    const isLong = (init.mayLeave === true ? timeoutMs : (waitMs ?? 0)) > 2 * watchMs;
     const abort = new AbortController();
     const ends: Failure[] = [];
     const giveUp = (why: Failure): void => {
@@ -232,7 +240,7 @@ export class Http {
     const stops = [
       limit(surroundings, { signal: init.signal, timeoutMs }, giveUp),
       limit(surroundings, { signal, timeoutMs: Infinity }, giveUp),
-      ...(endpoints.length > 1 && (waitMs ?? 0) > 2 * watchMs ? [this.#watch.add(endpoint, giveUp)] : []),
+      ...(endpoints.length > 1 && isLong ? [this.#watch.add(endpoint, giveUp)] : []),
     ];
     try {
       const wait = waitMs === undefined ? undefined : `${waitMs}ms`;

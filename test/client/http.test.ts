@@ -171,6 +171,14 @@ describe('client: HTTP', () => {
     expect(cluster.now()).to.be.below(10_000);
   });
 
+  it('takes a read past frozen nodes within seconds when its timeout is long, but leaves the last one its time', async () => {
+    const slow: Handler = () => new Promise((resolve) => cluster.after(20_000, () => resolve(answer('read'))));
+    serve(hang, hang, slow);
+
+    expect(await cluster.outcome(http(300_000).request('GET', '/v1/kv/k'))).to.equal('read');
+    expect(cluster.now()).to.be.below(40_000);
+  });
+
   it('waits once, not at each node in turn', async () => {
     const stuck: Handler = (url, init) => (url.pathname === '/readyz' ? answer('well') : hang(url, init));
     serve(stuck, stuck, () => answer('now'));
