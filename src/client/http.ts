@@ -124,7 +124,10 @@ export class Http {
     const waitEndsMs = surroundings.now() + (init.waitMs ?? 0);
     let worst: HttpError | undefined;
     const first = this.#current;
-    for (let at = first; at < first + endpoints.length; at++) {
+    let hasLeft = false;
+    // A wait that the watch has ended goes on for the rest of its time: all nodes may lack a majority for a moment.
+    for (let at = first; at < first + endpoints.length || (hasLeft && surroundings.now() < waitEndsMs); at++) {
+      if (at >= first + endpoints.length) await pause(surroundings, eventPauseMs, init.signal, this.#options.signal);
       const endpoint = endpoints[at % endpoints.length] ?? '';
       try {
         // The last one gets its whole share of the time, because all links may be slow.
@@ -136,6 +139,7 @@ export class Http {
       } catch (error) {
         if (!(error instanceof HttpError) || !mayGoOn(error, isRepeatable)) throw error;
         worst = worse(worst, error);
+        hasLeft ||= error.code === 'timeout' && error.status === 0;
         // Other requests that failed at the same node may have moved on already.
         this.#current = Math.max(this.#current, at + 1);
       }

@@ -179,6 +179,13 @@ describe('client: HTTP', () => {
     expect(cluster.now()).to.be.below(40_000);
   });
 
+  it('waits on when it has left a node, and the others have no majority either for a while', async () => {
+    const other: Handler = () => (cluster.now() < 20_000 ? problem(503, 'no_quorum') : answer('ended'));
+    serve((url, init) => (url.pathname === '/readyz' || cluster.now() > 0 ? other : hang)(url, init), other, other);
+
+    expect(await cluster.outcome(http().request('GET', '/v1/tasks/t', { waitMs: 30_000 }))).to.equal('ended');
+  });
+
   it('waits once, not at each node in turn', async () => {
     const stuck: Handler = (url, init) => (url.pathname === '/readyz' ? answer('well') : hang(url, init));
     serve(stuck, stuck, () => answer('now'));
