@@ -54,7 +54,7 @@ export class HttpError extends QuorateError {
 /** A request at one node. */
 interface Attempt extends RequestOptions {
   readonly isRepeatable: boolean;
-  /** True for a read that other nodes can still answer. */
+  /** True for a read that doesn't wait for a frozen node. */
   readonly mayLeave?: boolean;
 }
 
@@ -135,7 +135,9 @@ export class Http {
         if (method !== 'GET') await this.#knock(endpoint, isLast ? undefined : this.#lookMs);
         // A node that hung has used up the wait; the next one answers without waiting.
         const waitMs = init.waitMs === undefined ? undefined : Math.max(0, Math.ceil(waitEndsMs - surroundings.now()));
-        return await this.#once(endpoint, method, path, { ...init, isRepeatable, waitMs, mayLeave: method === 'GET' && !isLast });
+        // If another node has answered, the links aren't slow.
+        const mayLeave = method === 'GET' && (!isLast || (worst?.status ?? 0) > 0);
+        return await this.#once(endpoint, method, path, { ...init, isRepeatable, waitMs, mayLeave });
       } catch (error) {
         if (!(error instanceof HttpError) || !mayGoOn(error, isRepeatable)) throw error;
         worst = worse(worst, error);

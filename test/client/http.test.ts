@@ -186,6 +186,13 @@ describe('client: HTTP', () => {
     expect(await cluster.outcome(http().request('GET', '/v1/tasks/t', { waitMs: 30_000 }))).to.equal('ended');
   });
 
+  it('does not wait long for a frozen last node if another one has answered', async () => {
+    serve(absent, () => problem(503, 'no_quorum'), hang);
+
+    expect(await codeOf(http(300_000).request('GET', '/v1/tasks/t'))).to.equal('no_quorum');
+    expect(cluster.now()).to.be.below(10_000);
+  });
+
   it('waits once, not at each node in turn', async () => {
     const stuck: Handler = (url, init) => (url.pathname === '/readyz' ? answer('well') : hang(url, init));
     serve(stuck, stuck, () => answer('now'));
