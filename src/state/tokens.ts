@@ -45,9 +45,13 @@ export const foundingToken = (hash: string): Token => ({
   index: 0,
 });
 
+/** How many ids of ended tokens are remembered. */
+export const maxRetiredIds = 10_000;
+
 /** The tokens that are valid, by id. */
 export class Tokens {
   readonly #byId = new Map<string, Token>();
+  readonly #retired = new Set<string>();
 
   get size(): number {
     return this.#byId.size;
@@ -60,6 +64,14 @@ export class Tokens {
   /** In order of creation. */
   all(): Iterable<Token> {
     return this.#byId.values();
+  }
+
+  /**
+   * The ids of revoked and expired tokens, oldest first. No new token gets one of them: commands name their token by
+   * its id, and a node that lags can still pass on those of the old one.
+   */
+  get retired(): ReadonlySet<string> {
+    return this.#retired;
   }
 
   /** When the next token expires. */
@@ -75,11 +87,14 @@ export class Tokens {
     this.#byId.set(token.id, token);
   }
 
-  delete(id: string): boolean {
-    return this.#byId.delete(id);
+  retire(id: string): void {
+    this.#byId.delete(id);
+    this.#retired.add(id);
+    const [oldest = ''] = this.#retired;
+    if (this.#retired.size > maxRetiredIds) this.#retired.delete(oldest);
   }
 
   expire(ts: number): void {
-    for (const { id, endTs } of this.#byId.values()) if (endTs !== undefined && endTs <= ts) this.#byId.delete(id);
+    for (const { id, endTs } of this.#byId.values()) if (endTs !== undefined && endTs <= ts) this.retire(id);
   }
 }

@@ -362,7 +362,7 @@ describe('api: tokens', function () {
 
   for (const way of ['request', 'stream'])
     it(`give no more tasks once they are revoked, also not to a ${way} that waits`, async () => {
-      const token = await create({ id: 'revoked', scopes: ['work'] });
+      const token = await create({ id: `revoked-${way}`, scopes: ['work'] });
       const client = createClient({ endpoints: [node.base], token });
       const { generation } = await client.agents.register({ id: 'revoked', capabilities: [] });
       const claims = new Promise<void>((resolve) => (onClaim = resolve));
@@ -372,7 +372,7 @@ describe('api: tokens', function () {
           : ask('POST', '/v1/agents/revoked/claims', token, { generation, waitMs: 20_000, types: [way] });
       await claims;
 
-      await ask('DELETE', '/v1/tokens/revoked', admin);
+      await ask('DELETE', `/v1/tokens/revoked-${way}`, admin);
       await ask('POST', '/v1/tasks', admin, { id: way, type: way, maxAttempts: 1 });
 
       expect(await claim).to.include({ code: 'unauthorized' });

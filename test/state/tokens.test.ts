@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { Command } from '../../src/state/commands.ts';
 import { forNewCluster } from '../../src/state/snapshot/snapshot.ts';
 import { ClusterState } from '../../src/state/state.ts';
-import { foundingToken } from '../../src/state/tokens.ts';
+import { foundingToken, maxRetiredIds } from '../../src/state/tokens.ts';
 import { a1, a2, Log, registration, startTs, submission, t1, tokenCreation } from './support.ts';
 
 const idsIn = ({ tokens }: ClusterState): string[] => [...tokens.all()].map(({ id }) => id);
@@ -26,6 +26,25 @@ describe('state: tokens of clients', () => {
     log.must({ op: 'RevokeToken', token: 'ci' });
     expect(idsIn(log.state)).to.deep.equal([]);
     expect(log.refusal({ op: 'RevokeToken', token: 'ci' })).to.equal('not_found');
+  });
+
+  it('never get the id of one that was revoked or has expired, also after a snapshot', () => {
+    const log = new Log();
+    log.must(tokenCreation());
+    log.must(tokenCreation({ token: 'brief', ttlMs: 5_000 }));
+    log.must({ op: 'RevokeToken', token: 'ci' });
+    log.later(5_000);
+
+    for (const token of ['ci', 'brief']) expect(log.refusal(tokenCreation({ token })), token).to.equal('id_conflict');
+    expect([...ClusterState.restore(log.state.snapshot()).tokens.retired]).to.deep.equal(['ci', 'brief']);
+  });
+
+  it('are forgotten in the order in which they ended', () => {
+    const { tokens } = new Log().state;
+
+    for (let each = 0; each <= maxRetiredIds; each++) tokens.retire(`t${each}`);
+
+    expect([tokens.retired.size, tokens.retired.has('t0'), tokens.retired.has('t1')]).to.deep.equal([maxRetiredIds, false, true]);
   });
 
   it("expire by the log's time, and the leader proposes a Tick for it", () => {

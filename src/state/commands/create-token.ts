@@ -22,6 +22,7 @@ export const createToken = command({
     if (id === operatorId) return refused('invalid_argument', `the id ${id} stands for a node's operator; choose another`);
     tokens.expire(ts);
     if (tokens.get(id) !== undefined) return refused('id_conflict', `there is a token ${id} already`);
+    if (tokens.retired.has(id)) return refused('id_conflict', `a token ${id} was revoked or has expired; choose another id`);
     if (tokens.size >= limits.maxTokens) return refused('overloaded', `there are ${limits.maxTokens} tokens; revoke some`);
     const { hash, agents, swarm, keys } = rest;
     const endTs = ttlMs === undefined ? undefined : ts + ttlMs;

@@ -7,5 +7,9 @@ export const revokeToken = command({
   number: 33,
   since: 2,
   fields: { token: name() },
-  apply: ({ tokens }, { token }) => (tokens.delete(token) ? done : refused('not_found', `there is no token ${token}`)),
+  apply({ tokens }, { token }) {
+    if (tokens.get(token) === undefined) return refused('not_found', `there is no token ${token}`);
+    tokens.retire(token);
+    return done;
+  },
 });

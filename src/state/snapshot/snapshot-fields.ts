@@ -1,5 +1,5 @@
 import { type Failure, failureCodes } from '../../core/errors.ts';
-import { taskId } from '../../core/ids.ts';
+import { type AgentId, agentId, taskId } from '../../core/ids.ts';
 import type { CommandResult, ResultValue } from '../results.ts';
 import { isTaskState } from '../../tasks/task-table.ts';
 import type { TaskState } from '../../tasks/task.ts';
@@ -110,6 +110,14 @@ export class RecordFields {
     return new RangeError(`snapshot record ${JSON.stringify(this.#record[0] ?? null)}, field ${this.#next}: ${what}`);
   }
 }
+
+// Readers of one field, for `maybe`.
+
+export const asText = (fields: RecordFields): string => fields.text();
+export const asNumber = (fields: RecordFields): number => fields.number();
+export const asAgent = (fields: RecordFields): AgentId => agentId(fields.text());
+export const asLabels = (fields: RecordFields): Readonly<Record<string, string>> =>
+  Object.fromEntries(fields.each((label): [string, string] => [label.text(), label.text()]));
 
 const isList = (value: SnapshotValue): value is readonly SnapshotValue[] => Array.isArray(value);
 

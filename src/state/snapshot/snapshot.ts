@@ -1,4 +1,4 @@
-import { agentId, type LogIndex, type NodeId, nodeId, taskId } from '../../core/ids.ts';
+import { type LogIndex, type NodeId, nodeId, taskId } from '../../core/ids.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { Registry } from '../../registry/registry.ts';
 import { frozenEntries } from '../../registry/former.ts';
@@ -14,8 +14,10 @@ import { readResults, readSession, writeSession } from './session-record.ts';
 import { readToken, writeToken } from './token-record.ts';
 import { readDecision, writeDecision } from './decision-record.ts';
 import { readSecret, sealedKinds, writeSecrets } from './secret-records.ts';
-import { RecordFields, readStoredResult, type SnapshotRecord, writeResult } from './snapshot-fields.ts';
-import { historyItem, isHeld, signatureOf, type StoredTask } from '../../tasks/task.ts';
+import { readAgent, writeAgent } from './agent-record.ts';
+import { readTask, writeTask } from './task-record.ts';
+import { asLabels, asText, RecordFields, readStoredResult, type SnapshotRecord, writeResult } from './snapshot-fields.ts';
+import { isHeld, type StoredTask } from '../../tasks/task.ts';
 import type { Orphan, PurgedTask, TaskTable } from '../../tasks/task-table.ts';
 
 /** Raised whenever a record's fields change incompatibly. A node reads only the format that it writes. */
@@ -31,6 +33,7 @@ const recordKinds = [
   'forgotten',
   'secret',
   'access',
+  'retired',
   'sealed',
   'split',
   'taken',
@@ -74,6 +77,7 @@ interface View {
   readonly forgotten: Iterable<readonly [proposer: number, proposerSeq: number]>;
   readonly secrets: Iterable<Secret>;
   readonly access: Iterable<Token>;
+  readonly retired: Iterable<string>;
   readonly sealKeys: Iterable<SealKeyRecord>;
   readonly agents: Iterable<Agent>;
   readonly purged: Iterable<readonly [StoredTask['id'], PurgedTask]>;
@@ -113,6 +117,7 @@ const smallOf = ({ epochs, decisions, secrets, tokens }: Parts) => ({
   forgotten: [...decisions.forgotten()],
   secrets: [...secrets.all()],
   access: [...tokens.all()],
+  retired: [...tokens.retired],
   sealKeys: [...secrets.keys()],
 });
 
@@ -170,6 +175,7 @@ function* body(view: View, at: Moment): Generator<SnapshotRecord, void, undefine
   for (const decision of view.decisions) yield writeDecision(decision);
   for (const [proposer, proposerSeq] of view.forgotten) yield ['forgotten', proposer, proposerSeq];
   for (const token of view.access) yield writeToken(token);
+  for (const id of view.retired) yield ['retired', id];
   yield* writeSecrets(view.secrets, view.sealKeys);
   for (const agent of view.agents) yield writeAgent(agent);
   for (const [id, { digest, state, ts }] of view.purged) yield ['purged', id, digest, state, ts];
@@ -193,12 +199,12 @@ function writeMember({ nodeId: id, name, http, peer, promote, labels, spare }: M
 function readMember(fields: RecordFields): MemberRecord {
   const address = { nodeId: nodeId(fields.text()), name: fields.text(), http: fields.text(), peer: fields.text() };
   const promote = fields.boolean();
-  const [labels, spare] = [fields.maybe(readLabels), fields.maybe((each) => each.boolean())];
+  const [labels, spare] = [fields.maybe(asLabels), fields.maybe((each) => each.boolean())];
   return { ...address, promote, ...(labels === undefined ? {} : { labels }), ...(spare === undefined ? {} : { spare }) };
 }
 
 /** Records about the old members and their clients, which a new cluster with other members must not use, or can't. */
-const kindsOfMembers = ['member', 'token', 'access', 'epoch', 'loss', 'decision', 'forgotten', 'sealkey', ...sealedKinds];
+const kindsOfMembers = ['member', 'token', 'access', 'retired', 'epoch', 'loss', 'decision', 'forgotten', 'sealkey', ...sealedKinds];
 const ofMembers: ReadonlySet<unknown> = new Set(kindsOfMembers);
 
 /**
@@ -300,6 +306,9 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
     case 'access':
       tokens.put(readToken(fields));
       break;
+    case 'retired':
+      tokens.retire(fields.text());
+      break;
     case 'secret':
     case 'sealed':
     case 'split':
@@ -344,152 +353,4 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
   }
 }
 
-function writeAgent(agent: Agent): SnapshotRecord {
-  return [
-    'agent',
-    agent.id,
-    agent.generation,
-    agent.capabilities,
-    agent.swarms,
-    agent.concurrency,
-    agent.weight,
-    Object.entries(agent.labels),
-    agent.ttlMs,
-    agent.role ?? null,
-    agent.group ?? null,
-    agent.node,
-    agent.state,
-    agent.registeredIndex,
-    ...(agent.by !== undefined ? [agent.ahead ?? null, agent.by] : agent.ahead === undefined ? [] : [agent.ahead]),
-  ];
-}
-
-// Object literals evaluate their fields in order, so the order below is the order in the record.
-
-const readLabels = (fields: RecordFields): Readonly<Record<string, string>> =>
-  Object.fromEntries(fields.each((label): [string, string] => [label.text(), label.text()]));
-
-function readAgent(fields: RecordFields): Agent {
-  return {
-    id: agentId(fields.text()),
-    generation: fields.number(),
-    capabilities: fields.texts(),
-    swarms: fields.texts(),
-    concurrency: fields.number(),
-    weight: fields.number(),
-    labels: readLabels(fields),
-    ttlMs: fields.number(),
-    role: fields.maybe((each) => each.word(['primary', 'backup'])),
-    group: fields.maybe((each) => each.text()),
-    node: fields.text(),
-    state: fields.word(['up', 'draining', 'down']),
-    registeredIndex: fields.number(),
-    ahead: fields.maybe(number),
-    by: fields.maybe(text),
-    load: 0,
-  };
-}
-
-function writeTask(task: StoredTask): SnapshotRecord {
-  const { backoff, checkpoint } = task;
-  return [
-    'task',
-    task.id,
-    task.type,
-    task.payload,
-    task.digest,
-    task.requires,
-    task.swarm ?? null,
-    task.priority,
-    task.maxAttempts,
-    task.leaseMs,
-    task.deadlineTs ?? null,
-    [backoff.baseMs, backoff.factor, backoff.maxMs],
-    task.state,
-    task.attempt,
-    task.releases,
-    task.fence,
-    task.agent ?? null,
-    task.generation,
-    checkpoint === undefined ? null : [checkpoint.seq, checkpoint.digest, checkpoint.ref],
-    task.result ?? null,
-    task.error ?? null,
-    task.createdIndex,
-    task.createdTs,
-    task.notBeforeTs,
-    task.endedTs ?? null,
-    task.cancelReason ?? null,
-    task.excluded,
-    task.history.map(writeStep),
-    task.deadlineMs ?? null,
-    task.exclusionEndsTs,
-    ...(task.via === undefined ? [] : [task.via]),
-  ];
-}
-
-const writeStep = (step: StoredTask['history'][number]): SnapshotRecord => [
-  step.index,
-  step.state,
-  step.agent ?? null,
-  step.reason ?? null,
-  ...(step.by === undefined ? [] : [step.by]),
-];
-
-function readStep(fields: RecordFields): StoredTask['history'][number] {
-  const [index, state, who, reason] = [fields.number(), fields.taskState(), fields.maybe(agent), fields.maybe(text)];
-  return historyItem({ index, by: fields.maybe(text) }, state, who, reason);
-}
-
-function readTask(fields: RecordFields): StoredTask {
-  const task = {
-    id: taskId(fields.text()),
-    type: fields.text(),
-    payload: fields.text(),
-    digest: fields.text(),
-    requires: fields.texts(),
-    swarm: fields.maybe(text),
-    priority: fields.number(),
-    maxAttempts: fields.number(),
-    leaseMs: fields.number(),
-    deadlineTs: fields.maybe(number),
-    backoff: readBackoff(new RecordFields(fields.list())),
-    state: fields.taskState(),
-    attempt: fields.number(),
-    releases: fields.number(),
-    fence: fields.number(),
-    agent: fields.maybe(agent),
-    generation: fields.number(),
-    checkpoint: fields.maybe(readCheckpoint),
-    result: fields.maybe(text),
-    error: fields.maybe(text),
-    createdIndex: fields.number(),
-    createdTs: fields.number(),
-    notBeforeTs: fields.number(),
-    endedTs: fields.maybe(number),
-    cancelReason: fields.maybe(cancelReason),
-    excluded: fields.texts().map(agentId),
-    history: fields.each(readStep),
-    deadlineMs: fields.maybe(number),
-    exclusionEndsTs: fields.number(),
-    via: fields.maybe((each) => nodeId(each.text())),
-  };
-  return { ...task, signature: signatureOf(task) };
-}
-
-const readEpoch = (fields: RecordFields): EpochRecord => ({ configuration: fields.text(), certificate: fields.maybe(text) });
-
-const text = (fields: RecordFields): string => fields.text();
-const number = (fields: RecordFields): number => fields.number();
-const cancelReason = (fields: RecordFields): 'client' | 'deadline' => fields.word(['client', 'deadline']);
-const agent = (fields: RecordFields): Agent['id'] => agentId(fields.text());
-
-const readBackoff = (fields: RecordFields): StoredTask['backoff'] => ({
-  baseMs: fields.number(),
-  factor: fields.number(),
-  maxMs: fields.number(),
-});
-
-function readCheckpoint(fields: RecordFields): StoredTask['checkpoint'] {
-  const inner = new RecordFields(fields.list());
-  return { seq: inner.number(), digest: inner.text(), ref: inner.text() };
-}
+const readEpoch = (fields: RecordFields): EpochRecord => ({ configuration: fields.text(), certificate: fields.maybe(asText) });

@@ -1,5 +1,5 @@
 import { scopes, type Token } from '../tokens.ts';
-import type { RecordFields, SnapshotRecord } from './snapshot-fields.ts';
+import { asNumber, asText, type RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
 
 export const writeToken = ({ id, hash, scopes: may, agents, swarm, keys, endTs, creator, index }: Token): SnapshotRecord => {
   return ['access', id, hash, may, agents ?? null, swarm ?? null, keys ?? null, endTs ?? null, creator ?? null, index];
@@ -9,13 +9,10 @@ export const readToken = (fields: RecordFields): Token => ({
   id: fields.text(),
   hash: fields.text(),
   scopes: fields.words(scopes),
-  agents: fields.maybe(text),
-  swarm: fields.maybe(text),
-  keys: fields.maybe(text),
-  endTs: fields.maybe(number),
-  creator: fields.maybe(text),
+  agents: fields.maybe(asText),
+  swarm: fields.maybe(asText),
+  keys: fields.maybe(asText),
+  endTs: fields.maybe(asNumber),
+  creator: fields.maybe(asText),
   index: fields.number(),
 });
-
-const text = (fields: RecordFields): string => fields.text();
-const number = (fields: RecordFields): number => fields.number();
