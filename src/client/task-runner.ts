@@ -166,7 +166,8 @@ export class TaskRunner {
     for (const { sinceMs } of this.#busy) if (nowMs - sinceMs > aheadMs) stuck++;
     const textLeft = maxUntakenText - this.#untakenText;
     if (textLeft <= 0) return 0;
-    const soonFree = ((concurrency - stuck) * aheadMs) / Math.max(this.#handlerMs, 0.01);
+    // Slow handlers that have just begun are not free soon. A task would be returned each time, and be dead in the end.
+    const soonFree = this.#handlerMs > maxWaitMs ? 0 : ((concurrency - stuck) * aheadMs) / Math.max(this.#handlerMs, 0.01);
     const ahead = Math.floor(Math.min(maxAhead, soonFree, textLeft / Math.max(this.#resultLength, 1)));
     const free = concurrency + ahead - this.#busy.size - this.#waiting.size;
     return Math.min(free, Math.floor(maxClaimedText / this.#payloadLength));

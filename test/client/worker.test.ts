@@ -517,6 +517,19 @@ describe('client: worker', () => {
     await cluster.outcome(running.drain());
   });
 
+  it('gets no task ahead if its handlers are slow, however many they are', async () => {
+    const running = worker({ concurrency: 32 }).onTask('t', timed);
+    await cluster.outcome(running.start());
+    await submit('first', { payload: 600 });
+    await cluster.run(1000);
+
+    await cluster.outcome(client.tasks.submitAll(Array.from({ length: 33 }, (_, i) => ({ id: `t${i}`, type: 't', payload: 600 }))));
+    await cluster.run(3000);
+
+    expect(task('t32')).to.include({ state: 'succeeded', releases: 0 });
+    await cluster.outcome(running.drain());
+  });
+
   it('reports no error if a node has taken back a task before its handler began', async () => {
     const running = worker().onTask('t', timed);
     await cluster.outcome(running.start());
