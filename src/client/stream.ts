@@ -49,6 +49,8 @@ const maxDeafLooks = 44;
 const maxLeaderlessLooks = 20;
 /** The same before a client that only follows events asks something, so that an answer is due. */
 const maxQuietLooks = 6;
+/** The same for one that only waits for tasks. Longer than the usual pause between the heartbeats of an idle worker. */
+const maxClaimingLooks = 11;
 /** How long a node that was left or lost is not preferred, even if others still call it the leader. */
 const shunMs = 5000;
 /** How long a node's failure counts. If all nodes failed within this time, the callers get the error. */
@@ -262,7 +264,8 @@ export class ClientStream {
 
   #look(): void {
     const isDue = !this.#session.isIdle || [...this.#requests.values()].some(({ kind }) => !patient.has(kind));
-    if (!isDue && this.#subscriptions.size > 0 && this.#deafLooks >= maxQuietLooks) this.#ask('status', [], () => {});
+    const quietLooks = this.#subscriptions.size > 0 ? maxQuietLooks : this.#requests.size > 0 ? maxClaimingLooks : Infinity;
+    if (!isDue && this.#deafLooks >= quietLooks) this.#ask('status', [], () => {});
     this.#silentLooks = isDue ? this.#silentLooks + 1 : 0;
     this.#leaderlessLooks = this.#isLeaderless && this.#subscriptions.size > 0 ? this.#leaderlessLooks + 1 : 0;
     const isCutOff = this.#leaderlessLooks > maxLeaderlessLooks;

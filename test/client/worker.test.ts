@@ -580,6 +580,26 @@ describe('client: worker', () => {
     await cluster.outcome(running.drain());
   });
 
+  it('leaves a frozen node within seconds while it waits for a task, however rare its heartbeats are', async () => {
+    const sockets: ReturnType<typeof cluster.connect>[] = [];
+    const connect = cluster.connect.bind(cluster);
+    cluster.connect = (...args) => {
+      const socket = connect(...args);
+      sockets.push(socket);
+      return socket;
+    };
+    const running = worker({ ttlMs: 300_000 }).onTask('t', work(10));
+    await cluster.outcome(running.start());
+    await cluster.run(16_000);
+    expect(sockets).to.have.length(1);
+
+    for (const socket of sockets) socket.send = () => {};
+    await cluster.run(9000);
+
+    expect(sockets).to.have.length(2);
+    await cluster.outcome(running.drain());
+  });
+
   it('claims once while there is no work', async () => {
     const running = worker().onTask('t', work(10));
     await cluster.outcome(running.start());
