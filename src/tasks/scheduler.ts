@@ -2,7 +2,7 @@ import type { AgentId, TaskId } from '../core/ids.ts';
 import { type Agent, capacityOf } from '../registry/agent.ts';
 import type { Registry } from '../registry/registry.ts';
 import { Heap } from './heap.ts';
-import { maxExcluded, maxPriority } from './limits.ts';
+import { maxExcluded, maxPriority, maxReturns } from './limits.ts';
 import { maxGroups, type PendingGroup, type PendingQueue } from './pending-queue.ts';
 import type { StoredTask } from './task.ts';
 import type { TaskMachine } from './transitions.ts';
@@ -16,6 +16,8 @@ const agingMs = 30_000;
 const maxPassedOver = 64;
 /** Limit of requirements for which one call remembers the free agents: each may take a list of all of them. */
 const maxCrowds = 32;
+/** A task that was returned so often no longer comes ahead of need. Otherwise it could be dead without having begun. */
+const maxReturnsAhead = maxReturns / 2;
 
 /**
  * Limit of what one call looks up to find the agents for tasks, some 10 ms. Thousands of agents may wait for work while
@@ -138,7 +140,8 @@ export function schedule(
     // `mayAssign` of version 1 would reject the next ones.
     const isLast = head.passedOver === maxPassedOver;
     const mayAvoid = !isLast || version < 2;
-    const choice = workers.takeLeastLoaded(group.agents, (agent) => mayAvoid && isPassedOver(task, agent, nowTs, takers));
+    const mayWait = task.releases < maxReturnsAhead;
+    const choice = workers.takeLeastLoaded(group.agents, mayWait, (agent) => mayAvoid && isPassedOver(task, agent, nowTs, takers));
     if (choice === 'no agent') continue;
     if (choice === 'only passed over') {
       if (!isLast) advance(group, head.rest, head.passedOver + 1);
@@ -293,8 +296,12 @@ class Workers {
     return takers;
   }
 
-  /** Assigns one more task to the least loaded candidate that the task doesn't avoid. */
-  takeLeastLoaded(heaps: readonly Heap<Place>[], isPassed: (agent: Agent) => boolean): Agent | 'no agent' | 'only passed over' {
+  /** Assigns one more task to the least loaded candidate that the task doesn't avoid. `mayWait`: for a handler. */
+  takeLeastLoaded(
+    heaps: readonly Heap<Place>[],
+    mayWait: boolean,
+    isPassed: (agent: Agent) => boolean,
+  ): Agent | 'no agent' | 'only passed over' {
     const aside: { readonly heap: Heap<Place>; readonly place: Place }[] = [];
     let found: Agent | undefined;
     while (found === undefined) {
@@ -311,6 +318,12 @@ class Workers {
       }
       if (isPassed(worker.agent)) {
         aside.push({ heap, place });
+        continue;
+      }
+      if (!mayWait && worker.load >= worker.agent.concurrency) {
+        // It gets no later task either, because then no handler would ever be free.
+        this.#free -= worker.free;
+        worker.free = 0;
         continue;
       }
       worker.load += 1;

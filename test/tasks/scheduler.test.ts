@@ -26,6 +26,22 @@ describe('tasks: scheduler', () => {
     expect(choose(log, demand([a1, 9]), nothing, 1)).to.deep.equal(['t2→a1']);
   });
 
+  it('gives a task that was often returned only to a free handler, and lets no later task come ahead of it', () => {
+    const log = new Log();
+    log.must(registration({ concurrency: 1, ahead: 8 }));
+    log.must(submission({ task: t1, priority: 3 }));
+    for (let i = 0; i < 16; i++) {
+      log.must({ op: 'AssignTasks', assignments: schedule(log.state, demand([a1, 9]), log.ts, nothing, 512) });
+      log.must({ op: 'ReleaseTask', task: t1, fence: log.task(t1).fence });
+    }
+    log.must(submission({ task: t2, priority: 0 }));
+    expect(choose(log, demand([a1, 9]))).to.deep.equal(['t1→a1', 't2→a1']);
+
+    log.must(submission({ task: t3, priority: 9 }));
+
+    expect(choose(log, demand([a1, 9]))).to.deep.equal(['t3→a1']);
+  });
+
   it('raises a waiting task by one for each 30 seconds, up to 9', () => {
     const log = new Log();
     log.must(registration());
