@@ -517,19 +517,6 @@ describe('client: worker', () => {
     await cluster.outcome(running.drain());
   });
 
-  it('gets no task ahead if its handlers are slow, however many they are', async () => {
-    const running = worker({ concurrency: 32 }).onTask('t', timed);
-    await cluster.outcome(running.start());
-    await submit('first', { payload: 600 });
-    await cluster.run(1000);
-
-    await cluster.outcome(client.tasks.submitAll(Array.from({ length: 33 }, (_, i) => ({ id: `t${i}`, type: 't', payload: 600 }))));
-    await cluster.run(3000);
-
-    expect(task('t32')).to.include({ state: 'succeeded', releases: 0 });
-    await cluster.outcome(running.drain());
-  });
-
   it('reports no error if a node has taken back a task before its handler began', async () => {
     const running = worker().onTask('t', timed);
     await cluster.outcome(running.start());
@@ -577,26 +564,6 @@ describe('client: worker', () => {
     // It came ahead twice, and waited behind a slow one each time.
     const states = task('t2')?.history.map(({ state }) => state);
     expect(states).to.deep.equal(['pending', 'assigned', 'pending', 'assigned', 'pending', 'assigned', 'running', 'succeeded']);
-    await cluster.outcome(running.drain());
-  });
-
-  it('leaves a frozen node within seconds while it waits for a task, however rare its heartbeats are', async () => {
-    const sockets: ReturnType<typeof cluster.connect>[] = [];
-    const connect = cluster.connect.bind(cluster);
-    cluster.connect = (...args) => {
-      const socket = connect(...args);
-      sockets.push(socket);
-      return socket;
-    };
-    const running = worker({ ttlMs: 300_000 }).onTask('t', work(10));
-    await cluster.outcome(running.start());
-    await cluster.run(16_000);
-    expect(sockets).to.have.length(1);
-
-    for (const socket of sockets) socket.send = () => {};
-    await cluster.run(9000);
-
-    expect(sockets).to.have.length(2);
     await cluster.outcome(running.drain());
   });
 

@@ -1,0 +1,55 @@
+import { expect } from 'chai';
+import type { QuorateClient } from '../../src/client/client.ts';
+import type { TaskHandler } from '../../src/client/task-runner.ts';
+import { createWorker, type WorkerOptions } from '../../src/client/worker.ts';
+import { taskId } from '../../src/core/ids.ts';
+import { MemoryCluster } from './memory-cluster.ts';
+
+describe('client: claims of a worker', () => {
+  let cluster: MemoryCluster;
+  let client: QuorateClient;
+
+  beforeEach(() => {
+    cluster = new MemoryCluster();
+    client = cluster.client();
+  });
+
+  afterEach(() => client.close());
+
+  const worker = (agent: Partial<WorkerOptions['agent']>) => createWorker({ client, agent: { id: 'w', capabilities: [], ...agent } });
+  /** Takes as many milliseconds as the payload says. */
+  const timed: TaskHandler = ({ payload }) => new Promise<void>((resolve) => cluster.after(Number(payload), resolve));
+
+  it('gets no task ahead if its handlers are slow, however many they are', async () => {
+    const running = worker({ concurrency: 32 }).onTask('t', timed);
+    await cluster.outcome(running.start());
+    await cluster.outcome(client.tasks.submit({ type: 't', payload: 600 }));
+    await cluster.run(1000);
+
+    await cluster.outcome(client.tasks.submitAll(Array.from({ length: 33 }, (_, i) => ({ id: `t${i}`, type: 't', payload: 600 }))));
+    await cluster.run(3000);
+
+    expect(cluster.state.tasks.get(taskId('t32'))).to.include({ state: 'succeeded', releases: 0 });
+    await cluster.outcome(running.drain());
+  });
+
+  it('leaves a frozen node within seconds while it waits for a task, however rare its heartbeats are', async () => {
+    const sockets: ReturnType<typeof cluster.connect>[] = [];
+    const connect = cluster.connect.bind(cluster);
+    cluster.connect = (...args) => {
+      const socket = connect(...args);
+      sockets.push(socket);
+      return socket;
+    };
+    const running = worker({ ttlMs: 300_000 }).onTask('t', timed);
+    await cluster.outcome(running.start());
+    await cluster.run(16_000);
+    expect(sockets).to.have.length(1);
+
+    for (const socket of sockets) socket.send = () => {};
+    await cluster.run(9000);
+
+    expect(sockets).to.have.length(2);
+    await cluster.outcome(running.drain());
+  });
+});
