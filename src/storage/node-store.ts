@@ -224,14 +224,14 @@ export async function openToRead(options: OpenOptions): Promise<ReadStore> {
   } catch (error) {
     if (!(error instanceof StorageError) || error.code !== 'damaged') throw error;
     const copy = await repairedCopy(options.directory);
-    if (copy === undefined) throw error;
+    if (copy === undefined) throw unusable(error);
     const remove = (): Promise<void> => rm(copy, { recursive: true });
     try {
       const opened = await openLevelStore({ ...options, directory: copy }, remove, openIntactPart);
       return { ...opened, damage: error };
     } catch {
       await remove();
-      throw error;
+      throw unusable(error);
     }
   }
 }
@@ -300,6 +300,12 @@ function unrepaired(dataDir: string, error: StorageError): StorageError {
     `otherwise \`quorate recover --data-dir ${dataDir}\` saves what is intact; a learner or a backup may have more`,
   ];
   return new StorageError('damaged', `${error.message.replace(/\.$/, '')}, and ${alone}: ${steps.join('; ')}.`, { cause: error });
+}
+
+/** Not even a part of a damaged store can be read. */
+function unusable(error: StorageError): StorageError {
+  const found = `${error.message.replace(/\.$/, '')}, and nothing of it can be used`;
+  return new StorageError('damaged', `${found}: recover another node, or restore a snapshot file.`, { cause: error });
 }
 
 const openingText = ({ life, boot }: Opening): string => `${life} ${boot}\n`;

@@ -102,19 +102,15 @@ function opened(engine: StorageEngine, { directory }: OpenOptions, recovered: Re
 
 /**
  * Opens what is intact of a damaged store, only for reading: the snapshot, and the log up to its first damage. Throws
- * Damage if the snapshot or the head is lost.
+ * Damage if the head is lost, or a snapshot that the log can't replace.
  */
 export function* openIntactPart(engine: StorageEngine, options: OpenOptions): Routine<OpenedStore> {
   if (!checkIdentity(options.directory, yield* get(engine, identityKey), options.identity))
     throw new Damage('the identity record is missing');
   const stored = readHead(yield* get(engine, headKey));
   if (stored === undefined) throw new Damage('the head record is missing');
-  const { head, checksum } = stored;
-  const snapshot = readSnapshot(head, head.snapshot && (yield* get(engine, snapshotKey(head.snapshot.id))));
-  if (head.snapshot !== undefined && snapshot !== undefined) {
-    if (snapshot.lengths === undefined) throw new Damage('its snapshot has the format of release 0.1.0');
-    yield* checkSnapshot(engine, head.snapshot.id, snapshot.lengths, snapshot.digest);
-  }
+  const snapshot = yield* intactSnapshot(engine, stored.head);
+  const head = snapshot === undefined ? { ...stored.head, snapshot } : stored.head;
   const log = new LogReader(head);
   let isIntact = true;
   const take = (key: Uint8Array, value: Uint8Array): void => {
@@ -128,7 +124,21 @@ export function* openIntactPart(engine: StorageEngine, options: OpenOptions): Ro
   yield* call<void>((done) => engine.scan(take, done));
   const { entries, places, end: last } = log;
   const empty = { votes: [], ledger: new VoteLedger(), garbage: [] };
-  return opened(engine, options, { head: { ...head, last }, headChecksum: checksum, snapshot, entries, places, ...empty });
+  return opened(engine, options, { head: { ...head, last }, headChecksum: stored.checksum, snapshot, entries, places, ...empty });
+}
+
+/** Undefined if there is none, or if it is damaged and the log still begins at its first entry. Throws Damage. */
+function* intactSnapshot(engine: StorageEngine, head: Head): Routine<SnapshotHead | undefined> {
+  if (head.snapshot === undefined) return undefined;
+  try {
+    const snapshot = readSnapshot(head, yield* get(engine, snapshotKey(head.snapshot.id)));
+    if (snapshot?.lengths === undefined) throw new Damage('its snapshot has the format of release 0.1.0');
+    yield* checkSnapshot(engine, head.snapshot.id, snapshot.lengths, snapshot.digest);
+    return snapshot;
+  } catch (error) {
+    if (error instanceof Damage && head.base.index === 0) return undefined;
+    throw error;
+  }
 }
 
 interface Found extends Recovered {

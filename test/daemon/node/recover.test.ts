@@ -2,10 +2,11 @@ import { spawnSync } from 'node:child_process';
 import { chown, mkdir, mkdtemp, readdir, readFile, rename, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { initCluster, readGenesis } from '../../../daemon/node/genesis.ts';
 import { readStoredLog } from '../../../src/node/new-cluster.ts';
-import type { Genesis } from '../../../src/node/genesis.ts';
+import { foundingConfiguration, type Genesis } from '../../../src/node/genesis.ts';
 import type { Entry } from '../../../src/raft/messages.ts';
 import { lockDirectory, openLevelStore } from '../../../src/storage/level-store.ts';
 import type { Command } from '../../../src/state/commands.ts';
@@ -53,6 +54,20 @@ class StoppedNode {
       store.save({ hardState, entries }, (error) => (error === undefined ? resolve() : reject(error)));
     });
     await store.close();
+  }
+
+  /** Saves a snapshot up to `index`, discards the log up to `compacted`, and then cuts the snapshot's file short. */
+  async damageSnapshot(index: number, compacted: number): Promise<void> {
+    const { clusterId, members } = this.genesis;
+    const [{ nodeId } = { nodeId: undefined }] = members;
+    if (nodeId === undefined) throw new Error('the cluster has a node');
+    const directory = join(this.dataDir, 'store');
+    const { store } = await openLevelStore({ directory, identity: { clusterId, nodeId } });
+    const meta = { index, term: 1, configuration: foundingConfiguration(this.genesis), chain: new Uint8Array(32) };
+    await promisify(store.saveSnapshot.bind(store))(meta, [new Uint8Array(100)]);
+    if (compacted > 0) await promisify(store.compact.bind(store))(compacted, 1);
+    await store.close();
+    for (const name of await readdir(join(directory, 'snapshots'))) await truncate(join(directory, 'snapshots', name), 50);
   }
 
   /** The state and term with which the node of the new cluster begins. */
@@ -209,6 +224,29 @@ describe('daemon: recover', () => {
     expect(code, err).to.equal(0);
     expect(err).to.match(/ends in term 1 at index 1; .* is damaged \(.*\), and this is its intact part/);
     expect((await node.recovered()).state.tasks.get(t1)?.state).to.equal('pending');
+  });
+
+  it('needs no snapshot while the log begins at its first entry', async () => {
+    const node = await StoppedNode.in(directory, 1);
+    await node.write([commandAt(1, submission()), commandAt(2, { op: 'Tick' })]);
+    await node.damageSnapshot(1, 0);
+
+    const { code, err } = await run('recover', '--data-dir', node.dataDir, accepted);
+
+    expect(code, err).to.equal(0);
+    expect(err).to.contain('ends in term 1 at index 2');
+    expect((await node.recovered()).state.tasks.get(t1)?.state).to.equal('pending');
+  });
+
+  it('says what is left to do if nothing of a store can be used', async () => {
+    const node = await StoppedNode.in(directory, 1);
+    await node.write([commandAt(1, submission()), commandAt(2, { op: 'Tick' })]);
+    await node.damageSnapshot(1, 1);
+
+    const { code, err } = await run('recover', '--data-dir', node.dataDir, accepted);
+
+    expect(code).to.equal(1);
+    expect(err).to.contain('snapshot is missing or corrupt').and.contain('recover another node, or restore a snapshot file');
   });
 
   it('says where the rest may be when a start has moved the damaged store aside', async () => {
