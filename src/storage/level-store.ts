@@ -7,7 +7,7 @@ import { syncPath } from './files.ts';
 import { GuardFiles, readGuardFiles } from './guard-files.ts';
 import { decodeSlots } from './guard.ts';
 import { type Database, LevelEngine, snapshotsDirectory } from './level-engine.ts';
-import { checkTables } from './leveldb-files.ts';
+import { checkList, checkTables } from './leveldb-files.ts';
 import { type OpenedStore, type OpenOptions, openStore } from './opening.ts';
 import { type Routine, runRoutine } from './routine.ts';
 import { Damage, damaged, StorageError } from './storage-error.ts';
@@ -57,6 +57,7 @@ async function openDatabase(directory: string): Promise<Database> {
   // LevelDB goes on without a log that it can't open, as if its writes had never been made.
   for (const name of files) if (name.endsWith('.log')) await (await openFile(join(path, name))).close();
   await checkTables(path);
+  await checkList(path, files);
   return openLevel(path, { createIfMissing: mayBegin });
 }
 

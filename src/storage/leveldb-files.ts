@@ -24,12 +24,12 @@ type Rest = (bytes: number) => Promise<void>;
  * @throws Damage
  */
 export async function checkTables(path: string, read: (path: string) => Promise<Uint8Array> = readFile, rest?: Rest): Promise<void> {
-  for (const number of await tablesInUse(path)) {
-    const name = `${String(number).padStart(6, '0')}.ldb`;
+  for (const number of (await filesInUse(path)).tables) {
+    const name = fileName(number, 'ldb');
     const bytes = await unlessGone(() => patiently(`the file db/${name}`, () => read(join(path, name))));
     if (bytes === undefined) {
       // A running database merges tables.
-      if (!(await tablesInUse(path)).has(number)) continue;
+      if (!(await filesInUse(path)).tables.has(number)) continue;
       throw new Damage(`the file db/${name} is missing`);
     }
     const { blocks = [], found } = blocksOf(bytes);
@@ -40,6 +40,21 @@ export async function checkTables(path: string, read: (path: string) => Promise<
     }
   }
 }
+
+/**
+ * Checks that the list of files of a closed database has not lost its end. LevelDB would take that for a torn write,
+ * and delete the tables that were listed there. It deletes a log only after the list names the next one.
+ *
+ * @throws Damage
+ */
+export async function checkList(path: string, files: readonly string[]): Promise<void> {
+  const { tables, log } = await filesInUse(path);
+  if (log === 0 || files.includes(fileName(log, 'log'))) return;
+  const unlisted = files.find((name) => name.endsWith('.ldb') && !tables.has(Number.parseInt(name, 10)));
+  if (unlisted !== undefined) throw new Damage(`the list of files in db lacks ${unlisted}`);
+}
+
+const fileName = (number: number, extension: string): string => `${String(number).padStart(6, '0')}.${extension}`;
 
 /**
  * Checks the files of a database that is open, as they are on the disk. If the system's cache still has what the disk
@@ -216,16 +231,22 @@ function* indexed(index: Uint8Array): Generator<Indexed> {
   }
 }
 
-/** Numbers of the tables in the newest MANIFEST, LevelDB's list of files. Empty if it can't be read. */
-async function tablesInUse(path: string): Promise<ReadonlySet<number>> {
-  const live = new Set<number>();
+/** Numbers of the tables, and of the oldest log that is needed; 0 for none. */
+interface FileList {
+  readonly tables: Set<number>;
+  log: number;
+}
+
+/** The newest MANIFEST, LevelDB's list of files. Empty if it can't be read. */
+async function filesInUse(path: string): Promise<FileList> {
+  const live: FileList = { tables: new Set(), log: 0 };
   try {
     const current = (await readFile(join(path, 'CURRENT'), 'utf8')).trimEnd();
     if (!/^MANIFEST-\d+$/.test(current)) return live;
     for (const edit of logRecords(await readFile(join(path, current)))) applyEdit(edit, live);
     return live;
   } catch {
-    return new Set();
+    return { tables: new Set(), log: 0 };
   }
 }
 
@@ -262,7 +283,7 @@ function* logRecords(bytes: Uint8Array): Generator<Uint8Array> {
 }
 
 /** Applies a change of the list of files, which consists of tagged fields. */
-function applyEdit(edit: Uint8Array, live: Set<number>): void {
+function applyEdit(edit: Uint8Array, live: FileList): void {
   const reader = new Varints(edit);
   while (!reader.isAtEnd) {
     const tag = reader.next();
@@ -271,6 +292,8 @@ function applyEdit(edit: Uint8Array, live: Set<number>): void {
         reader.skip(reader.next());
         break;
       case 2: // log number
+        live.log = reader.next();
+        break;
       case 3: // next file number
       case 4: // last sequence
       case 9: // previous log number
@@ -282,11 +305,11 @@ function applyEdit(edit: Uint8Array, live: Set<number>): void {
         break;
       case 6: // deleted file: level, number
         reader.next();
-        live.delete(reader.next());
+        live.tables.delete(reader.next());
         break;
       case 7: // new file: level, number, size, smallest and largest key
         reader.next();
-        live.add(reader.next());
+        live.tables.add(reader.next());
         reader.next();
         reader.skip(reader.next());
         reader.skip(reader.next());

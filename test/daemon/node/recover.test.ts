@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { chown, mkdir, mkdtemp, readdir, readFile, rename, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { initCluster, readGenesis } from '../../../daemon/node/genesis.ts';
@@ -19,6 +20,7 @@ import { startTs, submission, t1 } from '../../state/support.ts';
 import { run } from '../run.ts';
 
 const accepted = '--i-accept-that-acknowledged-work-may-be-lost';
+const noEntries: readonly Entry[] = [];
 
 /** The stopped first node of a cluster, whose store holds a log that the test writes. */
 class StoppedNode {
@@ -43,7 +45,7 @@ class StoppedNode {
     return new StoppedNode(join(directory, 'node-1'), genesis, new Electorate(nodes, { cluster: genesis.clusterId, seeds }));
   }
 
-  async write(entries: readonly Entry[], { currentTerm = 1, rejoining = 0 } = {}): Promise<void> {
+  async write(entries: readonly Entry[], { currentTerm = 1, rejoining = 0, later = noEntries } = {}): Promise<void> {
     const { clusterId, members } = this.genesis;
     const [{ nodeId } = { nodeId: undefined }] = members;
     if (nodeId === undefined) throw new Error('the cluster has a node');
@@ -53,6 +55,11 @@ class StoppedNode {
     await new Promise<void>((resolve, reject) => {
       store.save({ hardState, entries }, (error) => (error === undefined ? resolve() : reject(error)));
     });
+    if (later.length > 0) {
+      await promisify(store.save.bind(store))({ entries: later });
+      // The old log is deleted once its table is in the list of files.
+      while ((await readdir(join(directory, 'db'))).filter((name) => name.endsWith('.log')).length > 1) await setTimeout(5);
+    }
     await store.close();
   }
 
@@ -224,6 +231,22 @@ describe('daemon: recover', () => {
     expect(code, err).to.equal(0);
     expect(err).to.match(/ends in term 1 at index 1; .* is damaged \(.*\), and this is its intact part/);
     expect((await node.recovered()).state.tasks.get(t1)?.state).to.equal('pending');
+  });
+
+  it("loses no table when LevelDB's list of files has lost its end", async () => {
+    const node = await StoppedNode.in(directory, 1);
+    const value = 'x'.repeat(60_000);
+    // More than the write buffer holds, so that the next write moves it to a table.
+    const entries = Array.from({ length: 20 }, (_, i) => commandAt(i + 1, { op: 'PutSecret', name: `s${i}`, value }));
+    await node.write(entries, { later: [commandAt(21, submission())] });
+    const database = join(node.dataDir, 'store', 'db');
+    const list = join(database, (await readFile(join(database, 'CURRENT'), 'utf8')).trimEnd());
+    await truncate(list, (await stat(list)).size - 3);
+
+    const { code, err } = await run('recover', '--data-dir', node.dataDir, accepted);
+
+    expect(code, err).to.equal(0);
+    expect(err).to.contain('ends in term 1 at index 21');
   });
 
   it('needs no snapshot while the log begins at its first entry', async () => {
