@@ -70,7 +70,10 @@ export class Holders {
         const holders = value.shares.length === ids.length ? ids.slice(1) : ids;
         const shares = holders.map((to) => ({ node: to, generation: 1, sealed: 'part' }));
         const split = { node, commits: [bytes32('p'), bytes32(`${this.#below(1e6)}`)], shares };
-        this.#submit(replica, { op: 'SplitShare', name, ...split, signature: this.#sign(signer, splitText(value, split)) });
+        // A leader takes a split only from the node that it names.
+        const own = this.#ports.running().find((machine) => machine.replica?.id === node)?.replica;
+        if (own !== undefined)
+          this.#submit(own, { op: 'SplitShare', name, ...split, signature: this.#sign(signer, splitText(value, split)) });
       } else {
         const commits = [commitOf(value), bytes32(from.map((split) => split.commits[1]?.replaceAll('x', '')).join('-'))];
         const share = { node, commits, sealed: this.#share(node, name, signer).sealed };

@@ -8,7 +8,10 @@ import type { Context } from './context.ts';
 // A learner needs only a join token, so the leader must not let it administer the cluster. An honest one passes the
 // requests of administrators on to a voter, which checks their tokens.
 
-type View = Pick<Context, 'raft' | 'applier'>;
+interface View {
+  readonly raft: Pick<Context['raft'], 'configuration'>;
+  readonly applier: Pick<Context['applier'], 'state'>;
+}
 
 const ofAdministrators: ReadonlySet<Command['op']> = new Set([
   'CreateToken',
@@ -22,9 +25,12 @@ const ofAdministrators: ReadonlySet<Command['op']> = new Set([
 /** Learners of release 0.1.0 pass nothing on to voters. */
 const mayAdminister = ({ raft, applier }: View, node: NodeId): boolean => applier.state.version === 1 || isVoter(raft.configuration, node);
 
-export function mayForward(view: View, from: NodeId, { session, command: { op } }: SessionCommand): boolean {
+export function mayForward(view: View, from: NodeId, { session, command }: SessionCommand): boolean {
+  const { op } = command;
   // Without a session, a follower may only open one. All other such commands are the leader's own.
   if (session === 0) return op === 'OpenSession';
+  // Its signature stays valid, and each repeat ends the new shares that members have made from it.
+  if (op === 'SplitShare') return command.node === from;
   return !ofAdministrators.has(op) || mayAdminister(view, from);
 }
 

@@ -1,11 +1,13 @@
 import { expect } from 'chai';
 import { peerIdOf } from '../../src/byzantine/encoding/peer-id.ts';
 import { defined } from '../../src/core/assert.ts';
-import { nodeId } from '../../src/core/ids.ts';
+import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import { signingKey } from '../../src/crypto/node.ts';
 import { handShare, openValue, sealValue, textOfBytes } from '../../src/crypto/sealed-value.ts';
 import { createSealKey } from '../../src/crypto/sealing.ts';
 import { nextMove, type Recipients, type ShareOwner } from '../../src/node/moving-share.ts';
+import { mayForward } from '../../src/replica/senders.ts';
+import type { Command } from '../../src/state/commands.ts';
 import { haveSameHolders, type SealedSecret, sealKeyText, type SealKeyRecord, splitText } from '../../src/state/secrets.ts';
 import { Log } from '../state/support.ts';
 
@@ -117,5 +119,26 @@ describe('node: shares that follow the members', () => {
 
     expect(await all.open(rest.slice(0, 2))).to.equal('hush');
     expect(await all.open(rest.slice(1))).to.equal('hush');
+  });
+
+  it('they follow though a learner repeats the splits that it has read in the log', async () => {
+    const all = await Movers.start();
+    const members = all.owners.slice(1);
+    const configuration = { voters: members.map(({ node }) => node), outgoing: [], learners: [], learnersNext: [], autoLeave: false };
+    const leader = { raft: { configuration }, applier: { state: all.log.state } };
+    const seen: Command[] = [];
+    const forward = (from: NodeId, command: Command): void => {
+      if (mayForward(leader, from, { session: 1, seq: 1, acked: 0, idempotencyKey: undefined, command })) all.log.apply(command);
+    };
+
+    for (let round = 0; round < 10; round++)
+      for (const owner of members) {
+        const command = await nextMove(all.secret, all.recipients(members), owner, true);
+        if (command !== undefined) forward(owner.node, command);
+        if (command?.op === 'SplitShare') seen.push(command);
+        for (const split of seen) forward(nodeId('learner'), split);
+      }
+
+    expect(haveSameHolders(all.secret.value.shares, all.members(members))).to.equal(true);
   });
 });
