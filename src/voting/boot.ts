@@ -1,6 +1,7 @@
 import type { EpochConfiguration } from '../byzantine/epoch.ts';
 import type { Proposal } from '../byzantine/proposal.ts';
 import type { LogIndex } from '../core/ids.ts';
+import { mayBind } from './successions.ts';
 import type { Flush } from './turn.ts';
 import { bootChange, type BootRecord } from './vote-records.ts';
 
@@ -46,6 +47,7 @@ export class Boot {
       mayVote: isSameEpoch ? before.mayVote : lostUntil === undefined || from > lostUntil,
       lostUntil,
       forgotten: members.map((_, member) => (isSameEpoch ? (before.forgotten[member] ?? 0) : 0)),
+      forgottenChanges: isSameEpoch ? (before.forgottenChanges ?? before.forgotten) : [],
     };
     flush.save(bootChange(this.#record));
   }
@@ -93,6 +95,12 @@ export class Boot {
   /** The highest `proposerSeq` among the proposer's forgotten proposals; 0 if there is none. */
   forgottenOf({ proposer }: Pick<Proposal, 'proposer'>): number {
     return this.#record.forgotten[proposer] ?? 0;
+  }
+
+  /** True if this node may have voted on the proposal, although it has no record of it. */
+  mayHaveForgotten(proposal: Proposal): boolean {
+    const { forgotten, forgottenChanges = forgotten } = this.#record;
+    return proposal.proposerSeq <= ((mayBind(proposal) ? forgottenChanges : forgotten)[proposal.proposer] ?? 0);
   }
 
   /** Records that this proposal was forgotten, so that it is not voted on again if a member resends it. */

@@ -5,7 +5,7 @@ import type { ProposalId } from '../byzantine/proposal.ts';
 import { copyBytes, emptyBytes } from '../core/bytes.ts';
 import type { Boot } from './boot.ts';
 import type { Flush } from './turn.ts';
-import { Successions } from './successions.ts';
+import { mayBind, Successions } from './successions.ts';
 import { certificateChange, forgetCertificate } from './vote-records.ts';
 
 /** The most bytes of certificates that are kept, and how much each counts at least: no more than 10,000 are kept. */
@@ -52,7 +52,7 @@ export class Certificates {
       if (certificate === undefined) throw new Error('the store has a malformed certificate');
       this.successions.note(certificate);
       const { id, proposal } = certificate.proposal;
-      return { id, proposer: proposal.proposer, order: proposal.proposerSeq, bytes };
+      return { id, proposer: this.#payerOf(certificate), order: proposal.proposerSeq, bytes };
     });
     for (const { id, proposer, bytes } of found.toSorted((a, b) => a.order - b.order)) this.#keep(id, proposer, bytes);
   }
@@ -86,7 +86,7 @@ export class Certificates {
   add({ certificate, bytes }: Certified): void {
     const { id } = certificate.proposal;
     this.#sought.delete(id);
-    this.#keep(id, certificate.proposal.proposal.proposer, copyBytes(bytes));
+    this.#keep(id, this.#payerOf(certificate), copyBytes(bytes));
     this.successions.note(certificate);
     this.#flush.save(certificateChange(id, bytes));
     while (this.#bytes > maxBytes && this.#forgetOldest());
@@ -131,10 +131,19 @@ export class Certificates {
     return [...this.#certificates.values()];
   }
 
-  #keep(id: ProposalId, proposer: MemberIndex, bytes: Uint8Array): void {
+  /**
+   * The member whose room a certificate fills. Votes on the members fill none until their epoch has ended, so they are
+   * never deleted: a member may still be bound by one. `Admissions` limits how many there are.
+   */
+  #payerOf({ proposal: { proposal } }: Certificate): MemberIndex | undefined {
+    return mayBind(proposal) && proposal.epoch >= this.#boot.record.epoch ? undefined : proposal.proposer;
+  }
+
+  #keep(id: ProposalId, proposer: MemberIndex | undefined, bytes: Uint8Array): void {
+    this.#certificates.set(id, bytes);
+    if (proposer === undefined) return;
     const own = this.#byProposer.get(proposer) ?? { ids: new Set(), bytes: 0 };
     this.#byProposer.set(proposer, own);
-    this.#certificates.set(id, bytes);
     own.ids.add(id);
     own.bytes += sizeOf(bytes);
     this.#bytes += sizeOf(bytes);

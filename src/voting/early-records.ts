@@ -62,6 +62,13 @@ export class EarlyRecords {
     return early.records;
   }
 
+  /** The members that have sent a ballot of their own with this choice. Its signature is not checked yet. */
+  votersFor(id: ProposalId, choice: number): readonly MemberIndex[] {
+    return (this.#votes.get(id)?.records ?? []).flatMap(({ from, record }) =>
+      record.type === 'ballot' && record.ballot.ballot.voter === from && record.ballot.ballot.choices[0] === choice ? [from] : [],
+    );
+  }
+
   /** The proposal has arrived, but its proposer has too many open votes here. */
   postpone(id: ProposalId, nowMs: number): void {
     const early = this.#votes.get(id);

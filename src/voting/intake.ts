@@ -6,6 +6,7 @@ import { decodeSignedProposal, encodeSignedProposal } from '../byzantine/encodin
 import type { MemberIndex } from '../byzantine/epoch.ts';
 import type { ProposalId } from '../byzantine/proposal.ts';
 import { priceOf, prices } from '../intake/budgets.ts';
+import { Admissions } from './admissions.ts';
 import type { VoteWord } from './early-records.ts';
 import type { Engines, EnginesParts } from './engines.ts';
 import type { Opinions } from './opinions.ts';
@@ -22,12 +23,14 @@ interface IntakeParts extends EnginesParts {
  */
 export class Intake {
   readonly #parts: IntakeParts;
+  readonly #admissions: Admissions;
   /** The number of records that no honest member sends. */
   refused = 0;
   #policiesDueMs = 0;
 
   constructor(parts: IntakeParts) {
     this.#parts = parts;
+    this.#admissions = new Admissions(parts);
   }
 
   take(from: MemberIndex, record: FrameRecord): void {
@@ -105,10 +108,11 @@ export class Intake {
     const signed = decodeSignedProposal(trust.hashes, bytes);
     if (signed !== undefined && (open.has(signed.id) || certificates.has(signed.id))) return;
     if (signed === undefined) return this.#refuse();
-    const { proposer, proposerSeq } = signed.proposal;
-    if (proposerSeq <= boot.forgottenOf(signed.proposal)) return;
-    if (!open.hasRoomFor(proposer, 0)) return early.postpone(signed.id, clock.monotonicMs());
+    if (boot.mayHaveForgotten(signed.proposal)) return;
+    const charge = this.#admissions.offer(signed, clock.monotonicMs());
+    if (charge === undefined) return early.postpone(signed.id, clock.monotonicMs());
     if (invalidField(signed, trust.configuration, trust.verify) !== undefined) return this.#refuse();
+    charge();
     const instance = open.begin(signed);
     if (!instance.isComplete) instance.arm(clock.monotonicMs());
     opinions.consider(instance);

@@ -10,7 +10,7 @@ import type { Certificates } from './certificates.ts';
 import type { VoteContext } from './context.ts';
 import type { Instance } from './instance.ts';
 import type { OpenVotes } from './open-votes.ts';
-import { changeKey, endsSoon, newcomersBy, type Succession } from './successions.ts';
+import { changeKey, endsSoon, maxOpenApprovals, newcomersBy, type Succession } from './successions.ts';
 import type { VoteQuestion } from './vote-views.ts';
 
 interface OpinionsParts extends VoteContext {
@@ -183,13 +183,15 @@ export class Opinions {
    */
   #isBarred({ proposal: { proposal } }: Instance, choice: number, voided?: string): boolean {
     if (!isSuccession(proposal.kind) || proposal.options[choice] !== approval) return false;
-    const { open, certificates } = this.#parts;
-    const approved = [...certificates.successions.approvedIn(proposal.epoch).keys()];
-    for (const { proposal: other, choice: chosen } of open) {
-      const { kind, options } = other.proposal;
-      if (isSuccession(kind) && chosen !== undefined && options[chosen] === approval) approved.push(changeKey(other.proposal));
-    }
+    const approved = [...this.#parts.certificates.successions.approvedIn(proposal.epoch).keys(), ...this.#openApprovals().map(changeKey)];
     return approved.some((change) => change !== changeKey(proposal) && change !== voided);
+  }
+
+  /** The open votes on the members that this node has approved. */
+  #openApprovals(): readonly Proposal[] {
+    return [...this.#parts.open].flatMap(({ proposal: { proposal }, choice }) =>
+      isSuccession(proposal.kind) && choice !== undefined && proposal.options[choice] === approval ? [proposal] : [],
+    );
   }
 
   /**
@@ -218,16 +220,29 @@ export class Opinions {
    */
   #wantsRenewal(): boolean {
     const { open, isRenewalDue } = this.#parts;
-    return isRenewalDue() && [...open].every(({ proposal }) => proposal.proposal.kind !== 'evict');
+    return isRenewalDue() && ![...open].some((instance) => this.#isLiveEviction(instance));
+  }
+
+  /** True for a valid eviction whose time isn't up. A vote that only some members have taken may stay open for good. */
+  #isLiveEviction(instance: Instance): boolean {
+    const { kind, options } = instance.proposal.proposal;
+    if (kind !== 'evict' || !options.includes(approval) || instance.saved.expiry !== undefined) return false;
+    return this.#flawOf(instance) === undefined;
   }
 
   /**
    * Returns the reason why this node must not approve a change of the members. An approved change that can't be made
    * would leave the epoch without a successor permanently.
    */
-  #obstacleTo({ proposal: { proposal }, payloads }: Instance, choice: number): Failure | undefined {
-    const { kind, items, options } = proposal;
+  #obstacleTo(instance: Instance, choice: number): Failure | undefined {
+    const { kind, options } = instance.proposal.proposal;
     if (!isSuccession(kind) || options[choice] !== approval) return undefined;
+    if (this.#openApprovals().length < maxOpenApprovals) return this.#flawOf(instance);
+    return failure('overloaded', `this node has approved ${maxOpenApprovals} open votes on the members; wait until one has ended`);
+  }
+
+  #flawOf({ proposal: { proposal }, payloads }: Instance): Failure | undefined {
+    const { kind, items } = proposal;
     const { trust, mayBecomeVoter, isReachable } = this.#parts;
     if (!endsSoon(proposal, trust.configuration))
       return failure('wrong_state', 'a vote on the members may take a day at most, and need no more ballots than a quorum');

@@ -23,6 +23,12 @@ export const endsSoon = (
   { members }: EpochConfiguration,
 ): boolean => timeoutMs <= maxTimeoutMs && (minSupport ?? 0) <= byzantineQuorum(members.length);
 
+/** True for a vote on the members that an honest member might approve. None approves a bundle. */
+export const mayBind = ({ kind, items }: Proposal): boolean => isSuccession(kind) && items.length === 1;
+
+/** The most open votes on the members that a member approves. The others keep room for as many. */
+export const maxOpenApprovals = 16;
+
 /** The state of the votes on a change of the members. */
 export type Succession =
   | { readonly state: 'approved'; readonly certificate: Uint8Array }

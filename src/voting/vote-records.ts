@@ -78,6 +78,11 @@ export interface BootRecord {
    * up to this number.
    */
   readonly forgotten: readonly number[];
+  /**
+   * The same for votes on the members. Only release 0.1.0 forgets them within their epoch, and its records lack this
+   * field.
+   */
+  readonly forgottenChanges?: readonly number[];
 }
 
 export const bootChange = (boot: BootRecord): VoteChange => ({ key: key('boot'), value: encoder.encode(JSON.stringify(boot)) });

@@ -1,0 +1,143 @@
+import { expect } from 'chai';
+import { type GuardedAction, payloadDigest } from '../../src/byzantine/certificates/guard.ts';
+import { encodeSignedProposal } from '../../src/byzantine/encoding/encoding.ts';
+import type { Proposal, SignedProposal } from '../../src/byzantine/proposal.ts';
+import { nodeHashes } from '../../src/crypto/node.ts';
+import { Electorate } from '../byzantine/electorate.ts';
+import { asked, changeTo } from './changes.ts';
+import { type Liar, VoteNetwork } from './vote-network.ts';
+
+const dayMs = 86_400_000;
+const { configuration } = new Electorate(4);
+const voters = configuration.members.map(({ nodeId }) => nodeId);
+const [renewal, eviction] = [changeTo(configuration, voters), changeTo(configuration, voters.slice(0, 3))];
+const nothing = payloadDigest(nodeHashes, '');
+/** Eight such proposals fill a proposer's room, and 250 of their certificates a node's. */
+const bulk = Array.from({ length: 1000 }, (_, i) => ({ subject: `${i}`.padEnd(256, 'x'), payloadDigest: nothing }));
+
+/** Four members, of which the last one lies. */
+class Attacked extends VoteNetwork {
+  readonly liar: Liar;
+  #seq = 0;
+
+  constructor() {
+    super(4);
+    this.liar = this.corrupt(3);
+  }
+
+  propose(to: readonly number[], terms: Partial<Proposal>): SignedProposal {
+    const signed = this.electorate.proposal({ proposer: 3, proposerSeq: ++this.#seq, timeoutMs: dayMs, ...terms });
+    for (const member of to) this.liar.say(member, { type: 'proposal', bytes: encodeSignedProposal(signed) });
+    return signed;
+  }
+
+  proposeChange(to: readonly number[], { kind, subject, payload }: GuardedAction, terms: Partial<Proposal> = {}): SignedProposal {
+    const signed = this.propose(to, { kind, items: [{ subject, payloadDigest: payloadDigest(nodeHashes, payload) }], ...terms });
+    for (const member of to) this.liar.say(member, { type: 'blob', bytes: new TextEncoder().encode(payload) });
+    return signed;
+  }
+
+  fillRoom(of: readonly number[], kind = 'junk'): void {
+    for (let i = 0; i < 8; i++) this.propose(of, { kind, items: bulk, timeoutMs: 7 * dayMs });
+    this.pass(1000);
+  }
+
+  passDay(): void {
+    this.skip(dayMs);
+    this.pass(5000);
+  }
+
+  /** The outcome of a new vote on the liar's eviction that all others want to approve. */
+  evict(): string | undefined {
+    const id = this.begin(2, asked(eviction));
+    this.castAll([0, 1, 2], id, 'approve');
+    this.pass(3000);
+    return this.view(2, id)?.outcome;
+  }
+}
+
+describe("votes: a liar's votes on the members", () => {
+  it('end once a member has approved them, even if the others have no room for the liar', () => {
+    const network = new Attacked();
+    network.fillRoom([1, 2]);
+    const { id } = network.proposeChange([0], renewal);
+    network.pass(1000);
+
+    network.castAll([0], id, 'approve');
+    network.pass(3000);
+    network.passDay();
+
+    expect(network.evict()).to.equal('approve');
+  });
+
+  it('end, and stay known, although all members have forgotten later votes of the liar', () => {
+    const network = new Attacked();
+    const ended = network.proposeChange([0, 1, 2], renewal, { timeoutMs: 100 });
+    const traps = [network.proposeChange([0], renewal), network.proposeChange([1], eviction)];
+    for (let i = 0; i < 250; i++) {
+      network.propose([0, 1, 2], { kind: 'junk', items: bulk, timeoutMs: 100 });
+      network.pass(1000);
+      network.liar.heard.length = 0;
+    }
+    network.kill(2);
+    network.start(2);
+
+    const casts = traps.map(({ id }, member) => network.cast(member, id, 'approve'));
+    network.pass(3000);
+    network.passDay();
+
+    expect(casts).to.deep.equal([{ value: true }, { value: true }]);
+    expect(network.view(2, ended.id)?.state).to.equal('no_consensus');
+    expect(network.evict()).to.equal('approve');
+  });
+
+  it("get 16 places beyond the liar's room for its own approvals", () => {
+    const network = new Attacked();
+    network.fillRoom([0]);
+
+    for (let i = 0; i < 20; i++) {
+      const signed = network.proposeChange([], renewal);
+      network.liar.say(0, { type: 'ballot', ballot: network.electorate.ballot(3, signed, [0]) });
+      network.propose([0], signed.proposal);
+    }
+    network.settle();
+
+    expect(network.votes(0).counters.open).to.equal(8 + 16);
+  });
+
+  it('get no more approvals of a member at a time than the others have places for', () => {
+    const network = new Attacked();
+    const votes = Array.from({ length: 17 }, () => network.proposeChange([0], renewal));
+    network.settle();
+
+    const refusals = votes.flatMap(({ id }) => network.cast(0, id, 'approve').failure?.code ?? []);
+
+    expect(refusals).to.deep.equal(['overloaded']);
+  });
+
+  it('are taken 64 at once, and then one in 10 minutes', () => {
+    const network = new Attacked();
+
+    const open = [0, 600_000].map((ms) => {
+      network.skip(ms);
+      for (let i = 0; i < 70; i++) network.proposeChange([0], renewal);
+      network.settle();
+      return network.votes(0).counters.open;
+    });
+
+    expect(open).to.deep.equal([64, 65]);
+  });
+
+  it('hold up no renewal if they are invalid evictions, or their time is up', () => {
+    const network = new Attacked();
+    network.fillRoom([0]);
+    network.proposeChange([1, 2], eviction, { timeoutMs: 100 });
+    network.fillRoom([1, 2], 'evict');
+    network.lost = voters.slice(3);
+
+    const id = network.begin(0, asked(renewal));
+    network.pass(3000);
+
+    expect(network.view(0, id)?.outcome).to.equal('approve');
+  });
+});
