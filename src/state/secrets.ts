@@ -8,6 +8,12 @@ export interface SealKeyRecord extends Holder {
   readonly signature: string;
 }
 
+/** A node's key as the state holds it. */
+export interface StoredSealKey extends SealKeyRecord {
+  /** The log's time at which the node announced it. */
+  readonly sinceTs: number;
+}
+
 /** An approval to open a sealed secret, and what the nodes have handed over for it. */
 export interface SecretOpening {
   /** Id of the proposal. */
@@ -95,7 +101,7 @@ export const isOwnKey = (record: SealKeyRecord): boolean => isSignedBy(record.no
 /** The secrets, by name, and the keys of the nodes that hold their shares. */
 export class Secrets {
   readonly #byName = new Map<string, Secret>();
-  readonly #keys = new Map<NodeId, SealKeyRecord>();
+  readonly #keys = new Map<NodeId, StoredSealKey>();
 
   get size(): number {
     return this.#byName.size;
@@ -120,11 +126,11 @@ export class Secrets {
   }
 
   /** The newest key of a node. */
-  keyOf(node: NodeId): SealKeyRecord | undefined {
+  keyOf(node: NodeId): StoredSealKey | undefined {
     return this.#keys.get(node);
   }
 
-  keys(): Iterable<SealKeyRecord> {
+  keys(): Iterable<StoredSealKey> {
     return this.#keys.values();
   }
 
@@ -176,7 +182,7 @@ export class Secrets {
     this.#byName.delete(name);
   }
 
-  putKey(record: SealKeyRecord): void {
+  putKey(record: StoredSealKey): void {
     this.#keys.set(record.node, record);
   }
 

@@ -121,6 +121,24 @@ describe('node: shares that follow the members', () => {
     expect(await all.open(rest.slice(1))).to.equal('hush');
   });
 
+  it('they follow though a liar announces a new key after each step', async () => {
+    const all = await Movers.start();
+    const members = all.owners.slice(1);
+    const [liar, ...rest] = members as [ShareOwner, ...ShareOwner[]];
+
+    for (let generation = 2; generation < 10; generation++) {
+      for (const owner of rest) {
+        const command = await nextMove(all.secret, all.recipients(members), owner, true);
+        if (command !== undefined) all.log.must(command);
+      }
+      const record = { node: liar.node, generation, key: textOfBytes(liar.key.publicKey) };
+      all.log.ts += 1000;
+      all.log.apply({ op: 'PutSealKey', ...record, signature: textOfBytes(liar.sign(sealKeyText(record))) });
+    }
+
+    expect(await all.open(rest.slice(1))).to.equal('hush');
+  });
+
   it('they follow though a learner repeats the splits that it has read in the log', async () => {
     const all = await Movers.start();
     const members = all.owners.slice(1);

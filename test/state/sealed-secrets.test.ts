@@ -99,8 +99,22 @@ describe('state: sealed secrets', () => {
     expect(log.refusal(keyOf(n1, 2, text('l')))).to.equal('version_mismatch');
     expect(log.refusal({ ...keyOf(n1, 3), key: text('l') })).to.equal('invalid_argument');
     expect(log.refusal({ ...keyOf(n1, 3), node: n2.id })).to.equal('invalid_argument');
+    log.later(10_000);
     log.must(keyOf(n1, 3, text('m')));
     expect(log.state.secrets.keyOf(n1.id)).to.include({ generation: 3, key: text('m') });
+  });
+
+  it('takes the second key of a node at once, and each further one after a pause that doubles', () => {
+    const log = new SecretLog();
+    log.must(keyOf(n1, 1));
+
+    const seconds = [2, 3, 4, 5].map((generation) => {
+      const before = log.ts;
+      while (!log.apply(keyOf(n1, generation)).ok) log.later(1000);
+      return (log.ts - before) / 1000;
+    });
+
+    expect(seconds).to.deep.equal([0, 10, 20, 40]);
   });
 
   it('takes a value for the version that it replaces, and a repeat once', () => {

@@ -6,6 +6,12 @@ import { done, refused } from '../machine.ts';
 import { isOwnKey } from '../secrets.ts';
 
 /**
+ * How long a key of this generation stays at least: the first not at all, then 10 s, 20 s, up to a day. Each new key
+ * starts the moves of all shares again, so a liar could otherwise keep them from ever ending.
+ */
+const pauseMs = (generation: number): number => (generation < 2 ? 0 : Math.min(10_000 * 2 ** Math.min(generation - 2, 14), 86_400_000));
+
+/**
  * Announces a node's public key for shares of secrets. The signature keeps others from replacing it, and the generation
  * from bringing back an old one.
  */
@@ -14,14 +20,16 @@ export const putSealKey = command({
   number: 35,
   since: 2,
   fields: { node: name<NodeId>(), generation: whole(1), key: text(keyLength, keyLength), signature: text(1, signatureLength) },
-  apply({ secrets, limits }, { op: _op, ...record }) {
+  apply({ secrets, limits, ts }, { op: _op, ...record }) {
     const known = secrets.keyOf(record.node);
     if (known !== undefined && known.generation >= record.generation)
       return refused('version_mismatch', `the node's key has generation ${known.generation}`, { generation: known.generation });
     if (known === undefined && secrets.keyCount >= limits.maxMembers)
       return refused('overloaded', `there are keys of ${limits.maxMembers} nodes`);
     if (!isOwnKey(record)) return refused('invalid_argument', 'the key is not signed by its node');
-    secrets.putKey(record);
+    const waitMs = known === undefined ? 0 : known.sinceTs + pauseMs(known.generation) - ts;
+    if (waitMs > 0) return refused('overloaded', `the node has replaced its key before; try again in ${waitMs} ms`);
+    secrets.putKey({ ...record, sinceTs: ts });
     return done;
   },
 });

@@ -1,15 +1,15 @@
 import { nodeId } from '../../core/ids.ts';
 import type { SealedShare, SplitShare } from '../../crypto/sealed-records.ts';
-import { isPlain, type SealedSecret, type SealKeyRecord, type Secret, type Secrets, type TakenShare } from '../secrets.ts';
+import { isPlain, type SealedSecret, type Secret, type Secrets, type StoredSealKey, type TakenShare } from '../secrets.ts';
 import type { RecordFields, SnapshotRecord } from './snapshot-fields.ts';
 
 /** Records of sealed secrets, which only the cluster's members can open. */
 export const sealedKinds = ['sealed', 'split', 'taken'] as const;
 type SecretKind = (typeof sealedKinds)[number] | 'secret' | 'sealkey';
 
-export function* writeSecrets(secrets: Iterable<Secret>, keys: Iterable<SealKeyRecord>): Generator<SnapshotRecord> {
+export function* writeSecrets(secrets: Iterable<Secret>, keys: Iterable<StoredSealKey>): Generator<SnapshotRecord> {
   for (const secret of secrets) yield* writeSecret(secret);
-  for (const { node, generation, key, signature } of keys) yield ['sealkey', node, generation, key, signature];
+  for (const { node, generation, key, signature, sinceTs } of keys) yield ['sealkey', node, generation, key, signature, sinceTs];
 }
 
 export function readSecret(secrets: Secrets, kind: SecretKind, fields: RecordFields): void {
@@ -28,7 +28,13 @@ export function readSecret(secrets: Secrets, kind: SecretKind, fields: RecordFie
     case 'taken':
       return secrets.addTo(fields.text(), { taken: [readTaken(fields)] });
     case 'sealkey':
-      return secrets.putKey({ node: nodeId(fields.text()), generation: fields.number(), key: fields.text(), signature: fields.text() });
+      return secrets.putKey({
+        node: nodeId(fields.text()),
+        generation: fields.number(),
+        key: fields.text(),
+        signature: fields.text(),
+        sinceTs: fields.number(),
+      });
   }
 }
 

@@ -7,7 +7,7 @@ import type { FirstAnswer, IdempotencyKeys } from '../idempotency.ts';
 import type { KeyEntry, KeyValue } from '../key-value.ts';
 import type { StateLimits } from '../../tasks/limits.ts';
 import type { EpochRecord, EpochTable, MemberRecord, MemberTable } from '../members.ts';
-import type { SealKeyRecord, Secret, Secrets } from '../secrets.ts';
+import type { Secret, Secrets, StoredSealKey } from '../secrets.ts';
 import type { Session, Sessions } from '../sessions.ts';
 import type { Token, Tokens } from '../tokens.ts';
 import { readResults, readSession, writeSession } from './session-record.ts';
@@ -78,7 +78,7 @@ interface View {
   readonly secrets: Iterable<Secret>;
   readonly access: Iterable<Token>;
   readonly retired: Iterable<string>;
-  readonly sealKeys: Iterable<SealKeyRecord>;
+  readonly sealKeys: Iterable<StoredSealKey>;
   readonly agents: Iterable<Agent>;
   readonly purged: Iterable<readonly [StoredTask['id'], PurgedTask]>;
   readonly orphans: Iterable<Orphan>;
