@@ -10,7 +10,7 @@ export interface SealKeyRecord extends Holder {
 
 /** A node's key as the state holds it. */
 export interface StoredSealKey extends SealKeyRecord {
-  /** The log's time at which the node announced it. */
+  /** The log's time at which the node announced it; 0 if the next key need not wait. */
   readonly sinceTs: number;
 }
 

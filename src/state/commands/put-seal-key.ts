@@ -29,7 +29,7 @@ export const putSealKey = command({
     if (!isOwnKey(record)) return refused('invalid_argument', 'the key is not signed by its node');
     const waitMs = known === undefined ? 0 : known.sinceTs + pauseMs(known.generation) - ts;
     if (waitMs > 0) return refused('overloaded', `the node has replaced its key before; try again in ${waitMs} ms`);
-    secrets.putKey({ ...record, sinceTs: ts });
+    secrets.putKey({ ...record, sinceTs: pauseMs(record.generation) === 0 ? 0 : ts });
     return done;
   },
 });

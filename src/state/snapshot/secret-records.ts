@@ -1,7 +1,7 @@
 import { nodeId } from '../../core/ids.ts';
 import type { SealedShare, SplitShare } from '../../crypto/sealed-records.ts';
 import { isPlain, type SealedSecret, type Secret, type Secrets, type StoredSealKey, type TakenShare } from '../secrets.ts';
-import type { RecordFields, SnapshotRecord } from './snapshot-fields.ts';
+import { asNumber, type RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
 
 /** Records of sealed secrets, which only the cluster's members can open. */
 export const sealedKinds = ['sealed', 'split', 'taken'] as const;
@@ -9,7 +9,8 @@ type SecretKind = (typeof sealedKinds)[number] | 'secret' | 'sealkey';
 
 export function* writeSecrets(secrets: Iterable<Secret>, keys: Iterable<StoredSealKey>): Generator<SnapshotRecord> {
   for (const secret of secrets) yield* writeSecret(secret);
-  for (const { node, generation, key, signature, sinceTs } of keys) yield ['sealkey', node, generation, key, signature, sinceTs];
+  for (const { node, generation, key, signature, sinceTs } of keys)
+    yield ['sealkey', node, generation, key, signature, ...(sinceTs > 0 ? [sinceTs] : [])];
 }
 
 export function readSecret(secrets: Secrets, kind: SecretKind, fields: RecordFields): void {
@@ -33,7 +34,7 @@ export function readSecret(secrets: Secrets, kind: SecretKind, fields: RecordFie
         generation: fields.number(),
         key: fields.text(),
         signature: fields.text(),
-        sinceTs: fields.number(),
+        sinceTs: fields.maybe(asNumber) ?? 0,
       });
   }
 }

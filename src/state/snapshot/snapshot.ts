@@ -15,7 +15,7 @@ import { readToken, writeToken } from './token-record.ts';
 import { readDecision, writeDecision } from './decision-record.ts';
 import { readSecret, sealedKinds, writeSecrets } from './secret-records.ts';
 import { readAgent, writeAgent } from './agent-record.ts';
-import { readTask, writeTask } from './task-record.ts';
+import { readOrphan, readTask, writeTask } from './task-record.ts';
 import { asLabels, asText, RecordFields, readStoredResult, type SnapshotRecord, writeResult } from './snapshot-fields.ts';
 import { isHeld, type StoredTask } from '../../tasks/task.ts';
 import type { Orphan, PurgedTask, TaskTable } from '../../tasks/task-table.ts';
@@ -322,17 +322,9 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
     case 'purged':
       tasks.restorePurged(taskId(fields.text()), { digest: fields.text(), state: fields.taskState(), ts: fields.number() });
       break;
-    case 'orphan': {
-      const orphan = {
-        task: taskId(fields.text()),
-        fence: fields.number(),
-        index: fields.number(),
-        ts: fields.number(),
-        result: fields.text(),
-      };
-      tasks.addOrphan(orphan, limits);
+    case 'orphan':
+      tasks.addOrphan(readOrphan(fields), limits);
       break;
-    }
     case 'task': {
       const task = readTask(fields);
       tasks.add(task);

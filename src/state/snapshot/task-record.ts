@@ -1,5 +1,6 @@
 import { agentId, nodeId, taskId } from '../../core/ids.ts';
 import { historyItem, signatureOf, type StoredTask } from '../../tasks/task.ts';
+import type { Orphan } from '../../tasks/task-table.ts';
 import { asAgent, asNumber, asText, RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
 
 export function writeTask(task: StoredTask): SnapshotRecord {
@@ -98,3 +99,11 @@ function readCheckpoint(fields: RecordFields): StoredTask['checkpoint'] {
   const inner = new RecordFields(fields.list());
   return { seq: inner.number(), digest: inner.text(), ref: inner.text() };
 }
+
+export const readOrphan = (fields: RecordFields): Orphan => ({
+  task: taskId(fields.text()),
+  fence: fields.number(),
+  index: fields.number(),
+  ts: fields.number(),
+  result: fields.text(),
+});
