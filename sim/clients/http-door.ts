@@ -70,6 +70,7 @@ export class HttpDoor {
         check: () => {},
         signal,
         turn: async () => {},
+        reserve: () => true,
         read: async (consistency) => void (await this.#node.readPoint(consistency, { signal })),
         reply: () => {
           throw new Error('only streams write their answers themselves');

@@ -60,6 +60,8 @@ export class OpenRequests {
   readonly #writes = new Set<Cutoff>();
   /** Keyed by the client's token, or by its address if it has none. */
   readonly #room: Room<string>;
+  /** Responses that have their room. */
+  readonly #reserved = new WeakSet<object>();
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   /** When the requests of this turn have had their time; undefined before the first. */
   #turnEndsMs: number | undefined;
@@ -103,11 +105,12 @@ export class OpenRequests {
     });
   }
 
-  /** Reserves room for a response until the client has read it. Returns false if there is none. */
+  /** Reserves room for a response until the client has read it, once. Returns false if there is none. */
   answer(client: string, { raw }: Pick<FastifyReply, 'raw'>, bytes: number): boolean {
     // The response to a client that has left takes no room: it closed before, and would never free it.
-    if (bytes <= smallAnswerBytes || raw.destroyed) return true;
+    if (bytes <= smallAnswerBytes || raw.destroyed || this.#reserved.has(raw)) return true;
     if (!this.#room.take(client, bytes)) return false;
+    this.#reserved.add(raw);
     raw.once('close', () => this.#room.free(client, bytes));
     return true;
   }

@@ -30,6 +30,8 @@ interface Request<Params, Query, Body> {
   readonly read: (consistency: ReadConsistency) => Promise<void>;
   /** To await before building an answer that thousands may get together. */
   readonly turn: () => Promise<void>;
+  /** Reserves room for an answer of this size before an effect that needs it. Returns false if there is none. */
+  readonly reserve: (bytes: number) => boolean;
   /** Aborted when the client disconnects or the node stops. */
   readonly signal: Interruption;
   /** The reply object, for handlers that write the response themselves. */
@@ -102,7 +104,7 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
     body,
     answers,
     // A literal, because a spread of so many fields takes microseconds.
-    handle(parts, { header, idempotencyKey, by, submit, check, read, turn, signal, reply }) {
+    handle(parts, { header, idempotencyKey, by, submit, check, read, turn, reserve, signal, reply }) {
       // A condition in the body of a DELETE would be ignored otherwise, and the request carried out without it.
       if (body === undefined && parts.body !== undefined) parse(emptyBody, parts.body, 'body');
       return definition.handle({
@@ -113,6 +115,7 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
         check,
         read,
         turn,
+        reserve,
         signal,
         reply,
         params: parse(params, parts.params, 'path'),

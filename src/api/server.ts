@@ -136,7 +136,14 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
           }
         : {}),
       handler: (request, reply) =>
-        serve(each, request, reply, { node, open, turn: () => turn(request), firstAnswers, caller: callers.get(request) ?? anyone }),
+        serve(each, request, reply, {
+          node,
+          open,
+          turn: () => turn(request),
+          reserve: (bytes) => open.answer(clientOf(request), reply, bytes),
+          firstAnswers,
+          caller: callers.get(request) ?? anyone,
+        }),
     });
   }
   answerStrays(app, node, routes, logger);
@@ -233,6 +240,7 @@ interface Served {
   readonly node: NodeService;
   readonly open: OpenRequests;
   readonly turn: () => Promise<void>;
+  readonly reserve: (bytes: number) => boolean;
   readonly firstAnswers: FirstAnswers;
   readonly caller: Caller;
 }
@@ -259,7 +267,7 @@ async function serve(
   each: Route,
   request: FastifyRequest,
   reply: FastifyReply,
-  { node, open, turn, firstAnswers, caller }: Served,
+  { node, open, turn, reserve, firstAnswers, caller }: Served,
 ): Promise<unknown> {
   const signal = open.signalOf(reply.raw, each.isWait);
   const header = (name: string): string | undefined => {
@@ -277,7 +285,10 @@ async function serve(
   };
   const { idempotencyKey, refusal, check, submit } = rightsOf(each, caller, key, node, signal);
   const handle = (): Promise<RouteAnswer> | RouteAnswer =>
-    each.handle({ params, query, body }, { header, idempotencyKey, by: caller.id, submit, check, read, turn, signal, reply: () => reply });
+    each.handle(
+      { params, query, body },
+      { header, idempotencyKey, by: caller.id, submit, check, read, turn, reserve, signal, reply: () => reply },
+    );
   const asked = [request.url, key, header('authorization'), body];
   // Thousands of small requests may arrive together, too. Without its answer to a liveness probe, a node is restarted.
   if (each.isStream === true || (each.path !== '/livez' && !open.hasTime())) await turn();

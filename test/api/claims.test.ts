@@ -254,16 +254,17 @@ describe('api: claims at a node that is cut off or frozen', () => {
 describe('api: claims whose answers are not read', function () {
   this.timeout(60_000);
 
-  it('fill no more memory than there is for clients, and the other tasks return to the queue', async () => {
+  it('fill no more memory than there is for clients, and the other tasks return to the queue as never sent', async () => {
     // 16 MB, of 5 million characters: more than the system takes for a client that doesn't read.
     const payload = `"${'\u6587'.repeat(5 * 2 ** 20)}"`;
     let fence = 0;
-    const [begun, returned]: [Set<number>, number[]] = [new Set(), []];
+    const [begun, returned, unsent]: [Set<number>, number[], number[]] = [new Set(), [], []];
     const changed: Partial<NodeService> = {
       claim: async () => [
         { taskId: taskId('t'), type: 't', payload, attempt: 1, fence: ++fence, leaseMs: 1, deadlineMs: undefined, mustBegin: false },
       ],
       submit: async () => ({ ok: true, index: 1, value: { kind: 'none' } }),
+      takeBack: (_, fences = [], wasSent) => void (wasSent === false && unsent.push(...fences)),
       release: (tasks) => void returned.push(...tasks.map((task) => task.fence)),
       taskHeartbeat: async (_, held) => {
         begun.add(held);
@@ -286,8 +287,9 @@ describe('api: claims whose answers are not read', function () {
 
     const statuses = claims.map(({ status }) => status);
     expect(statuses.slice(0, 4)).to.deep.equal(['200', '200', '200', '200']);
-    expect(statuses.at(-1)).to.equal('504');
+    expect(statuses.at(-1)).to.equal('429');
     expect(begun.size).to.equal(0);
-    expect(returned).to.have.length(12);
+    expect(returned).to.have.length(statuses.filter((status) => status === '200').length);
+    expect(unsent).to.have.length(12 - returned.length);
   });
 });

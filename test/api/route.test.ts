@@ -23,6 +23,7 @@ function refusal(schema: z.ZodType, body: unknown): string {
     submit: () => expect.fail('nothing is submitted'),
     check: () => {},
     turn: async () => {},
+    reserve: () => true,
     read: () => Promise.resolve(),
     signal: new AbortController().signal,
     reply: () => expect.fail('no reply is needed'),

@@ -37,6 +37,12 @@ import { agentView, fitting } from '../views.ts';
 /** After so long, a confirmation that tasks are the agent's may no longer hold: half of the shortest time to live. */
 const lateMs = 500;
 
+/** Upper bound of a task's bytes in the answer to a claim, without its payload. */
+const itemBytes = 1024;
+
+const answerBytes = (tasks: readonly HandedTask[]): number =>
+  tasks.reduce((sum, { payload }) => sum + Buffer.byteLength(payload) + itemBytes, 0);
+
 export const agentRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
@@ -143,7 +149,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: claimBody,
     answers: { 200: claimAnswer },
-    handle: async ({ params: { id }, body: { generation, max, waitMs, types }, check, submit, turn, signal }) => {
+    handle: async ({ params: { id }, body: { generation, max, waitMs, types }, check, submit, turn, reserve, signal }) => {
       const agent = agentId(id);
       await knowRegistration(node, generation);
       check({ agent, generation });
@@ -151,6 +157,15 @@ export const agentRoutes = (node: NodeService): Route[] => [
         if (signal.aborted) node.onConnectionLost(agent, generation);
         throw error;
       });
+      // Before the log has that they arrived: after that, each return brings a task closer to its end.
+      if (!reserve(answerBytes(claimed))) {
+        node.takeBack(
+          agent,
+          claimed.map(({ fence }) => fence),
+          false,
+        );
+        throw new QuorateError(failure('overloaded', 'too many responses are waiting to be read by clients; retry later'));
+      }
       const items = await received(node, agent, claimed, submit);
       const onEnded = (wasSent: boolean): void => {
         if (!wasSent) return node.release(items);
