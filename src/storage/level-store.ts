@@ -15,16 +15,16 @@ import { Damage, damaged, StorageError } from './storage-error.ts';
 /**
  * Opens a data directory: checks every record, restores a last write that only the guard has, and counts the boot.
  * Initialises an empty directory. The caller holds the directory's lock (`lockDirectory`) until `release`, which is
- * called when the store is closed.
+ * called when the store is closed. With `path`, opens the copy that lies there.
  *
  * @throws StorageError
  */
 export async function openLevelStore(
-  options: OpenOptions,
+  options: OpenOptions & { readonly path?: string },
   release: () => Promise<void> = () => Promise.resolve(),
   open: typeof openStore = openStore,
 ): Promise<OpenedStore> {
-  const { directory, logger } = options;
+  const { path: directory = options.directory, logger } = options;
   let db: Database | undefined;
   let guard: GuardFiles | undefined;
   try {
@@ -38,7 +38,7 @@ export async function openLevelStore(
   } catch (error) {
     await guard?.close();
     await db?.close();
-    throw classify(directory, error);
+    throw classify(options.directory, error);
   }
 }
 
@@ -61,7 +61,8 @@ async function openDatabase(directory: string): Promise<Database> {
   return openLevel(path, { createIfMissing: mayBegin });
 }
 
-async function openLevel(path: string, options: { readonly createIfMissing: boolean }): Promise<Database> {
+/** Opens a database with the store's settings, and checks nothing. */
+export async function openLevel(path: string, options: { readonly createIfMissing: boolean }): Promise<Database> {
   // Not compressed: log data is short-lived and hardly worth the time. A sync of the log waits while LevelDB syncs a
   // full write buffer: some 25 ms with the default of 4 MB.
   const tuning = { compression: false, writeBufferSize: 1024 * 1024 };
@@ -86,7 +87,7 @@ async function filesIn(path: string): Promise<readonly string[]> {
 const isComplaint = /^(Invalid argument|Corruption|NotFound|Not implemented): /;
 
 /** Translates an error at opening into one for the operator. Bugs pass through. */
-function classify(directory: string, error: unknown): unknown {
+export function classify(directory: string, error: unknown): unknown {
   if (error instanceof StorageError || !(error instanceof Error)) return error;
   if (error instanceof Damage) return damaged(directory, error.message, error);
   const { code, message } = reasonOf(error);

@@ -1,4 +1,4 @@
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { concatBytes, emptyBytes } from '../core/bytes.ts';
 import { codeOf } from '../core/errors.ts';
@@ -101,21 +101,8 @@ async function unlessGone<T>(read: () => Promise<T>): Promise<T | undefined> {
   }
 }
 
-/**
- * Replaces each damaged block by an empty one, so that LevelDB can read the rest. Meant for a copy to inspect, not for
- * a store in use. A table with a damaged index stays as it is.
- */
-export async function emptyDamagedBlocks(path: string): Promise<void> {
-  for (const name of (await readdir(path)).filter((each) => each.endsWith('.ldb'))) {
-    const bytes = await readFile(join(path, name));
-    const damaged = (blocksOf(bytes).blocks ?? []).filter((block) => !isWhole(bytes, block));
-    for (const block of damaged) writeEmptyBlock(bytes, block);
-    if (damaged.length > 0) await writeFile(join(path, name), bytes);
-  }
-}
-
 /** The blocks of a table file, or the fault that prevents finding them. */
-function blocksOf(bytes: Uint8Array): { readonly blocks?: readonly Indexed[]; readonly found?: string } {
+export function blocksOf(bytes: Uint8Array): { readonly blocks?: readonly BlockHandle[]; readonly found?: string } {
   const footer = bytes.subarray(-footerBytes);
   if (footer.length < footerBytes || tableMagic.some((byte, i) => footer[footerBytes - 8 + i] !== byte)) return { found: 'no footer' };
   try {
@@ -123,64 +110,36 @@ function blocksOf(bytes: Uint8Array): { readonly blocks?: readonly Indexed[]; re
     const meta = handle(reader);
     const index = handle(reader);
     if (!isWhole(bytes, meta) || !isWhole(bytes, index)) return { found: 'a damaged index' };
-    return { blocks: [...indexed(content(bytes, index))] };
+    return { blocks: [...blockRecords(content(bytes, index))].map(({ value }) => handle(new Varints(value))) };
   } catch (error) {
     if (error instanceof RangeError) return { found: 'a damaged index' };
     throw error;
   }
 }
 
-/**
- * Writes a block with a single record, because a block can't be empty. Its key is the last that the block may have,
- * with the lowest sequence number; its value is zeros.
- */
-function writeEmptyBlock(bytes: Uint8Array, { offset, size, key }: Indexed): void {
-  const oldest = Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0);
-  const name = [...key.subarray(0, -oldest.length), ...oldest];
-  // Shared key bytes, key length, value length; then one restart point and the number of restart points.
-  const lengths = [0, ...varint(name.length, 1)];
-  const room = size - lengths.length - name.length - 8;
-  const width = [1, 2, 3, 4].find((each) => room >= each && room - each < 128 ** each);
-  if (width === undefined || name.length > 127) return;
-  const block = bytes.subarray(offset, offset + size + blockTrailerBytes).fill(0);
-  block.set([...lengths, ...varint(room - width, width), ...name]);
-  const view = new DataView(block.buffer, block.byteOffset);
-  view.setUint32(size - 4, 1, true);
-  view.setUint32(size + 1, maskedChecksum(block.subarray(0, size + 1)), true);
-}
-
-/** Encodes a number in `width` bytes. */
-const varint = (value: number, width: number): readonly number[] =>
-  Array.from({ length: width }, (_, i) => (Math.floor(value / 128 ** i) & 0x7f) | (i < width - 1 ? 0x80 : 0));
-
 interface BlockHandle {
   readonly offset: number;
   readonly size: number;
 }
 
-/** A block, and a key that is not less than any key in it. */
-interface Indexed extends BlockHandle {
-  readonly key: Uint8Array;
-}
-
 const handle = (r: Varints): BlockHandle => ({ offset: r.next(), size: r.next() });
 
 /** True if the checksum after the block is right. It covers the block and its type, and is masked. */
-function isWhole(bytes: Uint8Array, { offset, size }: BlockHandle): boolean {
+export function isWhole(bytes: Uint8Array, { offset, size }: BlockHandle): boolean {
   if (offset + size + blockTrailerBytes > bytes.length) return false;
   const checksum = new DataView(bytes.buffer, bytes.byteOffset + offset + size + 1, 4).getUint32(0, true);
   return maskedChecksum(bytes.subarray(offset, offset + size + 1)) === checksum;
 }
 
-function maskedChecksum(bytes: Uint8Array): number {
-  const crc = crc32c(bytes);
-  return (((crc >>> 15) | (crc << 17)) + 0xa282_ead8) >>> 0;
-}
+const maskedChecksum = (bytes: Uint8Array): number => masked(crc32c(bytes));
+
+/** A checksum as LevelDB stores it. */
+export const masked = (crc: number): number => (((crc >>> 15) | (crc << 17)) + 0xa282_ead8) >>> 0;
 
 /**
  * The content of an intact block. This store doesn't compress, but another program that opened the database may have.
  */
-function content(bytes: Uint8Array, { offset, size }: BlockHandle): Uint8Array {
+export function content(bytes: Uint8Array, { offset, size }: BlockHandle): Uint8Array {
   const block = bytes.subarray(offset, offset + size);
   return bytes[offset + size] === compressedType ? unsnappy(block) : block;
 }
@@ -213,21 +172,18 @@ function unsnappy(bytes: Uint8Array): Uint8Array {
   return plain;
 }
 
-/**
- * The blocks that an index block lists. It has keys with shared prefixes, each with a handle as value, then the restart
- * points.
- */
-function* indexed(index: Uint8Array): Generator<Indexed> {
-  const restarts = new DataView(index.buffer, index.byteOffset, index.byteLength).getUint32(index.length - 4, true);
-  const end = index.length - 4 * (restarts + 1);
-  if (end < 0) throw new RangeError('an index of nothing but restart points');
-  const reader = new Varints(index.subarray(0, end));
+/** The records of a block. It has keys with shared prefixes, each with its value, then the restart points. */
+export function* blockRecords(block: Uint8Array): Generator<{ readonly key: Uint8Array; readonly value: Uint8Array }> {
+  const restarts = new DataView(block.buffer, block.byteOffset, block.byteLength).getUint32(block.length - 4, true);
+  const end = block.length - 4 * (restarts + 1);
+  if (end < 0) throw new RangeError('a block of nothing but restart points');
+  const reader = new Varints(block.subarray(0, end));
   for (let key: Uint8Array = new Uint8Array(0); !reader.isAtEnd; ) {
     const shared = reader.next();
     const keyBytes = reader.next();
-    reader.next();
+    const valueBytes = reader.next();
     key = concatBytes([key.subarray(0, shared), reader.take(keyBytes)]);
-    yield { ...handle(reader), key };
+    yield { key, value: reader.take(valueBytes) };
   }
 }
 
@@ -250,8 +206,8 @@ async function filesInUse(path: string): Promise<FileList> {
   }
 }
 
-const logBlockBytes = 32 * 1024;
-const logHeaderBytes = 7;
+export const logBlockBytes = 32 * 1024;
+export const logHeaderBytes = 7;
 
 /**
  * The records of a file in LevelDB's log format: fragments within blocks, each with checksum, length and type (full,
@@ -324,7 +280,7 @@ function applyEdit(edit: Uint8Array, live: FileList): void {
  * Reads LevelDB's varints (seven bits a byte, lowest first) and the bytes between them. Throws RangeError on a number
  * beyond the end.
  */
-class Varints {
+export class Varints {
   readonly #bytes: Uint8Array;
   #at = 0;
 
@@ -381,7 +337,7 @@ function makeTables(): Uint32Array {
 }
 
 /** CRC-32C (Castagnoli), which protects LevelDB's files. zlib has only the other polynomial. */
-function crc32c(bytes: Uint8Array): number {
+export function crc32c(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let crc = 0xffff_ffff;
   let at = 0;

@@ -1,16 +1,15 @@
-import { access, cp, mkdir, readdir, readFile, realpath, rename, rm, stat, statfs } from 'node:fs/promises';
+import { access, mkdir, readdir, readFile, realpath, rename, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { Level } from 'level';
-import { assert } from '../core/assert.ts';
 import { codeOf } from '../core/errors.ts';
 import type { Logger } from '../core/logger.ts';
 import { isCertainLoss } from '../raft/rejoin.ts';
 import { syncPath, writeDurably } from './files.ts';
-import { lockDirectory, openLevelStore } from './level-store.ts';
-import { emptyDamagedBlocks } from './leveldb-files.ts';
+import { classify, lockDirectory, openLevelStore } from './level-store.ts';
+import { hasGapInLog } from './leveldb-salvage.ts';
 import { lossOf, openIntactPart, type OpenedStore, type Opening, type OpenOptions } from './opening.ts';
 import type { StoreIdentity } from './records.ts';
 import { Damage, type Kept, mayBeginAnew, StorageError } from './storage-error.ts';
+import { copyStore, startBytes } from './store-copy.ts';
 
 interface NodeStoreOptions {
   /**
@@ -29,6 +28,8 @@ interface NodeStoreOptions {
 const maxDamagedKept = 3;
 /** The place of a damaged store within a store that is a mount of its own. */
 const mountedAside = 'damaged';
+/** The place of a copy for reading within such a store. The disk around it may be small. */
+const mountedDraft = 'copy';
 
 /**
  * Opens a node's store. A damaged store is moved aside; a missing one is noticed by the marker beside it. In both cases
@@ -55,6 +56,7 @@ async function openLocked(
   const marker = join(dataDir, 'started');
   const open = async (kept?: Kept): Promise<OpenedStore> => {
     const { hadStore, last } = await readMarker(marker);
+    await tryOnCopy({ directory, identity, last }, isAlone);
     return openLevelStore({ directory, identity, logger, rejoining: lossOf(hadStore, isAlone, nonce), kept, last }, release);
   };
   await placeCopy(dataDir, directory, isAlone);
@@ -101,9 +103,24 @@ async function openLocked(
   return opened;
 }
 
+/**
+ * If LevelDB's log has a gap, opens a copy first. Opening the store itself would destroy intact records after the gap.
+ *
+ * @throws StorageError, `damaged` if a record is lost.
+ */
+async function tryOnCopy(options: OpenOptions, isAlone: boolean): Promise<void> {
+  const database = join(options.directory, 'db');
+  try {
+    if ((await isThere(database)) && (await hasGapInLog(database))) await (await openCopy(options, false)).store.close();
+  } catch (error) {
+    // The others can repair it without a copy.
+    if (isAlone || !(error instanceof StorageError) || error.code !== 'full') throw classify(options.directory, error);
+  }
+}
+
 /** Puts a rebuilt copy in place if the last start ended after it had moved the damaged store aside. */
 async function placeCopy(dataDir: string, directory: string, isAlone: boolean): Promise<void> {
-  await rm(draftOf(directory), { recursive: true, force: true });
+  for (const draft of [draftOf(directory), join(directory, mountedDraft)]) await rm(draft, { recursive: true, force: true });
   // Not `store` itself: a mount point is there also without its disk.
   if (await isThere(join(directory, 'db'))) {
     // The copy gets old as soon as the store is used. A node without its store is repaired by the others.
@@ -183,8 +200,13 @@ interface Repaired {
  * @throws StorageError `full` if there is no space for a copy.
  */
 async function repair(options: OpenOptions): Promise<Repaired> {
-  const copy = await repairedCopy(options.directory);
-  if (copy === undefined) return {};
+  const copy = draftOf(options.directory);
+  try {
+    await copyStore(options.directory, copy, { isRebuilt: true, isForReading: false });
+  } catch (error) {
+    if (error instanceof StorageError) throw error;
+    return {};
+  }
   try {
     const { store, boot } = await openLevelStore({ ...options, directory: copy });
     await store.close();
@@ -208,8 +230,8 @@ interface ReadStore extends OpenedStore {
 }
 
 /**
- * Opens the store of a stopped node for reading. Of a damaged one it opens a copy with the intact part. In place of a
- * missing one it opens an empty one elsewhere, because the next start must still find that the store is missing.
+ * Opens a copy of a stopped node's store, which stays as it is. Of a damaged one the copy has the intact part. In place
+ * of a missing one it opens an empty one elsewhere, because the next start must still find that the store is missing.
  *
  * @throws StorageError, `damaged` if nothing of it can be used.
  */
@@ -220,19 +242,27 @@ export async function openToRead(options: OpenOptions): Promise<ReadStore> {
     return openLevelStore({ ...options, directory }, () => rm(directory, { recursive: true }));
   }
   try {
-    return await openLevelStore({ ...options, isForReading: true });
+    return await openCopy(options, false);
   } catch (error) {
     if (!(error instanceof StorageError) || error.code !== 'damaged') throw error;
-    const copy = await repairedCopy(options.directory);
-    if (copy === undefined) throw unusable(error);
-    const remove = (): Promise<void> => rm(copy, { recursive: true });
-    try {
-      const opened = await openLevelStore({ ...options, directory: copy }, remove, openIntactPart);
-      return { ...opened, damage: error };
-    } catch {
-      await remove();
-      throw unusable(error);
-    }
+    const opened = await openCopy(options, true).catch((again: unknown) => {
+      throw again instanceof StorageError && again.code !== 'damaged' ? again : unusable(error);
+    });
+    return { ...opened, damage: error };
+  }
+}
+
+/** Opens a copy for reading, which is deleted when it is closed. Errors name the store itself. */
+async function openCopy(options: OpenOptions, isRebuilt: boolean): Promise<OpenedStore> {
+  const { directory } = options;
+  const copy = (await isMount(dirname(directory), directory)) ? join(directory, mountedDraft) : draftOf(directory);
+  const remove = (): Promise<void> => rm(copy, { recursive: true, force: true });
+  try {
+    await copyStore(directory, copy, { isRebuilt, isForReading: true });
+    return await openLevelStore({ ...options, path: copy }, remove, isRebuilt ? openIntactPart : undefined);
+  } catch (error) {
+    await remove();
+    throw classify(directory, error);
   }
 }
 
@@ -240,44 +270,6 @@ export async function openToRead(options: OpenOptions): Promise<ReadStore> {
 const copyOf = (directory: string): string => `${directory}.repaired`;
 /** A copy that is not complete yet, or only for reading. No start may take it for the store. */
 const draftOf = (directory: string): string => `${directory}.copy`;
-
-/**
- * Copies a damaged store and lets LevelDB rebuild the copy's list of files from its tables and logs. With a broken list
- * LevelDB refuses to open, even if no record is lost. Opening the copy checks every record, so lost ones are still
- * noticed. Returns the copy's path, or undefined if it can't be rebuilt.
- *
- * @throws StorageError `full`
- */
-async function repairedCopy(directory: string): Promise<string | undefined> {
-  const copy = draftOf(directory);
-  await rm(copy, { recursive: true, force: true });
-  await checkRoomFor(directory);
-  try {
-    // Of a link, `cp` would copy only the link, and LevelDB would rebuild the original.
-    await cp(await realpath(directory), copy, { recursive: true });
-    assert(canRepair(Level), 'on Node level is LevelDB');
-    await emptyDamagedBlocks(join(copy, 'db'));
-    await Level.repair(join(copy, 'db'));
-    for (const name of ['.', ...(await readdir(copy, { recursive: true }))]) await syncPath(join(copy, name));
-    return copy;
-  } catch {
-    await rm(copy, { recursive: true, force: true });
-    return undefined;
-  }
-}
-
-/** LevelDB leaves out what doesn't fit on the disk, without an error. */
-async function checkRoomFor(directory: string): Promise<void> {
-  const names = await readdir(directory, { recursive: true });
-  const sizes = await Promise.all(names.map(async (name) => (await stat(join(directory, name))).size));
-  const needed = startBytes + sizes.reduce((sum, size) => sum + size, 0);
-  const { bavail, bsize } = await statfs(dirname(directory));
-  if (bavail * bsize >= needed) return;
-  const found = `the data directory ${directory} is damaged, and its disk has no space for a copy, which may be repaired`;
-  throw new StorageError('full', `${found}: make ${Math.ceil(needed / 2 ** 20)} MB of room, then run the same command again.`);
-}
-
-const canRepair = (level: object): level is { repair(location: string): Promise<void> } => 'repair' in level;
 
 const alone = 'this node knows no other voter that repairs it';
 
@@ -344,12 +336,6 @@ async function moveAside(dataDir: string, directory: string, logger: Logger | un
 /** A file that only reserves space. It lies in the store, which may be a mount of its own. */
 const reserveName = join('store', 'reserve');
 const reserveBytes = 64 * 1024 * 1024;
-
-/**
- * Space needed to start: LevelDB writes a table and a list of files, and then the node must be able to delete
- * something.
- */
-const startBytes = 32 * 1024 * 1024;
 
 /** Free space on the disk of the store, which may be a mount of its own. */
 export async function freeBytes(dataDir: string): Promise<number> {

@@ -47,8 +47,6 @@ export interface OpenOptions {
   readonly kept?: Kept | undefined;
   /** The last opening that the node knows of. An older store is rejected as damaged. */
   readonly last?: Opening | undefined;
-  /** The opening isn't counted. Otherwise an older copy would look as new as the store that it replaced. */
-  readonly isForReading?: boolean;
 }
 
 /**
@@ -268,10 +266,10 @@ function* begin(engine: StorageEngine, { identity, rejoining = 0, kept, last }: 
 }
 
 /** Counts the boot, upgrades a store of format 3, and deletes leftovers. */
-function* resume(engine: StorageEngine, found: Found, { identity, last, isForReading = false }: OpenOptions): Routine<Recovered> {
+function* resume(engine: StorageEngine, found: Found, { identity, last }: OpenOptions): Routine<Recovered> {
   const { sequence, boot, votes } = found.head;
   const previous = found.headChecksum;
-  const counted = { ...found, head: { ...found.head, sequence: sequence + 1, previous, boot: boot + Number(!isForReading) } };
+  const counted = { ...found, head: { ...found.head, sequence: sequence + 1, previous, boot: boot + 1 } };
   const { head, snapshot, operations } =
     votes === undefined ? yield* renew(engine, counted, identity, lifeAfter(last)) : { ...counted, operations: [] };
   // The boot's write overwrites the other slot, the only intact one. If that write is torn, an intact slot must remain.

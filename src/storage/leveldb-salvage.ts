@@ -1,0 +1,102 @@
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { patiently } from './files.ts';
+import { blockRecords, blocksOf, content, crc32c, isWhole, logBlockBytes, logHeaderBytes, masked, Varints } from './leveldb-files.ts';
+
+// Reads a damaged database without LevelDB, which drops much that is intact: the rest of a log's 32 KiB block after a
+// damaged record, and a whole table for its footer. Nothing here writes.
+
+/** A put, or a deletion if it has no value. Of two with one key, the higher `sequence` is the later one. */
+interface Change {
+  readonly sequence: number;
+  readonly key: Uint8Array;
+  readonly value: Uint8Array | undefined;
+}
+
+/** The latest intact change of each key in the tables and logs in `path`. */
+export async function intactChanges(path: string): Promise<Iterable<Change>> {
+  const latest = new Map<string, Change>();
+  for (const name of (await readdir(path)).filter((each) => /\.(ldb|log)$/.test(each))) {
+    const bytes = await readFile(join(path, name));
+    for (const change of name.endsWith('.ldb') ? tableChanges(bytes) : logChanges(bytes)) {
+      const key = Buffer.from(change.key).toString('latin1');
+      if (change.sequence > (latest.get(key)?.sequence ?? -1)) latest.set(key, change);
+    }
+  }
+  return latest.values();
+}
+
+/** True if a log in `path` has intact data after damage. LevelDB would drop some of it, and then delete the log. */
+export async function hasGapInLog(path: string): Promise<boolean> {
+  for (const name of (await readdir(path)).filter((each) => each.endsWith('.log'))) {
+    const bytes = await patiently(`the file db/${name}`, () => readFile(join(path, name)));
+    for (const { isAfterGap } of fragmentsOf(bytes)) if (isAfterGap) return true;
+  }
+  return false;
+}
+
+const fragmentTypes = { full: 1, first: 2, middle: 3, last: 4 } as const;
+
+interface Fragment {
+  readonly type: number;
+  readonly data: Uint8Array;
+  readonly isAfterGap: boolean;
+}
+
+/** The intact fragments of a log. */
+function* fragmentsOf(bytes: Buffer): Generator<Fragment> {
+  const endOf = (at: number): number => at + logHeaderBytes + bytes.readUInt16LE(at + 4);
+  const left = (at: number): number => logBlockBytes - (at % logBlockBytes);
+  const isIntact = (at: number): boolean => {
+    const type = bytes[at + 6] ?? 0;
+    if (type < fragmentTypes.full || type > fragmentTypes.last || endOf(at) > Math.min(bytes.length, at + left(at))) return false;
+    return masked(crc32c(bytes.subarray(at + 6, endOf(at)))) === bytes.readUInt32LE(at);
+  };
+  let isAfterGap = false;
+  for (let at = 0; at + logHeaderBytes <= bytes.length; ) {
+    if (left(at) < logHeaderBytes) at += left(at);
+    else if (isIntact(at)) {
+      yield { type: bytes.readUInt8(at + 6), data: bytes.subarray(at + logHeaderBytes, endOf(at)), isAfterGap };
+      isAfterGap = false;
+      at = endOf(at);
+    } else {
+      // Trusts the length if it leads to a fragment, because a client's data may look like one.
+      at = !isAfterGap && endOf(at) <= at + left(at) && isIntact(endOf(at)) ? endOf(at) : at + 1;
+      isAfterGap = true;
+    }
+  }
+}
+
+function* logChanges(bytes: Buffer): Generator<Change> {
+  let parts: Uint8Array[] | undefined;
+  for (const { type, data, isAfterGap } of fragmentsOf(bytes)) {
+    if (type === fragmentTypes.full || type === fragmentTypes.first) parts = [];
+    else if (isAfterGap) parts = undefined;
+    parts?.push(data);
+    if (parts === undefined || type === fragmentTypes.first || type === fragmentTypes.middle) continue;
+    yield* batchChanges(Buffer.concat(parts));
+    parts = undefined;
+  }
+}
+
+/** A batch has the sequence of its first change, their number, and then each with its type, key and value. */
+function* batchChanges(batch: Uint8Array): Generator<Change> {
+  const reader = new Varints(batch);
+  let sequence = reader.little(8);
+  for (let left = reader.little(4); left > 0; left--) {
+    const isPut = reader.little(1) === 1;
+    yield { sequence: sequence++, key: reader.take(reader.next()), value: isPut ? reader.take(reader.next()) : undefined };
+  }
+}
+
+/** A key in a table ends with its type and seven bytes of sequence. */
+function* tableChanges(bytes: Buffer): Generator<Change> {
+  for (const block of blocksOf(bytes).blocks ?? []) {
+    if (!isWhole(bytes, block)) continue;
+    for (const { key, value } of blockRecords(content(bytes, block))) {
+      const tail = new Varints(key.subarray(-8));
+      const isPut = tail.little(1) === 1;
+      yield { sequence: tail.little(7), key: key.subarray(0, -8), value: isPut ? value : undefined };
+    }
+  }
+}

@@ -1,0 +1,75 @@
+import { cp, mkdir, readdir, realpath, rm, stat, statfs, symlink } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { codeOf } from '../core/errors.ts';
+import { syncPath } from './files.ts';
+import { snapshotsDirectory } from './level-engine.ts';
+import { openLevel } from './level-store.ts';
+import { intactChanges } from './leveldb-salvage.ts';
+import { StorageError } from './storage-error.ts';
+
+// LevelDB rewrites a database when it opens it. So a store that must stay as it is can only be opened as a copy.
+
+/**
+ * Space needed to start: LevelDB writes a table and a list of files, and then the node must be able to delete
+ * something.
+ */
+export const startBytes = 32 * 1024 * 1024;
+
+interface CopyOptions {
+  /** The database is made anew from all intact records. Opening the copy still notices lost ones. */
+  readonly isRebuilt: boolean;
+  /** The copy only links to the snapshots, which are never changed, and is not synced. */
+  readonly isForReading: boolean;
+}
+
+/**
+ * Copies the store in `directory` to `copy`, and replaces what is there. Leaves nothing if it fails.
+ *
+ * @throws StorageError `full`, or the error of the file system
+ */
+export async function copyStore(directory: string, copy: string, { isRebuilt, isForReading }: CopyOptions): Promise<void> {
+  await rm(copy, { recursive: true, force: true });
+  const from = await realpath(directory);
+  const guards = (await readdir(from)).filter((name) => name.startsWith('guard-'));
+  const [database, snapshots] = [await filesOf(from, 'db'), await filesOf(from, snapshotsDirectory)];
+  await checkRoomFor(directory, [...guards, ...database, ...(isForReading ? [] : snapshots)], dirname(copy));
+  const copyFile = (name: string): Promise<void> => cp(join(from, name), join(copy, name), { dereference: true });
+  try {
+    for (const name of ['db', snapshotsDirectory]) await mkdir(join(copy, name), { recursive: true, mode: 0o700 });
+    for (const name of [...guards, ...(isRebuilt ? [] : database)]) await copyFile(name);
+    for (const name of snapshots) await (isForReading ? symlink(join(from, name), join(copy, name)) : copyFile(name));
+    if (isRebuilt) await rebuild(join(from, 'db'), join(copy, 'db'));
+    if (!isForReading) for (const name of ['.', ...(await readdir(copy, { recursive: true }))]) await syncPath(join(copy, name));
+  } catch (error) {
+    await rm(copy, { recursive: true, force: true });
+    throw error;
+  }
+}
+
+/** The paths, relative to the store, of the files in one of its directories. */
+export async function filesOf(directory: string, part: string): Promise<readonly string[]> {
+  const found = await readdir(join(directory, part), { withFileTypes: true }).catch((error: unknown) => {
+    if (codeOf(error) === 'ENOENT') return [];
+    throw error;
+  });
+  return found.filter((each) => !each.isDirectory()).map(({ name }) => join(part, name));
+}
+
+async function rebuild(from: string, to: string): Promise<void> {
+  const changes = await intactChanges(from);
+  const db = await openLevel(to, { createIfMissing: true });
+  try {
+    for (const { key, value } of changes) if (value !== undefined) await db.put(key, value);
+  } finally {
+    await db.close();
+  }
+}
+
+async function checkRoomFor(directory: string, names: readonly string[], place: string): Promise<void> {
+  const sizes = await Promise.all(names.map(async (name) => (await stat(join(directory, name))).size));
+  const needed = startBytes + sizes.reduce((sum, size) => sum + size, 0);
+  const { bavail, bsize } = await statfs(place);
+  if (bavail * bsize >= needed) return;
+  const found = `the disk has no space for a copy of ${directory}, which is needed to read or repair it`;
+  throw new StorageError('full', `${found}: make ${Math.ceil(needed / 2 ** 20)} MB of room, then run the same command again.`);
+}

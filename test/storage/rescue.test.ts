@@ -1,0 +1,96 @@
+import { createHash } from 'node:crypto';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import { openNodeStore, openToRead } from '../../src/storage/node-store.ts';
+import { entry, identity, meta, noise, save, saveSnapshot } from './support.ts';
+
+describe('storage: the rescue of a damaged store', function () {
+  this.timeout(30_000);
+  let dataDir: string;
+  let directory: string;
+  beforeEach(async () => {
+    dataDir = await mkdtemp(join(tmpdir(), 'quorate-'));
+    directory = join(dataDir, 'store');
+  });
+  afterEach(() => rm(dataDir, { recursive: true }));
+
+  const open = (isAlone = true) => openNodeStore({ dataDir, identity, isAlone, nonce: () => 7 });
+
+  /** Writes 40 entries into LevelDB's log, with a snapshot of 30. */
+  async function fill(): Promise<void> {
+    const { store } = await open();
+    for (let index = 1; index <= 40; index++) {
+      await save(store, { entries: [entry(index)] });
+      if (index === 30) await saveSnapshot(store, meta(30), [noise(3000, 1)]);
+    }
+    await store.close();
+  }
+
+  async function change(extension: string, harm: (bytes: Buffer) => Uint8Array): Promise<void> {
+    const names = (await readdir(join(directory, 'db'))).filter((name) => name.endsWith(extension));
+    const path = join(directory, 'db', names.toSorted().at(-1) ?? '');
+    await writeFile(path, harm(await readFile(path)));
+  }
+
+  /** Overwrites two bytes of the write of an entry, `shift` bytes from its data. */
+  const spoil = (index: number, shift = 0): Promise<void> =>
+    change('.log', (bytes) => {
+      const at = bytes.indexOf(entry(index).data) + shift;
+      return bytes.fill(0x55, at, at + 2);
+    });
+  /** From an entry's data back to the length of its record in LevelDB's log. */
+  const toLength = -52;
+
+  async function hashes(path = directory): Promise<Record<string, string>> {
+    const files = (await readdir(path, { recursive: true, withFileTypes: true })).filter((each) => each.isFile());
+    const paths = files.map(({ parentPath, name }) => join(parentPath, name));
+    const hash = async (file: string) =>
+      createHash('sha256')
+        .update(await readFile(file))
+        .digest('hex');
+    return Object.fromEntries(await Promise.all(paths.map(async (file) => [file.slice(path.length), await hash(file)] as const)));
+  }
+
+  async function read(): Promise<{ readonly snapshot: number | undefined; readonly last: number | undefined }> {
+    const { store, state } = await openToRead({ directory, identity });
+    await store.close();
+    return { snapshot: state.snapshot?.meta.index, last: state.entries.at(-1)?.index };
+  }
+
+  for (const isDamaged of [false, true])
+    it(`changes no file by reading ${isDamaged ? 'a damaged' : 'a sound'} store`, async () => {
+      await fill();
+      if (isDamaged) await spoil(20);
+      const before = await hashes(dataDir);
+
+      await read();
+
+      expect(await hashes(dataDir)).to.deep.equal(before);
+    });
+
+  for (const [what, shift] of [
+    ['data', 0],
+    ['length', toLength],
+  ] as const) {
+    it(`keeps a log with a record of damaged ${what} when a start refuses the store, or moves it aside`, async () => {
+      await fill();
+      await spoil(20, shift);
+      const before = await hashes();
+
+      const refusal = await open().catch(String);
+      await (await open(false)).store.close();
+
+      expect(refusal).to.contain(`${directory} is damaged`);
+      expect(await hashes(`${directory}.damaged-1`)).to.deep.equal(before);
+    });
+
+    it(`finds the snapshot that was recorded after a record of damaged ${what}`, async () => {
+      await fill();
+      await spoil(20, shift);
+
+      expect(await read()).to.include({ snapshot: 30 });
+    });
+  }
+});
