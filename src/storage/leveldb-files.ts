@@ -10,7 +10,7 @@ import { Damage } from './storage-error.ts';
 // doc/log_format.md and db/version_edit.cc.
 
 const footerBytes = 48;
-const blockTrailerBytes = 5;
+export const blockTrailerBytes = 5;
 const compressedType = 1;
 const tableMagic = [0x57, 0xfb, 0x80, 0x8b, 0x24, 0x75, 0x47, 0xdb];
 
@@ -117,7 +117,7 @@ export function blocksOf(bytes: Uint8Array): { readonly blocks?: readonly BlockH
   }
 }
 
-interface BlockHandle {
+export interface BlockHandle {
   readonly offset: number;
   readonly size: number;
 }
@@ -337,9 +337,9 @@ function makeTables(): Uint32Array {
 }
 
 /** CRC-32C (Castagnoli), which protects LevelDB's files. zlib has only the other polynomial. */
-export function crc32c(bytes: Uint8Array): number {
+export function crc32c(bytes: Uint8Array, before = 0): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  let crc = 0xffff_ffff;
+  let crc = before ^ 0xffff_ffff;
   let at = 0;
   for (const end = bytes.length - 7; at < end; at += 8) {
     const low = crc ^ view.getUint32(at, true);

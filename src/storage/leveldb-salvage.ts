@@ -1,7 +1,19 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { patiently } from './files.ts';
-import { blockRecords, blocksOf, content, crc32c, isWhole, logBlockBytes, logHeaderBytes, masked, Varints } from './leveldb-files.ts';
+import {
+  type BlockHandle,
+  blockTrailerBytes,
+  blockRecords,
+  blocksOf,
+  content,
+  crc32c,
+  isWhole,
+  logBlockBytes,
+  logHeaderBytes,
+  masked,
+  Varints,
+} from './leveldb-files.ts';
 
 // Reads a damaged database without LevelDB, which drops much that is intact: the rest of a log's 32 KiB block after a
 // damaged record, and a whole table for its footer. Nothing here writes.
@@ -91,7 +103,7 @@ function* batchChanges(batch: Uint8Array): Generator<Change> {
 
 /** A key in a table ends with its type and seven bytes of sequence. */
 function* tableChanges(bytes: Buffer): Generator<Change> {
-  for (const block of blocksOf(bytes).blocks ?? []) {
+  for (const block of blocksOf(bytes).blocks ?? blocksByChecksum(bytes)) {
     if (!isWhole(bytes, block)) continue;
     for (const { key, value } of blockRecords(content(bytes, block))) {
       const tail = new Varints(key.subarray(-8));
@@ -100,3 +112,24 @@ function* tableChanges(bytes: Buffer): Generator<Change> {
     }
   }
 }
+
+/**
+ * The blocks of a table that has lost its index, up to the first damaged one. A block ends with the number of its
+ * restart points, type 0 and its checksum. The blocks after the data, a filter or an empty one, are left out.
+ */
+function* blocksByChecksum(bytes: Buffer): Generator<BlockHandle> {
+  let [offset, summed, crc] = [0, 0, 0];
+  for (let end = emptyBlockBytes; end + blockTrailerBytes <= bytes.length; end++) {
+    if (bytes[end] !== 0 || bytes.readUInt16LE(end - 2) !== 0 || bytes.readUInt16LE(end - 4) === 0) continue;
+    crc = crc32c(bytes.subarray(summed, end + 1), crc);
+    summed = end + 1;
+    if (masked(crc) !== bytes.readUInt32LE(end + 1)) continue;
+    if (end - offset === emptyBlockBytes) return;
+    yield { offset, size: end - offset };
+    offset = end + blockTrailerBytes;
+    [summed, crc, end] = [offset, 0, offset];
+  }
+}
+
+/** One restart point, and their number. */
+const emptyBlockBytes = 8;

@@ -4,7 +4,7 @@ import { uncertainLoss } from '../raft/rejoin.ts';
 import { DurableStore } from './durable-store.ts';
 import type { Operation, StorageEngine } from './engine.ts';
 import { decodeSlots, encodeSlot, type GuardSlot, slotOf } from './guard.ts';
-import { chunkKey, headKey, identityKey, kinds, snapshotFile, type SnapshotId, snapshotKey, voteKey } from './keys.ts';
+import { chunkKey, entryKey, headKey, identityKey, kinds, snapshotFile, type SnapshotId, snapshotKey, voteKey } from './keys.ts';
 import {
   checksumOf,
   decodeIdentity,
@@ -17,6 +17,7 @@ import {
   oldestFormat,
   type SnapshotHead,
   type StoreIdentity,
+  termOf,
   VoteLedger,
 } from './records.ts';
 import {
@@ -99,16 +100,16 @@ function opened(engine: StorageEngine, { directory }: OpenOptions, recovered: Re
 }
 
 /**
- * Opens what is intact of a damaged store, only for reading: the snapshot, and the log up to its first damage. Throws
- * Damage if the head is lost, or a snapshot that the log can't replace.
+ * Opens what is intact of a damaged store, in a copy for reading: the snapshot, and the log after it up to its first
+ * damage. Throws Damage if the head is lost, or a snapshot that the log can't replace.
  */
 export function* openIntactPart(engine: StorageEngine, options: OpenOptions): Routine<OpenedStore> {
-  if (!checkIdentity(options.directory, yield* get(engine, identityKey), options.identity))
-    throw new Damage('the identity record is missing');
+  checkIdentity(options.directory, yield* get(engine, identityKey), options.identity);
+  yield* replayGuard(engine);
   const stored = readHead(yield* get(engine, headKey));
   if (stored === undefined) throw new Damage('the head record is missing');
   const snapshot = yield* intactSnapshot(engine, stored.head);
-  const head = snapshot === undefined ? { ...stored.head, snapshot } : stored.head;
+  const head = snapshot === undefined ? { ...stored.head, snapshot } : yield* afterSnapshot(engine, stored.head, snapshot);
   const log = new LogReader(head);
   let isIntact = true;
   const take = (key: Uint8Array, value: Uint8Array): void => {
@@ -123,6 +124,20 @@ export function* openIntactPart(engine: StorageEngine, options: OpenOptions): Ro
   const { entries, places, end: last } = log;
   const empty = { votes: [], ledger: new VoteLedger(), garbage: [] };
   return opened(engine, options, { head: { ...head, last }, headChecksum: stored.checksum, snapshot, entries, places, ...empty });
+}
+
+/** Writes what only the guard has. Each write has a head, and the chain shows if entries before it are lost. */
+function* replayGuard(engine: StorageEngine): Routine<void> {
+  const known = readHead(yield* get(engine, headKey))?.head.sequence ?? 0;
+  const slots = decodeSlots(yield* call((done: Parameters<StorageEngine['readSlots']>[0]) => engine.readSlots(done)));
+  for (const { sequence, operations } of slots.toReversed())
+    if (sequence > known && operations !== undefined) yield* write(engine, operations);
+}
+
+/** Lets the log begin where the snapshot ends, so that damage to the entries before it costs nothing. */
+function* afterSnapshot(engine: StorageEngine, head: Head, { meta: { index, term } }: SnapshotHead): Routine<Head> {
+  const record = index > head.base.index ? yield* get(engine, entryKey(index)) : undefined;
+  return record === undefined || termOf(record) !== term ? head : { ...head, base: { index, term, chain: checksumOf(record) } };
 }
 
 /** Undefined if there is none, or if it is damaged and the log still begins at its first entry. Throws Damage. */

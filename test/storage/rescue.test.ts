@@ -86,11 +86,40 @@ describe('storage: the rescue of a damaged store', function () {
       expect(await hashes(`${directory}.damaged-1`)).to.deep.equal(before);
     });
 
-    it(`finds the snapshot that was recorded after a record of damaged ${what}`, async () => {
+    it(`finds the snapshot and the entries that were written after a record of damaged ${what}`, async () => {
       await fill();
       await spoil(20, shift);
 
-      expect(await read()).to.include({ snapshot: 30 });
+      expect(await read()).to.deep.equal({ snapshot: 30, last: 40 });
     });
   }
+
+  /** Fills the store. The next opening moves it all to a table, and the log gets only a head. */
+  async function fillTable(): Promise<void> {
+    await fill();
+    await (await open()).store.close();
+  }
+
+  it('loses nothing with the footer of a table, and the only voter starts', async () => {
+    await fillTable();
+    await change('.ldb', (bytes) => bytes.subarray(0, -10));
+
+    const found = await read();
+    const { store, state } = await open();
+    await store.close();
+
+    expect(found).to.deep.equal({ snapshot: 30, last: 40 });
+    expect(state.entries).to.have.length(40);
+  });
+
+  it('reads the first entries of a table that lost its second half, with the head from the guard', async () => {
+    const { store } = await open();
+    for (let index = 1; index <= 10; index++) await save(store, { entries: [entry(index, { data: noise(5000, index) })] });
+    await store.close();
+    await (await open()).store.close();
+    await change('.ldb', (bytes) => bytes.subarray(0, 27_000));
+    await change('.log', () => new Uint8Array(0));
+
+    expect(await read()).to.deep.equal({ snapshot: undefined, last: 5 });
+  });
 });

@@ -219,7 +219,7 @@ describe('daemon: recover', () => {
     expect((await node.recovered()).state.tasks.get(t1)?.state).to.equal('pending');
   });
 
-  it('saves the intact part of a damaged store, and says that there was more', async () => {
+  it('saves the intact part of a damaged store, also what only the guard has, and says that it is damaged', async () => {
     const node = await StoppedNode.in(directory, 3);
     await node.write([commandAt(1, submission())]);
     await node.write([commandAt(2, { op: 'Tick' })]);
@@ -229,7 +229,7 @@ describe('daemon: recover', () => {
     const { code, err } = await run('recover', '--data-dir', node.dataDir, accepted);
 
     expect(code, err).to.equal(0);
-    expect(err).to.match(/ends in term 1 at index 1; .* is damaged \(.*\), and this is its intact part/);
+    expect(err).to.match(/ends in term 1 at index 2; .* is damaged \(.*\), and this is its intact part/);
     expect((await node.recovered()).state.tasks.get(t1)?.state).to.equal('pending');
   });
 
