@@ -103,11 +103,12 @@ const isGuarded = ({ votes }: Genesis): boolean => votes?.guardMembership === tr
 const guardText = (genesis: Genesis): string =>
   `With 4 or more voters, changes of the voters need ${isGuarded(genesis) ? 'a certificate' : 'no certificate'}`;
 
-const endText = ({ term, index, isIncomplete, damage, aside = [] }: LogEnd): string =>
+const endText = ({ term, index, isIncomplete, damage, isSnapshotOnly, aside = [] }: LogEnd): string =>
   [
     `the log ends in term ${term} at index ${index}`,
     ...(isIncomplete ? ['the node had lost its disk and had not received the rest yet'] : []),
     ...(damage === undefined ? [] : [`${damage.replace(/\.$/, '')}, and this is its intact part`]),
+    ...(isSnapshotOnly === true ? ['only its snapshot can be used, whose term may be higher'] : []),
     ...(aside.length === 0 ? [] : [`${aside.join(' or ')} may have more: move store elsewhere, rename it to store, and look again`]),
   ].join('; ');
 

@@ -8,6 +8,7 @@ import { configurationOf } from '../raft/configuration.ts';
 import type { Entry } from '../raft/messages.ts';
 import type { SnapshotReceived } from '../raft/ready.ts';
 import { openNodeStore, openToRead } from '../storage/node-store.ts';
+import { damaged, StorageError } from '../storage/storage-error.ts';
 import type { RaftStore, SaveBatch } from '../storage/store.ts';
 import { Flaw } from '../state/field.ts';
 import { upgradeThis } from '../state/versions.ts';
@@ -19,6 +20,7 @@ import { encodeSnapshot } from '../wire/snapshot.ts';
 import { foundingConfiguration, type Genesis, guardOf } from './genesis.ts';
 import type { Guard } from '../replica/certificates/guard.ts';
 import { genesisChain } from '../replica/audit/log-chain.ts';
+import { looseSnapshot } from './loose-snapshot.ts';
 import { loadState } from './snapshot-reading.ts';
 
 /** A state and its log index, from which a new cluster can continue. */
@@ -38,6 +40,8 @@ export interface StoppedLog extends SavedState {
   readonly isIncomplete: boolean;
   /** Says what is damaged, if this is only the intact part of a store. */
   readonly damage?: string | undefined;
+  /** The state is that of a snapshot whose record in the database is lost. Its term may be higher than `term`. */
+  readonly isSnapshotOnly?: true;
 }
 
 /** The location and owner of a node's store. */
@@ -95,7 +99,30 @@ export async function foundStore({ dataDir, genesis, nodeId, logger }: StorePlac
  *
  * @throws StorageError if nothing of the store can be used, or if it is another node's.
  */
-export async function readStoredLog({ dataDir, genesis, nodeId, logger }: StorePlace): Promise<StoppedLog> {
+export async function readStoredLog(place: StorePlace): Promise<StoppedLog> {
+  const directory = join(place.dataDir, 'store');
+  const read = await readThroughDatabase(place).catch((error: unknown) => {
+    if (error instanceof StorageError && error.code === 'damaged') return error;
+    throw error;
+  });
+  const [log, damage] = read instanceof StorageError ? [undefined, read.message] : [read, read.damage];
+  if (log !== undefined && damage === undefined && log.index > 0) return log;
+  const state = await looseSnapshot(directory);
+  if (state !== undefined && state.index > (log?.index ?? 0)) {
+    const found = damage ?? damaged(directory, 'its database is missing').message;
+    // The file doesn't name its term. That of an earlier entry is not higher.
+    return { state, index: state.index, term: log?.term ?? 0, isIncomplete: false, damage: found, isSnapshotOnly: true };
+  }
+  if (read instanceof StorageError) throw unusable(read);
+  return read;
+}
+
+function unusable(error: StorageError): StorageError {
+  const found = `${error.message.replace(/\.$/, '')}; it has neither an intact snapshot nor a readable log from the first entry on`;
+  return new StorageError('damaged', `${found}: recover another node, or restore a snapshot file.`, { cause: error });
+}
+
+async function readThroughDatabase({ dataDir, genesis, nodeId, logger }: StorePlace): Promise<StoppedLog> {
   const identity = { clusterId: genesis.clusterId, nodeId };
   // If there is no store, this opens an empty one, which must not look like a new node's.
   const options = { directory: join(dataDir, 'store'), identity, logger, rejoining: lossNumber() };

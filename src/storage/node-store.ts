@@ -233,7 +233,7 @@ interface ReadStore extends OpenedStore {
  * Opens a copy of a stopped node's store, which stays as it is. Of a damaged one the copy has the intact part. In place
  * of a missing one it opens an empty one elsewhere, because the next start must still find that the store is missing.
  *
- * @throws StorageError, `damaged` if nothing of it can be used.
+ * @throws StorageError, `damaged` if its database leads to nothing that can be used.
  */
 export async function openToRead(options: OpenOptions): Promise<ReadStore> {
   if (!(await isThere(join(options.directory, 'db')))) {
@@ -246,7 +246,7 @@ export async function openToRead(options: OpenOptions): Promise<ReadStore> {
   } catch (error) {
     if (!(error instanceof StorageError) || error.code !== 'damaged') throw error;
     const opened = await openCopy(options, true).catch((again: unknown) => {
-      throw again instanceof StorageError && again.code !== 'damaged' ? again : unusable(error);
+      throw again instanceof StorageError && again.code !== 'damaged' ? again : error;
     });
     return { ...opened, damage: error };
   }
@@ -292,12 +292,6 @@ function unrepaired(dataDir: string, error: StorageError): StorageError {
     `otherwise \`quorate recover --data-dir ${dataDir}\` saves what is intact; a learner or a backup may have more`,
   ];
   return new StorageError('damaged', `${error.message.replace(/\.$/, '')}, and ${alone}: ${steps.join('; ')}.`, { cause: error });
-}
-
-/** Not even a part of a damaged store can be read. */
-function unusable(error: StorageError): StorageError {
-  const found = `${error.message.replace(/\.$/, '')}, and nothing of it can be used`;
-  return new StorageError('damaged', `${found}: recover another node, or restore a snapshot file.`, { cause: error });
 }
 
 const openingText = ({ life, boot }: Opening): string => `${life} ${boot}\n`;

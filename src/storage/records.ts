@@ -111,7 +111,8 @@ export function decodeEntryRecord(record: Uint8Array, previousChain: number): En
 /** The term in an entry's record, unchecked. */
 export const termOf = (record: Uint8Array): Term => new DataView(record.buffer, record.byteOffset, record.byteLength).getFloat64(9);
 
-const chunkHeaderBytes = 8;
+/** A chunk's checksum and number. */
+export const chunkHeaderBytes = 8;
 
 /** Encodes a chunk with its number, so that swapped chunks are detected. */
 export function encodeChunk(chunk: number, data: Uint8Array): Uint8Array {

@@ -53,4 +53,16 @@ export function* decodeSnapshot(chunks: Iterable<Uint8Array>): Generator<Snapsho
   }
 }
 
+/**
+ * The length of the chunk that `bytes` begin with.
+ *
+ * @throws RangeError if they end before its last record begins.
+ */
+export function chunkLength(bytes: Uint8Array): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  let length = 4;
+  for (let left = view.getUint32(0, true); left > 0; left--) length += 4 + view.getUint32(length, true);
+  return length;
+}
+
 const isRecord = (value: unknown): value is SnapshotRecord => Array.isArray(value);

@@ -15,6 +15,7 @@ import type { ClusterState } from '../../../src/state/state.ts';
 import { loadIdentity } from '../../../src/transport/identity.ts';
 import { encodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts';
 import { encodeGuarded } from '../../../src/wire/guarded.ts';
+import { encodeSnapshot } from '../../../src/wire/snapshot.ts';
 import { Electorate } from '../../byzantine/electorate.ts';
 import { startTs, submission, t1 } from '../../state/support.ts';
 import { run } from '../run.ts';
@@ -63,18 +64,25 @@ class StoppedNode {
     await store.close();
   }
 
-  /** Saves a snapshot up to `index`, discards the log up to `compacted`, and then cuts the snapshot's file short. */
-  async damageSnapshot(index: number, compacted: number): Promise<void> {
+  /** Saves a snapshot up to `index`, and discards the log up to `compacted`. */
+  async snapshot(index: number, compacted: number): Promise<void> {
     const { clusterId, members } = this.genesis;
     const [{ nodeId } = { nodeId: undefined }] = members;
     if (nodeId === undefined) throw new Error('the cluster has a node');
     const directory = join(this.dataDir, 'store');
+    const { state } = await readStoredLog({ dataDir: this.dataDir, genesis: this.genesis, nodeId });
     const { store } = await openLevelStore({ directory, identity: { clusterId, nodeId } });
     const meta = { index, term: 1, configuration: foundingConfiguration(this.genesis), chain: new Uint8Array(32) };
-    await promisify(store.saveSnapshot.bind(store))(meta, [new Uint8Array(100)]);
+    await promisify(store.saveSnapshot.bind(store))(meta, encodeSnapshot(state.snapshot(), 20));
     if (compacted > 0) await promisify(store.compact.bind(store))(compacted, 1);
     await store.close();
-    for (const name of await readdir(join(directory, 'snapshots'))) await truncate(join(directory, 'snapshots', name), 50);
+  }
+
+  /** Saves such a snapshot, and then cuts its file short. */
+  async damageSnapshot(index: number, compacted: number): Promise<void> {
+    await this.snapshot(index, compacted);
+    const directory = join(this.dataDir, 'store', 'snapshots');
+    for (const name of await readdir(directory)) await truncate(join(directory, name), 50);
   }
 
   /** The state and term with which the node of the new cluster begins. */
@@ -260,6 +268,26 @@ describe('daemon: recover', () => {
     expect(err).to.contain('ends in term 1 at index 2');
     expect((await node.recovered()).state.tasks.get(t1)?.state).to.equal('pending');
   });
+
+  for (const [what, lost] of [
+    ['tables and logs are', /\.(ldb|log)$/],
+    ['directory is', /^db$/],
+  ] as const)
+    it(`takes the file of the snapshot alone if the database's ${what} lost`, async () => {
+      const node = await StoppedNode.in(directory, 1);
+      await node.write([commandAt(1, submission()), commandAt(2, { op: 'Tick' })]);
+      await node.snapshot(2, 2);
+      // Takes the record of the snapshot out of the guard.
+      await node.write([commandAt(3, { op: 'Tick' })]);
+      const store = join(node.dataDir, 'store');
+      for (const name of await readdir(store, { recursive: true })) if (lost.test(name)) await rm(join(store, name), { recursive: true });
+
+      const { code, err } = await run('recover', '--data-dir', node.dataDir, accepted);
+
+      expect(code, err).to.equal(0);
+      expect(err).to.contain('at index 2').and.contain('only its snapshot can be used');
+      expect((await node.recovered()).state.tasks.get(t1)?.state).to.equal('pending');
+    });
 
   it('says what is left to do if nothing of a store can be used', async () => {
     const node = await StoppedNode.in(directory, 1);
