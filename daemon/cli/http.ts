@@ -100,6 +100,8 @@ function nextStep(error: HttpError): string | undefined {
   if (error.sentCode === 'certificate_required') return `${vote} --wait --cert FILE; then the same with --cert FILE`;
   if (error.sentCode === 'locked') return `${vote} --wait --cert FILE; then quorate vote enact FILE${asked}`;
   if (kind === 'membership') return `to void the approval, unless that vote is open: ${vote}`;
+  // The node's own time limit has expired, which --timeout doesn't change.
+  if (error.sentCode === 'timeout' && error.status === 504) return 'run `quorate doctor`, then retry';
   if (isDistrust(error)) return 'name the certificates to trust with --ca';
   if (error.code === 'unavailable' && error.status === 0)
     return 'run `quorate start`, or name other nodes with --endpoints; `quorate doctor --data-dir DIR` checks a local node';

@@ -178,7 +178,7 @@ export class Membership {
       const { to, respond } = this.#transfer;
       this.#transfer = undefined;
       this.#notTakenMs = nowMs;
-      respond(refused('timeout', `node ${to} did not take over in time; this node is still the leader`));
+      respond(refused('timeout', `node ${to} did not take over within an election timeout; node ${this.#context.raft.id} still leads`));
     }
     this.#noteStrangers(table, nowMs);
     this.#forgetDeparted();

@@ -47,6 +47,15 @@ describe('daemon: members', () => {
     expect(await run('member', 'transfer-leader', ...at)).to.include({ code: 0, out: 'node-1 leads\n' });
   });
 
+  it("does not advise a longer --timeout when the leader's own time for a transfer is over", async () => {
+    const late = { code: 'timeout', title: 'Gateway Timeout', status: 504, detail: 'node-2 did not take over' };
+    const leader = await fakeNode({ ...answers, 'POST /v1/leader/transfer': [504, late] });
+
+    const { err } = await run('member', 'transfer-leader', ...leader.at).finally(() => leader.stop());
+
+    expect(err).to.contain('node-2 did not take over').and.contain('quorate doctor').and.not.contain('--timeout');
+  });
+
   it('adds a node and makes a token also if the first node takes the request and never answers', async () => {
     const silent = await silentNode();
     const both = ['--endpoints', `${silent.url},${at[1]}`];

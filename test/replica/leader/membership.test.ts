@@ -383,6 +383,16 @@ describe('node: changes of the members', () => {
     expect(cluster.passUntil(() => isAnswered) / second).to.be.lessThan(0.2);
   });
 
+  it('names the leader when a hung node does not take over, because another node may have been asked', () => {
+    const cluster = new Cluster(3, 3);
+    const [leader, hung] = [cluster.leader(), cluster.follower()];
+    cluster.world.machine(hung).pause();
+
+    const answer = cluster.transfer(3 - leader - hung, nodeId(`n${hung + 1}`));
+
+    expect(answer?.ok === false && answer.failure.detail).to.contain(`node n${leader + 1} still leads`);
+  });
+
   it('refuses to hand leadership to a stranger or to a node that is down', () => {
     const cluster = new Cluster(3, 3);
     const dead = cluster.follower();
