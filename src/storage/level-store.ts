@@ -38,7 +38,7 @@ export async function openLevelStore(
   } catch (error) {
     await guard?.close();
     await db?.close();
-    throw classify(options.directory, error);
+    throw openingError(options.directory, error);
   }
 }
 
@@ -87,7 +87,7 @@ async function filesIn(path: string): Promise<readonly string[]> {
 const isComplaint = /^(Invalid argument|Corruption|NotFound|Not implemented): /;
 
 /** Translates an error at opening into one for the operator. Bugs pass through. */
-export function classify(directory: string, error: unknown): unknown {
+export function openingError(directory: string, error: unknown): unknown {
   if (error instanceof StorageError || !(error instanceof Error)) return error;
   if (error instanceof Damage) return damaged(directory, error.message, error);
   const { code, message } = reasonOf(error);

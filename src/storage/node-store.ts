@@ -4,7 +4,7 @@ import { codeOf } from '../core/errors.ts';
 import type { Logger } from '../core/logger.ts';
 import { isCertainLoss } from '../raft/rejoin.ts';
 import { syncPath, writeDurably } from './files.ts';
-import { classify, lockDirectory, openLevelStore } from './level-store.ts';
+import { openingError, lockDirectory, openLevelStore } from './level-store.ts';
 import { hasGapInLog } from './leveldb-salvage.ts';
 import { lossOf, openIntactPart, type OpenedStore, type Opening, type OpenOptions } from './opening.ts';
 import type { StoreIdentity } from './records.ts';
@@ -114,7 +114,7 @@ async function tryOnCopy(options: OpenOptions, isAlone: boolean): Promise<void> 
     if ((await isThere(database)) && (await hasGapInLog(database))) await (await openCopy(options, false)).store.close();
   } catch (error) {
     // The others can repair it without a copy.
-    if (isAlone || !(error instanceof StorageError) || error.code !== 'full') throw classify(options.directory, error);
+    if (isAlone || !(error instanceof StorageError) || error.code !== 'full') throw openingError(options.directory, error);
   }
 }
 
@@ -262,7 +262,7 @@ async function openCopy(options: OpenOptions, isRebuilt: boolean): Promise<Opene
     return await openLevelStore({ ...options, path: copy }, remove, isRebuilt ? openIntactPart : undefined);
   } catch (error) {
     await remove();
-    throw classify(directory, error);
+    throw openingError(directory, error);
   }
 }
 

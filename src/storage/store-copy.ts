@@ -16,7 +16,7 @@ import { StorageError } from './storage-error.ts';
 export const startBytes = 32 * 1024 * 1024;
 
 interface CopyOptions {
-  /** The database is made anew from all intact records. Opening the copy still notices lost ones. */
+  /** The database is made from scratch, from all intact records. Opening the copy still notices lost ones. */
   readonly isRebuilt: boolean;
   /** The copy only links to the snapshots, which are never changed, and is not synced. */
   readonly isForReading: boolean;
