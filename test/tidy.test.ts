@@ -194,7 +194,9 @@ describe('tidiness', () => {
         ) && !/^src\/core\/(polyfill|system-time)\.ts$/.test(file),
     );
     const found = pure.filter((file) =>
-      /\b(async|await|setTimeout|setInterval|setImmediate|Math\.random|Date\.now|new Date|performance\.now)\b/.test(withoutComments(file)),
+      /\b(async|await|setTimeout|setInterval|setImmediate|Math\.random|Date\.now|performance\.now)\b|new Date\(\)/.test(
+        withoutComments(file),
+      ),
     );
 
     expect(found).to.deep.equal([]);

@@ -340,7 +340,7 @@ export class People {
         const reply = async (): Promise<void> => {
           const { status, text, onEnded } = await door.http.answer({ method, url, headers, body, signal });
           // Late, so that faults often come between the answer and what the node does next.
-          if (onEnded !== undefined) door.timers.after(this.#below(500), () => onEnded(!signal.aborted));
+          if (onEnded !== undefined) door.timers.after(this.#below(500), () => onEnded(signal.aborted ? 'part' : 'all'));
           door.timers.defer(() =>
             this.#after(1, () => resolve({ ok: status < 300, status, body: null, text: () => Promise.resolve(text) })),
           );

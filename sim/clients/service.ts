@@ -33,7 +33,7 @@ export function serviceOf({ replica, clock, timers, urlOf }: SimulatedNode): Nod
       refusalOf: () => undefined,
     },
     metrics: { text: () => Promise.resolve(''), onRequest: () => {} },
-    broadcasts: { take: () => [], listen: () => () => {}, broadcast: absent },
+    broadcasts: { take: () => [], listen: () => () => {}, call: () => {}, broadcast: absent },
     votes: () => undefined,
   });
 }

@@ -18,7 +18,7 @@ export interface TreatmentPorts {
   /** True if no fault is left that lasts until it is repaired: a wrong wall clock, or a damaged state. */
   readonly isMended: () => boolean;
   /** State of the leader, if there is one that serves. */
-  readonly leaderState: () => Pick<ClusterState, 'registry' | 'tasks' | 'ts'> | undefined;
+  readonly leaderState: () => Pick<ClusterState, 'registry' | 'tasks' | 'queues' | 'seats' | 'ts'> | undefined;
 }
 
 const lookUs = 250_000;
@@ -134,9 +134,9 @@ export class StartsInTime implements Invariant {
     this.#idleSinceUs = new Map();
     const state = this.#ports.leaderState();
     if (state === undefined) return;
-    const { registry, tasks, ts } = state;
+    const { registry, tasks, queues, seats, ts } = state;
     // The rule of version 1 leaves out the agents that the task avoids.
-    const rule = { version: 1, registry, ts };
+    const rule = { version: 1, registry, tasks, queues, seats, ts };
     const servedUs = ({ id }: Agent): number => this.#servedUs.get(id) ?? 0;
     const agents = [...this.#asking].flatMap((id) => registry.get(id) ?? []).toSorted((a, b) => servedUs(a) - servedUs(b));
     for (const task of tasks) {

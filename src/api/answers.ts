@@ -19,6 +19,9 @@ const listOf = <T extends z.ZodType>(item: T) => z.object({ items: z.array(item)
 const pageOf = <T extends z.ZodType>(item: T) =>
   z.object({ items: z.array(item), cursor: text.optional().describe('pass it to get the next page; absent on the last one') });
 
+/** For the schemas of other files. */
+export const answerParts = { index, named, listOf, pageOf };
+
 export const problemAnswer = named(
   'Problem',
   z.looseObject({ type: text, title: text, status: z.int(), code: text, detail: text }).describe('problem details (RFC 9457)'),
@@ -104,7 +107,15 @@ export const keyAnswer = key;
 export const keysAnswer = pageOf(key);
 export const writtenKeyAnswer = z.object({ key: text, version: index, index });
 
-export const registeredAnswer = z.object({ id: text, generation: z.int(), index, heartbeatMs: ms });
+export const seatCheckpoint = z
+  .object({ seq: z.int(), digest: text, ref: text })
+  .describe('an heir with an older state must load `ref` first');
+const seat = named(
+  'Seat',
+  z.object({ holder: text.nullable(), fence: z.int(), isHolder: z.boolean(), checkpoint: seatCheckpoint.optional() }),
+);
+export const registeredAnswer = z.object({ id: text, generation: z.int(), index, heartbeatMs: ms, seat: seat.optional() });
+export const drainedAnswer = z.object({ agents: z.array(text), index });
 export const agentChangeAnswer = z.object({ id: text, index });
 const agent = named(
   'Agent',
@@ -131,6 +142,15 @@ const agent = named(
       successRate: z.number().optional(),
     }),
     reportedMs: ms.nullable(),
+    breaker: z
+      .object({ state: z.enum(['closed', 'open', 'half-open', 'ignored']), failures: z.int(), trialAt: z.iso.datetime().optional() })
+      .optional()
+      .describe('absent unless its last attempt failed; ignored while most agents have an open one'),
+    drainEndsAt: z.iso.datetime().optional(),
+    learned: z
+      .array(z.object({ type: text, factor: z.number(), attempts: z.number() }))
+      .optional()
+      .describe('cost of its attempts relative to the mean of their type; not in lists'),
     evidence: z
       .object({
         noticedBy: node.nullable(),
@@ -147,7 +167,12 @@ export const agentAnswer = agent;
 export const agentsAnswer = pageOf(agent);
 export const swarmsAnswer = pageOf(named('Swarm', z.object({ name: text, agents: z.int(), up: z.int() })));
 export const broadcastAnswer = z.object({ delivered: z.int(), reachable: z.int() });
-export const heartbeatAnswer = z.object({ ttlMs: ms, commands: z.array(z.looseObject({ type: text })) });
+export const heartbeatAnswer = z.object({
+  ttlMs: ms,
+  commands: z.array(z.looseObject({ type: text })),
+  seat: seat.optional(),
+  drain: z.object({ withinMs: ms.optional() }).optional(),
+});
 export const claimAnswer = listOf(
   named(
     'ClaimedTask',
@@ -160,11 +185,19 @@ export const claimAnswer = listOf(
       leaseMs: ms,
       deadlineMs: ms.optional(),
       mustBegin: z.boolean(),
+      queue: text.optional().describe('absent for the queue default'),
+      correlation: text.optional(),
+      traceparent: text.optional(),
+      after: z
+        .array(z.object({ id: text, state: z.enum(taskStates), result: z.unknown().optional() }))
+        .optional()
+        .describe('its predecessors; a result that would make all of them longer than 64 KiB is left out'),
     }),
   ),
 );
 
 const state = z.enum(taskStates);
+const closedGate = named('ClosedGate', z.object({ gate: text, detail: text, next: text.optional().describe('the command that opens it') }));
 const taskFields = {
   id: text,
   type: text,
@@ -176,6 +209,20 @@ const taskFields = {
   error: text.optional(),
   requires: z.array(text),
   swarm: text.optional(),
+  queue: text,
+  title: text.optional(),
+  labels: z.record(text, text).optional(),
+  after: z.array(text).optional(),
+  afterFailure: z.enum(['wait', 'cancel', 'run']).optional(),
+  approval: z.enum(['person', 'vote']).optional(),
+  approvalPayload: text.optional().describe('payload of the vote of the kind task-approve that approves it'),
+  key: text.optional(),
+  inOrder: z.boolean().optional(),
+  correlation: text.optional(),
+  traceparent: text.optional(),
+  usage: z.record(text, z.number()).optional().describe('of its newest attempt'),
+  waitsFor: z.array(closedGate).optional().describe('the closed gates of a waiting task; the gate agent is not in lists'),
+  blocks: z.array(text).optional().describe('the first 1000 tasks that wait for it; not in lists'),
   priority: z.int(),
   maxAttempts: z.int(),
   leaseMs: ms,
@@ -188,7 +235,14 @@ const taskFields = {
   notBeforeAt: z.iso.datetime().optional().describe('the next attempt waits until then, after a delay or a failure'),
   checkpoint: z.object({ seq: z.int(), digest: text, ref: text }).optional(),
   history: z.array(
-    z.object({ index, state, agent: text.optional(), reason: text.optional(), by: text.optional().describe('id of the token') }),
+    z.object({
+      index,
+      state,
+      agent: text.optional(),
+      reason: text.optional(),
+      by: text.optional().describe('id of the token'),
+      note: text.optional(),
+    }),
   ),
 };
 const task = named('Task', z.object(taskFields));

@@ -9,6 +9,7 @@ import { maxKeyLength, maxNameLength, maxProgress, maxTags } from '../state/boun
 import { Flaw } from '../state/field.ts';
 import type { Subject } from '../state/rights.ts';
 import { maxClaimWaitMs, maxSharedBeats } from '../wire/limits.ts';
+import { readUsage } from '../wire/questions.ts';
 import { FieldReader } from '../wire/reader.ts';
 import { eventsReply, failureReply, sizeOf, type StreamReply, type StreamRequest, type StreamSocket } from '../wire/stream.ts';
 import { anyone, type Caller, knowRegistration, lacksAssignment } from './callers.ts';
@@ -315,10 +316,10 @@ export class ClientConnection {
       }
       case 'tbeat': {
         const [task, fence] = [r.name(taskId), r.int()];
-        const progress = r.optional(() => r.number(-maxProgress, maxProgress));
+        const report = { progress: r.optional(() => r.number(-maxProgress, maxProgress)), usage: readUsage(r) };
         if (this.#caller.id !== undefined && lacksAssignment(node, fence)) await node.readPoint('linearizable');
         check(task && { held: [{ task, fence }], fence });
-        return task === undefined ? null : node.taskHeartbeat(task, fence, progress);
+        return task === undefined ? null : node.taskHeartbeat(task, fence, report);
       }
       case 'claim': {
         const agent = r.name(agentId);
@@ -332,7 +333,7 @@ export class ClientConnection {
         return claimFor(this.#caller, node, { agent, generation, max, waitMs, types }, signal, inTurn);
       }
       case 'sub': {
-        const [from, kinds, ts] = [r.int(), r.texts(8, 16), r.int()];
+        const [from, kinds, ts] = [r.int(), r.texts(16, 16), r.int()];
         check();
         return await this.#subscribe(id, { from, ts, kinds });
       }

@@ -40,6 +40,9 @@ interface Request<Params, Query, Body> {
 
 export type Submit = (command: Command, idempotencyKey?: string) => Promise<CommandResult>;
 
+/** How much of a response was handed to the system before its connection was lost. */
+export type Sent = 'all' | 'part' | 'nothing';
+
 export interface RouteAnswer {
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
@@ -48,8 +51,8 @@ export interface RouteAnswer {
   readonly contentType?: string;
   /** Some items failed for now: a repeated request is executed again. */
   readonly isPartial?: boolean;
-  /** Called when the response has ended: it was handed to the system as a whole, or the connection was lost before. */
-  readonly onEnded?: (wasSent: boolean) => void;
+  /** Called when the response has ended. */
+  readonly onEnded?: (sent: Sent) => void;
   /** The answer to a repeat with the same key, if it may differ. Undefined: the repeat is executed again. */
   readonly again?: () => Promise<RouteAnswer | undefined>;
 }

@@ -1,8 +1,10 @@
 import * as z from 'zod';
-import { namePattern, nodeId } from '../core/ids.ts';
+import { namePattern, nodeId, taskId } from '../core/ids.ts';
 import {
   dayMs,
   leaseMs,
+  maxAfter,
+  maxAmount,
   maxAttempts,
   maxBackoffFactor,
   maxBackoffMs,
@@ -13,6 +15,7 @@ import {
   maxKeyLength,
   maxLabelLength,
   maxNameLength,
+  maxNoteLength,
   maxProgress,
   maxSealedLength,
   maxShareLength,
@@ -20,12 +23,16 @@ import {
   maxTags,
   maxValueLength,
   maxWeight,
+  taskLabels,
+  traceparentPattern,
   ttlMs,
+  unitPattern,
 } from '../state/bounds.ts';
 import { areOfDifferentKeys, changeRule, isOneChange } from '../state/commands/transact-keys.ts';
 import { scopes } from '../state/tokens.ts';
+import { maxUnits } from '../tasks/limits.ts';
 import { taskStates } from '../tasks/task.ts';
-import { isReachableKey, isTag, protoRule, tagRule } from './text.ts';
+import { inOrderRule, isReachableKey, isTag, protoRule, tagRule } from './text.ts';
 import { maxBroadcastLength, maxGuardedPayloadLength, maxSubjectLength } from '../wire/limits.ts';
 
 /** Longest wait of a blocking read. */
@@ -64,6 +71,9 @@ const consistency = z.enum(['linearizable', 'leader', 'local']).default('lineari
 const limit = count(1000).pipe(z.number().min(1)).default(100).describe('1 to 1000; default 100');
 const cursor = z.string().max(2048).optional();
 
+/** For the schemas of other files. */
+export const schemaParts = { name, tag, tags, index, consistency, limit, cursor };
+
 export const readQuery = z.strictObject({ consistency });
 /** For a node's own view, which clients also need when there is no quorum. */
 const viewed = z.enum(['linearizable', 'leader', 'local']).default('local');
@@ -86,17 +96,26 @@ export const keyQuery = z.strictObject({ consistency, index: count(Number.MAX_SA
 export const keyDeleteQuery = z.strictObject({ ifVersion: count(Number.MAX_SAFE_INTEGER).optional() });
 export const keyListQuery = z.strictObject({ consistency, prefix: z.string().max(maxKeyLength).default(''), limit, cursor });
 
-const labels = z.preprocess(
-  (given, context) => {
-    if (typeof given !== 'object' || given === null) return given;
-    // `z.record` silently drops this name.
-    if (Object.hasOwn(given, '__proto__')) context.addIssue(protoRule);
-    // Count them first, because `z.record` checks and describes each of a hundred thousand labels.
-    if (Object.keys(given).length > maxTags) context.addIssue(`at most ${maxTags} labels`);
-    return given;
-  },
-  z.record(z.string().min(1).max(maxLabelLength), z.string().max(maxKeyLength)),
-);
+/** An object with at most so many names. */
+export const recordOf = <Value extends z.ZodType>(most: number, what: string, names: z.ZodString, value: Value) =>
+  z.preprocess(
+    (given, context) => {
+      if (typeof given !== 'object' || given === null) return given;
+      // `z.record` silently drops this name.
+      if (Object.hasOwn(given, '__proto__')) context.addIssue(protoRule);
+      // Count them first, because `z.record` checks and describes each of a hundred thousand labels.
+      if (Object.keys(given).length > most) context.addIssue(`at most ${most} ${what}`);
+      return given;
+    },
+    z.record(names, value),
+  );
+
+const labels = recordOf(maxTags, 'labels', z.string().min(1).max(maxLabelLength), z.string().max(maxKeyLength));
+export const taskLabelsBody = recordOf(taskLabels.most, 'labels', z.string().min(1).max(taskLabels.name), z.string().max(taskLabels.value));
+const usage = recordOf(maxUnits, 'units', z.string().regex(unitPattern), z.number().min(0).max(maxAmount))
+  .optional()
+  .describe('totals of this attempt so far, by unit');
+const withinMs = z.number().int().min(0).max(dayMs).optional().describe('after this time, the tasks that are still held go to others');
 
 export const idParams = z.strictObject({ id: name });
 export const agentBody = z.strictObject({
@@ -110,7 +129,8 @@ export const agentBody = z.strictObject({
   group: tag.optional(),
 });
 /** With a generation, only that registration is drained or removed. */
-export const drainBody = z.strictObject({ generation: index.optional() }).default({});
+export const drainBody = z.strictObject({ generation: index.optional(), withinMs }).default({});
+export const swarmDrainBody = z.strictObject({ withinMs }).default({});
 export const deregisterQuery = z.strictObject({ generation: count(Number.MAX_SAFE_INTEGER).optional() });
 export const heartbeatBody = z.strictObject({
   generation: index,
@@ -118,6 +138,7 @@ export const heartbeatBody = z.strictObject({
   load: z.number().min(0).max(1e9).optional(),
   latencyMs: z.number().min(0).max(1e9).optional(),
   successRate: z.number().min(0).max(1).optional(),
+  seq: index.optional().describe('number of the newest state of its group that the agent has'),
 });
 export const agentsQuery = z.strictObject({
   consistency,
@@ -134,17 +155,18 @@ export const claimBody = z.strictObject({
   max: z.number().int().min(1).max(256).default(1),
   waitMs: z.number().int().min(0).max(30_000).default(0),
   types: tags.min(1, 'must name a type; leave it out to get tasks of all types').optional(),
+  task: name.optional().describe('takes this very task, at once or not at all'),
 });
 
 export const swarmsQuery = z.strictObject({ consistency, limit, cursor });
 export const swarmParams = z.strictObject({ name: tag });
-export const broadcastBody = z.strictObject({
-  message: z
-    .unknown()
-    .refine((message) => message !== undefined, 'is missing')
-    .transform((message) => JSON.stringify(message))
-    .pipe(z.string().max(maxBroadcastLength, `must have at most ${maxBroadcastLength} characters of JSON`)),
-});
+const message = z
+  .unknown()
+  .refine((given) => given !== undefined, 'is missing')
+  .transform((given) => JSON.stringify(given))
+  .pipe(z.string().max(maxBroadcastLength, `must have at most ${maxBroadcastLength} characters of JSON`));
+export const broadcastBody = z.strictObject({ message });
+export const deltaBody = z.strictObject({ fence: index, seq: index, data: message });
 
 export const taskBody = z.strictObject({
   id: name.optional(),
@@ -155,9 +177,9 @@ export const taskBody = z.strictObject({
     .transform((payload) => payload ?? null),
   requires: tags.default([]),
   swarm: tag.optional(),
-  priority: z.number().int().min(0).max(9).default(0).describe('highest first'),
-  maxAttempts: z.number().int().min(1).max(maxAttempts).default(3),
-  leaseMs: z.number().int().min(leaseMs.min).max(leaseMs.max).default(10_000),
+  priority: z.number().int().min(0).max(9).optional().describe("highest first; by default the queue's, which is 0"),
+  maxAttempts: z.number().int().min(1).max(maxAttempts).optional().describe("by default the queue's, which is 3"),
+  leaseMs: z.number().int().min(leaseMs.min).max(leaseMs.max).optional().describe("by default the queue's, which is 10000"),
   deadlineMs: z.number().int().min(1).max(maxDelayMs).optional(),
   delayMs: z.number().int().min(0).max(maxDelayMs).default(0),
   backoff: z
@@ -166,30 +188,70 @@ export const taskBody = z.strictObject({
       factor: z.number().min(1).max(maxBackoffFactor),
       maxMs: z.number().int().min(0).max(maxBackoffMs),
     })
-    .default({ baseMs: 1000, factor: 2, maxMs: 60_000 }),
+    .optional()
+    .describe("by default the queue's, which is 1 s, doubled up to a minute"),
+  queue: name.optional().describe('by default that of the first rule that fits, or `default`'),
+  title: z.string().min(1).max(maxNoteLength).optional(),
+  labels: taskLabelsBody.optional(),
+  after: z
+    .array(name.transform(taskId))
+    .max(maxAfter)
+    .optional()
+    .describe('tasks that must succeed first: existing ones, or earlier items'),
+  afterFailure: z.enum(['wait', 'cancel', 'run']).optional().describe('what to do if one of them fails; by default wait'),
+  approval: z.enum(['person', 'vote']).optional(),
+  key: z.string().min(1).max(maxNameLength).optional().describe('of the tasks of a queue with one key, one runs at a time'),
+  inOrder: z.boolean().optional().describe('also waits for all older tasks with its key'),
+  correlation: z.string().min(1).max(maxNameLength).optional(),
+  traceparent: z.string().regex(traceparentPattern, 'must be in the form of W3C Trace Context').optional(),
 });
-export const tasksBody = z.union([z.array(taskBody).max(1000), taskBody]);
+export const hasKeyIfInOrder = ({ inOrder, key: given }: Pick<TaskRequest, 'inOrder' | 'key'>): boolean =>
+  inOrder !== true || given !== undefined;
+const checkedTask = taskBody.refine(hasKeyIfInOrder, { path: ['inOrder'], error: inOrderRule });
+export const tasksBody = z.union([z.array(checkedTask).max(1000), checkedTask]);
+export const submitQuery = z.strictObject({ wait: duration.optional().describe('how long to wait while the queue has no room') });
+export const gateBody = z.strictObject({
+  open: z.boolean().describe('false cancels the task'),
+  by: z.string().min(1).max(maxNameLength).optional().describe("the person's name, for the history"),
+  reason: z.string().min(1).max(maxNoteLength).optional(),
+});
 export const taskQuery = z.strictObject({ consistency, wait: duration.optional() });
 export const tasksQuery = z.strictObject({
   consistency,
   state: z.enum(taskStates).optional(),
   type: tag.optional(),
   agent: name.optional(),
+  queue: name.optional(),
+  correlation: z.string().min(1).max(maxNameLength).optional(),
   limit,
-  cursor: count(Number.MAX_SAFE_INTEGER).optional(),
+  cursor: z
+    .string()
+    .regex(/^\d{1,16}(\.\d{1,10})?$/, 'must be the cursor of a page')
+    .transform(Number)
+    .optional(),
 });
 /** Only dead tasks can be deleted. */
-export const purgeQuery = z.strictObject({ state: z.literal('dead'), type: tag.optional() });
+export const purgeQuery = z.strictObject({ state: z.literal('dead'), type: tag.optional(), queue: name.optional() });
 export const completeBody = z.strictObject({
   fence: index,
   result: z
     .unknown()
     .optional()
     .transform((result) => result ?? null),
+  usage,
 });
-export const failBody = z.strictObject({ fence: index, error: z.string().max(maxErrorLength), retryable: z.boolean().default(true) });
-export const fenceBody = z.strictObject({ fence: index });
-export const taskHeartbeatBody = z.strictObject({ fence: index, progress: z.number().min(-maxProgress).max(maxProgress).optional() });
+export const failBody = z.strictObject({
+  fence: index,
+  error: z.string().max(maxErrorLength),
+  retryable: z.boolean().default(true),
+  usage,
+});
+export const releaseBody = z.strictObject({ fence: index, usage });
+export const taskHeartbeatBody = z.strictObject({
+  fence: index,
+  progress: z.number().min(-maxProgress).max(maxProgress).optional(),
+  usage,
+});
 
 /** The certificate file of a vote, or only its field `certificate`. */
 const certificate = z
@@ -339,7 +401,7 @@ export const eventsQuery = z.strictObject({
   kinds: z
     .string()
     .transform((text) => text.split(',').filter((kind) => kind !== ''))
-    .pipe(z.array(z.enum(['task', 'agent', 'vote', 'partition', 'member', 'key', 'divergence', 'decision'])))
+    .pipe(z.array(z.enum(['task', 'agent', 'vote', 'partition', 'member', 'key', 'divergence', 'decision', 'queue', 'seat', 'breaker'])))
     .default([]),
 });
 

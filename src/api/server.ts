@@ -16,14 +16,17 @@ import { FirstAnswers } from './first-answers.ts';
 import { maxBodyBytes, OpenRequests, smallBodyBytes } from './open-requests.ts';
 import { openApi } from './openapi.ts';
 import { pathOf, problem, problemOf, type Problem } from './problem.ts';
-import { readHeaders, route, type RouteAnswer, type Route } from './route.ts';
+import { readHeaders, route, type RouteAnswer, type Route, type Sent } from './route.ts';
 import { agentRoutes } from './routes/agents.ts';
 import { auditRoutes } from './routes/audit.ts';
 import { decisionRoutes } from './routes/decisions.ts';
 import { eventRoutes } from './routes/events.ts';
+import { groupRoutes } from './routes/groups.ts';
 import { kvRoutes } from './routes/kv.ts';
 import { memberRoutes } from './routes/members.ts';
 import { nodeRoutes } from './routes/node.ts';
+import { queueRoutes } from './routes/queues.ts';
+import { scheduleRoutes } from './routes/schedules.ts';
 import { secretRoutes } from './routes/secrets.ts';
 import { taskRoutes } from './routes/tasks.ts';
 import { tokenRoutes } from './routes/tokens.ts';
@@ -78,6 +81,9 @@ function routesOf(
     ...kvRoutes(node),
     ...agentRoutes(node),
     ...taskRoutes(node),
+    ...queueRoutes(node),
+    ...groupRoutes(node),
+    ...scheduleRoutes(node),
     ...voteRoutes(node),
     ...decisionRoutes(node),
     ...secretRoutes(node),
@@ -299,13 +305,13 @@ async function serve(
   // The token may have been revoked while the request waited. An answer to a write says what has happened.
   const refused = each.isWait && answer.body !== undefined ? refusal() : undefined;
   if (refused !== undefined) {
-    onEnded?.(false);
+    onEnded?.('nothing');
     throw new QuorateError(refused);
   }
   if (onEnded !== undefined)
-    whenEnded(reply.raw, onEnded, (wasSent) => {
-      if (!wasSent) firstAnswers.forget(asked);
-      onEnded(wasSent);
+    whenEnded(reply.raw, onEnded, (sent) => {
+      if (sent !== 'all') firstAnswers.forget(asked);
+      onEnded(sent);
     });
   if (answer.body === undefined) return reply;
   return reply
@@ -339,22 +345,22 @@ function rightsOf({ needs }: Route, { id, refusalOf }: Caller, key: string | und
 const unended = new WeakMap<object, number>();
 
 /** Calls `done` unless another response with the same answer is still being sent, and may arrive. */
-function whenEnded(response: ServerResponse, answer: object, done: (wasSent: boolean) => void): void {
+function whenEnded(response: ServerResponse, answer: object, done: (sent: Sent) => void): void {
   unended.set(answer, (unended.get(answer) ?? 0) + 1);
-  const end = (isSent: boolean): void => {
+  const end = (sent: Sent): void => {
     // Once one was sent as a whole, the loss of another means nothing.
-    const others = isSent ? Infinity : (unended.get(answer) ?? 1) - 1;
+    const others = sent === 'all' ? Infinity : (unended.get(answer) ?? 1) - 1;
     unended.set(answer, others);
-    if (isSent || others === 0) done(isSent);
+    if (sent === 'all' || others === 0) done(sent);
   };
-  if (response.destroyed) return end(false);
+  if (response.destroyed) return end('nothing');
   const { socket } = response;
   let wasSent = false;
   response.once('finish', () => {
     // Node also reports a finish when the connection breaks and drops the rest. An error may have replaced the answer.
     wasSent = socket?.destroyed === false && response.statusCode < 400;
   });
-  response.once('close', () => end(wasSent));
+  response.once('close', () => end(wasSent ? 'all' : 'part'));
   return undefined;
 }
 
@@ -406,7 +412,9 @@ function answerStrays(app: FastifyInstance, node: NodeService, routes: readonly 
 const patternOf = (path: string): RegExp => new RegExp(`^${path.replaceAll(/:\w+/g, '[^/]+').replace('*', '.+')}$`);
 
 function sendProblem(reply: FastifyReply, found: Problem): FastifyReply {
-  if (found.status === 429) void reply.header('retry-after', '1');
+  const { retryAfterMs, queue } = found;
+  if (found.status === 429) void reply.header('retry-after', String(Math.max(1, Math.ceil(Number(retryAfterMs ?? 0) / 1000))));
+  if (found.status === 429 && queue !== undefined) void reply.header('quorate-queue-fill', '1');
   if (found.status === 401) void reply.header('www-authenticate', 'Bearer');
   return reply.code(found.status).header('cache-control', 'no-store').type('application/problem+json').send(found);
 }

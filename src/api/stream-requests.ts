@@ -1,12 +1,12 @@
 import { type Failure, failure, QuorateError } from '../core/errors.ts';
 import { type AgentId, agentId } from '../core/ids.ts';
 import type { HeardReport, NodeService, NodeStatus } from '../node/service.ts';
-import type { ClaimRequest } from '../replica/requests/claims.ts';
+import { type ClaimRequest, handedLength } from '../replica/requests/claims.ts';
 import type { Subject } from '../state/rights.ts';
 import type { SessionCommand } from '../state/commands.ts';
 import { Flaw } from '../state/field.ts';
 import { decodeSessionCommand } from '../wire/commands.ts';
-import { readReport } from '../wire/frames.ts';
+import { readReport } from '../wire/questions.ts';
 import { FieldReader } from '../wire/reader.ts';
 import { decodeRequests, sizeOf, type StreamRequest } from '../wire/stream.ts';
 import type { Caller } from './callers.ts';
@@ -90,7 +90,7 @@ export async function claimFor(
   inTurn: (make: () => LargeValue, bytes: number) => unknown,
 ): Promise<unknown> {
   const tasks = await node.claim(request, { signal });
-  const bytes = tasks.reduce((sum, { payload }) => sum + payload.length, 0);
+  const bytes = tasks.reduce((sum, task) => sum + handedLength(task), 0);
   try {
     return await inTurn(() => {
       const refused = caller.refusalOf('work');
@@ -134,8 +134,8 @@ const unnamed = agentId('unnamed');
 function reportIn(r: FieldReader): HeardReport {
   const value = r.any();
   const fields = new Map<string, unknown>(typeof value === 'object' && value !== null ? Object.entries(value) : []);
-  const reader = new FieldReader(['status', 'load', 'latencyMs', 'successRate'].map((name) => fields.get(name)));
-  const report = readReport(reader);
+  const reader = new FieldReader(['status', 'load', 'latencyMs', 'successRate', 'seq'].map((name) => fields.get(name)));
+  const report = { ...readReport(reader), seq: reader.optional(() => reader.int()) };
   if (!reader.ok) r.reject();
   return report;
 }

@@ -90,6 +90,8 @@ export const tagRule = `must be 1 to ${maxNameLength} characters, without commas
 /** Types, capabilities, swarms and groups: any text without commas, which separate them in queries. */
 export const isTag = (text: string): boolean => text.length <= maxNameLength && /^(?!\s)[^,\p{Cc}\p{Cs}]+(?<!\s)$/u.test(text);
 
+export const inOrderRule = 'inOrder needs a key';
+
 export const protoRule = 'a label cannot be named __proto__, because JavaScript programs would lose it';
 
 /** False for `.` and `..`: URL parsers remove these path segments, however they are escaped. */
@@ -114,6 +116,8 @@ export function streamRefusal(command: Command, caller: Caller): Failure | undef
   if (badChange !== undefined) return refuse(`the change of ${badChange.key} ${changeRule}`);
   // msgpackr decodes `__proto__` as `__proto_`.
   if (command.op === 'RegisterAgent' && Object.hasOwn(command.labels, '__proto_')) return refuse(protoRule);
+  if (command.op === 'ReleaseTask' && command.unsent !== undefined) return refuse('only a node can say that a task was not sent');
+  if (command.op === 'SubmitTask' && command.options?.inOrder === true && command.options.key === undefined) return refuse(inOrderRule);
   const json = command.op === 'SubmitTask' ? command.payload : command.op === 'CompleteTask' ? command.result : undefined;
   if (json === undefined) return undefined;
   try {
@@ -131,8 +135,8 @@ export function streamRefusal(command: Command, caller: Caller): Failure | undef
  */
 const isOfOneSwarm = (caller: Caller): boolean => caller.refusalOf('submit', () => ({ swarms: [undefined] })) !== undefined;
 
-const digestOf = ({ op: _op, task, digest: _digest, ...body }: CommandOf<'SubmitTask'>, payload: unknown): string =>
-  submissionOf(task, { ...body, payload }, (text) => hash('sha256', text)).digest;
+const digestOf = ({ op: _op, task, digest: _digest, options, ...body }: CommandOf<'SubmitTask'>, payload: unknown): string =>
+  submissionOf(task, { ...body, ...options, payload }, (text) => hash('sha256', text)).digest;
 
 function tagsOf(command: Command): readonly string[] {
   if (command.op === 'SubmitTask') return [command.type, ...command.requires, ...(command.swarm === undefined ? [] : [command.swarm])];

@@ -1,9 +1,22 @@
-import type { AgentView, EvidenceView } from '../node/service.ts';
-import type { Task } from '../tasks/task.ts';
+import { byText } from '../core/text-order.ts';
+import type { AgentView, EvidenceView, NodeService } from '../node/service.ts';
+import type { HandedTask } from '../replica/requests/claims.ts';
+import type { ClusterState } from '../state/state.ts';
+import { trialTsOf } from '../tasks/gates/agent.ts';
+import { approvalPayload } from '../tasks/gates/approval.ts';
+import { reasonsOf } from '../tasks/gates/explain.ts';
+import { type Amounts, isWaiting, type Task } from '../tasks/task.ts';
 import { shownJson } from './text.ts';
 
+type Viewer = Pick<NodeService, 'state' | 'logTs'>;
+
+export const dateOf = (ts: number | undefined): string | undefined => (ts === undefined ? undefined : new Date(ts).toISOString());
+
+const amountsView = (amounts: Amounts): Record<string, number> =>
+  Object.fromEntries([...amounts].map(([unit, amount]) => [unit, amount / 1e6]));
+
 /** A task in the form that the HTTP contract defines; absent fields are omitted. */
-export function taskView(task: Task, progress?: number): Record<string, unknown> {
+export function taskView(node: Viewer, task: Task): Record<string, unknown> {
   const {
     id,
     type,
@@ -22,7 +35,8 @@ export function taskView(task: Task, progress?: number): Record<string, unknown>
     checkpoint,
     history,
   } = task;
-  const waits = state === 'pending' || state === 'retry_wait';
+  const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, usage, asked } = task.extras ?? {};
+  const waits = isWaiting(state);
   return {
     id,
     type,
@@ -30,34 +44,67 @@ export function taskView(task: Task, progress?: number): Record<string, unknown>
     attempt,
     fence: fence === 0 ? undefined : fence,
     agent,
-    progress,
     result: task.result === undefined ? undefined : shownJson(task.result),
     error,
     requires,
     swarm,
+    queue: task.queue,
+    title,
+    labels,
+    after,
+    afterFailure,
+    approval,
+    approvalPayload: approval === 'vote' && asked !== undefined && waits ? approvalPayload(task) : undefined,
+    key,
+    inOrder,
+    correlation,
+    traceparent,
+    usage: usage && amountsView(usage.amounts),
+    waitsFor: waits ? reasonsOf(node.state(), task, node.logTs()) : undefined,
     priority,
     maxAttempts,
     leaseMs,
     backoff,
     payload: shownJson(task.payload),
     createdIndex,
-    createdAt: new Date(task.createdTs).toISOString(),
-    deadlineAt: task.deadlineTs === undefined ? undefined : new Date(task.deadlineTs).toISOString(),
-    notBeforeAt: waits && task.notBeforeTs > task.createdTs ? new Date(task.notBeforeTs).toISOString() : undefined,
+    createdAt: dateOf(task.createdTs),
+    deadlineAt: dateOf(task.deadlineTs),
+    notBeforeAt: waits && task.notBeforeTs > task.createdTs ? dateOf(task.notBeforeTs) : undefined,
     checkpoint,
     history,
   };
 }
 
-export function agentView({ agent, status, lastSeenMs, heardBy, report, reportedMs, evidence }: AgentView): Record<string, unknown> {
-  const { id, generation, capabilities, swarms, node, load, role, group, concurrency, weight, labels, ttlMs } = agent;
+/** A task as its agent gets it. */
+export const handedView = ({ payload, after, ...task }: HandedTask): Record<string, unknown> => ({
+  ...task,
+  payload: shownJson(payload),
+  after: after?.map(({ result, ...before }) => ({ ...before, result: result === undefined ? undefined : shownJson(result) })),
+});
+
+function breakerView(state: ClusterState, agent: AgentView['agent'], ts: number): Record<string, unknown> | undefined {
+  if (agent.breaker === undefined) return undefined;
+  const { failures, trialTs } = agent.breaker;
+  if (trialTs === undefined) return { state: 'closed', failures };
+  return {
+    state: trialTsOf(state, agent) === undefined ? 'ignored' : ts < trialTs ? 'open' : 'half-open',
+    failures,
+    trialAt: dateOf(trialTs),
+  };
+}
+
+export function agentView(
+  node: Viewer,
+  { agent, status, lastSeenMs, heardBy, report, reportedMs, evidence }: AgentView,
+): Record<string, unknown> {
+  const { id, generation, capabilities, swarms, load, role, group, concurrency, weight, labels, ttlMs } = agent;
   return {
     id,
     generation,
     capabilities,
     swarms,
     status,
-    node,
+    node: agent.node,
     load,
     lastSeenMs: lastSeenMs ?? null,
     heardBy: heardBy ?? null,
@@ -69,6 +116,8 @@ export function agentView({ agent, status, lastSeenMs, heardBy, report, reported
     ttlMs,
     reported: report,
     reportedMs: reportedMs ?? null,
+    breaker: breakerView(node.state(), agent, node.logTs()),
+    drainEndsAt: dateOf(agent.drainEndsTs),
     evidence: evidence && evidenceView(evidence),
   };
 }
@@ -86,6 +135,17 @@ function evidenceView({ noticedBy, measure, silenceMs, boundMs, patience, ageMs 
 
 /** Limit on the characters of the values in one page: serializing more would delay the node's heartbeats. */
 const maxPageText = 4 * 1024 * 1024;
+
+/** A page of a small table, in the order of its names. */
+export function pageByName<T>(
+  all: Iterable<T>,
+  nameOf: (item: T) => string,
+  { limit, cursor = '' }: { readonly limit: number; readonly cursor?: string | undefined },
+) {
+  const rest = [...all].filter((item) => nameOf(item) > cursor).toSorted((a, b) => byText(nameOf(a), nameOf(b)));
+  const last = rest.length > limit ? rest[limit - 1] : undefined;
+  return { items: rest.slice(0, limit), cursor: last === undefined ? undefined : nameOf(last) };
+}
 
 /** The first items of a page that fit into one response; at least one. */
 export function fitting<T>(items: readonly T[], lengthOf: (item: T) => number): readonly T[] {

@@ -2,32 +2,38 @@ import { hash } from 'node:crypto';
 import { failure, QuorateError } from '../core/errors.ts';
 import { type AgentId, agentId, type TaskId, taskId } from '../core/ids.ts';
 import { maxKeyLength, maxPayloadLength, maxValueLength } from '../state/bounds.ts';
-import type { Command } from '../state/commands.ts';
-import { submissionOf, taskDefaults } from '../state/submission.ts';
-import type { AgentRegistration, KeyChange, TaskSubmission } from './types.ts';
+import type { CommandOf } from '../state/commands.ts';
+import { Flaw } from '../state/field.ts';
+import { optionNames, submissionOf, type TaskBody } from '../state/submission.ts';
+import { queuedFields, usageField } from '../state/work-fields.ts';
+import type { AgentRegistration, KeyChange, TaskSubmission, Usage } from './types.ts';
 
 // Checks of what callers pass. Programs without types may pass anything, and every failure is a `QuorateError`.
 
 const sha256 = (text: string): string => hash('sha256', text);
 
-const taskFields = ['type', 'swarm', 'deadlineMs', ...Object.keys(taskDefaults), 'id', 'payload'];
+const taskFields = ['type', 'payload', 'id', 'requires', 'swarm', 'deadlineMs', 'delayMs', ...queuedFields, 'queue', ...optionNames];
 const writeFields = ['ifVersion', 'idempotencyKey', 'signal', 'timeoutMs'];
 const changeFields = ['key', 'value', 'delete', 'ifVersion'];
 const agentFields = ['id', 'capabilities', 'swarms', 'concurrency', 'ahead', 'weight', 'labels', 'ttlMs', 'role', 'group'];
 
 /** The command that submits a task. `made`: its id if it has none. */
-export function submission(task: TaskSubmission, made: string): Command {
+export function submission(task: TaskSubmission, made: string): CommandOf<'SubmitTask'> {
   const payload: unknown = JSON.parse(jsonOf('payload', task.payload, maxPayloadLength));
   checkFields('task', task, taskFields);
-  // One by one, because spreads would take longer than all the rest.
-  const { id, type, requires = taskDefaults.requires, priority = taskDefaults.priority } = task;
-  const { maxAttempts = taskDefaults.maxAttempts, leaseMs = taskDefaults.leaseMs } = task;
-  const { delayMs = taskDefaults.delayMs } = task;
   // A node may check the digest, so it covers only what is sent: no null, and no other fields of the backoff.
-  const { baseMs, factor, maxMs } = task.backoff ?? taskDefaults.backoff;
-  const [backoff, swarm, deadlineMs] = [{ baseMs, factor, maxMs }, task.swarm ?? undefined, task.deadlineMs ?? undefined];
-  const body = { backoff, deadlineMs, delayMs, leaseMs, maxAttempts, payload, priority, requires, swarm, type };
-  return submissionOf(taskNamed(id ?? made), body, sha256);
+  const body: { -readonly [Name in keyof TaskBody]: TaskBody[Name] } = { type: task.type, payload };
+  for (const [name, value] of Object.entries(task)) if (value !== null && name !== 'payload') Reflect.set(body, name, value);
+  if (body.backoff !== undefined) body.backoff = { baseMs: body.backoff.baseMs, factor: body.backoff.factor, maxMs: body.backoff.maxMs };
+  if (body.after !== undefined && !Array.isArray(body.after))
+    throw new QuorateError(failure('invalid_argument', 'after must be a list of ids'));
+  return submissionOf(taskNamed(task.id ?? made), body, sha256);
+}
+
+/** @throws QuorateError if the amounts or their units are not valid. */
+export function checkUsage(usage: Usage): void {
+  const read = usageField.read([JSON.stringify(usage)], 0);
+  if (read instanceof Flaw) throw new QuorateError(failure('invalid_argument', `usage: ${read.detail}`));
 }
 
 /** @throws QuorateError for an unknown field. */

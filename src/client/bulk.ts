@@ -26,10 +26,15 @@ export async function submitInBulk(
   const failures: QuorateError[] = [];
   const rest = [...tasks].entries();
   const isAborted = (): boolean => signal?.aborted === true;
+  /** Tasks with an id that are in flight. Their successors wait for them. */
+  const inFlight = new Map<string | undefined, Promise<unknown>>();
   let acceptedMs = 0;
 
   /** Retries while the cluster is overloaded, as long as it takes some of the tasks. */
-  const submitPatiently = async (task: TaskSubmission, at: number): Promise<SubmittedTask> => {
+  const submitPatiently = async (task: TaskSubmission, at: number): Promise<SubmittedTask | undefined> => {
+    if (Array.isArray(task.after)) await Promise.all(task.after.flatMap((id) => inFlight.get(id) ?? []));
+    while (isCrowded() && failures.length === 0 && !isAborted()) await pause(surroundings, crowdedMs);
+    if (failures.length > 0) return undefined;
     const startMs = surroundings.now();
     const idempotencyKey = key === undefined ? undefined : `${key}/${at}`;
     for (let pauseMs = 100; ; pauseMs = Math.min(2 * pauseMs, 2000)) {
@@ -46,11 +51,14 @@ export async function submitInBulk(
 
   const submitSome = async (): Promise<void> => {
     for (const [at, task] of rest) {
-      while (isCrowded() && failures.length === 0 && !isAborted()) await pause(surroundings, crowdedMs);
-      if (failures.length > 0) return;
+      const submitted = submitPatiently(task, at);
+      if (task?.id !== undefined) inFlight.set(task.id, submitted);
       try {
-        answers[at] = await submitPatiently(task, at);
+        const answer = await submitted;
+        if (answer === undefined) return;
+        answers[at] = answer;
         acceptedMs = surroundings.now();
+        inFlight.delete(task.id);
       } catch (error) {
         const why = error instanceof QuorateError ? error.failure : failure('invalid_argument', String(error));
         failures.push(new QuorateError({ ...why, data: { ...why.data, at } }, { cause: error }));
@@ -63,4 +71,24 @@ export async function submitInBulk(
   if (first === undefined) return answers;
   if (answers.length === 0 && failures.every((error) => error.isDefinite)) throw first;
   throw new QuorateError({ ...first.failure, data: { ...first.failure.data, isPartial: true } }, { cause: first.cause });
+}
+
+/** Writes again while the task's queue has no room, until the call's time is over. */
+export async function untilRoom<T>(
+  write: () => Promise<T>,
+  { surroundings, closed }: Pick<BulkParts, 'surroundings'> & { readonly closed: AbortSignal },
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+): Promise<T> {
+  const endMs = surroundings.now() + timeoutMs;
+  for (let pauseMs = 20; ; pauseMs = Math.min(2 * pauseMs, 1000)) {
+    try {
+      return await write();
+    } catch (error) {
+      if (!(error instanceof QuorateError) || error.code !== 'overloaded') throw error;
+      const restMs = Math.max(Number(error.failure.data?.['retryAfterMs'] ?? 0), pauseMs * (0.5 + surroundings.random()));
+      if (surroundings.now() + restMs >= endMs) throw error;
+      await pause(surroundings, restMs, signal, closed);
+    }
+  }
 }

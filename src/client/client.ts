@@ -1,11 +1,12 @@
 import { setMaxListeners } from 'node:events';
-import { failure, QuorateError } from '../core/errors.ts';
+import { QuorateError } from '../core/errors.ts';
 import type { TaskId } from '../core/ids.ts';
 import type { Command } from '../state/commands.ts';
-import type { CommandResult, ResultValue } from '../state/results.ts';
+import type { CommandResult } from '../state/results.ts';
 import { keyConflict } from '../state/submission.ts';
 import { isTerminal } from '../tasks/task.ts';
 import { maxErrorLength, maxResultLength, maxValueLength } from '../state/bounds.ts';
+import { isOfEarlierRelease, ofKind, orNone } from './answers.ts';
 import {
   agentNamed,
   checkAgent,
@@ -13,15 +14,16 @@ import {
   checkGeneration,
   checkKeyName,
   checkLength,
+  checkUsage,
   checkWrite,
   jsonOf,
   submission,
   taskNamed,
 } from './arguments.ts';
 import { Beats } from './beats.ts';
-import { submitInBulk } from './bulk.ts';
+import { submitInBulk, untilRoom } from './bulk.ts';
 import { eventsOf } from './events.ts';
-import { endpointsOf, Http, type RequestOptions } from './http.ts';
+import { endpointsOf, Http, type Method, type RequestOptions } from './http.ts';
 import type { SecretRequest } from './secrets.ts';
 import { mayPass } from './session.ts';
 import { ClientStream } from './stream.ts';
@@ -37,12 +39,15 @@ import type {
   ClientOptions,
   ClusterEvent,
   ClusterStatus,
+  DrainOptions,
   EventOptions,
   HeartbeatAnswer,
   KeyChange,
   KeyRecord,
   ReadOptions,
   RegisteredOptions,
+  ReportOptions,
+  SubmitTaskOptions,
   SubmittedTask,
   TaskAnswer,
   TaskHeartbeatAnswer,
@@ -50,7 +55,9 @@ import type {
   TaskRecord,
   TaskSubmission,
   WriteOptions,
+  Usage,
 } from './types.ts';
+import { groupCalls, type HttpCalls, queueCalls, routeCalls, scheduleCalls } from './work-calls.ts';
 
 /**
  * How long a blocking read waits at a node: shorter than the timeouts of proxies and NAT, so that a node that hangs is
@@ -62,6 +69,9 @@ const crowdedWaitMs = 1000;
 /** Timeout of such a read, if it is repeated until it succeeds: the client's own may be `Infinity`. */
 const answerMs = 10_000;
 const pageSize = 1000;
+
+type Accepted = CommandResult & { readonly ok: true };
+type GateOptions = CallOptions & { readonly by?: string | undefined; readonly reason?: string | undefined };
 
 /** Creates a client, which connects on the first call. Close it when done: its connection keeps the process alive. */
 export const createClient = (options: ClientOptions): QuorateClient => new QuorateClient(options);
@@ -152,8 +162,12 @@ export class QuorateClient {
 
   readonly tasks = {
     /** Submits a task. With an id of your own or an idempotency key, a repeat has no effect. */
-    submit: async (task: TaskSubmission, options: WriteOptions = {}): Promise<SubmittedTask> => {
-      const { index, value } = await this.#write(submission(task, this.surroundings.id()), options);
+    submit: async (task: TaskSubmission, options: SubmitTaskOptions = {}): Promise<SubmittedTask> => {
+      const command = submission(task, this.surroundings.id());
+      const write = () => this.#write(command, options, command.own && { ...command, own: undefined });
+      const { index, value } = await (options.whenFull === 'wait'
+        ? untilRoom(write, this, options.timeoutMs ?? this.#timeoutMs, options.signal)
+        : write());
       const { task: id, state, created } = ofKind(value, 'task');
       const conflict = keyConflict(task.id, id);
       if (conflict !== undefined) throw new QuorateError(conflict);
@@ -188,17 +202,24 @@ export class QuorateClient {
     retry: (id: string, options: WriteOptions = {}): Promise<TaskAnswer> =>
       this.#change(id, (task) => ({ op: 'RetryTask', task }), options),
 
+    /** Approves a task that waits for a person. `by` and `reason` go into its history. */
+    approve: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => this.#gate(id, 'approval', true, options),
+    /** Refuses the approval, which cancels the task. */
+    reject: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => this.#gate(id, 'approval', false, options),
+    /** Lets a task go on without the predecessors that it waits for. */
+    unblock: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => this.#gate(id, 'after', true, options),
+
     // For agents that hold a task. `Worker` does all of this.
 
-    complete: async (id: string, fence: number, result: unknown, options: WriteOptions = {}): Promise<TaskAnswer> => {
+    complete: async (id: string, fence: number, result: unknown, options: ReportOptions = {}): Promise<TaskAnswer> => {
       const text = jsonOf(`result of ${id}`, result, maxResultLength);
       return await this.#change(id, (task) => ({ op: 'CompleteTask', task, fence, result: text }), options);
     },
     /** `error` is truncated to 4096 characters. */
-    fail: (id: string, fence: number, error: string, retryable: boolean, options: WriteOptions = {}): Promise<TaskAnswer> =>
+    fail: (id: string, fence: number, error: string, retryable: boolean, options: ReportOptions = {}): Promise<TaskAnswer> =>
       this.#change(id, (task) => ({ op: 'FailTask', task, fence, error: error.slice(0, maxErrorLength), retryable }), options),
     /** Returns the task to the queue without counting the attempt; only the first few returns are free. */
-    release: (id: string, fence: number, options: WriteOptions = {}): Promise<TaskAnswer> =>
+    release: (id: string, fence: number, options: ReportOptions = {}): Promise<TaskAnswer> =>
       this.#change(id, (task) => ({ op: 'ReleaseTask', task, fence }), options),
     /**
      * Says that these tasks have arrived, so that they stay with the agent if its connection breaks. Renews their
@@ -209,9 +230,27 @@ export class QuorateClient {
       await this.#write({ op: 'ReceiveTasks', tasks: received }, options);
     },
     /** Renews the lease. */
-    heartbeat: (id: string, fence: number, progress?: number, options: CallOptions = {}): Promise<TaskHeartbeatAnswer> =>
-      this.#request('tbeat', [id, fence, progress ?? null], options),
+    heartbeat: async (
+      id: string,
+      fence: number,
+      progress?: number,
+      options: CallOptions & { readonly usage?: Usage | undefined } = {},
+    ): Promise<TaskHeartbeatAnswer> => {
+      const renew = (...usage: string[]) => this.#request<TaskHeartbeatAnswer>('tbeat', [id, fence, progress ?? null, ...usage], options);
+      if (options.usage === undefined) return renew();
+      checkUsage(options.usage);
+      return renew(JSON.stringify(options.usage)).catch((error: unknown) => (isOfEarlierRelease(error) ? renew() : Promise.reject(error)));
+    },
   };
+
+  readonly #calls: HttpCalls = {
+    send: (method, path, body, options) => this.#send(method, path, body, options),
+    list: (path, options) => this.#list(path, {}, options),
+  };
+  readonly queues = queueCalls(this.#calls);
+  readonly routes = routeCalls(this.#calls);
+  readonly groups = groupCalls(this.#calls);
+  readonly schedules = scheduleCalls(this.#calls);
 
   /** Values that no node can read (docs/byzantine.md). The first call loads the code that encrypts. */
   readonly secrets = {
@@ -289,7 +328,7 @@ export class QuorateClient {
      * Drains the agent: it gets no new tasks and may finish those it holds. With `generation`, fails with
      * `stale_generation` if the name was registered again since.
      */
-    drain: (id: string, options: RegisteredOptions = {}): Promise<{ index: number }> => this.#leave('DrainAgent', id, options),
+    drain: (id: string, options: DrainOptions = {}): Promise<{ index: number }> => this.#leave('DrainAgent', id, options),
     /** Removes the agent. Its tasks are requeued. `generation` as in `drain`. */
     deregister: (id: string, options: RegisteredOptions = {}): Promise<{ index: number }> => this.#leave('DeregisterAgent', id, options),
     get: (id: string, options: ReadOptions = {}): Promise<AgentRecord> => this.#get(`/v1/agents/${encodeURIComponent(id)}`, options),
@@ -337,36 +376,51 @@ export class QuorateClient {
     return Promise.resolve();
   }
 
-  #write(
-    command: Command,
-    { idempotencyKey, signal, timeoutMs = this.#timeoutMs }: WriteOptions,
-  ): Promise<CommandResult & { readonly ok: true }> {
+  /** `earlier` is sent in its place if the cluster doesn't know all fields of the command yet. */
+  #write(command: Command, options: WriteOptions, earlier?: Command): Promise<Accepted> {
+    const { idempotencyKey, signal, timeoutMs = this.#timeoutMs } = options;
     return new Promise((resolve, reject) => {
       this.#stream.write(command, idempotencyKey, { signal, timeoutMs }, (result) => {
-        if (result.ok) resolve(result);
-        else reject(new QuorateError(result.failure));
+        if (result.ok) return resolve(result);
+        const error = new QuorateError(result.failure);
+        // The log has rejected it for another reason.
+        const isKnown = 'index' in result && error.code === 'invalid_argument';
+        return earlier !== undefined && !isKnown && isOfEarlierRelease(error) ? resolve(this.#write(earlier, options)) : reject(error);
       });
     });
   }
 
-  async #change(id: string, command: (task: TaskId) => Command, options: WriteOptions): Promise<TaskAnswer> {
-    const { index, value } = await this.#write(command(taskNamed(id)), options);
+  async #change(id: string, commandOf: (task: TaskId) => Command, options: ReportOptions): Promise<TaskAnswer> {
+    const [command, { usage }] = [commandOf(taskNamed(id)), options];
+    const isReport = usage !== undefined && (command.op === 'CompleteTask' || command.op === 'FailTask' || command.op === 'ReleaseTask');
+    if (isReport) checkUsage(usage);
+    const { index, value } = await (isReport ? this.#write({ ...command, usage }, options, command) : this.#write(command, options));
     return { id, state: ofKind(value, 'task').state, index };
+  }
+
+  #gate(id: string, gate: 'approval' | 'after', open: boolean, { by, reason, ...options }: GateOptions): Promise<TaskAnswer> {
+    return this.#send('POST', `/v1/tasks/${encodeURIComponent(id)}/gates/${gate}`, { open, by, reason }, options);
   }
 
   async #leave(
     op: 'DrainAgent' | 'DeregisterAgent',
     id: string,
-    { generation, ...options }: RegisteredOptions,
+    { generation, withinMs, ...options }: DrainOptions,
   ): Promise<{ index: number }> {
     const agent = agentNamed(id);
     checkGeneration(generation);
-    const { index } = await this.#write({ op, agent, generation }, options).catch((error: unknown) => {
-      if (!(error instanceof QuorateError) || (error.code !== 'upgrade_unfinished' && error.code !== 'invalid_argument')) throw error;
-      // Before the upgrade, and in release 0.1.0, the cluster can't tell one registration from the next.
-      return this.#write({ op, agent }, options);
-    });
+    // In state version 1, the cluster can't tell one registration from the next.
+    const { index } = await (withinMs === undefined || op !== 'DrainAgent'
+      ? this.#write({ op, agent, generation }, options, { op, agent })
+      : this.#write({ op, agent, generation, withinMs }, options));
     return { index };
+  }
+
+  /** A request over HTTP. A PUT may be repeated, and so may a POST with its key. */
+  async #send<T>(method: Method, path: string, body: unknown, { signal, timeoutMs, consistency }: ReadOptions): Promise<T> {
+    const idempotencyKey = method === 'POST' ? this.surroundings.id() : undefined;
+    const init = { query: { consistency }, body, signal, timeoutMs, idempotencyKey, isRepeatable: method !== 'DELETE' };
+    return (await this.#http.request(method, path, init)) as T;
   }
 
   /** The cast is safe: the node builds the answer in the form that the HTTP contract defines. */
@@ -447,15 +501,4 @@ export class QuorateClient {
       await pause(this.surroundings, pauseMs * (0.5 + this.surroundings.random()), signal, this.closed);
     }
   }
-}
-
-function ofKind<K extends ResultValue['kind']>(value: ResultValue, kind: K): Extract<ResultValue, { kind: K }> {
-  const isKind = (each: ResultValue): each is Extract<ResultValue, { kind: K }> => each.kind === kind;
-  if (!isKind(value)) throw new QuorateError(failure('internal', `the cluster answered with ${value.kind} instead of ${kind}`));
-  return value;
-}
-
-function orNone(error: unknown): undefined {
-  if (error instanceof QuorateError && error.code === 'not_found') return undefined;
-  throw error;
 }

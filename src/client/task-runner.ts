@@ -2,48 +2,13 @@ import { inspect } from 'node:util';
 import { failure, type FailureCode, QuorateError } from '../core/errors.ts';
 import { TransientMap } from '../core/transient-map.ts';
 import { maxAhead, maxPayloadLength, maxProgress } from '../state/bounds.ts';
+import { defaultQueue } from '../tasks/task.ts';
+import { checkUsage } from './arguments.ts';
 import type { QuorateClient } from './client.ts';
+import { FatalTaskError, type TaskContext, type TaskHandler, type WorkerTask } from './handler.ts';
 import type { Surroundings } from './surroundings.ts';
 import { pause } from './timers.ts';
-import type { ClaimedTask } from './types.ts';
-
-export interface WorkerTask {
-  readonly id: string;
-  readonly type: string;
-  readonly payload: unknown;
-}
-
-export interface TaskContext {
-  /**
-   * Aborted when the lease is lost, the task is cancelled or the worker stops. The handler's result is ignored from
-   * then on. Never aborted after the handler has ended.
-   */
-  readonly signal: AbortSignal;
-  readonly attempt: number;
-  /**
-   * Increases with every assignment. Pass it to the systems that the task writes to, so that they can reject an earlier
-   * holder.
-   */
-  readonly fence: number;
-  /**
-   * Milliseconds to the task's deadline, from when its node gave it to this worker, a moment before the handler began.
-   * Undefined if it has none. The signal aborts after the deadline, with the agent's next heartbeat.
-   */
-  readonly deadlineMs: number | undefined;
-  /** Reports progress, 0 to 1. The cluster has it after a second or so. */
-  progress(fraction: number): void;
-}
-
-/**
- * The returned value becomes the task's result, as JSON. An error fails the attempt; the task is retried unless it is a
- * `FatalTaskError`.
- */
-export type TaskHandler = (task: WorkerTask, context: TaskContext) => Promise<unknown>;
-
-/** Thrown by a handler if a retry would not help. */
-export class FatalTaskError extends Error {
-  override readonly name = 'FatalTaskError';
-}
+import type { AgentReport, ClaimedTask, Usage } from './types.ts';
 
 export interface TaskRunnerParts {
   readonly client: QuorateClient;
@@ -75,6 +40,7 @@ interface Held {
   /** When to renew the lease next; Infinity while that is under way. */
   renewMs: number;
   progress: number | undefined;
+  usage: Usage | undefined;
   /** Why the handler's result no longer counts. */
   givenUp: 'lost' | 'cancelled' | 'released' | undefined;
   /** When to report that its handler ignores the signal. */
@@ -136,6 +102,8 @@ export class TaskRunner {
   readonly #busy = new Set<Held>();
   /** Moving average of the time for which a task occupies a handler. */
   #handlerMs = Infinity;
+  /** Moving average of the handlers' successes. */
+  #successRate = 1;
   /** Length of the largest payload in the last claim. */
   #payloadLength = maxPayloadLength;
   /** Length of the last result, and of all that the cluster has yet to take. */
@@ -156,6 +124,12 @@ export class TaskRunner {
 
   get busy(): number {
     return this.#busy.size;
+  }
+
+  /** The handlers' figures. Rounded, because a report that differs from the last one costs the cluster more. */
+  get measured(): Pick<AgentReport, 'latencyMs' | 'successRate'> {
+    if (this.#handlerMs === Infinity) return {};
+    return { latencyMs: Number(Math.max(1, this.#handlerMs).toPrecision(2)), successRate: Math.round(100 * this.#successRate) / 100 };
   }
 
   /** Number of tasks to claim: for the free handlers, and for those that will be free soon. */
@@ -231,6 +205,7 @@ export class TaskRunner {
       leaseEndsMs: nowMs + task.leaseMs,
       renewMs: Infinity,
       progress: undefined,
+      usage: undefined,
       givenUp: undefined,
       stuckMs: Infinity,
     };
@@ -287,6 +262,7 @@ export class TaskRunner {
     // Handlers may have blocked this process, or it slept, so that `#watch` came too late.
     if (this.#surroundings.now() >= held.leaseEndsMs) this.#giveUp(held, 'lost');
     const outcome = held.givenUp === undefined ? await this.#call(held) : nothing;
+    if (outcome !== nothing && held.givenUp === undefined) this.#successRate += (Number(outcome.ok) - this.#successRate) / 16;
     // Nothing is left to start.
     if (held.renewMs < Infinity) held.renewMs = held.leaseEndsMs - held.task.leaseMs / 2;
     if (this.#busy.delete(held)) this.#beginNext(this.#surroundings.now() - held.sinceMs);
@@ -334,7 +310,7 @@ export class TaskRunner {
           if (held.renewMs < Infinity) held.renewMs = Math.min(held.renewMs, this.#surroundings.now() + progressMs);
         },
       };
-      const result = await handler({ id: task.taskId, type: task.type, payload: JSON.parse(task.payload) }, context);
+      const result = await handler(workerTask(held), context);
       const length = lengthOf(result);
       this.#resultLength = length;
       this.#untakenText += length;
@@ -346,17 +322,17 @@ export class TaskRunner {
 
   async #report(held: Held, outcome: Outcome): Promise<void> {
     const { tasks } = this.#parts.client;
-    const { givenUp } = held;
+    const { givenUp, usage } = held;
     const { taskId, fence } = held.task;
     const tell = (call: () => Promise<unknown>) => this.#tell(call, held);
-    const fail = (error: string, isRetryable: boolean) => tell(() => tasks.fail(taskId, fence, error, isRetryable));
+    const fail = (error: string, isRetryable: boolean) => tell(() => tasks.fail(taskId, fence, error, isRetryable, { usage }));
     if (givenUp === 'lost' && outcome !== nothing) return undefined;
     // The cluster may still hold a lost task for this worker. If no handler has begun, the attempt must not count.
-    if (givenUp === 'lost' || givenUp === 'released') return await tell(() => tasks.release(taskId, fence));
+    if (givenUp === 'lost' || givenUp === 'released') return await tell(() => tasks.release(taskId, fence, { usage }));
     if (givenUp === 'cancelled') return await fail('cancelled', false);
     if (!outcome.ok) return await fail(outcome.error, outcome.isRetryable);
     try {
-      await tell(() => tasks.complete(taskId, fence, outcome.result));
+      await tell(() => tasks.complete(taskId, fence, outcome.result, { usage }));
     } catch (error) {
       // The result itself is invalid, so it would be rejected every time.
       if (error instanceof QuorateError && error.code !== 'too_large' && error.code !== 'invalid_argument') throw error;
@@ -413,6 +389,7 @@ export class TaskRunner {
     try {
       const { leaseMs, cancelRequested } = await this.#parts.client.tasks.heartbeat(task.taskId, task.fence, progress, {
         signal: abort.signal,
+        usage: held.usage,
         timeoutMs: Math.ceil(task.leaseMs / 3),
       });
       held.leaseEndsMs = sentMs + 0.9 * leaseMs;
@@ -439,6 +416,26 @@ export class TaskRunner {
     this.#waiting.delete(held);
     held.begin?.();
   }
+}
+
+function workerTask(held: Held): WorkerTask {
+  const { taskId: id, type, payload, queue = defaultQueue, correlation, traceparent, after } = held.task;
+  return {
+    id,
+    type,
+    payload: JSON.parse(payload),
+    queue,
+    correlation: correlation ?? undefined,
+    traceparent: traceparent ?? undefined,
+    after: (after ?? []).map(({ result, ...before }) => ({
+      ...before,
+      result: typeof result === 'string' ? JSON.parse(result) : undefined,
+    })),
+    usage(totals) {
+      checkUsage({ ...held.usage, ...totals });
+      held.usage = { ...held.usage, ...totals };
+    },
+  };
 }
 
 const nothing: Outcome = { ok: true, result: undefined, length: 0 };

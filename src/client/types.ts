@@ -1,3 +1,4 @@
+import type { optionNames } from '../state/submission.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import type { TaskState } from '../tasks/task.ts';
 
@@ -77,6 +78,24 @@ export interface TaskSubmission {
   readonly requires?: readonly string[] | undefined;
   /** Only agents of this swarm may get the task. */
   readonly swarm?: string | undefined;
+  /** When absent, that of the first rule that fits, or `default`. It may have other defaults than those named here. */
+  readonly queue?: string | undefined;
+  readonly title?: string | undefined;
+  /** Up to 16. Rules choose the queue by them. */
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** Up to 256 tasks that must succeed first. They exist already, or come earlier in the same call. */
+  readonly after?: readonly string[] | undefined;
+  /** Decides if one of them fails. When absent, the task waits until that one is retried. */
+  readonly afterFailure?: 'wait' | 'cancel' | 'run' | undefined;
+  /** The task waits until a person, or a vote of the members, has approved it. */
+  readonly approval?: 'person' | 'vote' | undefined;
+  /** Of the tasks of a queue with one key, one runs at a time. */
+  readonly key?: string | undefined;
+  /** The task also waits for all older ones with its key. */
+  readonly inOrder?: boolean | undefined;
+  /** Both stay with the task, and reach its events and its handler. */
+  readonly correlation?: string | undefined;
+  readonly traceparent?: string | undefined;
   /** 0 to 9, the highest first; 0 when absent. */
   readonly priority?: number | undefined;
   /** Failed or lost attempts after which the task is `dead`; 3 when absent. */
@@ -91,6 +110,30 @@ export interface TaskSubmission {
   readonly backoff?: { readonly baseMs: number; readonly factor: number; readonly maxMs: number } | undefined;
 }
 
+export interface SubmitTaskOptions extends WriteOptions {
+  /** While the task's queue has no room: fail with `overloaded` (the default), or try again until the timeout. */
+  readonly whenFull?: 'wait' | 'refuse' | undefined;
+}
+
+/** The totals of an attempt so far, by unit: `{ usd: 0.12, tokens: 4000 }`. At most 4 units. */
+export type Usage = Readonly<Record<string, number>>;
+
+export interface ReportOptions extends WriteOptions {
+  readonly usage?: Usage | undefined;
+}
+
+export interface DrainOptions extends RegisteredOptions {
+  /** After this time, the tasks that the agent still holds go to others, without an attempt. */
+  readonly withinMs?: number | undefined;
+}
+
+/** A gate that keeps a task from starting, and the command that opens it. */
+export interface WaitReason {
+  readonly gate: string;
+  readonly detail: string;
+  readonly next?: string;
+}
+
 export interface TaskAnswer {
   readonly id: string;
   readonly state: TaskState;
@@ -103,7 +146,12 @@ export interface SubmittedTask extends TaskAnswer {
   readonly created: boolean;
 }
 
-export interface TaskRecord {
+export interface TaskRecord extends Pick<TaskSubmission, (typeof optionNames)[number]> {
+  readonly queue: string;
+  /** The closed gates of a task that waits. */
+  readonly waitsFor?: readonly WaitReason[];
+  /** Usage of its newest attempt. */
+  readonly usage?: Usage;
   readonly id: string;
   readonly type: string;
   readonly state: TaskState;
@@ -128,13 +176,21 @@ export interface TaskRecord {
   readonly deadlineAt?: string;
   /** A waiting task's next attempt doesn't begin before this time, because of its delay or a failure. */
   readonly notBeforeAt?: string;
-  readonly history: readonly { readonly index: number; readonly state: TaskState; readonly agent?: string; readonly reason?: string }[];
+  readonly history: readonly {
+    readonly index: number;
+    readonly state: TaskState;
+    readonly agent?: string;
+    readonly reason?: string;
+    readonly note?: string;
+  }[];
 }
 
 export interface TaskQuery {
   readonly state?: TaskState | undefined;
   readonly type?: string | undefined;
   readonly agent?: string | undefined;
+  readonly queue?: string | undefined;
+  readonly correlation?: string | undefined;
 }
 
 export interface AgentRegistration {
@@ -157,8 +213,9 @@ export interface AgentRegistration {
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** Silence in milliseconds after which the agent is down: 1,000 to 300,000; 10,000 when absent. */
   readonly ttlMs?: number | undefined;
-  /** A backup gets tasks only while no primary of its group is up. */
+  /** An agent with a role gets tasks only while it holds its group's seat. A free seat goes to a primary first. */
   readonly role?: 'primary' | 'backup' | undefined;
+  /** One member of a group at a time holds its seat. */
   readonly group?: string | undefined;
 }
 
@@ -199,6 +256,8 @@ export interface AgentReport {
   readonly latencyMs?: number | undefined;
   /** 0 to 1. */
   readonly successRate?: number | undefined;
+  /** Number of the newest state of its group that the agent has. */
+  readonly seq?: number | undefined;
 }
 
 /** A node's request to an agent: stop a task, judge a vote, or take a message. More kinds may be added. */
@@ -212,11 +271,32 @@ export type AgentCommand =
       readonly payloadDigest: string;
       readonly options: readonly string[];
     }
-  | { readonly type: 'message'; readonly swarm: string; readonly message: unknown };
+  | { readonly type: 'message'; readonly swarm: string; readonly message: unknown }
+  | { readonly type: 'state'; readonly group: string; readonly fence: number; readonly seq: number; readonly data: unknown };
 
 export interface HeartbeatAnswer {
   readonly ttlMs: number;
   readonly commands: readonly AgentCommand[];
+  readonly seat?: SeatState;
+  /** Set while the agent is drained. After `withinMs` it must return what it still holds. */
+  readonly drain?: { readonly withinMs?: number | undefined };
+}
+
+/** Where the holder of a seat has saved the state of its group. */
+export interface GroupCheckpoint {
+  readonly seq: number;
+  readonly digest: string;
+  readonly ref: string;
+}
+
+/** The seat of an agent's group. */
+export interface SeatState {
+  readonly holder: string | null;
+  /** Rises with every change of the holder. Pass it to the systems that the holder writes to. */
+  readonly fence: number;
+  readonly isHolder: boolean;
+  /** A new holder whose state is older must load `ref` first. */
+  readonly checkpoint?: GroupCheckpoint;
 }
 
 export interface ClaimedTask {
@@ -235,6 +315,12 @@ export interface ClaimedTask {
    * happens. It is the last one, or an agent has returned the task, or was lost with it, without an attempt.
    */
   readonly mustBegin?: boolean | undefined;
+  /** Absent for the queue `default`. */
+  readonly queue?: string;
+  readonly correlation?: string | undefined;
+  readonly traceparent?: string | undefined;
+  /** Its predecessors, with their results as JSON text. One that would make all longer than 64 KiB is left out. */
+  readonly after?: readonly { readonly id: string; readonly state: TaskState; readonly result?: string | undefined }[] | undefined;
 }
 
 export interface TaskHeartbeatAnswer {

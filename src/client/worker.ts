@@ -3,8 +3,10 @@ import { maxAhead, maxTags } from '../state/bounds.ts';
 import { maxClaimWaitMs } from '../wire/limits.ts';
 import type { QuorateClient } from './client.ts';
 import type { Surroundings } from './surroundings.ts';
-import { failedWith, isTemporary, type TaskHandler, TaskRunner } from './task-runner.ts';
-import type { AgentCommand, AgentRegistration } from './types.ts';
+import type { TaskHandler } from './handler.ts';
+import { failedWith, isTemporary, TaskRunner } from './task-runner.ts';
+import type { AgentCommand, AgentRegistration, HeartbeatAnswer, SeatState } from './types.ts';
+import { type StateChange, WorkerSeat } from './worker-seat.ts';
 
 export interface WorkerOptions {
   readonly client: QuorateClient;
@@ -53,6 +55,10 @@ export class Worker {
   readonly #onHeard: () => void;
   readonly #handlers = new Map<string, TaskHandler>();
   readonly #runner: TaskRunner;
+  readonly #seat: WorkerSeat;
+  /** Set once the cluster drains this worker, which then claims nothing, even under a new registration. */
+  #isDrained = false;
+  #cancelDrain = (): void => {};
   readonly #stopping = new AbortController();
   readonly #ended = new AbortController();
   #isStarted = false;
@@ -80,6 +86,7 @@ export class Worker {
     // An error that it throws is the program's, but must not end the loop that reports one.
     this.#onError = (trouble) => void Promise.resolve().then(() => onError(trouble));
     this.#onHeard = onHeard;
+    this.#seat = new WorkerSeat(client.surroundings, this.#onError);
     this.#runner = new TaskRunner({
       client,
       concurrency: agent.concurrency ?? 1,
@@ -98,6 +105,35 @@ export class Worker {
     this.#withdraw();
     if (this.#generation > 0) void this.#claimLoop();
     return this;
+  }
+
+  /** Calls `listener` when the seat of the agent's group changes, and when this worker can't be sure of it any more. */
+  onSeat(listener: (seat: SeatState) => void): this {
+    this.#seat.listeners.add(listener);
+    return this;
+  }
+
+  /** Calls `listener` with the changes of the group's state that its holder sends. Some may be missing: see `seq`. */
+  onState(listener: (change: StateChange) => void): this {
+    this.#seat.stateListeners.add(listener);
+    return this;
+  }
+
+  /** The seat of the agent's group; undefined until the cluster has answered. */
+  get seat(): SeatState | undefined {
+    return this.#seat.current;
+  }
+
+  /**
+   * Number of the newest state of the group that this member has. It follows the changes that arrive without a gap. Set
+   * it after loading a checkpoint. The member with the newest state inherits the seat.
+   */
+  get seq(): number | undefined {
+    return this.#seat.seq;
+  }
+
+  set seq(seq: number | undefined) {
+    this.#seat.seq = seq;
   }
 
   get generation(): number {
@@ -131,6 +167,8 @@ export class Worker {
     this.#client.closed.addEventListener('abort', abandon);
     this.#ended.signal.addEventListener('abort', () => {
       for (const stop of stops) stop();
+      this.#cancelDrain();
+      this.#seat.lose();
       this.#client.closed.removeEventListener('abort', abandon);
     });
     void this.#claimLoop();
@@ -147,6 +185,8 @@ export class Worker {
     signal?.addEventListener('abort', wake);
     // Drain in the log first: a task assigned while the claim is being withdrawn would be lost on the way.
     const generation = this.#generation;
+    this.#seat.lose();
+    this.#isDrained = true;
     if (generation > 0)
       await this.#client.agents.drain(id, { generation, signal, timeoutMs: Math.min(drainMs, deadlineMs) }).catch(() => {});
     this.#stopping.abort();
@@ -192,6 +232,8 @@ export class Worker {
     this.#generation = generation;
     this.#heartbeatMs = heartbeatMs;
     this.#heardMs = this.#surroundings.now();
+    // The answer to a heartbeat says who holds the seat.
+    if (this.#agent.group !== undefined) await this.#beat();
   }
 
   async #claimLoop(): Promise<void> {
@@ -200,7 +242,7 @@ export class Worker {
     const { signal } = this.#stopping;
     for (let pauseMs = retryMs; !signal.aborted; ) {
       const { room } = this.#runner;
-      if (room <= 0) {
+      if (room <= 0 || this.#isDrained) {
         await this.#slotFree(maxClaimWaitMs);
         continue;
       }
@@ -239,6 +281,7 @@ export class Worker {
       return false;
     }
     this.#runner.giveUpAll('lost');
+    this.#seat.lose();
     const replaced = this.#replacedBy(error);
     if (replaced !== undefined) {
       this.#onError(replaced);
@@ -264,11 +307,12 @@ export class Worker {
 
   /**
    * A worker sends twice as many heartbeats as it must, so that one may be lost. Not if it only waits for a task: its
-   * claim is a sign of life too. A judge never rests, because it learns of votes only from the answers.
+   * claim is a sign of life too. A judge and the member of a group never rest, because they need the answers.
    */
   #beatIfDue(): void {
     const isJudge = this.#agent.capabilities.some((name) => name.startsWith('opinion:'));
-    const maySkip = this.#isResting && this.#isClaiming && !isJudge && this.#runner.size === 0 && this.#heartbeatMs >= minRestMs;
+    const mayRest = !isJudge && this.#agent.group === undefined;
+    const maySkip = this.#isResting && this.#isClaiming && mayRest && this.#runner.size === 0 && this.#heartbeatMs >= minRestMs;
     this.#isResting = false;
     if (!maySkip) void this.#beat(this.#hasSkipped);
     this.#hasSkipped = maySkip;
@@ -280,17 +324,17 @@ export class Worker {
     const { id, concurrency = 1 } = this.#agent;
     const { busy, size } = this.#runner;
     this.#runner.reportStuck();
-    const status = this.#stopping.signal.aborted ? 'draining' : busy < concurrency ? 'available' : 'busy';
-    const report = { status, load: busy / concurrency } as const;
-    const generation = this.#generation;
+    const status = this.#isDrained || this.#stopping.signal.aborted ? 'draining' : busy < concurrency ? 'available' : 'busy';
+    const report = { status, load: busy / concurrency, ...this.#runner.measured, seq: this.#seat.seq } as const;
+    const [generation, sentMs] = [this.#generation, this.#surroundings.now()];
     try {
-      const { commands } = await this.#client.agents.heartbeat(id, generation, report, { timeoutMs });
+      const answer = await this.#client.agents.heartbeat(id, generation, report, { timeoutMs });
       if (this.#heardMs === Infinity) this.#onHeard();
       this.#heardMs = this.#surroundings.now();
       this.#isResting = size === 0;
-      this.#runner.check(commands.flatMap((command) => (command.type === 'cancel' ? [command.taskId] : [])));
-      if (commands.length > 0) this.#onCommands(commands);
+      this.#obey(answer, generation === this.#generation ? sentMs : undefined);
     } catch (error) {
+      if (isForgotten(error) && generation === this.#generation) this.#seat.lose();
       // A frozen node accepts a connection, and its handshake would time out too late.
       if (isLate && failedWith(error, 'unavailable')) this.#client.reconnect(answerMs);
       const replaced = this.#handlers.size === 0 ? this.#replacedBy(error) : undefined;
@@ -300,6 +344,23 @@ export class Worker {
       // Others have its tasks, whose leases may be hours long. The next claim gets the same error and registers again.
       else if (generation === this.#generation) this.#runner.giveUpAll('lost');
     }
+  }
+
+  /** `sentMs` is undefined if the answer is for an earlier registration. */
+  #obey({ commands, seat, drain, ttlMs }: HeartbeatAnswer, sentMs: number | undefined): void {
+    this.#runner.check(commands.flatMap((command) => (command.type === 'cancel' ? [command.taskId] : [])));
+    for (const command of commands) if (command.type === 'state') this.#seat.take(command);
+    if (drain !== undefined) {
+      this.#isDrained = true;
+      this.#runner.giveBack();
+      this.#cancelDrain();
+      if (typeof drain.withinMs === 'number' && !this.#ended.signal.aborted)
+        this.#cancelDrain = this.#surroundings.after(drain.withinMs, () => this.#runner.giveUpAll('released'));
+    }
+    const isStale = this.#ended.signal.aborted || (this.#isDrained && seat?.isHolder === true);
+    if (isStale) this.#seat.lose();
+    else if (seat !== undefined && sentMs !== undefined) this.#seat.hear(seat, sentMs, ttlMs);
+    if (commands.length > 0) this.#onCommands(commands);
   }
 
   #onUnheard(error: unknown): void {

@@ -1,6 +1,7 @@
 import { type Answer, failure } from '../core/errors.ts';
 import type { AgentId, NodeId } from '../core/ids.ts';
-import { decodeBroadcast, type Delivery, encodeBroadcast } from '../wire/broadcast.ts';
+import type { ClusterState } from '../state/state.ts';
+import { decodeBroadcast, type Delivery, encodeBroadcast, groupAt } from '../wire/broadcast.ts';
 
 interface BroadcastPorts {
   readonly clusterTag: number;
@@ -130,7 +131,7 @@ export class Broadcasts {
     mailbox.length -= length;
     this.#totalLength -= length;
     if (messages.length === 0) this.#mailboxes.delete(agent);
-    else this.#call(agent);
+    else this.call(agent);
     return taken.map(({ swarm, text }) => ({ type: 'message', swarm, message: this.#valueOf(text) }));
   }
 
@@ -152,7 +153,7 @@ export class Broadcasts {
       cost += next?.cost ?? 0;
     }
     if (this.#keptBack.size > 0) this.#spend(0);
-    for (const agent of called) this.#call(agent);
+    for (const agent of called) this.call(agent);
   }
 
   #valueOf(text: string): unknown {
@@ -197,11 +198,12 @@ export class Broadcasts {
     mailbox.length += length;
     this.#totalLength += length;
     this.#mailboxes.set(agent, mailbox);
-    this.#call(agent);
+    this.call(agent);
     return true;
   }
 
-  #call(agent: AgentId): void {
+  /** Tells the agent's listeners that its next heartbeat has news. */
+  call(agent: AgentId): void {
     for (const listener of this.#listeners.get(agent) ?? []) listener();
   }
 
@@ -209,6 +211,13 @@ export class Broadcasts {
     this.#totalLength -= this.#mailboxes.get(agent)?.length ?? 0;
     this.#mailboxes.delete(agent);
   }
+}
+
+/** The members of a swarm, or those of a group that don't hold its seat. */
+export function recipientsAt({ registry, seats }: ClusterState, address: string): Iterable<AgentId> {
+  const group = groupAt(address);
+  if (group === undefined) return registry.inSwarm(address);
+  return [...registry.upIn(group)].map(({ id }) => id).filter((id) => id !== seats.get(group)?.holder);
 }
 
 /** Approximate memory of JSON once it is parsed. */

@@ -55,7 +55,7 @@ interface HeapStatus {
 function bytesOf({ keys, tasks, registry }: ClusterState): number {
   const ended = [tasks.ended, tasks.dead].reduce((sum, { text, otherText }) => sum + text + otherText, 0);
   const text = keys.text + tasks.liveText + tasks.liveOtherText + ended + registry.text.all;
-  return text + 150 * keys.size + 1000 * tasks.size + 500 * registry.size;
+  return text + 150 * (keys.size + tasks.graph.size) + 1000 * tasks.size + 500 * registry.size;
 }
 
 /** Size of the heap without new objects, which falls only when all garbage is collected, and its limit. */
@@ -88,7 +88,7 @@ export function heapWatch(state: () => ClusterState, measure = oldHeap, clock: P
 }
 
 /** Commands that add to the state and finish no work. */
-const growing: ReadonlySet<Command['op']> = new Set(['PutKey', 'PutSecret', 'SealSecret', 'SubmitTask']);
+const growing: ReadonlySet<Command['op']> = new Set(['PutKey', 'PutSecret', 'SealSecret', 'SubmitTask', 'SubmitTasks']);
 const grows = (command: Command): boolean =>
   growing.has(command.op) || (command.op === 'TransactKeys' && command.changes.some(({ value }) => value !== undefined));
 /** Commands that add to it, but are needed to finish work: they may use half of the space. All others need little. */

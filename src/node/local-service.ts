@@ -1,6 +1,6 @@
 import { defined } from '../core/assert.ts';
 import type { Clock, Timers } from '../core/clock.ts';
-import { QuorateError, failure, type Answer } from '../core/errors.ts';
+import { QuorateError, failure, type Answer, type Failure } from '../core/errors.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../core/ids.ts';
 import { nodeHashes } from '../crypto/node.ts';
 import type { ConfigurationChange } from '../raft/configuration-change.ts';
@@ -12,8 +12,10 @@ import type { ReadConsistency, ReadPoint } from '../replica/requests/reads.ts';
 import type { ClusterState } from '../state/state.ts';
 import { isTerminal, type Task } from '../tasks/task.ts';
 import { isPeerId } from '../transport/identity.ts';
-import type { Delivery } from '../wire/broadcast.ts';
-import type { Question, QuestionOf } from '../wire/frames.ts';
+import { faultTolerance } from '../byzantine/quorum.ts';
+import { isObject } from '../state/json-field.ts';
+import { addressOfGroup, type Delivery, groupAt } from '../wire/broadcast.ts';
+import type { Question, QuestionOf } from '../wire/questions.ts';
 import { agentPage, viewOfAgent } from './agent-views.ts';
 import type { Broadcasts } from './broadcasts.ts';
 import type { Trail } from '../replica/audit/trail.ts';
@@ -26,6 +28,8 @@ import type { Metrics } from './metrics.ts';
 import { readinessOf, type StatusParts, statusOf } from './node-status.ts';
 import type { NodePartition } from './partition/node-partition.ts';
 import type { Peers } from './peers.ts';
+import { RoomWaits } from './room-waits.ts';
+import { seatView } from './seat-views.ts';
 import type {
   AgentFilter,
   HeardReport,
@@ -40,8 +44,10 @@ import type {
   Page,
   RequestBounds,
   SnapshotDownload,
+  StateDelta,
   SubmitOptions,
   TaskBeatAnswer,
+  TaskReport,
   UpgradeStatus,
 } from './service.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -58,7 +64,7 @@ interface ServiceParts extends StatusParts {
   readonly peers: Pick<Peers, 'infoOf' | 'nameOf' | 'members' | 'answer' | 'isRemoved' | 'onRemoved'>;
   readonly partition: Pick<NodePartition, 'state' | 'status' | 'history'>;
   readonly metrics: Pick<Metrics, 'text' | 'onRequest'>;
-  readonly broadcasts: Pick<Broadcasts, 'broadcast' | 'take' | 'listen'>;
+  readonly broadcasts: Pick<Broadcasts, 'broadcast' | 'take' | 'listen' | 'call'>;
   readonly clock: Clock;
   readonly timers: Pick<Timers, 'after'>;
 }
@@ -71,6 +77,7 @@ export class LocalService implements NodeService {
   readonly #parts: ServiceParts;
   readonly #replica: Replica;
   readonly #waits: Waits;
+  readonly #roomWaits: RoomWaits;
   readonly #deletions: Deletions;
   readonly #listeners = new Set<(events: readonly ToldEvent[]) => void>();
 
@@ -81,9 +88,14 @@ export class LocalService implements NodeService {
     this.#deletions = new Deletions(parts.replica.appliedIndex);
     // Subscribes before `Waits`, whose requests look at the deletions.
     events.subscribe((batch) => {
-      for (const event of batch) this.#deletions.onEvent(event);
+      for (const event of batch) {
+        this.#deletions.onEvent(event);
+        if (event.kind === 'agent' && event.state === 'draining') parts.broadcasts.call(event.agent);
+        if (event.kind === 'seat') for (const agent of [event.former, event.holder]) if (agent !== undefined) parts.broadcasts.call(agent);
+      }
     });
     this.#waits = new Waits(events, parts.timers);
+    this.#roomWaits = new RoomWaits({ state: () => this.state(), clock: parts.clock, timers: parts.timers });
     events.subscribe((batch) => {
       // Converted once, however many listeners there are.
       const told = this.#listeners.size === 0 ? [] : toldOf(batch);
@@ -154,6 +166,14 @@ export class LocalService implements NodeService {
     return agent && viewOfAgent(this.#parts, agent, this.#parts.clock.monotonicMs());
   }
 
+  get learning(): NodeService['learning'] {
+    return this.#replica.leadership.memory.learning;
+  }
+
+  logTs(): number {
+    return Math.max(this.#replica.state.ts, this.#parts.clock.unixMs());
+  }
+
   progressOf(task: TaskId): number | undefined {
     return this.#replica.progress.of(task);
   }
@@ -179,16 +199,25 @@ export class LocalService implements NodeService {
 
   submit(command: Command, { idempotencyKey, by, timeoutMs, signal }: SubmitOptions = {}): Promise<CommandResult> {
     const { version } = this.#replica.state;
-    const refused = refusalOf(command, version) ?? this.#parts.disk.refusalOf(command);
+    const refused = refusalOf(command, version) ?? this.#refusalOf(command);
     if (refused !== undefined) return Promise.reject(new QuorateError(refused));
     const known = version < 2 ? undefined : by;
     return settle((done) => this.#replica.requests.submit(command, idempotencyKey, timeoutMs, done, known), signal, true);
   }
 
   submitEncoded(command: SessionCommand, bytes: Uint8Array, done: (answer: Answer<CommandResult>) => void): void {
-    const refused = notYetKnown(command.command, this.#replica.state.version) ?? this.#parts.disk.refusalOf(command.command);
+    const refused = notYetKnown(command.command, this.#replica.state.version) ?? this.#refusalOf(command.command);
     if (refused === undefined) this.#replica.requests.submitEncoded(command, bytes, done);
     else done({ ok: false, failure: refused });
+  }
+
+  /** Why this node rejects a command that the log would take. */
+  #refusalOf(command: Command): Failure | undefined {
+    const tasks =
+      command.op === 'SubmitTask' ? [command] : command.op === 'SubmitTasks' || command.op === 'PutSchedule' ? command.tasks : [];
+    if (tasks.some(({ options }) => options?.approval === 'vote') && faultTolerance(this.#replica.raft.configuration.voters.length) === 0)
+      return failure('byzantine_unavailable', 'an approval by vote needs at least 4 voters; use the approval person');
+    return this.#parts.disk.refusalOf(command);
   }
 
   readPoint(consistency: ReadConsistency, options: RequestBounds = {}): Promise<ReadPoint> {
@@ -203,14 +232,33 @@ export class LocalService implements NodeService {
     this.#replica.liveness.onConnectionLost(agent, generation, this.#parts.clock.monotonicMs());
   }
 
-  async heartbeat(agent: AgentId, generation: number, report: HeardReport, options: BeatOptions = {}): Promise<BeatAnswer> {
-    const reply = await this.#ask({ kind: 'beat', agent, generation, report }, options, false);
+  async heartbeat(agent: AgentId, generation: number, { seq, ...report }: HeardReport, options: BeatOptions = {}): Promise<BeatAnswer> {
+    const reply = await this.#ask(
+      { kind: 'beat', agent, generation, report, seq: this.state().version < 3 ? undefined : seq },
+      options,
+      false,
+    );
     const cancelled = reply.cancelled.map((taskId) => ({ type: 'cancel', taskId }));
     // Messages wait under the name, which an agent of other swarms may have had before, or may have by now.
     const known = this.#replica.state.registry.get(agent);
     const waiting = known?.generation === generation ? this.#parts.broadcasts.take(agent, options.hasRoom) : [];
-    const messages = waiting.filter(({ swarm }) => known?.swarms.includes(swarm));
-    return { ttlMs: reply.ttlMs, commands: [...cancelled, ...this.#questionsFor(agent), ...messages] };
+    const messages = waiting.flatMap((each): readonly object[] => {
+      const group = groupAt(each.swarm);
+      if (group === undefined) return known?.swarms.includes(each.swarm) === true ? [each] : [];
+      return group === known?.group && isObject(each.message) ? [{ ...each.message, type: 'state', group }] : [];
+    });
+    const { checkpoint } = this.state().seats.get(known?.group ?? '') ?? {};
+    const isDraining = reply.drainMs !== undefined || (known?.generation === generation && known.state === 'draining');
+    return {
+      ttlMs: reply.ttlMs,
+      commands: [...cancelled, ...this.#questionsFor(agent), ...messages],
+      ...(reply.seat && { seat: seatView(agent, { ...reply.seat, checkpoint }) }),
+      ...(isDraining ? { drain: { withinMs: reply.drainMs } } : {}),
+    };
+  }
+
+  sendState(group: string, { fence, seq, data }: StateDelta, options?: RequestBounds): Promise<Delivery> {
+    return this.broadcast(addressOfGroup(group), `{"fence":${fence},"seq":${seq},"data":${data}}`, options);
   }
 
   onMessage(agent: AgentId, listener: () => void): () => void {
@@ -232,8 +280,9 @@ export class LocalService implements NodeService {
     return isAttached ? (this.votes?.questionsFor(agent.capabilities) ?? []) : [];
   }
 
-  async taskHeartbeat(task: TaskId, fence: number, progress: number | undefined, options: RequestBounds = {}): Promise<TaskBeatAnswer> {
-    const { leaseMs, cancelRequested } = await this.#ask({ kind: 'taskBeat', task, fence, progress }, options, false);
+  async taskHeartbeat(task: TaskId, fence: number, report: TaskReport, options: RequestBounds = {}): Promise<TaskBeatAnswer> {
+    const [{ progress }, usage] = [report, this.state().version < 3 ? undefined : report.usage];
+    const { leaseMs, cancelRequested } = await this.#ask({ kind: 'taskBeat', task, fence, progress, usage }, options, false);
     return { leaseMs, cancelRequested };
   }
 
@@ -302,8 +351,8 @@ export class LocalService implements NodeService {
     this.#replica.requests.takeBack(agent, fences, wasSent);
   }
 
-  release(tasks: readonly HandedTask[]): void {
-    this.#replica.requests.release(tasks);
+  release(tasks: readonly HandedTask[], wasSent: boolean): void {
+    this.#replica.requests.release(tasks, wasSent);
   }
 
   async snapshot(options: RequestBounds = {}): Promise<SnapshotDownload> {
@@ -373,6 +422,10 @@ export class LocalService implements NodeService {
     const hasEnded = (): boolean => isTerminal(find()?.state ?? 'succeeded');
     await this.#waits.until(`task ${task}`, hasEnded, waitMs, signal);
     return find();
+  }
+
+  waitForRoom(queue: string, count: number, waitMs: number, signal?: Interruption): Promise<void> {
+    return this.#roomWaits.until(queue, count, waitMs, signal);
   }
 
   async waitForKey(key: string, than: LogIndex, waitMs: number, signal?: Interruption): Promise<void> {

@@ -18,7 +18,7 @@ import { priceOfUrgent } from '../wire/frame-price.ts';
 import { isGossipFrame } from '../wire/gossip.ts';
 import { maxEntryBytes, snapshotChunkBytes } from '../wire/limits.ts';
 import { isPartitionFrame } from '../wire/partition.ts';
-import { Broadcasts } from './broadcasts.ts';
+import { Broadcasts, recipientsAt } from './broadcasts.ts';
 import type { GossipSettings } from './gossip/driver.ts';
 import { DiskSpace, heapWatch } from './disk-space.ts';
 import { NodeGossip } from './gossip/node-gossip.ts';
@@ -453,7 +453,7 @@ export class Node {
         const others = this.peers.members().flatMap(({ nodeId }) => (nodeId === id ? [] : nodeId));
         return others.filter((node) => links.isReachable(node, performance.now()));
       },
-      agentsOf: (swarm) => replica.state.registry.inSwarm(swarm),
+      agentsOf: (address) => recipientsAt(replica.state, address),
       isHere: (agent) => {
         const known = replica.state.registry.get(agent);
         if (known === undefined || known.state === 'down') return false;

@@ -20,7 +20,10 @@ import type { AuditResult } from '../replica/audit/state-audit.ts';
 import type { Command, CommandOf, SessionCommand } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import type { ClusterState } from '../state/state.ts';
+import type { SeatCheckpoint } from '../registry/seats.ts';
+import type { Learning } from '../tasks/strategies/learning.ts';
 import type { Task } from '../tasks/task.ts';
+import type { UsageReport } from '../tasks/usage.ts';
 import type { Delivery } from '../wire/broadcast.ts';
 import type { OpenedVote, VoteRequest } from '../voting/vote-views.ts';
 import type { SignedRoster } from './signed-roster.ts';
@@ -63,6 +66,22 @@ export interface HeardReport {
   readonly load?: number | undefined;
   readonly latencyMs?: number | undefined;
   readonly successRate?: number | undefined;
+  /** Number of the newest state of its group that it has. */
+  readonly seq?: number | undefined;
+}
+
+/** The seat of an agent's group. */
+export interface SeatView {
+  readonly holder: AgentId | null;
+  readonly fence: number;
+  readonly isHolder: boolean;
+  readonly checkpoint?: Omit<SeatCheckpoint, 'ts'>;
+}
+
+/** An agent's report with the renewal of a lease. */
+export interface TaskReport {
+  readonly progress?: number | undefined;
+  readonly usage?: UsageReport | undefined;
 }
 
 /** An agent's registration combined with its latest report. */
@@ -111,6 +130,16 @@ export interface BeatOptions extends RequestBounds {
 export interface BeatAnswer {
   readonly ttlMs: number;
   readonly commands: readonly unknown[];
+  readonly seat?: SeatView;
+  /** Set while the agent is drained. After `withinMs` it must return what it still holds. */
+  readonly drain?: { readonly withinMs: number | undefined };
+}
+
+export interface StateDelta {
+  readonly fence: number;
+  readonly seq: number;
+  /** JSON text. */
+  readonly data: string;
 }
 
 export interface TaskBeatAnswer {
@@ -231,12 +260,18 @@ export interface NodeService {
   heartbeat(agent: AgentId, generation: number, report: HeardReport, options?: BeatOptions): Promise<BeatAnswer>;
   /** Sends a message, as JSON, to all agents of a swarm. Best effort: it is not kept on disk. */
   broadcast(swarm: string, message: string, options?: RequestBounds): Promise<Delivery>;
+  /** The same for a change of a group's state, from the holder of its seat to the other members. */
+  sendState(group: string, delta: StateDelta, options?: RequestBounds): Promise<Delivery>;
   /**
-   * Calls `listener` for each new message that waits for the agent's next heartbeat, until the returned function is
-   * called.
+   * Calls `listener` when the agent's next heartbeat has news for it: a message, its seat or its drain. Until the
+   * returned function is called.
    */
   onMessage(agent: AgentId, listener: () => void): () => void;
-  taskHeartbeat(task: TaskId, fence: number, progress: number | undefined, options?: RequestBounds): Promise<TaskBeatAnswer>;
+  taskHeartbeat(task: TaskId, fence: number, report: TaskReport, options?: RequestBounds): Promise<TaskBeatAnswer>;
+  /** The costs of the agents' attempts, as this node has learned them from the log. */
+  readonly learning: Pick<Learning, 'typesOf'>;
+  /** The log's present time, as well as this node knows it. */
+  logTs(): number;
   /** The progress that the task's agent last reported; undefined if none, or if it no longer has the task. */
   progressOf(task: TaskId): number | undefined;
   /**
@@ -284,10 +319,12 @@ export interface NodeService {
    */
   takeBack(agent: AgentId, fences?: readonly number[], wasSent?: boolean): void;
   /** Returns tasks whose answer was not sent, although the log may say that they have arrived. Never fails. */
-  release(tasks: readonly HandedTask[]): void;
+  release(tasks: readonly HandedTask[], wasSent: boolean): void;
 
   /** Resolves with the task when it is terminal, or in its current state after `waitMs`; undefined if unknown. */
   waitForTask(task: TaskId, waitMs: number, signal?: Interruption): Promise<Task | undefined>;
+  /** Resolves when the queue may have room for so many tasks, or after `waitMs`. */
+  waitForRoom(queue: string, count: number, waitMs: number, signal?: Interruption): Promise<void>;
   /**
    * Resolves when the key's version is greater than `version`, when the key is missing and may have been deleted after
    * `version` (unless that is 0), or after `waitMs`.

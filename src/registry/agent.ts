@@ -26,6 +26,15 @@ export interface Registration {
   readonly ahead?: number | undefined;
 }
 
+/** The attempts that have failed at an agent in a row. */
+export interface Breaker {
+  readonly failures: number;
+  readonly lastTask: string;
+  readonly lastIndex: LogIndex;
+  /** Set once the breaker is open: from then on the agent gets one task, as a trial. */
+  readonly trialTs: number | undefined;
+}
+
 export interface Agent extends Omit<Registration, 'agent'> {
   readonly id: AgentId;
   /** Rises with every registration. Requests with an older one are rejected. */
@@ -36,6 +45,10 @@ export interface Agent extends Omit<Registration, 'agent'> {
   readonly registeredIndex: LogIndex;
   /** Id of the token that registered it. */
   readonly by?: string | undefined;
+  /** It outlasts a new registration, because a worker that crashes in a loop registers each time. */
+  readonly breaker?: Breaker | undefined;
+  /** While it drains: when it must return what it still holds. */
+  readonly drainEndsTs?: number | undefined;
 }
 
 /**

@@ -1,6 +1,6 @@
 import { assert, defined } from '../core/assert.ts';
 import type { AgentId, LogIndex } from '../core/ids.ts';
-import { type Agent, type AgentState, type Registration, registrationLength } from './agent.ts';
+import { type Agent, type AgentState, type Breaker, type Registration, registrationLength } from './agent.ts';
 import { CapabilityIndex, type RegistryQuery } from './capability-index.ts';
 import { Former, type Frozen } from './former.ts';
 import { SortedList } from './sorted-list.ts';
@@ -12,7 +12,7 @@ const byId = (a: AgentId, b: AgentId): number => (a < b ? -1 : a > b ? 1 : 0);
 /**
  * The agents that the log knows, by id, capability and swarm. It holds only facts from the log, not the agents' current
  * activity. All results are ordered by id, so they are the same on every node. Only `apply` may call `register`,
- * `setState`, `changeLoad`, `remove` and `restore`. `apply` limits the number of agents.
+ * `setState`, `setBreaker`, `changeLoad`, `remove` and `restore`. `apply` limits the number of agents.
  */
 export class Registry {
   readonly #agents = new Map<AgentId, AgentRecord>();
@@ -26,6 +26,10 @@ export class Registry {
   readonly #down = new SortedList<Agent>((a, b) => a.registeredIndex - b.registeredIndex || byId(a.id, b.id));
   /** Number of primaries that are up, by group. */
   readonly #primaries = new Map<string, number>();
+  /** The agents that are up, by group. */
+  readonly #groups = new Map<string, Set<Agent>>();
+  /** Number of agents that are up and have an open breaker. */
+  #broken = 0;
   #text = 0;
   #downText = 0;
 
@@ -87,6 +91,26 @@ export class Registry {
     return this.#primaries.has(group);
   }
 
+  /** The members of a group that are up, in any order. */
+  upIn(group: string): Iterable<Agent> {
+    return this.#groups.get(group) ?? [];
+  }
+
+  /** The groups that have a member that is up, in any order. */
+  groups(): Iterable<string> {
+    return this.#groups.keys();
+  }
+
+  /** Number of agents that are up and have an open breaker. */
+  get broken(): number {
+    return this.#broken;
+  }
+
+  /** If so, breakers are ignored: it is the tasks that fail, and not the agents. */
+  get areMostBroken(): boolean {
+    return 2 * this.#broken > this.#up.size;
+  }
+
   /** The names of swarms after `name`, in order. */
   swarmsAfter(name: string): Iterable<string> {
     return this.#index.swarmsAfter(name);
@@ -112,6 +136,7 @@ export class Registry {
    */
   register(registration: Registration, index: LogIndex, by?: string): Agent {
     const { agent: id, labels, ...rest } = registration;
+    const breaker = this.#agents.get(id)?.breaker;
     if (this.#agents.has(id)) this.remove(id);
     // Sorted, because the order of an object's fields must not depend on the node that accepted the request, nor on a
     // restored snapshot.
@@ -133,18 +158,29 @@ export class Registry {
       load: 0,
       registeredIndex: index,
       by,
+      breaker,
+      drainEndsTs: undefined,
     };
     this.restore(agent);
     return agent;
   }
 
-  setState(id: AgentId, state: AgentState): Agent {
+  setState(id: AgentId, state: AgentState, drainEndsTs?: number): Agent {
     const agent = this.#record(id);
     this.#keep(agent);
     this.#unlink(agent);
     agent.state = state;
+    agent.drainEndsTs = drainEndsTs;
     this.#link(agent);
     return agent;
+  }
+
+  setBreaker(id: AgentId, breaker: Breaker | undefined): void {
+    const agent = this.#record(id);
+    this.#keep(agent);
+    this.#countBroken(agent, -1);
+    agent.breaker = breaker;
+    this.#countBroken(agent, 1);
   }
 
   changeLoad(id: AgentId, by: 1 | -1): void {
@@ -194,6 +230,8 @@ export class Registry {
     this.#up.add(agent.id);
     this.#upIndex.add(agent);
     this.#countPrimary(agent, 1);
+    this.#countBroken(agent, 1);
+    if (agent.group !== undefined) this.#groups.set(agent.group, (this.#groups.get(agent.group) ?? new Set<Agent>()).add(agent));
   }
 
   #unlink(agent: Agent): void {
@@ -205,6 +243,13 @@ export class Registry {
     this.#up.delete(agent.id);
     this.#upIndex.remove(agent);
     this.#countPrimary(agent, -1);
+    this.#countBroken(agent, -1);
+    const members = this.#groups.get(agent.group ?? '');
+    if (members?.delete(agent) === true && members.size === 0) this.#groups.delete(agent.group ?? '');
+  }
+
+  #countBroken({ state, breaker }: Agent, by: 1 | -1): void {
+    if (state === 'up' && breaker?.trialTs !== undefined) this.#broken += by;
   }
 
   #countPrimary(agent: Agent, by: 1 | -1): void {

@@ -2,7 +2,7 @@ import type { AgentId, NodeId } from '../core/ids.ts';
 import { LocalHealth } from '../detector/local-health.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { StateEvent } from '../tasks/events.ts';
-import type { Report } from '../wire/frames.ts';
+import type { Report } from '../wire/questions.ts';
 
 export type EffectiveStatus = 'available' | 'busy' | 'draining' | 'suspect' | 'down';
 

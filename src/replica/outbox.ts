@@ -1,7 +1,8 @@
 import { directMembers } from '../core/direct-members.ts';
 import type { NodeId } from '../core/ids.ts';
 import type { RaftMessage } from '../raft/messages.ts';
-import { type Election, encodeFrame, type Frame, type Reply } from '../wire/frames.ts';
+import { type Election, encodeFrame, type Frame } from '../wire/frames.ts';
+import type { Reply } from '../wire/questions.ts';
 import type { ReplicaPorts } from './replica-options.ts';
 
 interface OutboxPorts extends Pick<ReplicaPorts, 'clock' | 'send' | 'flush' | 'linkVersion' | 'diskShortage'> {

@@ -2,7 +2,8 @@ import type { AgentId, NodeId, TaskId } from '../core/ids.ts';
 import { prices } from '../intake/budgets.ts';
 import { members } from '../raft/configuration.ts';
 import type { ClusterState } from '../state/state.ts';
-import type { Frame, QuestionOf, Reply, Report } from '../wire/frames.ts';
+import type { Frame } from '../wire/frames.ts';
+import type { QuestionOf, Reply, Report } from '../wire/questions.ts';
 import type { Context } from './context.ts';
 import { inFrames } from './outbox.ts';
 
@@ -32,6 +33,8 @@ export class Pulse {
     const atMs = clock.monotonicMs();
     const agent = applier.state.registry.get(id);
     if (agent?.generation !== generation || agent.state !== 'up' || report.status === 'draining') return undefined;
+    // The holder of a seat relies on each answer for most of its time to live, so the leader must have heard it.
+    if (agent.group !== undefined && applier.state.version >= 3) return undefined;
     if (leader.id === undefined || !(leader.id === self ? leader.isServing : links.isReachable(leader.id, atMs))) return undefined;
     if (!isSame(liveness.sign(agent)?.said?.report, report)) return undefined;
     liveness.listen(atMs);
@@ -75,7 +78,7 @@ export class Pulse {
 }
 
 /** The answer to an agent's heartbeat. */
-export function beatReply({ registry, tasks }: ClusterState, agent: AgentId): Reply {
+export function beatReply({ registry, tasks }: ClusterState, agent: AgentId): Reply & { readonly kind: 'beat' } {
   const cancelled: TaskId[] = [];
   for (const { id, state } of tasks.assignedTo(agent)) if (state === 'cancelling') cancelled.push(id);
   return { kind: 'beat', ttlMs: registry.get(agent)?.ttlMs ?? 0, cancelled };

@@ -61,6 +61,7 @@ export class Replica {
   readonly progress: TaskProgress;
   readonly divergence: Divergence;
   readonly requests: Requests;
+  readonly leadership: Leader;
   readonly snapshots: SnapshotKeeper;
   /** The epochs that this node has verified; undefined in a cluster without certificates. */
   readonly guard: Guard | undefined;
@@ -75,7 +76,6 @@ export class Replica {
   readonly #reads: Reads;
   readonly #claims: Claims;
   readonly #pulse: Pulse;
-  readonly #leadership: Leader;
   readonly #repair: StateRepair;
   #lostLinks: NodeId[] = [];
   #tickPending = false;
@@ -146,8 +146,8 @@ export class Replica {
       applier: this.#applier,
     };
     this.requests = new Requests(context, parts);
-    this.#leadership = new Leader(context, parts);
-    this.#repair = new StateRepair(context, { ...parts, requests: this.requests, leader: this.#leadership }, () => this.#onOtherState());
+    this.leadership = new Leader(context, parts);
+    this.#repair = new StateRepair(context, { ...parts, requests: this.requests, leader: this.leadership }, () => this.#onOtherState());
     this.#claims.onInstalled();
     turns.ask();
   }
@@ -181,7 +181,7 @@ export class Replica {
     } else {
       this.links.lost(peer);
       this.divergence.onLinkLost(peer);
-      this.#leadership.onLinkLost(peer);
+      this.leadership.onLinkLost(peer);
       this.#context.elections.onLinkLost(peer);
       this.#lostLinks.push(peer);
     }
@@ -278,9 +278,9 @@ export class Replica {
     for (;;) {
       this.#noticeLeader(nowMs);
       this.#askLeader(nowMs);
-      this.#leadership.schedule(nowMs);
+      this.leadership.schedule(nowMs);
       outbox.flushReplies();
-      this.#leadership.onProposed(this.#pipeline.flush(this.#leader.id), nowMs);
+      this.leadership.onProposed(this.#pipeline.flush(this.#leader.id), nowMs);
       if (this.#reads.hasQueued && this.#leader.id !== undefined) raft.readIndex(this.#reads.beginRound(nowMs));
       // Reads the clock again: the process may have been paused since the turn began.
       const ready = raft.takeReady(clock.monotonicMs());
@@ -359,7 +359,7 @@ export class Replica {
         for (const command of frame.commands) if (!this.#pipeline.takeForwarded(from, command)) this.counters.framesDropped++;
         return;
       case 'ask':
-        for (const { id, question } of frame.questions) this.#leadership.onQuestion(from, id, question, nowMs);
+        for (const { id, question } of frame.questions) this.leadership.onQuestion(from, id, question, nowMs);
         return;
       case 'reply':
         for (const { id, reply } of frame.replies) this.#questions.onReply(id, reply);
@@ -392,7 +392,7 @@ export class Replica {
     for (const context of this.#reads.onTick(nowMs, electionTimeoutMs / 2)) raft.readIndex(context);
     if (this.#ticks % ticksPerHeartbeat !== 0) return;
     this.requests.patrol(nowMs);
-    this.#leadership.patrol(nowMs);
+    this.leadership.patrol(nowMs);
     this.#repair.patrol();
     elections.patrol();
     if (this.isServing) time.patrol(raft.configuration.voters);
@@ -409,12 +409,12 @@ export class Replica {
     known.term = term;
     if (isServing !== known.isServing) {
       known.isServing = isServing;
-      if (isServing) this.#leadership.begin(nowMs);
-      else this.#leadership.end();
+      if (isServing) this.leadership.begin(nowMs);
+      else this.leadership.end();
     }
     if (leader !== known.id) {
       if (known.id === this.id) known.heardMs = nowMs;
-      if (leader !== this.id) this.#leadership.forget();
+      if (leader !== this.id) this.leadership.forget();
       known.id = leader;
       this.counters.leaderChanges++;
       this.#context.logger.info({ leader, term, role }, leader === undefined ? 'no leader' : 'leader');
@@ -428,7 +428,7 @@ export class Replica {
     const { id: leader, isServing } = this.#leader;
     if (leader === undefined || (leader === this.id && !isServing)) return;
     if (leader !== this.id) return this.#questions.flush(leader, nowMs);
-    for (const { id, question } of this.#questions.takeUnsent(nowMs)) this.#leadership.onQuestion(leader, id, question, nowMs);
+    for (const { id, question } of this.#questions.takeUnsent(nowMs)) this.leadership.onQuestion(leader, id, question, nowMs);
   }
 
   // Applying.
@@ -440,15 +440,15 @@ export class Replica {
         const { command } = sent;
         this.#context.onCommand?.(index, sent, result, events.slice(from));
         this.#pipeline.onApplied(sent, result);
-        this.#leadership.onCommand(command);
+        this.leadership.onCommand(command);
         if (command.op === 'AuditState' && result.ok) this.divergence.audit.begin(this.state);
         if (command.op === 'CompleteTask' && !result.ok && result.failure.code === 'stale_fence') this.counters.lateResults++;
       },
       onGuarded: (entry, result) => {
         this.#context.onGuarded?.(entry, result);
-        this.#leadership.onGuarded(entry.index, result);
+        this.leadership.onGuarded(entry.index, result);
       },
-      onConfiguration: (index) => this.#leadership.onConfiguration(index),
+      onConfiguration: (index) => this.leadership.onConfiguration(index),
       onEntry: (entry) => {
         this.divergence.add(entry);
         this.#context.onApplied?.(entry);
@@ -457,7 +457,7 @@ export class Replica {
         const nowMs = this.#context.clock.monotonicMs();
         if (membersChanged) this.#context.onMembers?.();
         this.liveness.onEvents(events, this.#leader.id, nowMs);
-        this.#leadership.onApplied(events, nowMs);
+        this.leadership.onApplied(events, nowMs);
         this.#claims.onEvents(events);
         this.progress.onApplied(events);
         if (events.length > 0) this.events.append(events);

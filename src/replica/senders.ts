@@ -2,7 +2,7 @@ import { type Failure, failure } from '../core/errors.ts';
 import type { NodeId } from '../core/ids.ts';
 import { isVoter } from '../raft/configuration.ts';
 import type { Command, SessionCommand } from '../state/commands.ts';
-import type { Question } from '../wire/frames.ts';
+import type { Question } from '../wire/questions.ts';
 import type { Context } from './context.ts';
 
 // A learner needs only a join token, so the leader must not let it administer the cluster. An honest one passes the

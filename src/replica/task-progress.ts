@@ -52,8 +52,8 @@ export class TaskProgress {
       const task = tasks.get(each.task);
       if (task?.state !== 'running' || task.fence !== each.fence || this.of(task.id) === each.progress) continue;
       this.#known.set(task.id, each);
-      const { type, state, attempt, fence, agent } = task;
-      const about = { task: task.id, type, state, attempt, fence, agent, reason: undefined };
+      const { type, state, attempt, fence, agent, queue } = task;
+      const about = { task: task.id, type, state, attempt, fence, agent, queue, reason: undefined };
       events.push({ kind: 'task', index: applier.index, ts, ...about, progress: each.progress });
     }
     if (events.length > 0) log.append(events);

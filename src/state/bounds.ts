@@ -49,5 +49,35 @@ export const maxBackoffFactor = 100;
 export const maxDelayMs = 365 * dayMs;
 /** An agent's reported progress is between this and its negative. */
 export const maxProgress = 1e9;
+/** Labels of a task: their number, and the lengths of names and values. */
+export const taskLabels = { most: 16, name: 64, value: 256 };
+/** Predecessors of one task. */
+export const maxAfter = 256;
+/** A title, or what a person says with an approval or a pause. */
+export const maxNoteLength = 256;
+/** An amount of usage, or the limit of a budget. */
+export const maxAmount = 1e9;
+/** A unit of usage. */
+export const unitPattern = /^[A-Za-z][\w.-]{0,31}$/;
+/** The header of W3C Trace Context. */
+export const traceparentPattern = /^[\da-f]{2}-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}$/;
+/** Limits of a queue's settings. */
+export const queueBounds = {
+  weight: 1000,
+  maxWaiting: 1_000_000,
+  maxRunning: 100_000,
+  count: 1e9,
+  perMs: 400 * dayMs,
+  burst: 1_000_000,
+  failures: 1000,
+  breakerMs: 3_600_000,
+  keep: 100_000,
+};
+/** Limits of the rule table. */
+export const ruleBounds = { rules: 256, expressions: 32, conditions: 8, pattern: 256, targets: 16 };
+/** A schedule's name, which leaves room for a date in the ids of its tasks. */
+export const maxScheduleNameLength = 100;
+/** The last date of a schedule: the end of the year 9999. */
+export const maxDateTs = 253_402_300_799_000;
 /** Items of one ExpireLeases or AgentsDown command. */
 export const maxItems = 4096;

@@ -9,28 +9,38 @@ import { assignTasks } from './commands/assign-tasks.ts';
 import { auditState } from './commands/audit-state.ts';
 import { cancelAck } from './commands/cancel-ack.ts';
 import { cancelTask } from './commands/cancel-task.ts';
+import { checkpointSeat } from './commands/checkpoint-seat.ts';
 import { checkpointTask } from './commands/checkpoint-task.ts';
 import { completeTask } from './commands/complete-task.ts';
 import { createToken } from './commands/create-token.ts';
 import { deleteKey } from './commands/delete-key.ts';
+import { deleteQueue } from './commands/delete-queue.ts';
+import { deleteSchedule } from './commands/delete-schedule.ts';
 import { deleteSecret } from './commands/delete-secret.ts';
 import { deregisterAgent } from './commands/deregister-agent.ts';
 import { drainAgent } from './commands/drain-agent.ts';
 import { expireLeases } from './commands/expire-leases.ts';
 import { failTask } from './commands/fail-task.ts';
+import { fireSchedule } from './commands/fire-schedule.ts';
 import { forgetMember } from './commands/forget-member.ts';
 import { handShare } from './commands/hand-share.ts';
 import { joinMember } from './commands/join-member.ts';
+import { moveSeat } from './commands/move-seat.ts';
+import { openGate } from './commands/open-gate.ts';
 import { openSession } from './commands/open-session.ts';
 import { purgeTask } from './commands/purge-task.ts';
 import { putJoinToken } from './commands/put-join-token.ts';
 import { putKey } from './commands/put-key.ts';
 import { putMember } from './commands/put-member.ts';
+import { putQueue } from './commands/put-queue.ts';
+import { putRoutes } from './commands/put-routes.ts';
+import { putSchedule } from './commands/put-schedule.ts';
 import { putSealKey } from './commands/put-seal-key.ts';
 import { putSecret } from './commands/put-secret.ts';
 import { receiveTasks } from './commands/receive-tasks.ts';
 import { registerAgent } from './commands/register-agent.ts';
 import { releaseTask } from './commands/release-task.ts';
+import { reportUsage } from './commands/report-usage.ts';
 import { requeueTasks } from './commands/requeue-tasks.ts';
 import { retryTask } from './commands/retry-task.ts';
 import { revokeToken } from './commands/revoke-token.ts';
@@ -39,7 +49,9 @@ import { setStateVersion } from './commands/set-state-version.ts';
 import { splitShare } from './commands/split-share.ts';
 import { startTask } from './commands/start-task.ts';
 import { submitTask } from './commands/submit-task.ts';
+import { submitTasks } from './commands/submit-tasks.ts';
 import { takeShare } from './commands/take-share.ts';
+import { takeTask } from './commands/take-task.ts';
 import { tick } from './commands/tick.ts';
 import { transactKeys } from './commands/transact-keys.ts';
 import { described, Flaw } from './field.ts';
@@ -87,6 +99,18 @@ const types = [
   takeShare,
   askChange,
   askDecision,
+  submitTasks,
+  putQueue,
+  deleteQueue,
+  putRoutes,
+  openGate,
+  takeTask,
+  reportUsage,
+  moveSeat,
+  checkpointSeat,
+  putSchedule,
+  deleteSchedule,
+  fireSchedule,
 ] as const;
 
 type In<Type> = Type extends CommandType<string, infer One> ? One : never;

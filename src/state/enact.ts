@@ -5,7 +5,9 @@ import { accepted, type CommandOutcome, type Machine, refused, unknownTask, wron
 import { keyLength, maxOpenings } from './bounds.ts';
 import { isPlain } from './secrets.ts';
 import { isTerminal } from '../tasks/task.ts';
+import { approvalPayload } from '../tasks/gates/approval.ts';
 import { end } from '../tasks/transitions.ts';
+import { approve } from '../tasks/unblocking.ts';
 
 /** An approved action. The caller has verified its certificate against the current epoch. */
 export interface GuardedCommand extends Omit<Decision, 'index' | 'ts'> {
@@ -48,6 +50,7 @@ export function deedOf(machine: Machine, { payload, notAfterMs, ...approved }: G
   if (decisions.isForgotten(approved))
     return refused('already_completed', 'the decision is too old: whether it was already carried out is no longer known');
   if (ts > notAfterMs) return refused('wrong_state', `the decision expired ${ts - notAfterMs} ms ago; vote again`);
+  if (kind === 'task-approve' && machine.version >= 3) return approveTask(machine, restOf(subject, 'task:'), payload, approved.proposal);
   switch (kind) {
     case 'deployment-approve':
       return () => {};
@@ -125,6 +128,15 @@ function termsOf(payload: string, stateVersion: number): Terms | undefined {
 const isTextOrNone = (value: unknown): value is string | undefined => value === undefined || typeof value === 'string';
 
 const isCount = (value: unknown): value is number => typeof value === 'number' && Number.isSafeInteger(value) && value >= 1;
+
+function approveTask(machine: Machine, id: string, payload: string, proposal: string): Deed | CommandOutcome {
+  const task = isName(id) ? machine.tasks.record(taskId(id)) : undefined;
+  if (task === undefined) return unknownTask(id);
+  if (task.state !== 'blocked' || task.extras?.asked === undefined) return wrongState(task);
+  const wanted = approvalPayload(task);
+  if (payload !== wanted) return refused('version_mismatch', `the payload must be ${wanted}; vote again`);
+  return () => approve(machine, task, `vote ${proposal}`);
+}
 
 /** Ends a task regardless of its holder. The holder's later commands carry a stale fence. */
 function endTask(machine: Machine, id: string): Deed | CommandOutcome {

@@ -45,7 +45,7 @@ export interface Later {
 }
 
 /** A field whose value is written unchanged. */
-function plain<T>(check: (value: unknown) => value is T, expected: string): Field<T> {
+export function plain<T>(check: (value: unknown) => value is T, expected: string): Field<T> {
   return {
     size: 1,
     read(values, at) {
@@ -152,9 +152,10 @@ export const since = <T>(version: number, field: Field<T>): Field<T | undefined>
 export function group<F extends Fields>(fields: F): Field<ValuesOf<F>> {
   const entries = Object.entries(fields);
   const each = entries.map(([fieldName, field]) => ({ fieldName, field }));
-  const isNew = entries.some(([, field]) => field.versionOf !== undefined);
+  const newer = each.filter(({ field }) => field.versionOf !== undefined);
+  const isNew = newer.length > 0;
   const versionOf = (value: ValuesOf<F>): number =>
-    Math.max(...entries.map(([fieldName, field]) => field.versionOf?.(valueIn(value, fieldName)) ?? 1));
+    newer.reduce((version, { fieldName, field }) => Math.max(version, field.versionOf?.(valueIn(value, fieldName)) ?? 1), 1);
   return {
     size: entries.reduce((size, [, field]) => size + field.size, 0),
     ...(isNew ? { versionOf, later: entries.reduce((later, [, field]) => later + (field.later ?? 0), 0) } : {}),

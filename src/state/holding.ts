@@ -1,6 +1,6 @@
 import type { TaskId } from '../core/ids.ts';
 import { type CommandOutcome, type Machine, refused, unknownTask } from './machine.ts';
-import type { StoredTask } from '../tasks/task.ts';
+import { isWaiting, type StoredTask } from '../tasks/task.ts';
 import { name, whole } from './field.ts';
 
 // Commands of a task's holder. They take effect only with the fence of the newest assignment, so two agents can't hold
@@ -29,7 +29,7 @@ export const isRefusal = (found: StoredTask | CommandOutcome): found is CommandO
  * agent could complete a task that is about to run again.
  */
 export const isFenced = (task: Pick<StoredTask, 'fence' | 'state'>, fence: number): boolean =>
-  fence !== task.fence || (task.fence > 0 && (task.state === 'pending' || task.state === 'retry_wait'));
+  fence !== task.fence || (task.fence > 0 && isWaiting(task.state));
 
 export const staleFence = (task: StoredTask): CommandOutcome =>
   refused('stale_fence', 'the task is no longer held under this fence', { fence: task.fence, state: task.state });

@@ -1,12 +1,15 @@
 import { type Failure, failure, type FailureCode } from '../core/errors.ts';
 import type { Agent } from '../registry/agent.ts';
-import type { TaskMachine } from '../tasks/transitions.ts';
+import type { Seat } from '../registry/seats.ts';
+import type { RuleTable } from '../tasks/routing.ts';
+import type { TaskMachine } from '../tasks/task-machine.ts';
 import { needsLength, type StoredTask, type Task } from '../tasks/task.ts';
 import type { Decisions } from './decisions.ts';
 import type { IdempotencyKeys } from './idempotency.ts';
 import type { KeyValue } from './key-value.ts';
 import type { MemberTable } from './members.ts';
 import type { ResultValue } from './results.ts';
+import type { Schedule } from './schedules.ts';
 import type { Secrets } from './secrets.ts';
 import type { Sessions } from './sessions.ts';
 import type { Tokens } from './tokens.ts';
@@ -15,6 +18,8 @@ import type { Tokens } from './tokens.ts';
 export interface Machine extends TaskMachine {
   /** The version never falls. */
   raiseVersion(version: number): void;
+  readonly rules: RuleTable;
+  readonly schedules: Map<string, Schedule>;
   readonly keys: KeyValue;
   readonly sessions: Sessions;
   readonly idempotency: IdempotencyKeys;
@@ -58,19 +63,27 @@ export const staleGeneration = ({ id, generation }: Agent): CommandOutcome =>
 
 export const unknownTask = (id: string): CommandOutcome => refused('unknown_task', `there is no task ${id}`);
 
+export const unknownQueue = (name: string): CommandOutcome => refused('not_found', `there is no queue ${name}`);
+
+export const unknownGroup = (name: string): CommandOutcome => refused('not_found', `there is no group ${name}`);
+
+export const unknownSchedule = (name: string): CommandOutcome => refused('not_found', `there is no schedule ${name}`);
+
+export const staleSeat = ({ fence }: Seat): CommandOutcome =>
+  refused('stale_fence', 'the seat is no longer held under this fence', { fence });
+
 export const wrongState = (task: StoredTask): CommandOutcome => refused('wrong_state', `the task is ${task.state}`, { state: task.state });
 
 export const taskAccepted = (task: StoredTask): CommandOutcome =>
   accepted({ kind: 'task', task: task.id, state: task.state, created: false });
 
-/** Reason why there is no room for another unfinished task. */
-export function lackOfRoom(machine: Machine, task: Pick<Task, 'payload' | 'requires'>): CommandOutcome | undefined {
+/** Reason why there is no room for more unfinished tasks. */
+export function lackOfRoom(machine: Machine, added: readonly Task[]): CommandOutcome | undefined {
   const { tasks, limits, version } = machine;
-  if (tasks.live >= limits.maxTasks)
+  if (tasks.live + added.length > limits.maxTasks)
     return refused('overloaded', 'there are as many tasks as this cluster keeps', { maxTasks: limits.maxTasks });
-  return hasRoomFor(machine, task.payload.length + (version < 2 ? 0 : needsLength(task)))
-    ? undefined
-    : refused('overloaded', 'payloads fill the room they have');
+  const length = added.reduce((sum, task) => sum + task.payload.length + (version < 2 ? 0 : needsLength(task)), 0);
+  return hasRoomFor(machine, length) ? undefined : refused('overloaded', 'payloads fill the room they have');
 }
 
 /** Whether unfinished tasks may have so much more text. */

@@ -1,6 +1,7 @@
 import { type Failure, failure } from '../core/errors.ts';
+import { matches } from '../core/glob.ts';
 import { agentId, type TaskId } from '../core/ids.ts';
-import { indexOfFence } from '../tasks/task.ts';
+import { defaultQueue, indexOfFence } from '../tasks/task.ts';
 import type { Command } from './commands.ts';
 import { type Holding, isFenced } from './holding.ts';
 import type { Machine } from './machine.ts';
@@ -21,8 +22,14 @@ export interface Subject {
   readonly keys?: readonly string[];
   /** Tasks that their agents hold. */
   readonly held?: readonly Holding[];
-  /** A task that its submitter changes. */
-  readonly task?: TaskId;
+  /** Tasks that their submitter changes, or whose results it uses. */
+  readonly tasks?: readonly TaskId[];
+  /** Queues that submissions name. */
+  readonly queues?: readonly (string | undefined)[];
+  /** A group, for whose seat the request speaks. */
+  readonly group?: string;
+  /** The agent has the capability `person`, and so answers the questions to people. */
+  readonly isPerson?: boolean;
 }
 
 const swarmsOf = ({ swarms }: { readonly swarms: readonly string[] }): readonly (string | undefined)[] =>
@@ -33,10 +40,20 @@ export function subjectOf(command: Command): Subject {
   if (op === 'PutKey' || op === 'DeleteKey') return { keys: [command.key] };
   if (op === 'TransactKeys') return { keys: command.changes.map(({ key }) => key) };
   if (op === 'SealSecret' || op === 'DeleteSecret') return { keys: [command.name] };
-  if (op === 'RegisterAgent') return { agent: command.agent, isNew: true, swarms: swarmsOf(command) };
+  if (op === 'RegisterAgent')
+    return { agent: command.agent, isNew: true, swarms: swarmsOf(command), isPerson: command.capabilities.includes('person') };
   if (op === 'DrainAgent' || op === 'DeregisterAgent') return { agent: command.agent };
-  if (op === 'SubmitTask') return { swarms: [command.swarm] };
-  if (op === 'CancelTask' || op === 'RetryTask' || op === 'PurgeTask') return { task: command.task };
+  if (op === 'SubmitTask' || op === 'SubmitTasks') {
+    const all = op === 'SubmitTask' ? [command] : command.tasks;
+    return {
+      swarms: all.map(({ swarm }) => swarm),
+      queues: all.map(({ queue }) => queue),
+      tasks: all.flatMap(({ options }) => options?.after ?? []),
+    };
+  }
+  if (op === 'CancelTask' || op === 'RetryTask' || op === 'PurgeTask' || op === 'OpenGate') return { tasks: [command.task] };
+  if (op === 'TakeTask') return { agent: command.agent, tasks: [command.task] };
+  if (op === 'CheckpointSeat') return { group: command.group };
   if (op === 'ReceiveTasks') return { held: command.tasks };
   return op === 'CompleteTask' || op === 'FailTask' || op === 'ReleaseTask' ? { held: [command] } : {};
 }
@@ -48,7 +65,15 @@ export function subjectOf(command: Command): Subject {
 export function refusalBeyond(
   { id, scopes, agents, swarm, keys }: Pick<Token, 'id' | 'scopes'> & Partial<Token>,
   subject: () => Subject,
-  { tasks, registry, tokens, index }: Pick<Machine, 'tasks' | 'registry' | 'tokens' | 'index'>,
+  {
+    tasks,
+    registry,
+    tokens,
+    queues,
+    seats,
+    index,
+    version,
+  }: Pick<Machine, 'tasks' | 'registry' | 'tokens' | 'queues' | 'seats' | 'index' | 'version'>,
 ): Failure | undefined {
   if (scopes.includes('admin')) return undefined;
   const about = subject();
@@ -64,7 +89,11 @@ export function refusalBeyond(
     // This node may not know of the newest assignment yet. No agent can do anything with the fence of another one.
     return task === undefined || isFenced(task, held.fence) ? undefined : task.agent;
   });
-  for (const name of [about.agent, ...holders]) {
+  if (about.isPerson === true && version >= 3 && !scopes.includes('approve'))
+    return failure('forbidden', `the capability person needs the scope approve; token ${id} has ${scopes.join(', ')}`, {
+      scope: 'approve',
+    });
+  for (const name of [about.agent, about.group === undefined ? undefined : seats.get(about.group)?.holder, ...holders]) {
     if (name === undefined) continue;
     if (agents !== undefined && !matches(agents, name)) return refused(`agent ${name}`, `agents named ${agents}`);
     const agent = registry.get(agentId(name));
@@ -80,24 +109,13 @@ export function refusalBeyond(
       return failure(code, `agent ${name} was not registered with token ${id}; register it again to take it over`);
     }
   }
-  const task = about.task === undefined ? undefined : tasks.get(about.task);
-  const swarms = [...(about.swarms ?? []), ...(task === undefined ? [] : [task.swarm])];
-  if (swarm !== undefined && swarms.some((name) => name !== swarm)) return refused('others, or none', `swarm ${swarm}`);
+  if (swarm !== undefined) {
+    const named = (about.tasks ?? []).flatMap((task) => tasks.get(task) ?? []);
+    if ([...(about.swarms ?? []), ...named.map((task) => task.swarm)].some((name) => name !== swarm))
+      return refused('others, or none', `swarm ${swarm}`);
+    const queue = about.queues?.find((name = defaultQueue) => name !== defaultQueue && queues.get(name)?.settings.swarm !== swarm);
+    if (queue !== undefined) return refused(`queue ${queue}, which is for another, or for none`, `swarm ${swarm}`);
+  }
   const key = about.keys?.find((name) => keys !== undefined && !name.startsWith(keys));
   return key === undefined ? undefined : refused(JSON.stringify(key), `keys that begin with ${keys}`);
-}
-
-/** Whether `*` in the pattern can stand for the rest of the name. Takes linear time, unlike a regular expression. */
-export function matches(pattern: string, name: string): boolean {
-  const [head = '', ...parts] = pattern.split('*');
-  const tail = parts.pop();
-  if (tail === undefined) return name === head;
-  let at = head.length;
-  if (!name.startsWith(head)) return false;
-  for (const part of parts) {
-    const found = name.indexOf(part, at);
-    if (found < 0) return false;
-    at = found + part.length;
-  }
-  return name.length - tail.length >= at && name.endsWith(tail);
 }

@@ -4,10 +4,14 @@ import { assert } from '../core/assert.ts';
 import { type Failure, failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
 import { Registry } from '../registry/registry.ts';
-import { nextForgotten } from '../tasks/ended-tasks.ts';
+import { Seats } from '../registry/seats.ts';
 import type { StateEvent } from '../tasks/events.ts';
-import { defaultLimits, type StateLimits } from '../tasks/limits.ts';
+import { defaultLimits, maxMovesPerCommand, type StateLimits } from '../tasks/limits.ts';
+import { Queues } from '../tasks/queues.ts';
+import { nextDeadDueTs, nextForgotten } from '../tasks/retention.ts';
+import { RuleTable } from '../tasks/routing.ts';
 import { TaskTable } from '../tasks/task-table.ts';
+import { passOnEnds } from '../tasks/unblocking.ts';
 import { type Command, execute, fingerprint, isLeadersCommand, notYetKnown, type SessionCommand } from './commands.ts';
 import type { CommandResult } from './results.ts';
 import type { SnapshotRecord } from './snapshot/snapshot-fields.ts';
@@ -18,6 +22,7 @@ import { KeyValue } from './key-value.ts';
 import type { CommandOutcome, Machine } from './machine.ts';
 import { type EpochRecord, EpochTable, MemberTable } from './members.ts';
 import { refusalBeyond, subjectOf } from './rights.ts';
+import type { Schedule } from './schedules.ts';
 import { Secrets } from './secrets.ts';
 import { Sessions } from './sessions.ts';
 import { freezeRecords, type FrozenState, lineOf, RecordReader, writeRecords } from './snapshot/snapshot.ts';
@@ -50,6 +55,10 @@ export class ClusterState {
   readonly keys = new KeyValue();
   readonly registry = new Registry();
   readonly tasks: TaskTable;
+  readonly queues = new Queues();
+  readonly rules = new RuleTable();
+  readonly seats = new Seats();
+  readonly schedules = new Map<string, Schedule>();
   readonly sessions: Sessions;
   readonly idempotency: IdempotencyKeys;
   readonly members = new MemberTable();
@@ -106,7 +115,8 @@ export class ClusterState {
    */
   enact(index: LogIndex, ts: number, command: GuardedCommand, events: StateEvent[]): CommandResult {
     this.#advance(index, ts);
-    return this.#resultOf(enact(this.#machine(events), command));
+    const machine = this.#machine(events);
+    return this.#resultOf(machine, enact(machine, command));
   }
 
   /** Reason why a guarded command would be rejected at present. */
@@ -125,14 +135,16 @@ export class ClusterState {
    * Time at which a Tick has something to do, or undefined. The leader proposes a Tick once its clock has reached it.
    */
   nextDueTs(): number | undefined {
+    if (this.tasks.graph.due !== undefined) return 0;
     const memory = earliest(
+      nextDeadDueTs(this),
       nextForgotten(this)?.ts,
       this.tasks.nextForgottenTs(this.limits.purgedIdsMs),
       this.sessions.nextDueTs(),
       this.idempotency.nextDueTs(),
     );
     const tidyTs = memory === undefined ? undefined : Math.ceil(memory / housekeepingMs) * housekeepingMs;
-    return earliest(this.tasks.nextTimerTs(), this.tasks.queue.nextDueTs(), this.secrets.nextDueTs(), this.tokens.nextDueTs(), tidyTs);
+    return earliest(this.tasks.nextTimerTs(), this.tasks.pending.nextDueTs(), this.secrets.nextDueTs(), this.tokens.nextDueTs(), tidyTs);
   }
 
   /**
@@ -212,7 +224,8 @@ export class ClusterState {
     const before = events.length;
     const forbidden = by === undefined || by === operatorId ? undefined : this.#refusalOf(by, command);
     if (forbidden !== undefined) return { ok: false, index: this.#index, failure: forbidden };
-    const result = this.#resultOf(execute(this.#machine(events, by), command));
+    const machine = this.#machine(events, by);
+    const result = this.#resultOf(machine, execute(machine, command));
     if (by !== undefined) events.push(...events.splice(before).map((event) => ({ ...event, by })));
     return result;
   }
@@ -247,6 +260,10 @@ export class ClusterState {
       keys,
       registry,
       tasks,
+      queues: this.queues,
+      rules: this.rules,
+      seats: this.seats,
+      schedules: this.schedules,
       sessions,
       idempotency,
       members,
@@ -260,7 +277,9 @@ export class ClusterState {
     };
   }
 
-  #resultOf(outcome: CommandOutcome): CommandResult {
+  /** The successors of a task go on in the command that ends it. */
+  #resultOf(machine: Machine, outcome: CommandOutcome): CommandResult {
+    if (outcome.ok) passOnEnds(machine, maxMovesPerCommand);
     const index = this.#index;
     return outcome.ok ? { ok: true, index, value: outcome.value } : { ok: false, index, failure: outcome.failure };
   }

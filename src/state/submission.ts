@@ -1,33 +1,82 @@
 import { type Failure, failure } from '../core/errors.ts';
 import type { TaskId } from '../core/ids.ts';
+import { defaultSettings } from '../tasks/queues.ts';
+import type { TaskOptions } from '../tasks/task.ts';
+import { hasDefault } from './admission.ts';
 import type { CommandOf } from './commands.ts';
+import { queuedFields, type Submission } from './work-fields.ts';
 
-type SubmitTask = CommandOf<'SubmitTask'>;
+type Optional = (typeof queuedFields)[number] | 'requires' | 'swarm' | 'deadlineMs' | 'delayMs' | 'queue';
 
-/** Default values of a task's fields, for all interfaces. */
-export const taskDefaults = {
-  requires: [] as readonly string[],
-  priority: 0,
-  maxAttempts: 3,
-  leaseMs: 10_000,
-  delayMs: 0,
-  backoff: { baseMs: 1000, factor: 2, maxMs: 60_000 },
+/** A task as an interface accepts it. `payload` is plain JSON. */
+export type TaskBody = TaskOptions & { readonly type: string; readonly payload: unknown } & {
+  readonly [Name in Optional]?: Submission[Name] | undefined;
 };
 
-/** A task as an interface accepts it, with all defaults filled in. */
-interface TaskBody extends Omit<SubmitTask, 'op' | 'task' | 'payload' | 'digest'> {
-  /** Plain JSON. */
-  readonly payload: unknown;
-}
+export const optionNames = [
+  'title',
+  'labels',
+  'after',
+  'afterFailure',
+  'approval',
+  'key',
+  'inOrder',
+  'correlation',
+  'traceparent',
+] as const;
 
 /**
  * The command that submits a task. Its digest doesn't depend on the interface, so that a repeat through another one is
  * recognised.
  */
-export function submissionOf(task: TaskId, body: TaskBody, sha256: (text: string) => string): SubmitTask {
-  const { type, requires, swarm, priority, maxAttempts, leaseMs, deadlineMs, delayMs, backoff } = body;
-  const [payload, digest] = [JSON.stringify(body.payload), sha256(canonical(body))];
-  return { op: 'SubmitTask', task, type, payload, digest, requires, swarm, priority, maxAttempts, leaseMs, deadlineMs, delayMs, backoff };
+export function submissionOf(task: TaskId, body: TaskBody, sha256: (text: string) => string): CommandOf<'SubmitTask'> {
+  const usual = defaultSettings.task;
+  // One by one, because spreads would take longer than all the rest.
+  const { type, requires = [], swarm, deadlineMs, delayMs = 0, queue } = body;
+  const { priority = usual.priority, maxAttempts = usual.maxAttempts, leaseMs = usual.leaseMs, backoff = usual.backoff } = body;
+  const options = optionsOf(body);
+  const sent = {
+    type,
+    requires,
+    swarm,
+    priority,
+    maxAttempts,
+    leaseMs,
+    deadlineMs,
+    delayMs,
+    backoff,
+    queue,
+    options,
+    payload: body.payload,
+  };
+  const named = queuedFields.filter((field) => body[field] !== undefined && hasDefault(sent, field));
+  const [payload, digest, own] = [JSON.stringify(body.payload), sha256(canonical(sent)), named.length === 0 ? undefined : named];
+  return {
+    op: 'SubmitTask',
+    task,
+    type,
+    payload,
+    digest,
+    requires,
+    swarm,
+    priority,
+    maxAttempts,
+    leaseMs,
+    deadlineMs,
+    delayMs,
+    backoff,
+    queue,
+    own,
+    options,
+  };
+}
+
+/** Undefined if the task has none. */
+function optionsOf(body: TaskOptions): TaskOptions | undefined {
+  if (optionNames.every((name) => body[name] === undefined)) return undefined;
+  const { title, labels, afterFailure, approval, key, inOrder, correlation, traceparent } = body;
+  const after = body.after?.length === 0 ? undefined : body.after && [...new Set(body.after)];
+  return { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent };
 }
 
 /**

@@ -10,6 +10,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * |---|---|---|
  * | 1 | 0.1.0 | |
  * | 2 | 0.2.0 | attempts, results, dead tasks, members and assignments |
+ * | 3 | 0.3.0 | queues, gates, strategies, groups and schedules |
  *
  * Version 2 counts an attempt only once the agent has begun. It allows results of up to 256 KiB and keeps dead tasks
  * for 7 days. It adds `PurgeTask`, `RequeueTasks`, `ReceiveTasks`, `TransactKeys`, `AuditState`, and labels and roles
@@ -23,8 +24,11 @@ import { failure, type Failure } from '../core/errors.ts';
  * `ForgetMember`. `CancelTask` may be repeated. A session tells a repeated command from another one with the same
  * number, and each token has sessions of its own. `SetStateVersion` requeues tasks that no node has begun to deliver.
  * `AskChange` and `AskDecision` say which token asked for a change of the members, or to carry out a decision.
+ *
+ * Version 3 adds all that docs/work.md describes: queues with their rules, the gates and the state `blocked`, usage,
+ * breakers, seats, schedules, and a time for drains. Dead tasks are kept by queue. `RetryTask` needs no room.
  */
-export const newestVersion = 2;
+export const newestVersion = 3;
 
 /** Why a command is rejected while not all members know it. */
 export const upgradeNeeded = (op: string, needed: number, version: number): Failure =>

@@ -8,6 +8,28 @@ export type StateEvent = Change & {
   readonly by?: string;
 };
 
+/** Changes of a queue. `dropped`: a dead task was removed. `skipped`: a date of a schedule made no task. */
+export type QueueChange =
+  | 'set'
+  | 'deleted'
+  | 'paused'
+  | 'resumed'
+  | 'normal'
+  | 'warning'
+  | 'full'
+  | 'exhausted'
+  | 'outage'
+  | 'recovered'
+  | 'dropped'
+  | 'skipped';
+
+/** An attempt that has ended. Its outcome is `other` if it says nothing about the agent. */
+export interface EndedAttempt {
+  readonly agent: AgentId;
+  readonly ms: number;
+  readonly outcome: 'success' | 'failure' | 'other';
+}
+
 type Change =
   | {
       readonly kind: 'task';
@@ -20,6 +42,13 @@ type Change =
       readonly fence: number;
       readonly agent: AgentId | undefined;
       readonly reason: string | undefined;
+      readonly queue: string;
+      readonly correlation?: string | undefined;
+      readonly traceparent?: string | undefined;
+      /** With an assignment: for how long the task had been due. */
+      readonly waitedMs?: number | undefined;
+      /** Set if the task has left its agent. */
+      readonly ran?: EndedAttempt | undefined;
       /** Progress that the agent reported. If set, nothing else has changed, and the event is not in the log. */
       readonly progress?: number;
     }
@@ -32,6 +61,25 @@ type Change =
       readonly state: AgentState | 'gone';
       readonly reason: string | undefined;
     }
+  | {
+      readonly kind: 'queue';
+      readonly index: LogIndex;
+      readonly ts: number;
+      readonly queue: string;
+      readonly change: QueueChange;
+      readonly task: string | undefined;
+    }
+  /** A group's seat has a new holder, or none. */
+  | {
+      readonly kind: 'seat';
+      readonly index: LogIndex;
+      readonly ts: number;
+      readonly group: string;
+      readonly holder: AgentId | undefined;
+      readonly fence: number;
+      readonly former: AgentId | undefined;
+    }
+  | { readonly kind: 'breaker'; readonly index: LogIndex; readonly ts: number; readonly agent: AgentId; readonly state: 'open' | 'closed' }
   /** A decision of the members was carried out. */
   | {
       readonly kind: 'decision';

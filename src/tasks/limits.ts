@@ -16,7 +16,7 @@ export interface StateLimits {
   readonly maxTerminalText: number;
   /** How long a finished task is kept. */
   readonly retentionMs: number;
-  /** The same for dead tasks, which have their own limits. */
+  /** The same for dead tasks, which have their own limits. From state version 3 on, their queue sets the time. */
   readonly maxDead: number;
   readonly maxDeadText: number;
   readonly deadRetentionMs: number;
@@ -70,6 +70,10 @@ export interface StateLimits {
   /** Decisions that were carried out and are kept for queries; the oldest are removed first. */
   readonly maxDecisions: number;
   readonly idempotencyMs: number;
+  /** More of these are rejected as `overloaded`. Edges are the names in `after` of unfinished tasks. */
+  readonly maxQueues: number;
+  readonly maxSchedules: number;
+  readonly maxEdges: number;
   /** Limit of changes of each kind in one Tick, so that it doesn't hold up the log. */
   readonly maxMovesPerTick: number;
 }
@@ -80,7 +84,7 @@ export const defaultLimits: StateLimits = {
   maxTerminal: 100_000,
   maxTerminalText: 2 ** 28,
   retentionMs: 3_600_000,
-  maxDead: 10_000,
+  maxDead: 100_000,
   maxDeadText: 2 ** 26,
   deadRetentionMs: 7 * 86_400_000,
   maxPurgedIds: 100_000,
@@ -104,6 +108,9 @@ export const defaultLimits: StateLimits = {
   maxTokens: 10_000,
   maxDecisions: 10_000,
   idempotencyMs: 86_400_000,
+  maxQueues: 10_000,
+  maxSchedules: 1_000,
+  maxEdges: 1_000_000,
   maxMovesPerTick: 1_000,
 };
 
@@ -122,5 +129,11 @@ export const maxReleases = 3;
 export const maxReturns = 32;
 /** Both are counted together: the return of a task that was begun counts as much as so many others. */
 export const releaseCharge = Math.floor(maxReturns / maxReleases);
+/** Limit of dead tasks in state version 2. */
+export const earlierMaxDead = 10_000;
+/** Successors that a command moves itself. The others follow with the next `Tick`. */
+export const maxMovesPerCommand = 100;
+/** Units of a budget, and of the usage of an attempt. */
+export const maxUnits = 4;
 /** Priorities are 0 to 9 and select the queue's lane. */
 export const maxPriority = 9;

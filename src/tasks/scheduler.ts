@@ -1,11 +1,21 @@
 import type { AgentId, TaskId } from '../core/ids.ts';
-import { type Agent, capacityOf } from '../registry/agent.ts';
+import type { Agent } from '../registry/agent.ts';
 import type { Registry } from '../registry/registry.ts';
+import { holdsSuspect } from './gates/agent.ts';
+import { closedGates, roomIn } from './gates/all.ts';
+import type { GateTables } from './gates/gate.ts';
+import { hasOutage } from './gates/outage.ts';
 import { Heap } from './heap.ts';
-import { maxExcluded, maxPriority, maxReturns } from './limits.ts';
-import { maxGroups, type PendingGroup, type PendingQueue } from './pending-queue.ts';
-import type { StoredTask } from './task.ts';
-import type { TaskMachine } from './transitions.ts';
+import { keyOf } from './key-lines.ts';
+import { maxPriority, maxReturns } from './limits.ts';
+import { maxGroups, type PendingGroup, type PendingView } from './pending-tasks.ts';
+import { type FreeAgent, Pool } from './pool.ts';
+import type { Queue } from './queues.ts';
+import { type QueueTurns, SchedulerMemory } from './scheduler-memory.ts';
+import { strategies } from './strategies/all.ts';
+import type { Strategy } from './strategies/strategy.ts';
+import { byTurn, isSuspect, type StoredTask, type Task } from './task.ts';
+import { type Demand, maxCrowds, needsOf, type RoundFacts, type Work, Workers } from './workers.ts';
 
 /** A waiting task gains one step of priority per interval, so that no task waits forever. */
 const agingMs = 30_000;
@@ -14,42 +24,13 @@ const agingMs = 30_000;
  * the next ones after all: otherwise it would be idle, whatever waits behind them.
  */
 const maxPassedOver = 64;
-/** Limit of requirements for which one call remembers the free agents: each may take a list of all of them. */
-const maxCrowds = 32;
 /** A task that was returned so often no longer comes ahead of need. Otherwise it could be dead without having begun. */
 const maxReturnsAhead = maxReturns / 2;
-
 /**
  * Limit of what one call looks up to find the agents for tasks, some 10 ms. Thousands of agents may wait for work while
  * thousands of tasks have requirements that none of them satisfies. The next call goes on with the other groups.
  */
 const maxLookups = 2 ** 17;
-
-/** An agent's demand for tasks. */
-export interface DemandEntry {
-  /** Number of tasks that its open claims have room for, minus those already proposed. */
-  readonly slots: number;
-  /** The task types that it accepts, or accepted when it last had a claim; undefined means all. */
-  readonly types: ReadonlySet<string> | undefined;
-}
-
-/** Open claims, from the leader's memory. */
-export type Demand = Pick<ReadonlyMap<AgentId, DemandEntry>, 'size' | 'has' | 'get' | 'keys'>;
-
-/**
- * Assignments that the leader has proposed and that are not applied yet. They are not proposed again, and count towards
- * their agents' load.
- */
-type InFlight = ReadonlyMap<TaskId, AgentId>;
-
-/** The agents, and the tasks to assign. */
-interface Work {
-  readonly version: number;
-  readonly registry: Registry;
-  readonly tasks: { readonly queue: Pick<PendingQueue, 'groups' | 'served'> };
-  /** The tokens that registered the agents. */
-  readonly tokens: { get(id: string): { readonly swarm: string | undefined } | undefined };
-}
 
 /** Assigns a task to an agent. */
 export interface Assignment {
@@ -58,25 +39,24 @@ export interface Assignment {
   readonly generation: number;
 }
 
-/** An agent with free slots. */
-interface Worker {
-  readonly agent: Agent;
-  readonly types: ReadonlySet<string> | undefined;
-  /** Number of tasks that are held, in flight, or assigned by this call. */
-  load: number;
-  free: number;
-}
-
-/** A worker in a heap, with its load at the time when it was added. */
-interface Place {
-  readonly worker: Worker;
-  readonly load: number;
+/** A queue with open gates and ready tasks. */
+interface Line {
+  readonly queue: Queue;
+  readonly turns: QueueTurns;
+  readonly heads: Heap<Head>;
+  readonly groups: PendingGroup[];
+  /** How many more tasks may start; Infinity if there is no limit. */
+  room: number;
 }
 
 /** The first task of a lane, and those behind it. */
 interface Head {
   readonly task: StoredTask;
   readonly urgency: number;
+  readonly lane: Lane;
+}
+
+interface Lane {
   readonly rest: Iterator<StoredTask, void>;
   readonly group: Candidates;
   passedOver: number;
@@ -85,72 +65,183 @@ interface Head {
 interface Candidates {
   readonly pending: PendingGroup;
   /** Looked up when the first task of the group has its turn. */
-  agents: readonly Heap<Place>[] | undefined;
+  pools?: readonly Pool[];
   /** Built when a task of the group meets an agent that lost it. */
-  takers: readonly AgentId[] | undefined;
+  takers?: readonly AgentId[];
 }
 
 /**
- * The free agents that satisfy the same requirements, by the types that they accept; undefined means all types. All
- * groups with these requirements share them.
- */
-type Crowd = ReadonlyMap<string | undefined, Heap<Place>>;
-
-/**
- * Chooses at most `limit` assignments from the leader's current knowledge; `apply` checks each again. Tasks are taken
- * by priority, which rises by one per 30 s of waiting, and then by how long they have been due. Each goes to the agent
- * with the lowest load relative to its concurrency that is up, has free slots and satisfies the requirements. Ties are
- * broken by the larger weight, then by id. A backup gets no task while its group has a primary that is up.
+ * Chooses at most `limit` assignments from the leader's current knowledge; `apply` checks each again. Queues take turns
+ * by their weights. Within a queue, tasks are taken by priority, which rises by one per 30 s of waiting, and then by
+ * how long they have been due. The queue's strategy chooses the agent.
  *
- * The cost depends on the number of suitable agents with open claims, of different requirements, and on `limit`. It
- * depends little on the number of types, because clients may give each task one of its own, and not on that of tasks.
+ * The cost depends on the number of suitable agents with open claims, of kinds of tasks, and on `limit`. It doesn't
+ * depend on the number of tasks.
  */
 export function schedule(
-  { version, registry, tasks, tokens }: Work,
+  work: Work,
   demand: Demand,
-  nowTs: number,
-  inFlight: InFlight,
+  ts: number,
+  inFlight: RoundFacts['inFlight'],
   limit: number,
+  { memory = new SchedulerMemory(), pending = work.tasks.pending }: { memory?: SchedulerMemory; pending?: PendingView } = {},
 ): Assignment[] {
-  const chosen: Assignment[] = [];
-  if (demand.size === 0) return chosen;
-  const { all, isCut } = affordable(tasks.queue.groups(), registry, demand);
+  if (demand.size === 0) return [];
+  const { all, isCut } = affordable(pending.groups(), work.registry, demand);
   // Otherwise thousands of groups that no agent takes would delay each task of the others until its next turn.
-  const examined = isCut ? [...new Set([...all, ...affordable(tasks.queue.served(), registry, demand).all])] : all;
-  const workers = new Workers({ registry, tokens }, demand, inFlight, new Set(examined.map(({ type }) => type)));
-  const heads = new Heap<Head>(hasTurnBefore);
-  const advance = (group: Candidates, rest: Iterator<StoredTask, void>, passedOver: number): void => {
-    for (let next = rest.next(); next.done !== true; next = rest.next()) {
+  const examined = isCut ? [...new Set([...all, ...affordable(pending.served(), work.registry, demand).all])] : all;
+  return new Round({ work, demand, ts, inFlight, memory }, examined).choose(limit);
+}
+
+/** One call of `schedule`. */
+class Round {
+  readonly #facts: RoundFacts;
+  readonly #workers: Workers;
+  readonly #lines = new Map<string, Line>();
+  /** The keys, and the agents of suspects, that assignments in flight or of this round will take. */
+  readonly #takenKeys = new Set<string>();
+  readonly #withSuspect = new Set<AgentId>();
+  #coming: Map<string, number> | undefined;
+
+  constructor(facts: RoundFacts, groups: readonly PendingGroup[]) {
+    this.#facts = facts;
+    this.#workers = new Workers(facts, new Set(groups.map(({ type }) => type)));
+    for (const pending of groups) {
+      const line = this.#lineOf(pending.queue);
+      if (line.room < 1) continue;
+      line.groups.push(pending);
+      const group = { pending };
+      for (const tasks of pending.lanes.values()) this.#advance(line, { rest: tasks[Symbol.iterator](), group, passedOver: 0 });
+    }
+  }
+
+  choose(limit: number): Assignment[] {
+    const chosen: Assignment[] = [];
+    const lines = new Heap<Line>((a, b) => a.turns.pass < b.turns.pass);
+    for (const line of this.#lines.values()) if (line.heads.first !== undefined) lines.push(line);
+    let last: Agent | undefined;
+    while (chosen.length < limit && !this.#workers.areFull) {
+      const line = lines.pop();
+      const head = line?.heads.pop();
+      if (line === undefined || head === undefined) break;
+      const agent = this.#agentFor(line, head);
+      if (agent !== undefined) chosen.push({ task: head.task.id, agent: agent.id, generation: agent.generation });
+      last = agent ?? last;
+      if (line.room >= 1 && line.heads.first !== undefined) lines.push(line);
+    }
+    if (last !== undefined && this.#lines.size > 1) this.#boundLeads(last);
+    return chosen;
+  }
+
+  /** A queue that other agents have served for a long time must not wait as long for this one. */
+  #boundLeads(agent: Agent): void {
+    // No queue that takes turns with the others is further ahead than one start of weight 1.
+    const bound = this.#facts.memory.ofAgent(agent.id).level + 1;
+    for (const { turns, groups } of this.#lines.values())
+      if (turns.pass > bound && groups.some((group) => this.#workers.takes(agent, group))) turns.pass = bound;
+  }
+
+  #lineOf(name: string): Line {
+    const known = this.#lines.get(name);
+    if (known !== undefined) return known;
+    const { work, ts, memory } = this.#facts;
+    const queue = work.queues.of({ queue: name });
+    const room = roomIn(work, queue, ts);
+    const turns = memory.ofQueue(name);
+    if (turns.trials.size > 0 && !hasOutage(queue)) turns.trials.clear();
+    const line = { queue, turns, heads: new Heap(hasTurnBefore), groups: [], room: room < Infinity ? room - this.#comingIn(name) : room };
+    this.#lines.set(name, line);
+    return line;
+  }
+
+  /** Number of the queue's assignments in flight. Also notes what else they take. Plain work needs none of this. */
+  #comingIn(queue: string): number {
+    if (this.#coming === undefined) {
+      this.#coming = new Map();
+      for (const [id, agent] of this.#facts.inFlight) {
+        const task = this.#facts.work.tasks.get(id);
+        if (task === undefined) continue;
+        this.#coming.set(task.queue, (this.#coming.get(task.queue) ?? 0) + 1);
+        this.#noteTaken(task, agent);
+      }
+    }
+    return this.#coming.get(queue) ?? 0;
+  }
+
+  #noteTaken(task: Task, agent: AgentId): void {
+    if (task.extras?.key !== undefined) this.#takenKeys.add(keyOf(task));
+    if (isSuspect(task)) this.#withSuspect.add(agent);
+  }
+
+  /** Adds the lane's next task to the heads. */
+  #advance({ queue, turns, heads }: Line, lane: Lane): void {
+    const { inFlight, ts } = this.#facts;
+    for (let next = lane.rest.next(); next.done !== true; next = lane.rest.next()) {
       const task = next.value;
-      if (inFlight.has(task.id) || (task.deadlineTs !== undefined && task.deadlineTs <= nowTs)) continue;
-      heads.push({ task, urgency: urgencyOf(task, nowTs), rest, group, passedOver });
+      if (inFlight.has(task.id) || (task.deadlineTs !== undefined && task.deadlineTs <= ts)) continue;
+      // Trials go through the types in turn, so that one good task soon ends the outage.
+      heads.push({ task, urgency: hasOutage(queue) ? -(turns.trials.get(task.type) ?? 0) : urgencyOf(task, ts), lane });
       return;
     }
-  };
-  for (const pending of examined) {
-    const group: Candidates = { pending, agents: undefined, takers: undefined };
-    for (const lane of pending.lanes.values()) if (lane.size > 0) advance(group, lane[Symbol.iterator](), 0);
   }
-  while (chosen.length < limit && !workers.areFull) {
-    const head = heads.pop();
-    if (head === undefined) break;
-    const { task, group } = head;
-    group.agents ??= workers.candidatesFor(group.pending);
-    const takers = (): Iterable<AgentId> => (group.takers ??= workers.takersFor(group.pending, version));
+
+  /** Chooses the agent for a task. The lane goes on unless no agent is free for it. */
+  #agentFor(line: Line, { task, lane }: Head): Agent | undefined {
+    const { work, ts } = this.#facts;
+    const { group } = lane;
+    const hasKey = task.extras?.key !== undefined;
+    if (hasKey || isSuspect(task)) this.#comingIn(task.queue);
+    if (hasKey && this.#takenKeys.has(keyOf(task))) return void this.#advance(line, lane);
+    const needsSlot = hasKey || line.room < Infinity || task.releases >= maxReturnsAhead;
     // `mayAssign` of version 1 would reject the next ones.
-    const isLast = head.passedOver === maxPassedOver;
-    const mayAvoid = !isLast || version < 2;
-    const mayWait = task.releases < maxReturnsAhead;
-    const choice = workers.takeLeastLoaded(group.agents, mayWait, (agent) => mayAvoid && isPassedOver(task, agent, nowTs, takers));
-    if (choice === 'no agent') continue;
-    if (choice === 'only passed over') {
-      if (!isLast) advance(group, head.rest, head.passedOver + 1);
-      continue;
-    }
-    chosen.push({ task: task.id, agent: choice.id, generation: choice.generation });
-    advance(group, head.rest, head.passedOver);
+    const isLast = lane.passedOver === maxPassedOver;
+    const mayAvoid = !isLast || work.version < 2;
+    const takers = (): Iterable<AgentId> => (group.takers ??= this.#workers.takersFor(group.pending));
+    const busy: FreeAgent[] = [];
+    let wasAvoided = false;
+    const chosen = this.#take(line, task, group, (worker) => {
+      const { agent } = worker;
+      if (isSuspect(task) && (this.#withSuspect.has(agent.id) || holdsSuspect(work, agent))) return false;
+      const isAvoided = mayAvoid && isPassedOver(task, agent, ts, takers);
+      wasAvoided ||= isAvoided;
+      if (isAvoided || !needsSlot || worker.load < agent.concurrency) return !isAvoided;
+      busy.push(worker);
+      return false;
+    });
+    // They get no later task either, because then no slot would ever be free.
+    if (chosen === undefined) for (const worker of busy) this.#workers.close(worker);
+    if (chosen === undefined && (!wasAvoided || isLast)) return undefined;
+    if (chosen === undefined) lane.passedOver++;
+    this.#advance(line, lane);
+    return chosen?.agent;
   }
-  return chosen;
+
+  /** Lets the queue's strategy choose among the agents that `accepts`, and counts the start. */
+  #take(line: Line, task: StoredTask, group: Candidates, accepts: (worker: FreeAgent) => boolean): FreeAgent | undefined {
+    const { memory } = this.#facts;
+    const { queue, turns } = line;
+    const { strategy: name, weights, weight } = queue.settings;
+    const strategy: Strategy = strategies[name];
+    const isScored = strategy.score !== undefined && (strategy.learns !== true || turns.guard.mayLearn);
+    const knowledge = { weights, learning: memory.learning, reportOf: memory.reportOf };
+    const score = isScored ? (worker: FreeAgent): number => strategy.score?.(worker, task, knowledge) ?? 0 : undefined;
+    return Pool.choose((group.pools ??= this.#workers.poolsFor(group.pending, name)), accepts, score, ({ agent }) => {
+      const given = memory.ofAgent(agent.id);
+      given.turn = ++memory.choices;
+      if (name === 'weighted') {
+        memory.setLevel(needsOf(group.pending), given.share);
+        given.share += 1 / agent.weight;
+      }
+      // A queue that comes back starts level with those that the agent has served: it has saved up no turns.
+      given.level = Math.max(given.level, turns.pass);
+      turns.pass = given.level + 1 / weight;
+      if (strategy.learns === true) memory.onGuardedChoice(turns, task.id);
+      if (hasOutage(queue)) turns.trials.set(task.type, memory.choices);
+      line.room--;
+      this.#workers.onChosen();
+      this.#noteTaken(task, agent.id);
+    });
+  }
 }
 
 /** The first groups that a registered agent can do, as many as one call has time for. `isCut`: there may be more. */
@@ -174,11 +265,9 @@ function affordable(groups: Iterable<PendingGroup>, registry: Registry, demand: 
 
 /** True if a registered agent can do one of the pending tasks. Cheap, however many agents have open claims. */
 export function hasWork({ registry, tasks }: Pick<Work, 'registry' | 'tasks'>): boolean {
-  for (const group of tasks.queue.groups()) if (canBeDone(registry, group)) return true;
-  return tasks.queue.served().some((group) => canBeDone(registry, group));
+  for (const group of tasks.pending.groups()) if (canBeDone(registry, group)) return true;
+  return tasks.pending.served().some((group) => canBeDone(registry, group));
 }
-
-const needsOf = ({ requires, swarm }: PendingGroup): string => JSON.stringify([swarm ?? null, ...requires]);
 
 const canBeDone = (registry: Registry, { requires, swarm }: PendingGroup): boolean => registry.rarest(requires, swarm)?.size !== 0;
 
@@ -187,171 +276,7 @@ const urgencyOf = (task: StoredTask, nowTs: number): number =>
   Math.min(maxPriority, task.priority + Math.max(0, Math.floor((nowTs - task.notBeforeTs) / agingMs)));
 
 /** The order within a lane is the same: the task that has been due longest comes first. */
-function hasTurnBefore(a: Head, b: Head): boolean {
-  if (a.urgency !== b.urgency) return a.urgency > b.urgency;
-  if (a.task.notBeforeTs !== b.task.notBeforeTs) return a.task.notBeforeTs < b.task.notBeforeTs;
-  return a.task.createdIndex < b.task.createdIndex;
-}
-
-/**
- * The agents with open claims. Each is examined only when a task that it can do has its turn, because thousands may
- * wait for other work.
- */
-class Workers {
-  readonly #registry: Registry;
-  readonly #tokens: Work['tokens'];
-  readonly #demand: Demand;
-  /** The types of the tasks to assign. Agents may accept many others. */
-  readonly #wanted: ReadonlySet<string>;
-  /** Number of tasks in flight to each agent. */
-  readonly #coming = new Map<AgentId, number>();
-  readonly #known = new Map<AgentId, Worker | undefined>();
-  readonly #crowds = new Map<string, Crowd>();
-  /** All free agents, by type. Tells which types none of them takes, once there are many different requirements. */
-  #asked: Crowd | undefined;
-  /** Total of free slots of the known workers. */
-  #free = 0;
-
-  constructor({ registry, tokens }: Pick<Work, 'registry' | 'tokens'>, demand: Demand, inFlight: InFlight, wanted: ReadonlySet<string>) {
-    this.#registry = registry;
-    this.#tokens = tokens;
-    this.#demand = demand;
-    this.#wanted = wanted;
-    for (const id of inFlight.values()) this.#coming.set(id, (this.#coming.get(id) ?? 0) + 1);
-  }
-
-  get areFull(): boolean {
-    return this.#free === 0 && this.#known.size === this.#demand.size;
-  }
-
-  /** The free agents that can do the group's tasks. */
-  candidatesFor(group: PendingGroup): readonly Heap<Place>[] {
-    const { type, requires, swarm } = group;
-    if (this.#crowds.size >= maxCrowds) {
-      this.#crowds.clear();
-      this.#asked ??= this.#crowdOf([], undefined, () => true);
-    }
-    const isAsked = this.#asked === undefined || this.#asked.has(type) || this.#asked.has(undefined);
-    if (!isAsked) return [];
-    const needs = needsOf(group);
-    const crowd = this.#crowds.get(needs) ?? this.#crowdOf(requires, swarm, (agent) => this.#mayWorkIn(swarm, agent));
-    this.#crowds.set(needs, crowd);
-    return [type, undefined].flatMap((each) => crowd.get(each) ?? []);
-  }
-
-  #crowdOf(requires: readonly string[], swarm: string | undefined, isAllowed: (agent: Agent) => boolean): Crowd {
-    const crowd = new Map<string | undefined, Heap<Place>>();
-    const able = this.#registry.rarest(requires, swarm);
-    for (const id of able === undefined || able.size > this.#demand.size ? this.#demand.keys() : able) {
-      const worker = this.#of(id);
-      if (worker === undefined || worker.free === 0 || !isAllowed(worker.agent) || !this.#registry.satisfies(id, requires, swarm)) continue;
-      for (const type of worker.types ?? [undefined]) {
-        if (type !== undefined && !this.#wanted.has(type)) continue;
-        const heap = crowd.get(type) ?? new Heap<Place>(isLessLoaded);
-        crowd.set(type, heap);
-        heap.push({ worker, load: worker.load });
-      }
-    }
-    return crowd;
-  }
-
-  #of(id: AgentId): Worker | undefined {
-    if (this.#known.has(id) || !this.#demand.has(id)) return this.#known.get(id);
-    const worker = this.#look(id);
-    this.#known.set(id, worker);
-    this.#free += worker?.free ?? 0;
-    return worker;
-  }
-
-  #look(id: AgentId): Worker | undefined {
-    const [asked, agent] = [this.#demand.get(id), this.#registry.get(id)];
-    if (asked === undefined || agent?.state !== 'up' || this.#isIdleBackup(agent)) return undefined;
-    const load = agent.load + (this.#coming.get(id) ?? 0);
-    return { agent, types: asked.types, load, free: Math.max(0, Math.min(asked.slots, capacityOf(agent) - load)) };
-  }
-
-  /** An agent whose token is for one swarm gets no tasks that are of no swarm. */
-  #mayWorkIn(swarm: string | undefined, { by }: Agent): boolean {
-    return swarm !== undefined || by === undefined || this.#tokens.get(by)?.swarm === undefined;
-  }
-
-  #isIdleBackup({ role, group }: Agent): boolean {
-    return role === 'backup' && group !== undefined && this.#registry.hasPrimary(group);
-  }
-
-  /**
-   * Agents that can take the group's tasks, now or once they have less to do. An agent that has never asked for tasks
-   * may be there for votes alone. Not all of them: one more than a task can avoid.
-   */
-  takersFor({ type, requires, swarm }: PendingGroup, version: number): readonly AgentId[] {
-    const takers: AgentId[] = [];
-    for (const id of this.#registry.able(requires, swarm)) {
-      const agent = this.#registry.get(id);
-      const asked = this.#demand.get(id);
-      const isTaker = agent !== undefined && asked !== undefined && !this.#isIdleBackup(agent) && asked.types?.has(type) !== false;
-      // `mayAssign` of version 1 counts them all.
-      if ((isTaker && this.#mayWorkIn(swarm, agent)) || version < 2) takers.push(id);
-      if (takers.length > maxExcluded) break;
-    }
-    return takers;
-  }
-
-  /** Assigns one more task to the least loaded candidate that the task doesn't avoid. `mayWait`: for a handler. */
-  takeLeastLoaded(
-    heaps: readonly Heap<Place>[],
-    mayWait: boolean,
-    isPassed: (agent: Agent) => boolean,
-  ): Agent | 'no agent' | 'only passed over' {
-    const aside: { readonly heap: Heap<Place>; readonly place: Place }[] = [];
-    let found: Agent | undefined;
-    while (found === undefined) {
-      const heap = leastLoaded(heaps);
-      const place = heap?.pop();
-      if (heap === undefined || place === undefined) break;
-      const { worker } = place;
-      if (worker.free === 0) continue;
-      if (place.load !== worker.load) {
-        // Meanwhile it got a task of another group. Loads only rise, so adding it again with its new load keeps the
-        // order correct.
-        heap.push({ worker, load: worker.load });
-        continue;
-      }
-      if (isPassed(worker.agent)) {
-        aside.push({ heap, place });
-        continue;
-      }
-      if (!mayWait && worker.load >= worker.agent.concurrency) {
-        // It gets no later task either, because then no handler would ever be free.
-        this.#free -= worker.free;
-        worker.free = 0;
-        continue;
-      }
-      worker.load += 1;
-      worker.free -= 1;
-      this.#free -= 1;
-      if (worker.free > 0) heap.push({ worker, load: worker.load });
-      found = worker.agent;
-    }
-    for (const { heap, place } of aside) heap.push(place);
-    return found ?? (aside.length > 0 ? 'only passed over' : 'no agent');
-  }
-}
-
-/** The heap whose first agent has the lowest load. */
-function leastLoaded(heaps: readonly Heap<Place>[]): Heap<Place> | undefined {
-  let least: Heap<Place> | undefined;
-  for (const heap of heaps)
-    if (heap.first !== undefined && (least?.first === undefined || isLessLoaded(heap.first, least.first))) least = heap;
-  return least;
-}
-
-/** Compares loads by cross multiplication, to avoid rounding. */
-function isLessLoaded(a: Place, b: Place): boolean {
-  const difference = a.load * b.worker.agent.concurrency - b.load * a.worker.agent.concurrency;
-  if (difference !== 0) return difference < 0;
-  if (a.worker.agent.weight !== b.worker.agent.weight) return a.worker.agent.weight > b.worker.agent.weight;
-  return a.worker.agent.id < b.worker.agent.id;
-}
+const hasTurnBefore = (a: Head, b: Head): boolean => (a.urgency === b.urgency ? byTurn(a.task, b.task) < 0 : a.urgency > b.urgency);
 
 /**
  * True if the task avoids this agent because it lost the task before. That holds for a limited time, and only while
@@ -368,21 +293,14 @@ function isPassedOver(task: StoredTask, agent: Agent, ts: number, takers: () => 
  * Whether an assignment is valid when it is applied, whatever the leader knew when it proposed it. Only the leader
  * knows which types an agent takes, so from version 2 on, it alone decides whether a task avoids the agent.
  */
-export function mayAssign(
-  { version, registry, ts }: Pick<TaskMachine, 'version' | 'registry' | 'ts'>,
-  task: StoredTask,
-  agent: Agent,
-  generation: number,
-): boolean {
+export function mayAssign(machine: GateTables & { readonly ts: number }, task: StoredTask, agent: Agent, generation: number): boolean {
+  const { version, registry, ts } = machine;
   return (
     task.state === 'pending' &&
-    ts >= task.notBeforeTs &&
     (task.deadlineTs === undefined || task.deadlineTs > ts) &&
     task.attempt < task.maxAttempts &&
-    agent.state === 'up' &&
     agent.generation === generation &&
-    agent.load < capacityOf(agent) &&
-    registry.satisfies(agent.id, task.requires, task.swarm) &&
+    closedGates(machine, task, agent, ts).length === 0 &&
     (version >= 2 || !isPassedOver(task, agent, ts, () => registry.able(task.requires, task.swarm)))
   );
 }

@@ -1,16 +1,21 @@
 import { assert, defined } from '../core/assert.ts';
 import type { AgentId, LogIndex, TaskId } from '../core/ids.ts';
 import { AgingMap } from '../core/aging-map.ts';
+import { byText } from '../core/text-order.ts';
 import { Former, type Frozen } from '../registry/former.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { EndedTasks } from './ended-tasks.ts';
+import { type Edge, TaskGraph } from './graph.ts';
+import type { KeyLines } from './key-lines.ts';
 import type { StateLimits } from './limits.ts';
-import { PendingQueue } from './pending-queue.ts';
+import { PendingTasks, type PendingView } from './pending-tasks.ts';
+import { QueueTally } from './queue-tally.ts';
 import {
   byCreation,
   isHeld,
   isTerminal,
   type JsonText,
+  ordinalOf,
   otherTextOf,
   type StoredTask,
   type Task,
@@ -28,14 +33,13 @@ interface TaskFilter {
   readonly state: TaskState | undefined;
   readonly type: string | undefined;
   readonly agent: AgentId | undefined;
+  readonly queue?: string | undefined;
+  readonly correlation?: string | undefined;
 }
 
 interface TaskPage {
   readonly items: readonly Task[];
-  /**
-   * The creation index to continue after; undefined at the end. A page may be short or even empty and still have a next
-   * one.
-   */
+  /** The ordinal to continue after; undefined at the end. A page may be short or empty and still have a next one. */
   readonly next: LogIndex | undefined;
 }
 
@@ -69,22 +73,29 @@ export class TaskTable {
   readonly #byAgent = new Map<AgentId, Set<StoredTask>>();
   /** Every unfinished task with a timer, ordered by time and id. */
   readonly #timers: SortedList<StoredTask>;
-  /** Finished tasks except dead ones. */
+  /** Tasks with a correlation, ordered by it. */
+  readonly #correlated = new SortedList<StoredTask>((a, b) => byText(correlationOf(a), correlationOf(b)) || byCreation(a, b));
+  /** Queues without tasks are absent. */
+  readonly #byQueue = new Map<string, QueueTally>();
+  readonly graph = new TaskGraph();
+  /** Finished tasks except dead ones. Neither list has those that an unfinished task names: they can't be removed. */
   readonly ended = new EndedTasks();
   readonly dead = new EndedTasks();
   readonly #purged = new AgingMap<TaskId, PurgedTask>();
   readonly #orphans: Orphan[] = [];
-  readonly #queue = new PendingQueue();
+  readonly #pending = new PendingTasks();
   readonly #former = new Former<StoredTask, StoredTask>();
   #nowTs = 0;
+  #live = 0;
   #liveText = 0;
   #liveOtherText = 0;
   #orphanText = 0;
 
   constructor(limits: Pick<StateLimits, 'deadlineGraceMs'>) {
     this.#deadlineGraceMs = limits.deadlineGraceMs;
-    this.#timers = new SortedList((a, b) => this.#timerOf(a) - this.#timerOf(b) || compareIds(a, b));
+    this.#timers = new SortedList((a, b) => this.#timerOf(a) - this.#timerOf(b) || byText(a.id, b.id));
     this.#byState = {
+      blocked: inOrder(),
       pending: inOrder(),
       assigned: inOrder(),
       running: inOrder(),
@@ -105,7 +116,7 @@ export class TaskTable {
 
   /** Number of unfinished tasks. */
   get live(): number {
-    return this.#tasks.size - this.ended.size - this.dead.size;
+    return this.#live;
   }
 
   get(id: TaskId): Task | undefined {
@@ -115,6 +126,7 @@ export class TaskTable {
   counts(): Record<TaskState, number> {
     const count = (state: TaskState): number => this.#byState[state].size;
     return {
+      blocked: count('blocked'),
       pending: count('pending'),
       assigned: count('assigned'),
       running: count('running'),
@@ -127,19 +139,32 @@ export class TaskTable {
     };
   }
 
-  /** A page of tasks in order of creation, after the one created at `afterCreatedIndex` (0: from the start). */
-  list(filter: TaskFilter, afterCreatedIndex: LogIndex, limit: number): TaskPage {
-    const source = filter.state === undefined ? this.#all : this.#byState[filter.state];
+  /** The numbers of a queue's tasks. */
+  of(queue: string): QueueTally {
+    return this.#byQueue.get(queue) ?? noTasks;
+  }
+
+  /** The same for all queues that have tasks, also for deleted ones, in any order. */
+  tallies(): ReadonlyMap<string, QueueTally> {
+    return this.#byQueue;
+  }
+
+  /** A page of tasks in order of creation, after the one with this ordinal (0: from the start). */
+  list({ state, type, agent, queue, correlation }: TaskFilter, after: number, limit: number): TaskPage {
+    const isEarlier = (task: Task): boolean => ordinalOf(task) <= after;
+    const source =
+      correlation === undefined
+        ? (state === undefined ? this.#all : this.#byState[state]).from(isEarlier)
+        : this.#correlated.from((task) => correlationOf(task) < correlation || (correlationOf(task) === correlation && isEarlier(task)));
     const items: Task[] = [];
-    let scanned = 0;
-    let last = afterCreatedIndex;
-    for (const task of source.from((each) => each.createdIndex <= afterCreatedIndex)) {
+    let [scanned, last] = [0, after];
+    for (const task of source) {
+      if (correlation !== undefined && correlationOf(task) !== correlation) break;
       if (items.length >= limit || scanned >= maxScanned) return { items, next: last };
       scanned += 1;
-      last = task.createdIndex;
-      if (filter.type !== undefined && task.type !== filter.type) continue;
-      if (filter.agent !== undefined && task.agent !== filter.agent) continue;
-      items.push(task);
+      last = ordinalOf(task);
+      const isOfKind = (type ?? task.type) === task.type && (queue ?? task.queue) === task.queue;
+      if (isOfKind && (state ?? task.state) === task.state && (agent ?? task.agent) === task.agent) items.push(task);
     }
     return { items, next: undefined };
   }
@@ -178,11 +203,15 @@ export class TaskTable {
   }
 
   /** For the scheduler. */
-  get queue(): Pick<PendingQueue, 'groups' | 'served' | 'nextDueTs'> {
-    return this.#queue;
+  get pending(): PendingView {
+    return this.#pending;
   }
 
-  /** Total length of the payloads of unfinished tasks. */
+  get keys(): Pick<KeyLines, 'holderOf' | 'lineOf'> {
+    return this.#pending.keys;
+  }
+
+  /** Total length of the payloads of unfinished tasks, and of the payloads and results of those that they name. */
   get liveText(): number {
     return this.#liveText;
   }
@@ -217,15 +246,29 @@ export class TaskTable {
     assert(!this.#tasks.has(task.id), 'a task is added once');
     this.#tasks.set(task.id, task);
     this.#all.add(task);
+    if (task.extras?.correlation !== undefined) this.#correlated.add(task);
+    if (!this.#byQueue.has(task.queue)) this.#byQueue.set(task.queue, new QueueTally());
     this.#link(task);
+    if (!isTerminal(task.state)) this.#setLive(task, true);
   }
 
   /** The only way to change a task. */
-  move(task: StoredTask, changes: Partial<Omit<StoredTask, 'id' | 'createdIndex' | 'signature'>>): void {
+  move(task: StoredTask, changes: Partial<Omit<StoredTask, 'id' | 'createdIndex' | 'queue'>>): void {
+    const wasLive = !isTerminal(task.state);
     this.#former.keep(task, () => ({ ...task }));
     this.#unlink(task);
     Object.assign(task, changes);
     this.#link(task);
+    if (wasLive === isTerminal(task.state)) this.#setLive(task, !wasLive);
+    if (this.graph.isNamed(task)) this.graph.review(task);
+  }
+
+  /** A blocked task no longer waits for this predecessor. */
+  open(edge: Edge): void {
+    const { task, before } = edge;
+    this.graph.delete(edge);
+    this.#former.keep(task, () => ({ ...task }));
+    task.extras = { ...task.extras, waitsFor: task.extras?.waitsFor?.filter((id) => id !== before.id) };
   }
 
   /** Removes an ended task, and remembers its id. */
@@ -234,6 +277,8 @@ export class TaskTable {
     this.#unlink(task);
     this.#all.delete(task);
     this.#tasks.delete(task.id);
+    if (task.extras?.correlation !== undefined) this.#correlated.delete(task);
+    if (this.of(task.queue).isEmpty) this.#byQueue.delete(task.queue);
     this.restorePurged(task.id, { digest: task.digest, state: task.state, ts });
   }
 
@@ -258,7 +303,7 @@ export class TaskTable {
   /** Makes delayed tasks that have become due visible to the scheduler. */
   advance(ts: number): void {
     this.#nowTs = ts;
-    this.#queue.advance(ts);
+    this.#pending.advance(ts);
   }
 
   /** The next unfinished task whose timer is due at `ts`, ordered by time and id. */
@@ -267,18 +312,43 @@ export class TaskTable {
     return task !== undefined && this.#timerOf(task) <= ts ? task : undefined;
   }
 
+  /** Adds a task to the indexes that hold it for as long as it is unfinished, or removes it from them. */
+  #setLive(task: StoredTask, isLive: boolean): void {
+    this.#live += isLive ? 1 : -1;
+    if (task.extras === undefined) return;
+    const { key, after = [], waitsFor = [] } = task.extras;
+    if (key !== undefined) this.#pending.keys.setLive(task, isLive);
+    const beforeOf = (id: TaskId): StoredTask => defined(this.#tasks.get(id), 'a predecessor of an unfinished task exists');
+    for (const before of after.map(beforeOf)) {
+      if (isTerminal(before.state)) this.#keepEnded(before, -1);
+      this.graph.countName(before, isLive ? 1 : -1);
+      if (isTerminal(before.state)) this.#keepEnded(before, 1);
+    }
+    for (const before of waitsFor.map(beforeOf)) this.graph[isLive ? 'add' : 'delete']({ before, task });
+  }
+
+  /** Adds an ended task to the lists from which tasks are removed in time, or takes it out. */
+  #keepEnded(task: StoredTask, change: 1 | -1): void {
+    if (this.graph.isNamed(task)) this.#liveText += change * (task.payload.length + (task.result?.length ?? 0));
+    else
+      for (const list of task.state === 'dead' ? [this.dead, this.of(task.queue).dead] : [this.ended])
+        list[change > 0 ? 'add' : 'delete'](task);
+  }
+
   #link(task: StoredTask): void {
     this.#byState[task.state].add(task);
-    if (task.state === 'pending') this.#queue.add(task, this.#nowTs);
-    if (task.state === 'assigned') this.#queue.onAssigned(task);
+    this.of(task.queue).count(task.state, 1);
+    if (task.state === 'pending') this.#pending.add(task, this.#nowTs);
+    if (task.state === 'assigned') this.#pending.onAssigned(task);
     if (isHeld(task.state)) {
       const agent = defined(task.agent, 'a held task has its agent');
       const held = this.#byAgent.get(agent);
       if (held === undefined) this.#byAgent.set(agent, new Set([task]));
       else held.add(task);
+      if (task.extras?.key !== undefined) this.#pending.keys.setHeld(task, true);
     }
     if (isTerminal(task.state)) {
-      (task.state === 'dead' ? this.dead : this.ended).add(task);
+      this.#keepEnded(task, 1);
     } else {
       this.#liveText += task.payload.length;
       this.#liveOtherText += otherTextOf(task);
@@ -288,15 +358,17 @@ export class TaskTable {
 
   #unlink(task: StoredTask): void {
     assert(this.#byState[task.state].delete(task), 'a task is in the list of its state');
-    if (task.state === 'pending') this.#queue.remove(task);
+    this.of(task.queue).count(task.state, -1);
+    if (task.state === 'pending') this.#pending.remove(task);
     if (isHeld(task.state)) {
       const agent = defined(task.agent, 'a held task has its agent');
       const held = defined(this.#byAgent.get(agent), 'a held task is in the list of its agent');
       assert(held.delete(task), 'a held task is in the list of its agent');
       if (held.size === 0) this.#byAgent.delete(agent);
+      if (task.extras?.key !== undefined) this.#pending.keys.setHeld(task, false);
     }
     if (isTerminal(task.state)) {
-      (task.state === 'dead' ? this.dead : this.ended).delete(task);
+      this.#keepEnded(task, -1);
     } else {
       this.#liveText -= task.payload.length;
       this.#liveOtherText -= otherTextOf(task);
@@ -308,6 +380,7 @@ export class TaskTable {
   #timerOf(task: Task): number {
     const deadlineTs = task.deadlineTs ?? Infinity;
     switch (task.state) {
+      case 'blocked':
       case 'pending':
         return deadlineTs;
       case 'retry_wait':
@@ -330,4 +403,6 @@ export const isTaskState = (text: string): text is TaskState => taskStates.some(
 
 const inOrder = (): SortedList<StoredTask> => new SortedList<StoredTask>(byCreation);
 
-const compareIds = (a: Task, b: Task): number => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0);
+const correlationOf = ({ extras }: Task): string => extras?.correlation ?? '';
+
+const noTasks = new QueueTally();

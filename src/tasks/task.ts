@@ -7,6 +7,7 @@ export type JsonText = string;
 
 /** Unfinished states first; the last four are final. */
 export const taskStates = [
+  'blocked',
   'pending',
   'assigned',
   'running',
@@ -21,6 +22,44 @@ export type TaskState = (typeof taskStates)[number];
 
 export const isTerminal = (state: TaskState): boolean =>
   state === 'succeeded' || state === 'dead' || state === 'cancelled' || state === 'expired';
+
+/** True for an unfinished task that no agent holds. */
+export const isWaiting = (state: TaskState): boolean => state === 'pending' || state === 'blocked' || state === 'retry_wait';
+
+/** The queue of tasks that name none and meet no rule. It always exists. */
+export const defaultQueue = 'default';
+
+/** Whole millionths, by unit. */
+export type Amounts = ReadonlyMap<string, number>;
+
+export const millionthsOf = (amount: number): number => Math.round(amount * 1e6);
+
+/** The fields of a submission that few tasks have. docs/work.md describes each. */
+export interface TaskOptions {
+  readonly title?: string | undefined;
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  readonly after?: readonly TaskId[] | undefined;
+  readonly afterFailure?: 'wait' | 'cancel' | 'run' | undefined;
+  readonly approval?: 'person' | 'vote' | undefined;
+  readonly key?: string | undefined;
+  readonly inOrder?: boolean | undefined;
+  readonly correlation?: string | undefined;
+  readonly traceparent?: string | undefined;
+}
+
+/** All that few tasks have, in one object, so that the others stay small. It is replaced, and never changes. */
+export interface TaskExtras extends TaskOptions {
+  /** Its position in a command that submitted several tasks. */
+  readonly place?: number | undefined;
+  /** The predecessors for which it still waits. */
+  readonly waitsFor?: readonly TaskId[] | undefined;
+  /** Since when it waits for its approval; undefined once it has one. */
+  readonly asked?: { readonly index: LogIndex; readonly ts: number } | undefined;
+  /** Usage of its newest attempt. `isLast`: it was reported with the attempt's end. */
+  readonly usage?: { readonly amounts: Amounts; readonly isLast: boolean } | undefined;
+  /** How often an agent was lost while it ran the task. */
+  readonly losses?: number | undefined;
+}
 
 /** The pause before attempt n+1 is min(maxMs, baseMs * factor^(n-1)), with a deterministic jitter. */
 interface Backoff {
@@ -37,6 +76,8 @@ interface HistoryItem {
   readonly reason?: string;
   /** Id of the token that gave the command. */
   readonly by?: string;
+  /** A person's words, for example with an approval. */
+  readonly note?: string;
 }
 
 /**
@@ -57,6 +98,8 @@ export const indexOfFence = (fence: number): LogIndex => Math.floor(fence / 2 **
 /** A task as callers see it. The state machine changes its own copies. */
 export interface Task {
   readonly id: TaskId;
+  readonly queue: string;
+  readonly extras: TaskExtras | undefined;
   readonly type: string;
   readonly payload: JsonText;
   readonly digest: string;
@@ -86,6 +129,8 @@ export interface Task {
   readonly createdIndex: LogIndex;
   readonly createdTs: number;
   readonly notBeforeTs: number;
+  /** When its agent got it; undefined while none holds it. */
+  readonly assignedTs: number | undefined;
   readonly endedTs: number | undefined;
   /** Why the task is being cancelled. If by its deadline, it ends as `expired`. */
   readonly cancelReason: 'client' | 'deadline' | undefined;
@@ -116,21 +161,33 @@ export type StoredTask = { -readonly [Field in keyof Task]: Task[Field] } & {
   /** Until then, the task avoids the agents in `excluded` while others could take it. */
   exclusionEndsTs: number;
   /** Identifies the tasks that the same agents can do. Derived, so not in snapshots. */
-  readonly signature: string;
+  signature: string;
 };
 
 /** True while an agent holds the task under a lease. */
 export const isHeld = (state: TaskState): boolean => state === 'assigned' || state === 'running' || state === 'cancelling';
 
-/** Length of the capabilities that the task requires. */
-export const needsLength = ({ requires }: Pick<Task, 'requires'>): number => requires.reduce((sum, name) => sum + name.length, 0);
+/** True for a task that may be one that crashes its agents. */
+export const isSuspect = ({ extras }: Pick<Task, 'extras'>): boolean => (extras?.losses ?? 0) >= 2;
 
-/** Length of what the task requires, and of its error. */
-export const otherTextOf = (task: Pick<Task, 'requires' | 'error'>): number => needsLength(task) + (task.error?.length ?? 0);
+const lengthOf = (texts: readonly (string | undefined)[]): number => texts.reduce((sum, text) => sum + (text?.length ?? 0), 0);
 
-/** Equal for tasks with the same type, swarm and requirements. */
-export const signatureOf = (task: Pick<Task, 'type' | 'requires' | 'swarm'>): string =>
-  JSON.stringify([task.type, task.swarm ?? null, ...[...new Set(task.requires)].toSorted()]);
+/** Length of the capabilities that the task requires, and of its options. */
+export function needsLength({ requires, extras }: Pick<Task, 'requires' | 'extras'>): number {
+  if (extras === undefined) return lengthOf(requires);
+  const { title, key, correlation, traceparent, after = [], labels = {} } = extras;
+  return lengthOf([...requires, title, key, correlation, traceparent, ...after, ...Object.entries(labels).flat()]);
+}
+
+/** The same with its error. */
+export const otherTextOf = (task: Pick<Task, 'requires' | 'extras' | 'error'>): number => needsLength(task) + (task.error?.length ?? 0);
+
+/** Equal for tasks of one queue that the same agents can take at any moment. */
+export function signatureOf(task: Pick<Task, 'queue' | 'type' | 'requires' | 'swarm' | 'extras'>): string {
+  const needs = JSON.stringify([task.type, task.swarm ?? null, ...[...new Set(task.requires)].toSorted()]);
+  const isPlain = task.queue === defaultQueue && task.extras?.key === undefined && !isSuspect(task);
+  return isPlain ? needs : JSON.stringify([task.queue, task.extras?.key !== undefined, isSuspect(task)]) + needs;
+}
 
 /** Appends a step to the history, and drops the oldest one if it is full. */
 export function extended(history: readonly HistoryItem[], item: HistoryItem): readonly HistoryItem[] {
@@ -142,14 +199,22 @@ export function historyItem(
   state: TaskState,
   agent: Task['agent'],
   reason: string | undefined,
+  note?: string,
 ): HistoryItem {
+  if (note !== undefined) return { ...historyItem({ index, by }, state, agent, reason), note };
   if (by !== undefined) return { ...historyItem({ index }, state, agent, reason), by };
   if (agent === undefined) return reason === undefined ? { index, state } : { index, state, reason };
   return reason === undefined ? { index, state, agent } : { index, state, agent, reason };
 }
 
-/** Oldest first. One entry of the log creates at most one task. */
-export const byCreation = (a: Task, b: Task): number => a.createdIndex - b.createdIndex;
+/** Limit of tasks in one command. */
+export const maxTasksPerCommand = 1000;
+
+/** Rises with every task. It is the index of its submission, plus a fraction if that had several tasks. */
+export const ordinalOf = ({ createdIndex, extras }: Task): number => createdIndex + (extras?.place ?? 0) / 1024;
+
+/** Oldest first. */
+export const byCreation = (a: Task, b: Task): number => a.createdIndex - b.createdIndex || ordinalOf(a) - ordinalOf(b);
 
 /** Order of pending tasks with the same priority: the one that has been due longest comes first. */
-export const byTurn = (a: Task, b: Task): number => a.notBeforeTs - b.notBeforeTs || a.createdIndex - b.createdIndex;
+export const byTurn = (a: Task, b: Task): number => a.notBeforeTs - b.notBeforeTs || byCreation(a, b);

@@ -1,44 +1,91 @@
-import type { AgentId, LogIndex } from '../core/ids.ts';
-import type { Registry } from '../registry/registry.ts';
-import { tooMany } from './ended-tasks.ts';
-import type { StateEvent } from './events.ts';
-import { earlierExclusionMs, maxExcluded, maxReturns, type StateLimits } from './limits.ts';
-import type { TaskTable } from './task-table.ts';
-import { extended, historyItem, isHeld, type StoredTask, type TaskState } from './task.ts';
+import type { AgentId, NodeId } from '../core/ids.ts';
+import type { Agent } from '../registry/agent.ts';
+import { countFailure, countSuccess, countTrial } from './breakers.ts';
+import type { EndedAttempt } from './events.ts';
+import { queueGates } from './gates/all.ts';
+import { earlierExclusionMs, maxExcluded, maxReturns } from './limits.ts';
+import { deadDueTs, tooMany } from './retention.ts';
+import { emitQueue, type TaskMachine } from './task-machine.ts';
+import { byCreation, extended, historyItem, isHeld, isWaiting, signatureOf, type StoredTask, type TaskState } from './task.ts';
+import { settleUsage } from './usage.ts';
 
-/** The entry that is being applied, and the part of the state that task transitions use. */
-export interface TaskMachine {
-  /** State version. A changed rule takes effect from the version that introduced it (`state/versions.ts`). */
-  readonly version: number;
-  readonly limits: StateLimits;
-  readonly registry: Registry;
-  readonly tasks: TaskTable;
-  /** Index of the entry. */
-  readonly index: LogIndex;
-  /** The entry's timestamp: the only source of time here. Never earlier than the previous entry's. */
-  readonly ts: number;
-  /** Id of the token that gave the command. */
-  readonly by: string | undefined;
-  readonly events: StateEvent[];
-}
+type Changes = Partial<Omit<StoredTask, 'id' | 'createdIndex' | 'queue' | 'state' | 'history'>>;
 
-type Changes = Partial<Omit<StoredTask, 'id' | 'createdIndex' | 'signature' | 'state' | 'history'>>;
+/** Reasons for the end of an attempt that count against its agent. */
+const failures: ReadonlySet<unknown> = new Set(['failed', 'attempts_exhausted', 'lease_expired', 'agent_down', 'agent_replaced']);
 
 /**
- * Moves a task to another state. All changes of state go through here, so that the agents' load and the events stay
- * consistent.
+ * Moves a task to another state. All changes of state go through here, so that the agents' load, the counts of the
+ * gates and the events stay consistent.
  */
-export function become(machine: TaskMachine, task: StoredTask, state: TaskState, changes: Changes, reason: string | undefined): void {
+export function become(
+  machine: TaskMachine,
+  task: StoredTask,
+  state: TaskState,
+  changes: Changes,
+  reason: string | undefined,
+  note?: string,
+): void {
   const from = task.agent;
-  const wasHeld = isHeld(task.state);
+  const [wasHeld, wasWaiting] = [isHeld(task.state), isWaiting(task.state)];
+  const ran = wasHeld && !isHeld(state) ? endAttempt(machine, task, state, changes, reason) : undefined;
   const agent = 'agent' in changes ? changes.agent : task.agent;
   // A task that is cancelled on its way to the agent is still on its way.
   const via = state === 'cancelling' ? task.via : undefined;
-  const history = extended(task.history, historyItem(machine, state, agent, reason));
-  machine.tasks.move(task, { via, ...changes, state, history });
+  const assignedTs = isHeld(state) ? task.assignedTs : undefined;
+  const history = extended(task.history, historyItem(machine, state, agent, reason, note));
+  machine.tasks.move(task, { via, assignedTs, ...changes, state, history });
   if (wasHeld && from !== undefined && !isHeld(state)) machine.registry.changeLoad(from, -1);
   if (!wasHeld && agent !== undefined && isHeld(state)) machine.registry.changeLoad(agent, 1);
-  emitTask(machine, task, reason);
+  emitTask(machine, task, reason, ran);
+  if (wasWaiting !== isWaiting(state)) noteFill(machine, task.queue);
+}
+
+/** Gives a task whose gates are open to an agent, and counts the start. */
+export function assign(machine: TaskMachine, task: StoredTask, agent: Agent, fence: number, via: NodeId | undefined): void {
+  const { version, queues, ts } = machine;
+  if (task.extras?.usage !== undefined) machine.tasks.move(task, { extras: { ...task.extras, usage: undefined } });
+  const assignedTs = version < 3 ? undefined : ts;
+  become(
+    machine,
+    task,
+    'assigned',
+    { agent: agent.id, generation: agent.generation, via, fence, attempt: task.attempt + 1, assignedTs },
+    undefined,
+  );
+  const queue = queues.of(task);
+  for (const gate of queueGates) gate.onAssigned?.(queue, ts);
+  countTrial(machine, task);
+}
+
+/** Counts the end of an attempt for budget, breaker and outage, while the task still has its agent. */
+function endAttempt(
+  machine: TaskMachine,
+  task: StoredTask,
+  next: TaskState,
+  changes: Changes,
+  reason: string | undefined,
+): EndedAttempt | undefined {
+  if (machine.version < 3 || task.agent === undefined) return undefined;
+  const isAnswered = next === 'succeeded' || reason === 'failed' || reason === 'attempts_exhausted' || reason === 'not_retryable';
+  const hasBegun = isAnswered || task.history.at(task.state === 'cancelling' ? -2 : -1)?.state === 'running';
+  if (hasBegun) settleUsage(machine, task);
+  const hasFailed = task.state !== 'cancelling' && failures.has(reason);
+  if (hasFailed) countFailure(machine, task, changes.error ?? reason ?? '');
+  else if (next === 'succeeded') countSuccess(machine, task);
+  const outcome = next === 'succeeded' ? 'success' : hasFailed && hasBegun ? 'failure' : 'other';
+  return { agent: task.agent, ms: machine.ts - (task.assignedTs ?? machine.ts), outcome };
+}
+
+/** Tells watchers when a queue fills up or has room again. It stays at a level until it is a tenth below its bound. */
+export function noteFill(machine: TaskMachine, name: string): void {
+  const queue = machine.queues.get(name);
+  if (machine.version < 3 || queue === undefined) return;
+  const { maxWaiting, warnAt } = queue.settings;
+  const fill = machine.tasks.of(name).waiting / maxWaiting;
+  const isWarning = fill >= warnAt || (queue.level !== 'normal' && fill > 0 && fill + 0.1 >= warnAt - 1e-9);
+  const level = fill >= (queue.level === 'full' ? 0.9 : 1) ? 'full' : isWarning ? 'warning' : 'normal';
+  if (level !== queue.level) emitQueue(machine, name, (queue.level = level));
 }
 
 /** Ends a task. It keeps its last agent, so that one can see which agent ended it. */
@@ -48,14 +95,18 @@ export function end(
   state: 'succeeded' | 'dead' | 'cancelled' | 'expired',
   changes: Changes,
   reason: string | undefined,
+  note?: string,
 ): void {
-  become(machine, task, state, { ...changes, endedTs: machine.ts }, reason);
+  become(machine, task, state, { ...changes, endedTs: machine.ts }, reason, note);
+  const { dead } = machine.tasks.of(task.queue);
+  if (state === 'dead' && dead.first !== undefined && deadDueTs(machine, task.queue, dead) === 0) purge(machine, dead.first);
   for (let first = tooMany(machine); first !== undefined; first = tooMany(machine)) purge(machine, first);
 }
 
 /** Removes a finished task, and remembers its id for a while. */
 export function purge(machine: TaskMachine, task: StoredTask): void {
   machine.tasks.purge(task, machine.ts);
+  if (task.state === 'dead' && machine.version >= 3) emitQueue(machine, task.queue, 'dropped', task.id);
   while (machine.tasks.purgedIds().size > machine.limits.maxPurgedIds) machine.tasks.forgetPurged();
 }
 
@@ -74,12 +125,21 @@ export function lose(
   reason: 'lease_expired' | 'agent_down' | 'agent_gone' | 'agent_replaced',
 ): void {
   if (task.state === 'cancelling') return endCancelling(machine, task, reason);
+  if (reason === 'lease_expired' && isDrainOver(machine, task)) return giveBack(machine, task, { isSpared: true, charge: 0 }, 'drained');
+  if (machine.version >= 3 && task.state === 'running') {
+    const extras = { ...task.extras, losses: (task.extras?.losses ?? 0) + 1 };
+    machine.tasks.move(task, { extras, signature: signatureOf({ ...task, extras }) });
+  }
   // `notBeforeTs` doesn't change, so the task keeps its place in the queue.
   const excluded = task.agent === undefined ? task.excluded : remembered(task.excluded, task.agent);
   const isSpared = machine.version >= 2 && task.state === 'assigned' && task.releases < maxReturns;
   const exclusionMs = machine.version < 2 ? earlierExclusionMs : machine.limits.exclusionMs;
   return giveBack(machine, task, { isSpared, excluded, exclusionEndsTs: machine.ts + exclusionMs }, reason);
 }
+
+/** Whether the task's agent is draining, and the time that it had for that is over. */
+export const isDrainOver = ({ registry, ts }: Pick<TaskMachine, 'registry' | 'ts'>, { agent }: Pick<StoredTask, 'agent'>): boolean =>
+  agent !== undefined && (registry.get(agent)?.drainEndsTs ?? Infinity) <= ts;
 
 /**
  * Returns a task to the queue. If `isSpared`, the attempt doesn't count. Otherwise, if it was the last one, the task is
@@ -109,13 +169,17 @@ export function loseAllOf(machine: TaskMachine, agent: AgentId, reason: 'agent_d
     if (task !== undefined) held.push(task);
   }
   // Sorted, because a node restored from a snapshot may hold the agent's tasks in another order.
-  for (const task of held.toSorted((a, b) => b.priority - a.priority || a.createdIndex - b.createdIndex)) lose(machine, task, reason);
+  for (const task of held.toSorted((a, b) => b.priority - a.priority || byCreation(a, b))) lose(machine, task, reason);
 }
 
 const remembered = (excluded: readonly AgentId[], agent: AgentId): readonly AgentId[] =>
   [...excluded.filter((each) => each !== agent), agent].slice(-maxExcluded);
 
-export function emitTask({ events, index, ts }: TaskMachine, task: StoredTask, reason: string | undefined): void {
-  const { id, type, state, attempt, fence, agent } = task;
-  events.push({ kind: 'task', index, ts, task: id, type, state, attempt, fence, agent, reason });
+export function emitTask({ events, index, ts }: TaskMachine, task: StoredTask, reason: string | undefined, ran?: EndedAttempt): void {
+  const { id, type, state, attempt, fence, agent, queue, extras } = task;
+  const event = { kind: 'task', index, ts, task: id, type, state, attempt, fence, agent, reason, queue } as const;
+  if (extras?.correlation !== undefined || extras?.traceparent !== undefined)
+    Object.assign(event, { correlation: extras.correlation, traceparent: extras.traceparent });
+  if (state === 'assigned') Object.assign(event, { waitedMs: ts - task.notBeforeTs });
+  events.push(ran === undefined ? event : Object.assign(event, { ran }));
 }

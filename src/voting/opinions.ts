@@ -273,7 +273,7 @@ const lookAgainMs = 1000;
  * The kinds whose certificates the log carries out. A policy has to name them: if `*` included them, a single request
  * could change the members, release secrets and end tasks.
  */
-const guardedKinds: ReadonlySet<string> = new Set(['deployment-approve', 'secret-unlock', 'force', 'evict', 'membership']);
+const guardedKinds: ReadonlySet<string> = new Set(['deployment-approve', 'secret-unlock', 'force', 'task-approve', 'evict', 'membership']);
 
 const isApprovedBy = (policy: readonly string[], kind: string): boolean =>
   policy.includes(kind) || (policy.includes('*') && !guardedKinds.has(kind));

@@ -4,6 +4,13 @@ import { maxBroadcastLength } from './limits.ts';
 import { broadcastMark, pack, unpackFrame } from './pack.ts';
 import { FieldReader } from './reader.ts';
 
+/** Addresses a group like a swarm. No swarm has a comma in its name. */
+export const addressOfGroup = (group: string): string => `,${group}`;
+export const groupAt = (address: string): string | undefined => (address.startsWith(',') ? address.slice(1) : undefined);
+
+/** Room for the fence and the number of a group's state, beside its data. */
+const deltaLength = 128;
+
 /** The result of a message to a swarm. */
 export interface Delivery {
   /** Number of agents for which the message is ready. */
@@ -32,7 +39,7 @@ export function decodeBroadcast(clusterTag: number, bytes: Uint8Array): Broadcas
   const id = r.int();
   const frame: BroadcastFrame =
     kind === 'broadcast'
-      ? { kind, id, swarm: r.text(maxNameLength), message: r.text(maxBroadcastLength) }
+      ? { kind, id, swarm: r.text(maxNameLength + 1), message: r.text(maxBroadcastLength + deltaLength) }
       : { kind, id, delivered: r.int(), reachable: r.int() };
   return r.ok ? frame : undefined;
 }

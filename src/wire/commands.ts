@@ -1,7 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { unreachable } from '../core/assert.ts';
 import { failure, failureCode } from '../core/errors.ts';
-import { taskId } from '../core/ids.ts';
 import { maxErrorLength, maxIdempotencyKeyLength, maxNameLength } from '../state/bounds.ts';
 import { isOfThisRelease, readCommand, type SessionCommand, writeCommand } from '../state/commands.ts';
 import type { CommandResult, ResultValue } from '../state/results.ts';
@@ -9,7 +8,7 @@ import { Flaw, name, optional, text, whole } from '../state/field.ts';
 import { taskStates } from '../tasks/task.ts';
 import { maxCommandBytes, maxCommandsPerEntry, maxCommandValues } from './limits.ts';
 import { pack, unpack } from './pack.ts';
-import { FieldReader } from './reader.ts';
+import { FieldReader, taskNameIn } from './reader.ts';
 
 // A command is a msgpack array [session, seq, acked, idempotencyKey | null, number, ...fields]. If a token gave it,
 // [idempotencyKey | null, token] takes the place of the key. The first node that
@@ -194,9 +193,6 @@ export function readResult(fields: unknown): CommandResult | undefined {
   return value !== undefined && reader.ok ? { ok, index, value } : undefined;
 }
 
-// A placeholder for a malformed name. The reader remembers the error and the result is dropped, so it is never used.
-const anyTask = taskId('none');
-
 function readValue(reader: FieldReader): ResultValue | undefined {
   const kind = reader.oneOf(['session', 'key', 'agent', 'task', 'decision', 'none']);
   switch (kind) {
@@ -207,7 +203,7 @@ function readValue(reader: FieldReader): ResultValue | undefined {
     case 'agent':
       return { kind, generation: reader.int() };
     case 'task':
-      return { kind, task: reader.name(taskId) ?? anyTask, state: reader.oneOf(taskStates) ?? 'pending', created: reader.boolean() };
+      return { kind, task: taskNameIn(reader), state: reader.oneOf(taskStates) ?? 'pending', created: reader.boolean() };
     case 'decision':
       return { kind, index: reader.int() };
     case 'none':

@@ -40,3 +40,5 @@ export const maxChunkBytes = 12 * snapshotChunkBytes;
 export const maxSnapshotChunks = 2 ** 20;
 /** Limit of a message to a swarm, as JSON text. */
 export const maxBroadcastLength = 64 * 1024;
+/** Limit of voters and learners in one cluster. */
+export const maxFrameMembers = 512;

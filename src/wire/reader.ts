@@ -1,4 +1,5 @@
 import { copyBytes } from '../core/bytes.ts';
+import { type AgentId, agentId, type NodeId, nodeId, type TaskId, taskId } from '../core/ids.ts';
 import { maxNameLength } from '../state/bounds.ts';
 
 /**
@@ -165,3 +166,8 @@ export class FieldReader {
     return this.#fields[this.#next++];
   }
 }
+
+// With placeholders for malformed names. The reader remembers the error, so they are never used.
+export const agentNameIn = (r: FieldReader): AgentId => r.name(agentId) ?? agentId('none');
+export const taskNameIn = (r: FieldReader): TaskId => r.name(taskId) ?? taskId('none');
+export const nodeNameIn = (r: FieldReader): NodeId => r.name(nodeId) ?? nodeId('none');

@@ -1,9 +1,10 @@
 import { expect } from 'chai';
 import { FirstAnswers } from '../../src/api/first-answers.ts';
-import { submitMany } from '../../src/api/routes/tasks.ts';
+import { submitMany } from '../../src/api/submitting.ts';
 import { tasksBody } from '../../src/api/schemas.ts';
 import { type FailureCode, failure, QuorateError } from '../../src/core/errors.ts';
 import type { CommandResult } from '../../src/state/results.ts';
+import { ClusterState } from '../../src/state/state.ts';
 
 const bodies = [tasksBody.parse([{ type: 'work' }, { type: 'work' }, { type: 'work' }])].flat();
 
@@ -27,7 +28,9 @@ function clusterWithRoomFor(room: number) {
       : { ok: true, index, value: { kind: 'none' } };
 }
 
-const submit = (node: ReturnType<typeof nodeWithRoomFor>) => submitMany(node, bodies, undefined);
+const node = { state: () => new ClusterState(), logTs: () => 0, now: () => 0, waitForRoom: async () => {} };
+const submit = (take: ReturnType<typeof nodeWithRoomFor>) =>
+  submitMany({ node, submit: take, key: undefined, waitMs: 0, signal: new AbortController().signal }, bodies);
 
 describe('api: many tasks in one request', () => {
   it('names those that the node had no room for in their place, so that no one repeats the others', async () => {

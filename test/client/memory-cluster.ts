@@ -233,7 +233,7 @@ export class MemoryCluster implements Surroundings {
           commands: [...cancelled.map(({ id }) => ({ type: 'cancel', taskId: id })), ...this.#messages.splice(0, hasRoom() ? 1 : 0)],
         };
       },
-      taskHeartbeat: async (id, fence, progress) => {
+      taskHeartbeat: async (id, fence, { progress }) => {
         await admit('tbeat');
         if (progress !== undefined) this.progress.push(progress);
         const held = (): Task => {
@@ -300,7 +300,7 @@ export class MemoryCluster implements Surroundings {
         return ids.flatMap((id) => {
           const task = this.state.tasks.get(id);
           if (task?.state !== 'assigned') return [];
-          return { ...claimed(task, 0), deadlineMs: 1234 };
+          return { ...claimed(task, 0, this.state.tasks), deadlineMs: 1234 };
         });
       }
       await new Promise<void>((resolve) => this.after(10, resolve));

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { QuorateClient } from '../../src/client/client.ts';
-import type { TaskHandler } from '../../src/client/task-runner.ts';
+import type { TaskHandler } from '../../src/client/handler.ts';
 import { createWorker, type WorkerOptions } from '../../src/client/worker.ts';
 import { taskId } from '../../src/core/ids.ts';
 import { MemoryCluster } from './memory-cluster.ts';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { QuorateClient } from '../../src/client/client.ts';
-import { FatalTaskError, type TaskContext } from '../../src/client/task-runner.ts';
+import { FatalTaskError, type TaskContext } from '../../src/client/handler.ts';
 import { createWorker, type WorkerOptions } from '../../src/client/worker.ts';
 import { failure } from '../../src/core/errors.ts';
 import { agentId, taskId } from '../../src/core/ids.ts';

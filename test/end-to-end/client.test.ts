@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../src/client/client.ts';
-import { FatalTaskError } from '../../src/client/task-runner.ts';
+import { FatalTaskError } from '../../src/client/handler.ts';
 import { createWorker } from '../../src/client/worker.ts';
 import { QuorateError } from '../../src/core/errors.ts';
 import { DevCluster, json } from './dev-cluster.ts';

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../src/client/client.ts';
 import { inspectSnapshot } from '../../src/node/snapshot-file.ts';
+import { newestVersion } from '../../src/state/versions.ts';
 import { executable, freePorts, json, quorate, until } from './dev-cluster.ts';
 import { ReleaseCopy } from './release-copy.ts';
 
@@ -16,7 +17,7 @@ import { text } from '../field.js';
 export const appendKey = command({
     op: 'AppendKey',
     number: 1000,
-    since: 3,
+    since: ${newestVersion + 1},
     fields: { key: text(1, 100), value: text(1, 100) },
     apply({ keys, index }, { key, value }) {
         keys.put(key, (keys.get(key)?.value ?? '') + value, index);
@@ -32,7 +33,7 @@ export const appendKey = command({
 function makeLaterRelease(directory: string): string {
   const release = new ReleaseCopy(directory);
   release.write('dist/src/state/commands/append-key.js', appendKey);
-  release.edit('dist/src/state/versions.js', ['newestVersion = 2;', 'newestVersion = 3;']);
+  release.edit('dist/src/state/versions.js', [`newestVersion = ${newestVersion};`, `newestVersion = ${newestVersion + 1};`]);
   release.edit(
     'dist/src/state/commands.js',
     ['    deleteSecret,\n', '    deleteSecret,\n    appendKey,\n'],
@@ -148,7 +149,7 @@ describe('end to end: two releases in one cluster', function () {
 
     expect(early.code, early.stderr).to.equal(5);
     expect(refused).to.include({ status: 409, code: 'upgrade_unfinished' });
-    expect(JSON.parse(finished.stdout)).to.include({ version: 3 });
+    expect(JSON.parse(finished.stdout)).to.include({ version: newestVersion + 1 });
     expect((await json(`${endpoints[0]}/v1/status`))?.['audit']).to.deep.include({ differing: [] });
     expect(taken).to.include({ key: 'append/new' }).and.to.have.property('version');
   });

@@ -5,7 +5,8 @@ import { agentId, nodeId } from '../../src/core/ids.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
 import type { Agent } from '../../src/registry/agent.ts';
 import { Pulse } from '../../src/replica/pulse.ts';
-import { encodeFrame, type Frame, type Report } from '../../src/wire/frames.ts';
+import { encodeFrame, type Frame } from '../../src/wire/frames.ts';
+import type { Report } from '../../src/wire/questions.ts';
 import { a1, Log, registration } from '../state/support.ts';
 import { contextOf } from './support.ts';
 

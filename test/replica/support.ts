@@ -8,6 +8,7 @@ import { configurationOf } from '../../src/raft/configuration.ts';
 import { Elections } from '../../src/replica/certificates/elections.ts';
 import type { Context } from '../../src/replica/context.ts';
 import { EventLog } from '../../src/replica/event-log.ts';
+import { SchedulerMemory } from '../../src/tasks/scheduler-memory.ts';
 import type { DutiesParts } from '../../src/replica/leader/leader-duties.ts';
 import { Links } from '../../src/replica/links.ts';
 import { Liveness } from '../../src/replica/liveness.ts';
@@ -37,7 +38,8 @@ export function withholdEntries(network: VirtualNetwork, node: number): () => vo
 export const dutiesParts = (given: Partial<DutiesParts> = {}): DutiesParts => ({
   liveness: new Liveness(nodeId('n1'), 0),
   links: { isReachable: () => true, mayDeliver: () => true },
-  pipeline: { add() {} },
+  pipeline: { add() {}, now: () => 0 },
+  memory: new SchedulerMemory(),
   progress: { hear() {} },
   ...given,
 });

@@ -5,7 +5,7 @@ import type { CommandResult, ResultValue } from '../../src/state/results.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
 import type { StateLimits } from '../../src/tasks/limits.ts';
 import { ClusterState } from '../../src/state/state.ts';
-import type { Task } from '../../src/tasks/task.ts';
+import type { Task, TaskState } from '../../src/tasks/task.ts';
 
 type SubmitTask = CommandOf<'SubmitTask'>;
 type RegisterAgent = CommandOf<'RegisterAgent'>;
@@ -139,14 +139,12 @@ export class Log {
 }
 
 /** A log in which `a1` is up and `t1` is in the named state. */
-export function taskIn(
-  state: 'pending' | 'assigned' | 'running' | 'retry_wait' | 'cancelling' | 'succeeded' | 'dead' | 'cancelled' | 'expired',
-  fields: Partial<SubmitTask> = {},
-): Log {
+export function taskIn(state: TaskState, fields: Partial<SubmitTask> = {}): Log {
   const log = new Log();
   log.must(registration());
-  log.must(submission(state === 'expired' ? { ...fields, deadlineMs: 1_000 } : fields));
-  if (state === 'pending') return log;
+  const options = state === 'blocked' ? ({ approval: 'person' } as const) : undefined;
+  log.must(submission(state === 'expired' ? { ...fields, deadlineMs: 1_000 } : { options, ...fields }));
+  if (state === 'pending' || state === 'blocked') return log;
   if (state === 'cancelled') {
     log.must({ op: 'CancelTask', task: t1 });
     return log;

@@ -1,13 +1,15 @@
 import { expect } from 'chai';
 import { taskId } from '../../src/core/ids.ts';
-import { PendingQueue } from '../../src/tasks/pending-queue.ts';
+import { PendingTasks } from '../../src/tasks/pending-tasks.ts';
 import type { StoredTask } from '../../src/tasks/task.ts';
-import { newTask } from '../../src/state/commands/submit-task.ts';
+import { newTask } from '../../src/state/admission.ts';
+import { newQueue } from '../../src/tasks/queues.ts';
 import { collectGarbage } from '../garbage.ts';
 import { startTs, submission } from '../state/support.ts';
 
 const times = 200_000;
-const taskOf = (type: string): StoredTask => newTask({ index: 1, ts: startTs }, submission({ task: taskId(type), type }));
+const taskOf = (type: string): StoredTask =>
+  newTask({ index: 1, ts: startTs }, submission({ task: taskId(type), type }), newQueue('default'));
 
 function usedBytes(): number {
   collectGarbage();
@@ -23,7 +25,7 @@ function keptBy(step: () => void): number {
 
 describe('tasks: memory of the queue', () => {
   it('keeps nothing of tasks that come and go while no scheduler looks, as on a follower', () => {
-    const [queue, task] = [new PendingQueue(), taskOf('build')];
+    const [queue, task] = [new PendingTasks(), taskOf('build')];
 
     const kept = keptBy(() => {
       queue.add(task, startTs);
@@ -35,7 +37,7 @@ describe('tasks: memory of the queue', () => {
   });
 
   it('keeps nothing of assignments after hundreds of kinds of tasks were assigned', () => {
-    const [queue, task] = [new PendingQueue(), taskOf('build')];
+    const [queue, task] = [new PendingTasks(), taskOf('build')];
     for (let i = 0; i < 300; i++) queue.onAssigned(taskOf(`type-${i}`));
 
     const kept = keptBy(() => queue.onAssigned(task));

@@ -114,6 +114,31 @@ const steps: fc.Arbitrary<Step> = fc.record({
 const taskOf = (step: Step) => taskId(`t${step.task}`);
 const agentOf = (step: Step) => agentId(`a${step.agent}`);
 
+const queueOf = (step: Step): string => (step.agent % 2 === 0 ? 'default' : 'q');
+
+const patches = [
+  { maxRunning: 1, dead: { keep: 1, forMs: 5000 } },
+  { maxRunning: null, rate: { count: 1, perMs: 700 } },
+  { budget: { perMs: 9000, units: { usd: { limit: 3, reserve: 0.5 } } }, breaker: { failures: 1, openMs: 900 } },
+  { rate: null, budget: null, maxWaiting: 4, intake: { count: 3, perMs: 100 } },
+];
+
+/** A task with gates. */
+function workSubmission({ task, small, bit, agent }: Step) {
+  const after = task === 0 ? undefined : [taskId(`t${task - 1}`)];
+  const gates = [
+    { after, afterFailure: 'cancel' },
+    { after, key: 'k', inOrder: bit },
+    { approval: 'person' },
+    { key: 'k' },
+    { after },
+  ] as const;
+  return submission({
+    task: taskId(`t${task}`),
+    options: { ...gates[(small + agent) % gates.length], labels: { tenant: `${agent}` }, correlation: 'c' },
+  });
+}
+
 function commandOf(step: Step, state: ClusterState): Command {
   // Most commands of an agent are about a task that is held.
   const held = [...state.tasks.held()];
@@ -172,8 +197,62 @@ function commandOf(step: Step, state: ClusterState): Command {
       return { op: step.op, type: 'remove', node: nodeId('n1') };
     case 'AskDecision':
       return { op: step.op, subject: 'secret:db' };
+    case 'SubmitTasks':
+      return { op: step.op, tasks: [0, 1].map((at) => workSubmission({ ...step, task: step.task + at })) };
+    case 'PutQueue':
+      return {
+        op: step.op,
+        queue: queueOf(step),
+        patch: JSON.stringify(patches[step.task % patches.length]),
+        paused: step.small === 0 && step.bit,
+        who: undefined,
+        reason: undefined,
+      };
+    case 'DeleteQueue':
+      return { op: step.op, queue: queueOf(step) };
+    case 'PutRoutes':
+      return {
+        op: step.op,
+        rules: [{ id: 'r', when: { tenant: { re: `[0-${step.small}]` } }, to: queueOf(step), by: undefined }],
+        ifVersion: undefined,
+      };
+    case 'OpenGate':
+      return {
+        op: step.op,
+        task: taskOf(step),
+        gate: step.bit ? 'after' : 'approval',
+        open: step.small > 0,
+        who: 'kim',
+        reason: undefined,
+      };
+    case 'TakeTask':
+      return { op: step.op, task: taskOf(step), agent, generation: state.registry.get(agent)?.generation ?? 0 };
+    case 'ReportUsage':
+      return { op: step.op, task, fence, usage: { usd: step.small / 3 } };
+    case 'MoveSeat':
+      return { op: step.op, group: 'g', to: agent, fence: undefined };
+    case 'CheckpointSeat':
+      return { op: step.op, group: 'g', fence: state.seats.get('g')?.fence ?? 0, seq: step.task, digest: 'd', ref: 'r' };
+    case 'PutSchedule':
+      return {
+        op: step.op,
+        name: 's',
+        cron: '* * * * *',
+        tz: 'UTC',
+        overlap: step.bit ? 'skip' : 'queue',
+        missed: 'last',
+        tasks: [submission()],
+        nextTs: state.ts,
+      };
+    case 'DeleteSchedule':
+      return { op: step.op, schedule: 's' };
+    case 'FireSchedule': {
+      const atTs = state.schedules.get('s')?.nextTs ?? 0;
+      return { op: step.op, schedule: 's', atTs, dateTs: atTs, nextTs: atTs + 60_000 };
+    }
     case 'RegisterAgent':
       return registration({
+        group: step.small > 1 ? 'g' : undefined,
         agent,
         capabilities: step.bit ? ['x', 'y'] : ['x'],
         concurrency: 1 + (step.small % 3),
@@ -291,7 +370,7 @@ const holders: readonly Command['op'][] = ['StartTask', 'CheckpointTask', 'Compl
  */
 function checkHolder(command: Command, index: number, result: CommandResult, before: ReadonlyMap<string, Seen>): void {
   // A result with another index is the answer to an earlier copy.
-  if (!holders.includes(command.op) || !('fence' in command) || !result.ok || result.index !== index) return;
+  if (!holders.includes(command.op) || !('fence' in command && 'task' in command) || !result.ok || result.index !== index) return;
   const was = before.get(command.task);
   expect(command.fence, 'T1: the fence of a holder').to.equal(was?.fence);
   const allowed = command.op === 'CompleteTask' && was?.state === 'succeeded' ? [command.result] : [undefined];
@@ -341,9 +420,9 @@ function check(
       expect(agent?.capabilities).to.include.members([...task.requires]);
     }
   }
-  for (const group of state.tasks.queue.groups()) for (const lane of group.lanes.values()) inQueue += lane.size;
+  for (const group of state.tasks.pending.groups()) for (const lane of group.lanes.values()) inQueue += lane.size;
   expect(inQueue, 'no more is ready than is pending').to.be.at.most(state.tasks.counts().pending);
-  if (state.tasks.queue.nextDueTs() === undefined)
+  if (state.tasks.pending.nextDueTs() === undefined)
     expect(inQueue, 'T6: what is pending can be scheduled').to.equal(state.tasks.counts().pending);
   const loads = [...state.registry.all()].reduce((sum, agent) => sum + agent.load, 0);
   expect(loads, 'T5: the load of the agents is what is held').to.equal(held);

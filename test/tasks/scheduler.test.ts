@@ -2,8 +2,9 @@ import { expect } from 'chai';
 import * as fc from 'fast-check';
 import { type AgentId, agentId, type TaskId, taskId } from '../../src/core/ids.ts';
 import { ClusterState } from '../../src/state/state.ts';
-import { maxGroups } from '../../src/tasks/pending-queue.ts';
-import { type DemandEntry, hasWork, schedule } from '../../src/tasks/scheduler.ts';
+import { maxGroups } from '../../src/tasks/pending-tasks.ts';
+import { hasWork, schedule } from '../../src/tasks/scheduler.ts';
+import type { DemandEntry } from '../../src/tasks/workers.ts';
 import { a1, a2, a3, Log, registration, submission, t1, t2, t3 } from '../state/support.ts';
 
 const nothing: ReadonlyMap<TaskId, AgentId> = new Map();

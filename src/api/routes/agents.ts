@@ -1,22 +1,25 @@
 import { failure, QuorateError } from '../../core/errors.ts';
-import { type AgentId, agentId } from '../../core/ids.ts';
+import { type AgentId, agentId, taskId as taskIdOf } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
+import { seatView } from '../../node/seat-views.ts';
 import { registrationLength } from '../../registry/agent.ts';
 import { heartbeatMsOf } from '../../replica/liveness.ts';
-import type { HandedTask } from '../../replica/requests/claims.ts';
-import { isHeld } from '../../tasks/task.ts';
+import { claimed as handedOf, handedLength, type HandedTask } from '../../replica/requests/claims.ts';
+import type { CommandOf } from '../../state/commands.ts';
+import { indexOfFence, isHeld } from '../../tasks/task.ts';
 import {
   agentAnswer,
   agentChangeAnswer,
   agentsAnswer,
   broadcastAnswer,
   claimAnswer,
+  drainedAnswer,
   heartbeatAnswer,
   registeredAnswer,
   swarmsAnswer,
 } from '../answers.ts';
 import { knowRegistration } from '../callers.ts';
-import { indexHeader, resultOf, route, type Route, type RouteAnswer, type Submit } from '../route.ts';
+import { indexHeader, resultOf, route, type Route, type RouteAnswer, type Sent, type Submit } from '../route.ts';
 import {
   agentBody,
   agentsQuery,
@@ -28,20 +31,24 @@ import {
   idParams,
   noQuery,
   readQuery,
+  swarmDrainBody,
   swarmParams,
   swarmsQuery,
 } from '../schemas.ts';
-import { shownJson } from '../text.ts';
-import { agentView, fitting } from '../views.ts';
+import { agentView, fitting, handedView } from '../views.ts';
 
 /** After so long, a confirmation that tasks are the agent's may no longer hold: half of the shortest time to live. */
 const lateMs = 500;
+/** Limit of the types of which an answer says what was learned. */
+const maxLearned = 100;
+/** Agents of a swarm that are drained in one batch. */
+const drainedAtOnce = 1000;
 
 /** Upper bound of a task's bytes in the answer to a claim, without its payload. */
 const itemBytes = 1024;
 
 const answerBytes = (tasks: readonly HandedTask[]): number =>
-  tasks.reduce((sum, { payload }) => sum + Buffer.byteLength(payload) + itemBytes, 0);
+  tasks.reduce((sum, task) => sum + Buffer.byteLength(task.payload) + 3 * (handedLength(task) - task.payload.length) + itemBytes, 0);
 
 export const agentRoutes = (node: NodeService): Route[] => [
   route({
@@ -56,7 +63,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
       const page = node.agents({ all, any, none, swarm, status }, limit, cursor);
       const items = fitting(page.items, ({ agent }) => registrationLength(agent));
       const next = items.length < page.items.length ? items.at(-1)?.agent.id : page.cursor;
-      return { body: { items: items.map(agentView), cursor: next } };
+      return { body: { items: items.map((view) => agentView(node, view)), cursor: next } };
     },
   }),
   route({
@@ -79,7 +86,11 @@ export const agentRoutes = (node: NodeService): Route[] => [
       } as const;
       const { index, value } = resultOf(await submit(command, idempotencyKey));
       const generation = value.kind === 'agent' ? value.generation : index;
-      return { headers: indexHeader(index), body: { id, generation, index, heartbeatMs: heartbeatMsOf(body.ttlMs) } };
+      const seat = body.group === undefined ? undefined : node.state().seats.get(body.group);
+      const registered = { id, generation, index, heartbeatMs: heartbeatMsOf(body.ttlMs) };
+      // A later registration of the name may hold it by now.
+      const isOwn = seat?.holder !== id || seat.generation === generation;
+      return { headers: indexHeader(index), body: { ...registered, seat: seat && isOwn ? seatView(agentId(id), seat) : undefined } };
     },
   }),
   route({
@@ -94,7 +105,8 @@ export const agentRoutes = (node: NodeService): Route[] => [
       await read(consistency);
       const view = node.agent(agentId(id));
       if (view === undefined) throw new QuorateError(failure('unknown_agent', `agent ${id} is not registered`));
-      return { body: agentView(view) };
+      const learned = node.learning.typesOf(view.agent.id, maxLearned).map(({ type, factor, attempts }) => ({ type, factor, attempts }));
+      return { body: { ...agentView(node, view), learned: learned.length === 0 ? undefined : learned } };
     },
   }),
   route({
@@ -119,8 +131,8 @@ export const agentRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: drainBody,
     answers: { 200: agentChangeAnswer },
-    handle: async ({ params: { id }, body: { generation }, idempotencyKey, submit }) => {
-      const { index } = resultOf(await submit({ op: 'DrainAgent', agent: agentId(id), generation }, idempotencyKey));
+    handle: async ({ params: { id }, body: { generation, withinMs }, idempotencyKey, submit }) => {
+      const { index } = resultOf(await submit({ op: 'DrainAgent', agent: agentId(id), generation, withinMs }, idempotencyKey));
       return { headers: indexHeader(index), body: { id, index } };
     },
   }),
@@ -149,40 +161,46 @@ export const agentRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: claimBody,
     answers: { 200: claimAnswer },
-    handle: async ({ params: { id }, body: { generation, max, waitMs, types }, check, submit, turn, reserve, signal }) => {
+    handle: async ({ params: { id }, body: { generation, max, waitMs, types, task: wanted }, check, submit, turn, reserve, signal }) => {
       const agent = agentId(id);
       await knowRegistration(node, generation);
       check({ agent, generation });
-      const claimed = await node.claim({ agent, generation, max, waitMs, types }, { signal }).catch((error: unknown) => {
+      const claim =
+        wanted === undefined
+          ? node.claim({ agent, generation, max, waitMs, types }, { signal })
+          : take(node, submit, { agent, generation, task: taskIdOf(wanted) });
+      const claimed = await claim.catch((error: unknown) => {
         if (signal.aborted) node.onConnectionLost(agent, generation);
         throw error;
       });
       // Before the log has that they arrived: after that, each return brings a task closer to its end.
       if (!reserve(answerBytes(claimed))) {
-        node.takeBack(
-          agent,
-          claimed.map(({ fence }) => fence),
-          false,
-        );
+        if (wanted !== undefined) node.release(claimed, false);
+        else
+          node.takeBack(
+            agent,
+            claimed.map(({ fence }) => fence),
+            false,
+          );
         throw new QuorateError(failure('overloaded', 'too many responses are waiting to be read by clients; retry later'));
       }
       const items = await received(node, agent, claimed, submit);
-      const onEnded = (wasSent: boolean): void => {
-        if (!wasSent) return node.release(items);
+      const onEnded = (sent: Sent): void => {
+        if (sent !== 'all') return node.release(items, sent === 'part');
         // Renews the leases for the agent, which may never send a heartbeat. Otherwise no attempt would begin.
-        for (const { taskId, fence } of items) node.taskHeartbeat(taskId, fence, undefined).catch(() => {});
+        for (const { taskId, fence } of items) node.taskHeartbeat(taskId, fence, {}).catch(() => {});
         return undefined;
       };
       // Thousands of agents may get tasks together.
       await turn().catch((error: unknown) => {
-        onEnded(false);
+        onEnded('nothing');
         throw error;
       });
       // As text, because the payloads take many times as much memory as objects.
       const answerWith = (tasks: readonly HandedTask[]): RouteAnswer => ({
         onEnded,
         again,
-        body: JSON.stringify({ items: tasks.map(({ payload, ...item }) => ({ ...item, payload: shownJson(payload) })) }),
+        body: JSON.stringify({ items: tasks.map(handedView) }),
       });
       // Without this, a repeat would give the agent a task that it has finished, or that another one has.
       const again = async (): Promise<RouteAnswer | undefined> => {
@@ -233,7 +251,41 @@ export const agentRoutes = (node: NodeService): Route[] => [
       return { body: await node.broadcast(name, message, { signal }) };
     },
   }),
+  route({
+    method: 'POST',
+    path: '/v1/swarms/:name/drain',
+    needs: 'work',
+    summary: 'Drain all agents of a swarm',
+    params: swarmParams,
+    query: noQuery,
+    body: swarmDrainBody,
+    answers: { 200: drainedAnswer },
+    handle: async ({ params: { name }, body: { withinMs }, check, submit, signal }) => {
+      check({ swarms: [name] });
+      let { index } = await node.readPoint('linearizable', { signal });
+      const { registry } = node.state();
+      const all = [...registry.inSwarm(name)].filter((agent) => registry.get(agent)?.state !== 'down').toSorted();
+      for (const agent of all) check({ agent });
+      const agents: AgentId[] = [];
+      const drain = async (agent: AgentId): Promise<void> => {
+        // One that has left meanwhile is rejected.
+        const result = await submit({ op: 'DrainAgent', agent, withinMs });
+        if (result.ok) agents.push(agent);
+        index = Math.max(index, result.index);
+      };
+      while (all.length > 0) await Promise.all(all.splice(0, drainedAtOnce).map(drain));
+      return { headers: indexHeader(index), body: { agents, index } };
+    },
+  }),
 ];
+
+/** Assigns one task to the agent, out of turn. */
+async function take(node: NodeService, submit: Submit, wanted: Omit<CommandOf<'TakeTask'>, 'op'>): Promise<readonly HandedTask[]> {
+  const { index } = resultOf(await submit({ op: 'TakeTask', ...wanted }));
+  const { tasks } = node.state();
+  const task = tasks.get(wanted.task);
+  return task === undefined || indexOfFence(task.fence) !== index ? [] : [handedOf(task, node.logTs(), tasks)];
+}
 
 /**
  * Logs that the tasks are the agent's, and returns them; none if one has gone back to the queue. The agent begins once
@@ -244,7 +296,7 @@ async function received(node: NodeService, agent: AgentId, items: readonly Hande
   if (items.length === 0 || node.state().version < 2) return items;
   const tasks = items.map(({ taskId: task, fence }) => ({ task, fence }));
   const fences = tasks.map(({ fence }) => fence);
-  const release = (): void => node.release(items);
+  const release = (): void => node.release(items, false);
   const confirm = async (onRefused: () => void): Promise<boolean> => {
     const { ok } = await submit({ op: 'ReceiveTasks', tasks }).catch((error: unknown) => {
       // For example, the token was revoked while the claim waited.

@@ -2,7 +2,7 @@ import { decodeCertificate } from '../../byzantine/certificates/certificate.ts';
 import { type Failure, failure } from '../../core/errors.ts';
 import type { LogIndex } from '../../core/ids.ts';
 import type { CommandResult } from '../../state/results.ts';
-import type { QuestionOf, Reply } from '../../wire/frames.ts';
+import type { QuestionOf, Reply } from '../../wire/questions.ts';
 import { encodeGuarded } from '../../wire/guarded.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';

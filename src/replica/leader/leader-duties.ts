@@ -5,18 +5,22 @@ import type { Agent } from '../../registry/agent.ts';
 import type { Command, CommandOf } from '../../state/commands.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import { Heap } from '../../tasks/heap.ts';
-import { newTask } from '../../state/commands/submit-task.ts';
-import { PendingQueue } from '../../tasks/pending-queue.ts';
-import { type Demand, type DemandEntry, hasWork, schedule, type Assignment } from '../../tasks/scheduler.ts';
+import { newTask, routeOf } from '../../state/admission.ts';
+import { PendingTasks } from '../../tasks/pending-tasks.ts';
+import { roomIn } from '../../tasks/gates/all.ts';
+import type { SchedulerMemory } from '../../tasks/scheduler-memory.ts';
+import { hasWork, schedule } from '../../tasks/scheduler.ts';
+import { isDrainOver } from '../../tasks/transitions.ts';
+import type { UsageReport } from '../../tasks/usage.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { fenceOf, isTerminal, maxAssignmentsPerCommand, type StoredTask, type Task } from '../../tasks/task.ts';
-import type { Question, Reply } from '../../wire/frames.ts';
+import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Links } from '../links.ts';
 import type { Liveness } from '../liveness.ts';
 import { beatReply } from '../pulse.ts';
 import type { Pipeline, Proposed } from '../requests/pipeline.ts';
-import { isAskedBefore } from '../requests/questions.ts';
 import type { TaskProgress } from '../task-progress.ts';
+import { Demands, type OpenSlots } from './demands.ts';
 
 type Respond = (reply: Reply) => void;
 
@@ -31,6 +35,8 @@ interface Lease {
   expiresMs: number;
   /** Its expiry is proposed, so it can't be renewed any more. */
   isEnding: boolean;
+  /** The usage that was last logged from a renewal, as JSON, and when. */
+  logged?: { readonly usage: string; readonly atMs: number };
   /** Renewals that wait until the log says that the task has begun. */
   waiting: ((state: ClusterState, nowMs: number) => void)[];
 }
@@ -49,22 +55,11 @@ interface AskedClaim {
   readonly respond: Respond;
 }
 
-/** Open claims of one agent at one node, as the node last reported them. */
-interface OpenSlots {
-  readonly slots: number;
-  readonly types: ReadonlySet<string> | undefined;
-  /** Index up to which the node had applied the log when it reported. */
-  readonly applied: LogIndex;
-  readonly expiresMs: number;
-}
-
-/** How long an expired claim still counts. The node withdraws a claim itself, unless it is lost. */
-const claimGraceMs = 1000;
-
 export interface DutiesParts {
   readonly liveness: Liveness;
   readonly links: Pick<Links, 'isReachable'> & { mayDeliver(via: NodeId, lease: Lease, nowMs: number): boolean };
-  readonly pipeline: Pick<Pipeline, 'add'>;
+  readonly pipeline: Pick<Pipeline, 'add' | 'now'>;
+  readonly memory: SchedulerMemory;
   readonly progress: Pick<TaskProgress, 'hear'>;
 }
 
@@ -72,6 +67,10 @@ export interface DutiesParts {
 const maxPerCommand = 1024;
 /** Limit of agents that one tick examines, so that it takes a few milliseconds. The next tick continues. */
 const maxLooks = 4096;
+/** Shortest time between two entries with the usage of one running task. */
+const usageMs = 10_000;
+/** Limit of the heirs that are named for one seat. */
+const maxHeirs = 4;
 
 /**
  * Duties of the leader alone, with state that it loses with its leadership. It renews leases, detects silent agents and
@@ -83,15 +82,11 @@ export class LeaderDuties {
   readonly #links: DutiesParts['links'];
   readonly #pipeline: DutiesParts['pipeline'];
   readonly #progress: DutiesParts['progress'];
+  readonly #memory: SchedulerMemory;
+  readonly #demands: Demands;
+  /** The number of the newest state that each member of a group has reported. */
+  readonly #seqs = new Map<AgentId, number>();
   readonly #leases = new TransientMap<TaskId, Lease>();
-  readonly #open = new Map<AgentId, Map<NodeId, OpenSlots>>();
-  /** Types that each agent last asked for; undefined means all. A busy agent has no open claim. */
-  readonly #types = new Map<AgentId, ReadonlySet<string> | undefined>();
-  /**
-   * Id of the question with which each node last reported the agent's claims. Frames may be repeated or overtaken, and
-   * an older report must not replace a newer one: the agent would wait for nothing until its claim ends.
-   */
-  readonly #reports = new Map<AgentId, Map<NodeId, number>>();
   /** Proposed assignments that are not applied yet. */
   readonly #inFlight = new Map<TaskId, AgentId>();
   /**
@@ -102,18 +97,15 @@ export class LeaderDuties {
   #unseen: Agent[] = [];
   /** Agents that this leader has proposed to mark down. */
   readonly #accused = new Set<AgentId>();
-  /**
-   * Log index of the newest assignment to each agent. An assignment uses up claims, and the leader can't know how many.
-   * So reported slots count only if their node had applied that assignment before it reported them.
-   */
-  readonly #assignedAt = new Map<AgentId, LogIndex>();
   /** Index that this leader had applied when it began. Its predecessor may have made assignments up to there. */
   #beganAt: LogIndex = 0;
   #asked: AskedClaim[] = [];
   #workToDo = true;
   #tickInFlight = false;
 
-  constructor({ liveness, links, pipeline, progress }: DutiesParts) {
+  constructor({ liveness, links, pipeline, progress, memory }: DutiesParts) {
+    this.#memory = memory;
+    this.#demands = new Demands(links);
     this.#liveness = liveness;
     this.#links = links;
     this.#pipeline = pipeline;
@@ -131,14 +123,13 @@ export class LeaderDuties {
 
   end(): void {
     this.#leases.clear();
-    this.#open.clear();
-    this.#types.clear();
-    this.#reports.clear();
+    this.#demands.clear();
+    this.#memory.forget();
+    this.#seqs.clear();
     this.#inFlight.clear();
     this.#looks.clear();
     this.#unseen = [];
     this.#accused.clear();
-    this.#assignedAt.clear();
     this.#asked = [];
     this.#tickInFlight = false;
     this.#workToDo = true;
@@ -164,7 +155,8 @@ export class LeaderDuties {
         // The agent wants no more work. Only a command in the log can keep new tasks from it.
         if (question.report.status === 'draining' && state.registry.get(question.agent)?.state === 'up')
           this.#pipeline.add({ op: 'DrainAgent', agent: question.agent, generation: state.version < 2 ? undefined : question.generation });
-        return respond(beatReply(state, question.agent));
+        if (question.seq !== undefined) this.#seqs.set(question.agent, question.seq);
+        return respond({ ...beatReply(state, question.agent), ...this.#ordersFor(question.agent, state) });
       }
       case 'taskBeat':
         return this.#taskBeat(question, from, state, nowMs, respond);
@@ -173,27 +165,48 @@ export class LeaderDuties {
         if (refused !== undefined) return respond(refused);
         // A report without slots may mean that the agent is gone.
         if (question.slots > 0) this.#liveness.beat(question.agent, question.generation, { atMs: nowMs, by: from });
-        const open = this.#isNews(from, questionId, question.agent) ? this.#setOpen(from, question, nowMs) : undefined;
+        const open = this.#demands.isNews(from, questionId, question.agent) ? this.#demands.setOpen(from, question, nowMs) : undefined;
+        this.#workToDo ||= open !== undefined;
         this.#asked.push({ agent: question.agent, from, ending: question.waitMs === 0 ? open : undefined, respond });
         return undefined;
       }
     }
   }
 
+  /** Only the leader can tell an agent who holds its group's seat, and how long its drain may still take. */
+  #ordersFor(id: AgentId, { registry, seats }: ClusterState): Pick<Reply & { kind: 'beat' }, 'seat' | 'drainMs'> {
+    const { group, drainEndsTs } = registry.get(id) ?? {};
+    const seat = group === undefined ? undefined : seats.get(group);
+    // The entry that gives its seat to another one may be on its way.
+    const holder = seat?.holder === id && this.#accused.has(id) ? undefined : seat?.holder;
+    return { seat: seat && { holder, fence: seat.fence }, drainMs: drainEndsTs && Math.max(0, drainEndsTs - this.#pipeline.now()) };
+  }
+
+  /** For each seat that one of these agents holds: the member that has reported the newest state. */
+  #heirsOf(lost: readonly Agent[], { registry, seats }: ClusterState): readonly { readonly agent: AgentId }[] {
+    const ids = new Set(lost.map(({ id }) => id));
+    return lost.flatMap(({ id, group }) => {
+      if (group === undefined || seats.get(group)?.holder !== id) return [];
+      const members = [...registry.upIn(group)].filter((each) => !ids.has(each.id) && !this.#accused.has(each.id));
+      const seqOf = (member: Agent): number => this.#seqs.get(member.id) ?? -1;
+      const newest = members.reduce((most, member) => Math.max(most, seqOf(member)), -1);
+      // If all have the same state, the rule of the seat decides.
+      const best = members.filter((member) => seqOf(member) === newest);
+      return best.length === members.length ? [] : best.slice(0, maxHeirs).map((member) => ({ agent: member.id }));
+    });
+  }
+
   /** Updates leases and proposed assignments after entries were applied. */
   onApplied(events: readonly StateEvent[], state: ClusterState, nowMs: number): void {
     for (const event of events) {
       if (event.kind === 'agent' && event.state !== 'draining') {
-        // The agent has a new registration, or none. Nodes report its claims again.
-        this.#open.delete(event.agent);
-        this.#types.delete(event.agent);
-        this.#reports.delete(event.agent);
-        this.#assignedAt.delete(event.agent);
+        this.#demands.forget(event.agent);
+        this.#seqs.delete(event.agent);
         this.#accused.delete(event.agent);
         if (event.state === 'up') this.#looks.push({ atMs: nowMs, agent: event.agent, generation: event.generation });
       }
+      this.#workToDo ||= event.kind !== 'key';
       if (event.kind !== 'task') continue;
-      this.#workToDo = true;
       const waiting = this.#leases.get(event.task)?.waiting.splice(0) ?? [];
       if (event.state === 'assigned') {
         this.#inFlight.delete(event.task);
@@ -214,13 +227,8 @@ export class LeaderDuties {
     );
     for (const { task, agent } of assignments) {
       this.#inFlight.delete(task);
-      // An agent that got no task still has all its claims.
-      if (!served.has(agent)) this.#assignedAt.delete(agent);
+      this.#demands.onApplied(agent, served.has(agent));
     }
-    // The nodes report the claims that are left.
-    for (const agent of served)
-      for (const [node, { applied }] of this.#open.get(agent) ?? [])
-        if (applied < (this.#assignedAt.get(agent) ?? 0)) this.#forgetOpen(agent, node);
     this.#workToDo = true;
   }
 
@@ -231,12 +239,13 @@ export class LeaderDuties {
 
   /** Matches claims with tasks. `propose` returns the command's index, or undefined if Raft accepts nothing now. */
   schedule(state: ClusterState, ts: number, nowMs: number, propose: (command: Command) => LogIndex | undefined): void {
+    // The end of a task may have thousands of successors to reach.
+    if (!this.#tickInFlight && state.tasks.graph.due !== undefined) this.#tickInFlight = propose({ op: 'Tick' }) !== undefined;
     if (this.#workToDo && hasWork(state)) this.#assign(state, state.tasks, ts, nowMs, propose);
     this.#workToDo = false;
     for (const { agent, from, ending, respond } of this.#asked.splice(0)) {
-      // The node may have reported a new claim since.
-      if (ending !== undefined && this.#open.get(agent)?.get(from) === ending) this.#forgetOpen(agent, from);
-      respond({ kind: 'claim', index: this.#assignedAt.get(agent) ?? this.#beganAt });
+      if (ending !== undefined) this.#demands.end(agent, from, ending);
+      respond({ kind: 'claim', index: this.#demands.assignedAt(agent) ?? this.#beganAt });
     }
   }
 
@@ -244,7 +253,7 @@ export class LeaderDuties {
   onProposed(proposed: readonly Proposed[], state: ClusterState, nowMs: number, propose: (command: Command) => LogIndex | undefined): void {
     for (const { commands } of proposed)
       for (const command of commands) if (command.op === 'ReceiveTasks') this.#onReceived(command, state, nowMs);
-    if (this.#open.size > 0) this.#assignNew(proposed, state, nowMs, propose);
+    if (!this.#demands.isEmpty) this.#assignNew(proposed, state, nowMs, propose);
   }
 
   /**
@@ -261,42 +270,48 @@ export class LeaderDuties {
   }
 
   /**
-   * Assigns tasks that meet an open claim in the write that submits them. If a submission is rejected, `apply` skips
-   * its assignment.
+   * Assigns plain tasks that meet an open claim in the write that submits them. If a submission is rejected, `apply`
+   * skips its assignment.
    */
   #assignNew(proposed: readonly Proposed[], state: ClusterState, nowMs: number, propose: (command: Command) => LogIndex | undefined): void {
     const coming = new Map<TaskId, StoredTask>();
-    const queue = new PendingQueue();
+    const pending = new PendingTasks();
     let latestTs = 0;
     for (const { index, ts, commands } of proposed) {
       latestTs = ts;
       for (const [i, command] of commands.entries()) {
         if (command.op !== 'SubmitTask' || coming.has(command.task) || state.tasks.get(command.task) !== undefined) continue;
-        const task = newTask({ index: index - commands.length + 1 + i, ts }, command);
+        const queue = state.queues.get(command.queue ?? routeOf(state, command).queue);
+        const { key, after, approval } = command.options ?? {};
+        if (queue === undefined || (key ?? after ?? approval) !== undefined || roomIn(state, queue, ts) < Infinity) continue;
+        const task = newTask({ index: index - commands.length + 1 + i, ts }, command, queue);
         coming.set(task.id, task);
-        queue.add(task, ts);
+        pending.add(task, ts);
       }
     }
-    if (coming.size > 0) this.#assign(state, { queue, get: (id) => coming.get(id) }, latestTs, nowMs, propose);
+    if (coming.size > 0) this.#assign(state, { pending, get: (id) => coming.get(id) }, latestTs, nowMs, propose);
   }
 
   /** Assigns tasks until no open claim or no task is left. */
   #assign(
-    { registry, version, tokens }: ClusterState,
-    tasks: Pick<ClusterState['tasks'], 'queue' | 'get'>,
+    state: ClusterState,
+    tasks: Pick<ClusterState['tasks'], 'pending' | 'get'>,
     ts: number,
     nowMs: number,
     propose: (command: Command) => LogIndex | undefined,
   ): void {
     for (;;) {
-      const assignments = schedule({ version, registry, tasks, tokens }, this.#demand(nowMs), ts, this.#inFlight, maxAssignmentsPerCommand);
+      const assignments = schedule(state, this.#demands.at(nowMs), ts, this.#inFlight, maxAssignmentsPerCommand, {
+        memory: this.#memory,
+        pending: tasks.pending,
+      });
       if (assignments.length === 0) return;
-      const nodes = version < 2 ? {} : { nodes: this.#nodesFor(assignments, tasks, nowMs) };
+      const nodes = state.version < 2 ? {} : { nodes: this.#demands.nodesFor(assignments, (id) => tasks.get(id)?.type, nowMs) };
       const index = propose({ op: 'AssignTasks', assignments, ...nodes });
       if (index === undefined) return;
       for (const { task, agent } of assignments) {
         this.#inFlight.set(task, agent);
-        this.#assignedAt.set(agent, index);
+        this.#demands.onProposed(agent, index);
       }
     }
   }
@@ -308,8 +323,9 @@ export class LeaderDuties {
   patrol(state: ClusterState, ts: number, nowMs: number, propose: (command: Command) => LogIndex | undefined): void {
     const agents = this.#silentAgents(state, nowMs);
     for (let at = 0; at < agents.length; at += maxPerCommand) {
-      const some = agents.slice(at, at + maxPerCommand).map((agent) => ({ agent: agent.id, generation: agent.generation }));
-      if (propose({ op: 'AgentsDown', agents: some }) === undefined) return;
+      const lost = agents.slice(at, at + maxPerCommand);
+      const [some, heirs] = [lost.map(({ id, generation }) => ({ agent: id, generation })), this.#heirsOf(lost, state)];
+      if (propose({ op: 'AgentsDown', agents: some, ...(heirs.length === 0 ? {} : { heirs }) }) === undefined) return;
       for (const { agent } of some) this.#accused.add(agent);
     }
     this.#endLeases(
@@ -379,12 +395,17 @@ export class LeaderDuties {
    * Renews a task's lease. The first renewal starts the task. It is answered once the start is in the log, so that an
    * agent never works in an attempt that doesn't count.
    */
-  #taskBeat(question: Question & { readonly kind: 'taskBeat' }, from: NodeId, state: ClusterState, nowMs: number, respond: Respond): void {
-    const { task: id, fence, progress } = question;
+  #taskBeat(question: QuestionOf<'taskBeat'>, from: NodeId, state: ClusterState, nowMs: number, respond: Respond): void {
+    const { task: id, fence, progress, usage } = question;
     const task = state.tasks.get(id);
     if (task === undefined) return respond({ kind: 'failure', failure: failure('unknown_task', `there is no task ${id}`) });
     const lease = this.#leases.get(id);
-    if (task.fence !== fence || lease?.fence !== fence || lease.isEnding) {
+    if (
+      task.fence !== fence ||
+      lease?.fence !== fence ||
+      lease.isEnding ||
+      isDrainOver({ registry: state.registry, ts: this.#pipeline.now() }, task)
+    ) {
       const detail = `task ${id} is no longer held under fence ${fence}`;
       return respond({ kind: 'failure', failure: failure('stale_fence', detail, { fence: task.fence }) });
     }
@@ -392,6 +413,7 @@ export class LeaderDuties {
     lease.via = undefined;
     if (task.agent !== undefined) this.#liveness.beat(task.agent, task.generation, { atMs: nowMs, by: from });
     if (task.state === 'running' && progress !== undefined) this.#progress.hear({ task: id, fence, progress });
+    if (usage !== undefined && state.version >= 3) this.#logUsage(id, lease, usage, nowMs);
     if (task.state !== 'assigned')
       return respond({ kind: 'taskBeat', leaseMs: task.leaseMs, cancelRequested: task.state === 'cancelling' });
     this.#pipeline.add({ op: 'StartTask', task: id, fence });
@@ -399,81 +421,15 @@ export class LeaderDuties {
     return undefined;
   }
 
+  #logUsage(task: TaskId, lease: Lease, usage: UsageReport, nowMs: number): void {
+    const text = JSON.stringify(usage);
+    if (lease.logged !== undefined && (nowMs < lease.logged.atMs + usageMs || lease.logged.usage === text)) return;
+    lease.logged = { usage: text, atMs: nowMs };
+    this.#pipeline.add({ op: 'ReportUsage', task, fence: lease.fence, usage });
+  }
+
   #startLease({ id, fence, via, leaseMs }: Task, nowMs: number): void {
     this.#leases.set(id, { fence, via, sinceMs: nowMs, expiresMs: nowMs + leaderLeaseMs(leaseMs), isEnding: false, waiting: [] });
-  }
-
-  #isNews(from: NodeId, id: number, agent: AgentId): boolean {
-    const byNode = this.#reports.get(agent) ?? new Map<NodeId, number>();
-    if (isAskedBefore(id, byNode.get(from) ?? id)) return false;
-    this.#reports.set(agent, byNode.set(from, id));
-    return true;
-  }
-
-  #setOpen(
-    from: NodeId,
-    { agent, slots, types, waitMs, applied }: Question & { readonly kind: 'claim' },
-    nowMs: number,
-  ): OpenSlots | undefined {
-    if (slots === 0) {
-      this.#forgetOpen(agent, from);
-      return undefined;
-    }
-    const open = { slots, types: types === undefined ? undefined : new Set(types), applied, expiresMs: nowMs + waitMs + claimGraceMs };
-    const others = [...(this.#open.get(agent) ?? [])].filter(([node]) => node !== from);
-    // The newest claims first, because the connection of earlier ones may be broken without a sign.
-    this.#open.set(agent, new Map([...others, [from, open] as const].toSorted(([, a], [, b]) => b.expiresMs - a.expiresMs)));
-    this.#types.set(agent, open.types);
-    this.#workToDo = true;
-    return open;
-  }
-
-  #forgetOpen(agent: AgentId, node: NodeId): void {
-    const byNode = this.#open.get(agent);
-    if (byNode?.delete(node) === true && byNode.size === 0) this.#open.delete(agent);
-  }
-
-  /** Chooses the node that delivers each task. Other nodes, also those that were paused meanwhile, leave it alone. */
-  #nodesFor(assignments: readonly Assignment[], tasks: Pick<ClusterState['tasks'], 'get'>, nowMs: number): readonly string[] {
-    const given = new Map<OpenSlots, number>();
-    return assignments.map(({ agent, task }) => {
-      const type = tasks.get(task)?.type ?? '';
-      let chosen = '';
-      for (const [node, open] of this.#open.get(agent) ?? []) {
-        if (!this.#isCounted(node, open, agent, nowMs)) continue;
-        chosen = node;
-        const used = given.get(open) ?? 0;
-        if (used >= open.slots || open.types?.has(type) === false) continue;
-        given.set(open, used + 1);
-        break;
-      }
-      // If no claim has room for this type, this node requeues the task and reports which claims are left.
-      return chosen;
-    });
-  }
-
-  /** Whether the slots were reported after the node had applied the agent's newest assignment, and have not expired. */
-  #isCounted(node: NodeId, open: OpenSlots, agent: AgentId, nowMs: number): boolean {
-    return open.applied >= (this.#assignedAt.get(agent) ?? 0) && nowMs < open.expiresMs && this.#links.isReachable(node, nowMs);
-  }
-
-  #demand(nowMs: number): Demand {
-    const open = this.#open;
-    return { size: open.size, has: (agent) => open.has(agent), keys: () => open.keys(), get: (agent) => this.#demandOf(agent, nowMs) };
-  }
-
-  /** The agent's demand at all nodes together; undefined if it has not asked this leader. */
-  #demandOf(agent: AgentId, nowMs: number): DemandEntry | undefined {
-    let slots = 0;
-    let types: Set<string> | undefined = new Set<string>();
-    for (const [node, open] of this.#open.get(agent) ?? []) {
-      if (!this.#isCounted(node, open, agent, nowMs)) continue;
-      slots += open.slots;
-      if (open.types === undefined) types = undefined;
-      else if (types !== undefined) for (const type of open.types) types.add(type);
-    }
-    if (slots > 0) return { slots, types };
-    return this.#types.has(agent) ? { slots, types: this.#types.get(agent) } : undefined;
   }
 }
 

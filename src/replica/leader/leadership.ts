@@ -3,8 +3,9 @@ import { members } from '../../raft/configuration.ts';
 import { type Command, notYetKnown } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import type { StateEvent } from '../../tasks/events.ts';
+import { SchedulerMemory } from '../../tasks/scheduler-memory.ts';
 import { indexOfFence } from '../../tasks/task.ts';
-import type { Question, Reply } from '../../wire/frames.ts';
+import type { Question, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
 import type { Pipeline, Proposed } from '../requests/pipeline.ts';
@@ -15,6 +16,7 @@ import { Enactments } from './enactments.ts';
 import { type DutiesParts, LeaderDuties } from './leader-duties.ts';
 import { Membership } from './membership.ts';
 import { refusalOfSender } from '../senders.ts';
+import { Timetable } from './timetable.ts';
 import { auditCommand, Upgrade } from './upgrade.ts';
 
 export interface LeaderParts {
@@ -37,6 +39,9 @@ const maxEarly = 16_384;
  * with the leadership.
  */
 export class Leader {
+  /** Every node keeps what is learned there. */
+  readonly memory: SchedulerMemory;
+  readonly #timetable = new Timetable();
   readonly #context: Context;
   readonly #parts: LeaderParts;
   readonly #duties: LeaderDuties;
@@ -59,7 +64,8 @@ export class Leader {
     const mayDeliver: DutiesParts['links']['mayDeliver'] = (node, { fence, sinceMs }, nowMs) =>
       isReachable(node, nowMs) &&
       (nowMs < sinceMs + lagMs || (context.raft.status().progress.get(node)?.match ?? Infinity) >= indexOfFence(fence));
-    this.#duties = new LeaderDuties({ ...context, links: { isReachable, mayDeliver }, pipeline, progress });
+    this.memory = new SchedulerMemory((agent) => context.liveness.sign(agent)?.said?.report);
+    this.#duties = new LeaderDuties({ ...context, links: { isReachable, mayDeliver }, pipeline, progress, memory: this.memory });
     this.#upgrade = new Upgrade(context, divergence, pipeline);
     this.#enactments = new Enactments(context, divergence, pipeline);
     this.#membership = new Membership(context, divergence, pipeline);
@@ -75,6 +81,7 @@ export class Leader {
   /** Stops serving. Clients retry with the next leader. */
   end(): void {
     this.#duties.end();
+    this.#timetable.end();
     this.#membership.end();
     this.#enactments.end();
     this.#upgrade.end();
@@ -149,6 +156,7 @@ export class Leader {
     if (!leader.isServing) return;
     const { state } = applier;
     this.#duties.patrol(state, pipeline.now(), nowMs, this.#propose);
+    this.#timetable.patrol(state.schedules.values(), pipeline.now(), this.#propose);
     this.#membership.patrol(state.members, nowMs);
     this.#upgrade.patrol(nowMs);
     if (divergence.audit.takeDue(pipeline.now()) && notYetKnown(auditCommand, state.version) === undefined) this.#propose(auditCommand);
@@ -183,6 +191,7 @@ export class Leader {
   }
 
   onApplied(events: readonly StateEvent[], nowMs: number): void {
+    this.memory.onApplied(events, this.#context.applier.state.queues);
     if (!this.#context.leader.isServing) return;
     this.#duties.onApplied(events, this.#context.applier.state, nowMs);
     this.#answerEarly(nowMs);

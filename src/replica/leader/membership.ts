@@ -7,7 +7,7 @@ import { changeConfiguration, isJoint, isVoter, members } from '../../raft/confi
 import { type ConfigurationChange, leaveJoint, type MemberChange } from '../../raft/configuration-change.ts';
 import type { Configuration } from '../../raft/messages.ts';
 import type { MemberTable } from '../../state/members.ts';
-import type { QuestionOf, Reply } from '../../wire/frames.ts';
+import type { QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
 import type { Pipeline } from '../requests/pipeline.ts';

@@ -4,7 +4,7 @@ import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { majority } from '../../core/quorum.ts';
 import { isVoter, members } from '../../raft/configuration.ts';
 import { type Command, notYetKnown } from '../../state/commands.ts';
-import type { QuestionOf, Reply } from '../../wire/frames.ts';
+import type { QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
 import type { Pipeline } from '../requests/pipeline.ts';

@@ -2,7 +2,8 @@ import { type Answer, failure } from '../../core/errors.ts';
 import type { AgentId, LogIndex, TaskId } from '../../core/ids.ts';
 import { SortedList } from '../../registry/sorted-list.ts';
 import type { StateEvent } from '../../tasks/events.ts';
-import type { Task } from '../../tasks/task.ts';
+import type { TaskTable } from '../../tasks/task-table.ts';
+import { defaultQueue, type Task, type TaskState } from '../../tasks/task.ts';
 import { maxConcurrency, maxTags } from '../../state/bounds.ts';
 import type { Context } from '../context.ts';
 import type { Deliveries } from './deliveries.ts';
@@ -32,7 +33,20 @@ export interface HandedTask {
    * be tried again, although this was its last attempt, or again and again.
    */
   readonly mustBegin: boolean;
+  /** Absent for the queue `default`. */
+  readonly queue?: string;
+  readonly correlation?: string | undefined;
+  readonly traceparent?: string | undefined;
+  /** Its predecessors. A result that would make all of them longer than 64 KiB is left out. */
+  readonly after?: readonly { readonly id: TaskId; readonly state: TaskState; readonly result: string | undefined }[] | undefined;
 }
+
+/** Limit of the results of predecessors that go with a task. */
+const maxResultsText = 64 * 1024;
+
+/** Length of the text that goes to the agent with a task, but for some short fields. */
+export const handedLength = ({ payload, after = [] }: HandedTask): number =>
+  after.reduce((sum, { id, result = '' }) => sum + id.length + result.length + 64, payload.length);
 
 interface Claim {
   /** Counts claims in the order in which they were opened. */
@@ -264,10 +278,10 @@ export class Claims {
         if (task.generation !== generation || !this.#deliveries.isOpen(task)) continue;
         if (types !== undefined && !types.includes(task.type)) continue;
         tasks.push(task);
-        text += task.payload.length;
+        text += task.payload.length + (task.extras?.after === undefined ? 0 : maxResultsText);
       }
       if (tasks.length === 0 || !this.#remove(claim)) continue;
-      const handed = tasks.map((task) => claimed(task, this.#ts));
+      const handed = tasks.map((task) => claimed(task, this.#ts, this.#context.applier.state.tasks));
       this.#tellOf(agent);
       this.#deliveries.deliver(tasks, (fences) => claim.done({ ok: true, value: handed.filter(({ fence }) => fences.has(fence)) }));
       isAnswered = true;
@@ -326,13 +340,25 @@ type Registration = Pick<ClaimRequest, 'agent' | 'generation'>;
 
 const nameOf = ({ agent, generation }: Registration): string => `${generation} ${agent}`;
 
-export const claimed = (task: Task, ts: number): HandedTask => ({
-  taskId: task.id,
-  type: task.type,
-  payload: task.payload,
-  attempt: task.attempt,
-  fence: task.fence,
-  leaseMs: task.leaseMs,
-  deadlineMs: task.deadlineTs === undefined ? undefined : Math.max(0, task.deadlineTs - ts),
-  mustBegin: task.releases > 0 || task.attempt === task.maxAttempts,
-});
+export function claimed(task: Task, ts: number, tasks: Pick<TaskTable, 'get'>): HandedTask {
+  const handed = {
+    taskId: task.id,
+    type: task.type,
+    payload: task.payload,
+    attempt: task.attempt,
+    fence: task.fence,
+    leaseMs: task.leaseMs,
+    deadlineMs: task.deadlineTs === undefined ? undefined : Math.max(0, task.deadlineTs - ts),
+    mustBegin: task.releases > 0 || task.attempt === task.maxAttempts,
+  };
+  if (task.queue !== defaultQueue) Object.assign(handed, { queue: task.queue });
+  if (task.extras === undefined) return handed;
+  const { correlation, traceparent, after } = task.extras;
+  let left = maxResultsText;
+  const resultOf = ({ id, state, result }: Task) => {
+    const fits = result !== undefined && result.length <= left;
+    if (fits) left -= result.length;
+    return { id, state, result: fits ? result : undefined };
+  };
+  return { ...handed, correlation, traceparent, after: after?.flatMap((id) => tasks.get(id) ?? []).map(resultOf) };
+}

@@ -38,7 +38,7 @@ export class Deliveries {
   /** Keyed by fence. */
   readonly #strays = new Map<number, Stray>();
   /** Tasks to release, by fence, with the time to try again. */
-  readonly #unsent = new Map<number, { readonly task: TaskId; readonly againMs: number }>();
+  readonly #unsent = new Map<number, { readonly task: TaskId; readonly wasSent: boolean; readonly againMs: number }>();
   /**
    * False until this process has confirmed a linearizable read. After a start, the node applies assignments again that
    * an earlier process may have delivered. All of them were committed before that read.
@@ -100,11 +100,13 @@ export class Deliveries {
 
   /**
    * Returns a task whose answer was not sent, although the log may say that it has arrived. No one else would before
-   * the end of its lease, so this is repeated until it takes effect.
+   * the end of its lease, so this is repeated until it takes effect. It costs the task nothing if `wasSent` is
+   * false: no byte of the answer has left this node.
    */
-  release(task: TaskId, fence: number): void {
-    this.#unsent.set(fence, { task, againMs: this.#context.clock.monotonicMs() + againMs });
-    this.#submit({ op: 'ReleaseTask', task, fence }, (answer) => {
+  release(task: TaskId, fence: number, wasSent: boolean): void {
+    const unsent = wasSent || this.#context.applier.state.version < 3 ? {} : { unsent: true };
+    this.#unsent.set(fence, { task, wasSent, againMs: this.#context.clock.monotonicMs() + againMs });
+    this.#submit({ op: 'ReleaseTask', task, fence, ...unsent }, (answer) => {
       if (answer.ok) this.#unsent.delete(fence);
     });
   }
@@ -113,7 +115,7 @@ export class Deliveries {
     for (const [fence, unsent] of this.#unsent) {
       if (nowMs < unsent.againMs) continue;
       const task = this.#context.applier.state.tasks.get(unsent.task);
-      if (task?.fence === fence && isHeld(task.state)) this.release(task.id, fence);
+      if (task?.fence === fence && isHeld(task.state)) this.release(task.id, fence, unsent.wasSent);
       else this.#unsent.delete(fence);
     }
   }

@@ -5,7 +5,7 @@ import type { Random } from '../../core/random.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { ClusterState } from '../../state/state.ts';
-import type { Question, Reply } from '../../wire/frames.ts';
+import type { Question, Reply } from '../../wire/questions.ts';
 import type { Context } from '../context.ts';
 import { inFrames } from '../outbox.ts';
 import { Budgets, prices } from '../../intake/budgets.ts';

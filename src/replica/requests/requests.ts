@@ -3,7 +3,7 @@ import type { AgentId, NodeId } from '../../core/ids.ts';
 import type { Command, SessionCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { newestVersion } from '../../state/versions.ts';
-import type { Question, QuestionOf, Reply } from '../../wire/frames.ts';
+import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Context } from '../context.ts';
 import type { Pulse } from '../pulse.ts';
 import type { ClaimRequest, Claims, HandedTask } from './claims.ts';
@@ -132,8 +132,8 @@ export class Requests {
   }
 
   /** Returns tasks whose answer was not sent. Never refused: without a majority, it waits for one. */
-  release(tasks: readonly HandedTask[]): void {
-    for (const { taskId, fence } of tasks) this.#queues.deliveries.release(taskId, fence);
+  release(tasks: readonly HandedTask[], wasSent: boolean): void {
+    for (const { taskId, fence } of tasks) this.#queues.deliveries.release(taskId, fence, wasSent);
   }
 
   /** Number of commands without an outcome. */

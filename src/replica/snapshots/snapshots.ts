@@ -7,7 +7,7 @@ import { StorageError } from '../../storage/storage-error.ts';
 import type { RaftStore, StoredState } from '../../storage/store.ts';
 import type { SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
 import { ClusterState } from '../../state/state.ts';
-import type { Reply } from '../../wire/frames.ts';
+import type { Reply } from '../../wire/questions.ts';
 import { decodeSnapshot, encodeSnapshot } from '../../wire/snapshot.ts';
 import type { LogChain } from '../audit/log-chain.ts';
 import type { Context } from '../context.ts';

@@ -1,7 +1,7 @@
 import type { LogIndex } from '../../core/ids.ts';
 import { ClusterState, type Restoring } from '../../state/state.ts';
 import type { SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
-import type { Reply } from '../../wire/frames.ts';
+import type { Reply } from '../../wire/questions.ts';
 import { decodeSnapshot } from '../../wire/snapshot.ts';
 import type { Applier } from '../applier.ts';
 import type { Context } from '../context.ts';

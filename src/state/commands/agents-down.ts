@@ -1,9 +1,10 @@
 import type { AgentId } from '../../core/ids.ts';
 import { done, emitAgent } from '../machine.ts';
+import { fillSeat } from '../../tasks/seating.ts';
 import { loseAllOf } from '../../tasks/transitions.ts';
 import { maxItems } from '../bounds.ts';
 import { command } from '../command.ts';
-import { list, name, whole } from '../field.ts';
+import { list, name, since, whole } from '../field.ts';
 
 /**
  * The leader has not heard from these agents for longer than their time to live. An agent that has registered again
@@ -13,14 +14,23 @@ export const agentsDown = command({
   op: 'AgentsDown',
   number: 18,
   leadersSince: 1,
-  fields: { agents: list(maxItems, { agent: name<AgentId>(), generation: whole(0) }) },
-  apply(machine, { agents }) {
-    for (const { agent: id, generation } of agents) {
-      const agent = machine.registry.get(id);
-      if (agent === undefined || agent.generation !== generation || agent.state === 'down') continue;
-      machine.registry.setState(id, 'down');
+  fields: {
+    agents: list(maxItems, { agent: name<AgentId>(), generation: whole(0) }),
+    /** For the seats of these agents: the members that have reported the newest state. */
+    heirs: since(3, list(maxItems, { agent: name<AgentId>() })),
+  },
+  apply(machine, { agents, heirs = [] }) {
+    const { registry } = machine;
+    // All are marked first. Otherwise the heir of a seat could be the next one to go.
+    const lost = agents.flatMap(({ agent: id, generation }) => {
+      const agent = registry.get(id);
+      return agent?.generation !== generation || agent.state === 'down' ? [] : [registry.setState(id, 'down')];
+    });
+    const named = new Set(heirs.map(({ agent }) => agent));
+    for (const agent of lost) {
       emitAgent(machine, agent, 'down', 'lost');
-      loseAllOf(machine, id, 'agent_down');
+      fillSeat(machine, agent.group, named);
+      loseAllOf(machine, agent.id, 'agent_down');
     }
     return done;
   },

@@ -3,7 +3,7 @@ import { mayAssign } from '../../tasks/scheduler.ts';
 import { maxNameLength } from '../bounds.ts';
 import { done } from '../machine.ts';
 import { fenceOf, maxAssignmentsPerCommand } from '../../tasks/task.ts';
-import { become } from '../../tasks/transitions.ts';
+import { assign } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
 import { list, name, since, texts, whole } from '../field.ts';
 
@@ -27,9 +27,7 @@ export const assignTasks = command({
       const agent = registry.get(pair.agent);
       if (task === undefined || agent === undefined || !mayAssign(machine, task, agent, pair.generation)) continue;
       const node = nodes[k] ?? '';
-      const via = isName(node) ? nodeId(node) : undefined;
-      const changes = { agent: agent.id, generation: agent.generation, via, fence: fenceOf(index, k), attempt: task.attempt + 1 };
-      become(machine, task, 'assigned', changes, undefined);
+      assign(machine, task, agent, fenceOf(index, k), isName(node) ? nodeId(node) : undefined);
     }
     return done;
   },

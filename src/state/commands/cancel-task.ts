@@ -1,5 +1,5 @@
 import type { TaskId } from '../../core/ids.ts';
-import { isTerminal } from '../../tasks/task.ts';
+import { isTerminal, isWaiting } from '../../tasks/task.ts';
 import { become, end } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
 import { name } from '../field.ts';
@@ -16,7 +16,7 @@ export const cancelTask = command({
     // The client may repeat a request whose answer was lost.
     if (task.state === 'cancelling' || task.state === 'cancelled') return machine.version < 2 ? wrongState(task) : taskAccepted(task);
     if (isTerminal(task.state)) return wrongState(task);
-    if (task.state === 'pending' || task.state === 'retry_wait') end(machine, task, 'cancelled', { cancelReason: 'client' }, 'client');
+    if (isWaiting(task.state)) end(machine, task, 'cancelled', { cancelReason: 'client' }, 'client');
     else become(machine, task, 'cancelling', { cancelReason: 'client' }, 'client');
     return taskAccepted(task);
   },

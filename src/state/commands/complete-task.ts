@@ -1,18 +1,20 @@
 import { type Machine, refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
 import type { StoredTask } from '../../tasks/task.ts';
 import { end } from '../../tasks/transitions.ts';
+import { recordUsage } from '../../tasks/usage.ts';
 import { maxResultLength } from '../bounds.ts';
 import { command } from '../command.ts';
-import { text } from '../field.ts';
+import { since, text } from '../field.ts';
 import { holding, isFenced, staleFence } from '../holding.ts';
+import { usageField } from '../work-fields.ts';
 
 /** Completes a task. If the task is being cancelled, the completion wins. */
 export const completeTask = command({
   op: 'CompleteTask',
   number: 12,
   /** `result` is JSON text. */
-  fields: { ...holding, result: text(0, maxResultLength) },
-  apply(machine, { task: id, fence, result }) {
+  fields: { ...holding, result: text(0, maxResultLength), usage: since(3, usageField) },
+  apply(machine, { task: id, fence, result, usage }) {
     const task = machine.tasks.record(id);
     if (task === undefined) return unknownTask(id);
     if (isFenced(task, fence)) {
@@ -23,6 +25,7 @@ export const completeTask = command({
       case 'assigned':
       case 'running':
       case 'cancelling':
+        recordUsage(machine, task, usage, true);
         end(machine, task, 'succeeded', { result, error: undefined }, undefined);
         return taskAccepted(task);
       case 'succeeded':
@@ -34,6 +37,7 @@ export const completeTask = command({
       case 'expired':
         keepOrphan(machine, task, fence, result);
         return wrongState(task);
+      case 'blocked':
       case 'pending':
       case 'retry_wait':
         return wrongState(task);

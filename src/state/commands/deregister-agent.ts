@@ -1,5 +1,6 @@
 import type { AgentId } from '../../core/ids.ts';
 import { accepted, emitAgent, staleGeneration, unknownAgent } from '../machine.ts';
+import { fillSeat } from '../../tasks/seating.ts';
 import { loseAllOf } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
 import { name, since, whole } from '../field.ts';
@@ -17,6 +18,7 @@ export const deregisterAgent = command({
     loseAllOf(machine, agent.id, 'agent_gone');
     machine.registry.remove(agent.id);
     emitAgent(machine, agent, 'gone', 'deregistered');
+    fillSeat(machine, agent.group);
     return accepted({ kind: 'agent', generation: agent.generation });
   },
 });

@@ -1,5 +1,7 @@
 import type { AgentId } from '../../core/ids.ts';
 import { accepted, emitAgent, refused, staleGeneration, unknownAgent } from '../machine.ts';
+import { fillSeat } from '../../tasks/seating.ts';
+import { dayMs } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, since, whole } from '../field.ts';
 
@@ -7,14 +9,22 @@ import { name, since, whole } from '../field.ts';
 export const drainAgent = command({
   op: 'DrainAgent',
   number: 5,
-  /** With `generation`, only that registration is drained: a later one belongs to another process. */
-  fields: { agent: name<AgentId>(), generation: since(2, whole(0)) },
-  apply(machine, { agent: id, generation }) {
+  fields: {
+    agent: name<AgentId>(),
+    /** Only that registration is drained: a later one belongs to another process. */
+    generation: since(2, whole(0)),
+    /** After this time the agent must return what it still holds. Of two such times the earlier one counts. */
+    withinMs: since(3, whole(0, dayMs)),
+  },
+  apply(machine, { agent: id, generation, withinMs }) {
     const agent = machine.registry.get(id);
     if (agent === undefined) return unknownAgent(id);
     if (generation !== undefined && generation !== agent.generation) return staleGeneration(agent);
     if (agent.state === 'down') return refused('wrong_state', 'the agent is down', { state: agent.state });
-    if (agent.state === 'up') emitAgent(machine, machine.registry.setState(agent.id, 'draining'), 'draining', undefined);
+    const endsTs = withinMs === undefined ? agent.drainEndsTs : Math.min(agent.drainEndsTs ?? Infinity, machine.ts + withinMs);
+    if (agent.state === 'up' || endsTs !== agent.drainEndsTs)
+      emitAgent(machine, machine.registry.setState(agent.id, 'draining', endsTs), 'draining', undefined);
+    fillSeat(machine, agent.group);
     return accepted({ kind: 'agent', generation: agent.generation });
   },
 });

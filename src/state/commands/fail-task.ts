@@ -1,25 +1,27 @@
-import { backoffMs } from '../../tasks/task.ts';
+import { backoffMs, isHeld } from '../../tasks/task.ts';
 import { become, end, endCancelling } from '../../tasks/transitions.ts';
+import { recordUsage } from '../../tasks/usage.ts';
 import { maxErrorLength } from '../bounds.ts';
 import { command } from '../command.ts';
-import { flag, text } from '../field.ts';
+import { flag, since, text } from '../field.ts';
 import { heldTask, holding, isRefusal } from '../holding.ts';
 import { hasRoomFor, taskAccepted, wrongState } from '../machine.ts';
+import { usageField } from '../work-fields.ts';
 
 /** Records a failed attempt. If the failure is retryable and attempts are left, the task is requeued after a pause. */
 export const failTask = command({
   op: 'FailTask',
   number: 13,
-  fields: { ...holding, error: text(0, maxErrorLength), retryable: flag },
+  fields: { ...holding, error: text(0, maxErrorLength), retryable: flag, usage: since(3, usageField) },
   apply(machine, failure) {
     const task = heldTask(machine, failure);
     if (isRefusal(task)) return task;
-    const { error, retryable } = failure;
+    if (!isHeld(task.state)) return wrongState(task);
+    const { error, retryable, usage } = failure;
+    recordUsage(machine, task, usage, true);
     if (task.state === 'cancelling') {
       machine.tasks.move(task, { error });
       endCancelling(machine, task, 'failed');
-    } else if (task.state !== 'assigned' && task.state !== 'running') {
-      return wrongState(task);
     } else if (retryable && task.attempt < task.maxAttempts) {
       const notBeforeTs = machine.ts + backoffMs(task.id, task.attempt, task.backoff);
       // A million tasks that fail together must not fill the memory with their errors.

@@ -1,5 +1,5 @@
 import type { TaskId } from '../../core/ids.ts';
-import { done, unknownTask, wrongState } from '../machine.ts';
+import { done, refused, unknownTask, wrongState } from '../machine.ts';
 import { purge } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
 import { name } from '../field.ts';
@@ -16,6 +16,7 @@ export const purgeTask = command({
     const task = machine.tasks.record(id);
     if (task === undefined) return unknownTask(id);
     if (task.state !== 'dead') return wrongState(task);
+    if (machine.tasks.graph.isNamed(task)) return refused('wrong_state', 'unfinished tasks name the task in after', { state: task.state });
     purge(machine, task);
     return done;
   },

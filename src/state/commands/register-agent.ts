@@ -3,6 +3,7 @@ import type { AgentId } from '../../core/ids.ts';
 import { type Agent, registrationLength } from '../../registry/agent.ts';
 import type { Registry } from '../../registry/registry.ts';
 import { accepted, emitAgent, type Machine, refused } from '../machine.ts';
+import { fillSeat } from '../../tasks/seating.ts';
 import { loseAllOf } from '../../tasks/transitions.ts';
 import { maxAhead, maxConcurrency, maxKeyLength, maxLabelLength, maxNameLength, maxTags, maxWeight, ttlMs } from '../bounds.ts';
 import { command } from '../command.ts';
@@ -59,6 +60,7 @@ export const registerAgent = command({
     // The entry's index serves as the generation, so it rises even if the agent had been forgotten.
     const agent = registry.register(registration, index, by);
     emitAgent(machine, agent, 'up', before === undefined ? undefined : 'replaced');
+    for (const group of new Set([before?.group, agent.group])) fillSeat(machine, group);
     while (registry.text.all > maxText) forget(machine, defined(registry.oldestDown(), 'without the agents that are down, the text fits'));
     return accepted({ kind: 'agent', generation: agent.generation });
   },

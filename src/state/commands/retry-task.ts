@@ -1,25 +1,30 @@
 import type { TaskId } from '../../core/ids.ts';
+import { byCreation, signatureOf, type StoredTask } from '../../tasks/task.ts';
 import { become } from '../../tasks/transitions.ts';
+import { isBlocked } from '../../tasks/unblocking.ts';
 import { command } from '../command.ts';
 import { name } from '../field.ts';
-import { lackOfRoom, taskAccepted, unknownTask, wrongState } from '../machine.ts';
+import { type CommandOutcome, lackOfRoom, type Machine, refused, taskAccepted, unknownQueue, unknownTask, wrongState } from '../machine.ts';
 
 /**
  * Revives a dead, expired or cancelled task. It starts from scratch, with its original time to the deadline. Its fence
- * continues to rise.
+ * continues to rise, and its approval is asked again.
  */
 export const retryTask = command({
   op: 'RetryTask',
   number: 9,
   fields: { task: name<TaskId>() },
   apply(machine, { task: id }) {
-    const { tasks, ts } = machine;
+    const { tasks, index, ts } = machine;
     const task = tasks.record(id);
     if (task === undefined) return unknownTask(id);
     if (task.state !== 'dead' && task.state !== 'expired' && task.state !== 'cancelled') return wrongState(task);
-    const lack = lackOfRoom(machine, task);
-    if (lack !== undefined) return lack;
+    const refusal = machine.version < 3 ? lackOfRoom(machine, [task]) : obstacleOf(machine, task);
+    if (refusal !== undefined) return refusal;
+    const extras = task.extras && { ...task.extras, losses: undefined, asked: task.extras.approval && { index, ts } };
     const changes = {
+      extras,
+      signature: signatureOf({ ...task, extras }),
       attempt: 0,
       releases: 0,
       agent: undefined,
@@ -31,7 +36,17 @@ export const retryTask = command({
       notBeforeTs: ts,
       deadlineTs: task.deadlineMs === undefined ? undefined : ts + task.deadlineMs,
     };
-    become(machine, task, 'pending', changes, 'retried');
+    become(machine, task, isBlocked(machine, { ...task, extras }) ? 'blocked' : 'pending', changes, 'retried');
     return taskAccepted(task);
   },
 });
+
+/** A full queue or cluster is none: what fills them may wait for this task. */
+function obstacleOf({ tasks, queues }: Machine, task: StoredTask): CommandOutcome | undefined {
+  if (!queues.has(task.queue)) return unknownQueue(task.queue);
+  // Otherwise half of its successors would be cancelled, and half would wait.
+  if (tasks.graph.isDue(task)) return refused('overloaded', 'the end of the task has yet to reach all its successors; try again');
+  // A later task may have the id of one that was removed.
+  const gone = task.extras?.after?.find((id) => byCreation(tasks.get(id) ?? task, task) >= 0);
+  return gone === undefined ? undefined : refused('unknown_task', `the task is to run after ${gone}, which was removed`);
+}

@@ -1,4 +1,5 @@
 import { done } from '../machine.ts';
+import { fillSeat } from '../../tasks/seating.ts';
 import { become } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
 import { type Field, Flaw, whole } from '../field.ts';
@@ -35,6 +36,7 @@ export const setStateVersion = command({
       if (task !== undefined) become(machine, task, 'pending', { agent: undefined, attempt: task.attempt - 1 }, 'undelivered');
     }
     machine.raiseVersion(version);
+    if (machine.version < 3) for (const group of [...machine.registry.groups()].toSorted()) fillSeat({ ...machine, version }, group);
     return done;
   },
 });

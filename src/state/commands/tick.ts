@@ -1,8 +1,9 @@
 import { assert } from '../../core/assert.ts';
-import { nextForgotten } from '../../tasks/ended-tasks.ts';
+import { deadDue, nextForgotten } from '../../tasks/retention.ts';
 import { done, type Machine } from '../machine.ts';
 import type { StoredTask } from '../../tasks/task.ts';
 import { become, end, purge } from '../../tasks/transitions.ts';
+import { passOnEnds } from '../../tasks/unblocking.ts';
 import { command } from '../command.ts';
 
 /**
@@ -21,6 +22,12 @@ export const tick = command({
       const task = tasks.nextTimer(ts);
       if (task === undefined) break;
       moveDue(machine, task);
+    }
+    passOnEnds(machine, limits.maxMovesPerTick);
+    let dropped = 0;
+    for (const task of deadDue(machine, ts)) {
+      if (dropped++ === limits.maxMovesPerTick) break;
+      purge(machine, task);
     }
     for (let purged = 0; purged < limits.maxMovesPerTick; purged++) {
       const next = nextForgotten(machine);
@@ -42,6 +49,7 @@ export const tick = command({
 
 function moveDue(machine: Machine, task: StoredTask): void {
   switch (task.state) {
+    case 'blocked':
     case 'pending':
       end(machine, task, 'expired', {}, 'deadline');
       break;

@@ -1,6 +1,6 @@
 import { agentId } from '../../core/ids.ts';
-import type { Agent } from '../../registry/agent.ts';
-import { asLabels, asNumber, asText, type RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
+import type { Agent, Breaker } from '../../registry/agent.ts';
+import { asLabels, asNumber, asText, type RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
 
 export function writeAgent(agent: Agent): SnapshotRecord {
   return [
@@ -18,7 +18,12 @@ export function writeAgent(agent: Agent): SnapshotRecord {
     agent.node,
     agent.state,
     agent.registeredIndex,
-    ...(agent.by !== undefined ? [agent.ahead ?? null, agent.by] : agent.ahead === undefined ? [] : [agent.ahead]),
+    ...trimmed([
+      agent.ahead ?? null,
+      agent.by ?? null,
+      agent.breaker === undefined ? null : writeBreaker(agent.breaker),
+      agent.drainEndsTs ?? null,
+    ]),
   ];
 }
 
@@ -40,6 +45,22 @@ export function readAgent(fields: RecordFields): Agent {
     registeredIndex: fields.number(),
     ahead: fields.maybe(asNumber),
     by: fields.maybe(asText),
+    breaker: fields.within(readBreaker),
+    drainEndsTs: fields.maybe(asNumber),
     load: 0,
   };
 }
+
+const writeBreaker = ({ failures, lastTask, lastIndex, trialTs }: Breaker): SnapshotRecord => [
+  failures,
+  lastTask,
+  lastIndex,
+  trialTs ?? null,
+];
+
+const readBreaker = (fields: RecordFields): Breaker => ({
+  failures: fields.number(),
+  lastTask: fields.text(),
+  lastIndex: fields.number(),
+  trialTs: fields.maybe(asNumber),
+});

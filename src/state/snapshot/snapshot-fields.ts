@@ -1,8 +1,9 @@
 import { type Failure, failureCodes } from '../../core/errors.ts';
 import { type AgentId, agentId, taskId } from '../../core/ids.ts';
+import { type Field, Flaw } from '../field.ts';
 import type { CommandResult, ResultValue } from '../results.ts';
 import { isTaskState } from '../../tasks/task-table.ts';
-import type { TaskState } from '../../tasks/task.ts';
+import type { Amounts, TaskState } from '../../tasks/task.ts';
 
 /** Plain data that every encoding preserves: no `undefined`, no maps, no bytes. */
 export type SnapshotValue = null | boolean | number | string | readonly SnapshotValue[];
@@ -100,6 +101,18 @@ export class RecordFields {
     return found;
   }
 
+  /** A value in the form that the log has it in. */
+  field<T>(field: Field<T>): T {
+    const value = field.read([this.value()], 0);
+    if (value instanceof Flaw) throw this.#wrong(value.detail);
+    return value;
+  }
+
+  /** Reads an optional field that is a list of fields itself. */
+  within<T>(read: (fields: RecordFields) => T): T | undefined {
+    return this.maybe(() => read(new RecordFields(this.list())));
+  }
+
   taskState(): TaskState {
     const text = this.text();
     if (!isTaskState(text)) throw this.#wrong(`${JSON.stringify(text)} is not a task state`);
@@ -111,11 +124,17 @@ export class RecordFields {
   }
 }
 
+/** Leaves out the nulls at the end of the fields that an older release did not write. */
+export function trimmed(later: readonly SnapshotValue[]): readonly SnapshotValue[] {
+  return later.slice(0, later.findLastIndex((value) => value !== null) + 1);
+}
+
 // Readers of one field, for `maybe`.
 
 export const asText = (fields: RecordFields): string => fields.text();
 export const asNumber = (fields: RecordFields): number => fields.number();
 export const asAgent = (fields: RecordFields): AgentId => agentId(fields.text());
+export const asAmounts = (fields: RecordFields): Amounts => new Map(fields.each((pair): [string, number] => [pair.text(), pair.number()]));
 export const asLabels = (fields: RecordFields): Readonly<Record<string, string>> =>
   Object.fromEntries(fields.each((label): [string, string] => [label.text(), label.text()]));
 

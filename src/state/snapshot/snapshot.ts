@@ -14,6 +14,7 @@ import { readResults, readSession, writeSession } from './session-record.ts';
 import { readToken, writeToken } from './token-record.ts';
 import { readDecision, writeDecision } from './decision-record.ts';
 import { readSecret, sealedKinds, writeSecrets } from './secret-records.ts';
+import { readWork, workKinds, workRecords, type WorkTables } from './work-records.ts';
 import { readAgent, writeAgent } from './agent-record.ts';
 import { readOrphan, readTask, writeTask } from './task-record.ts';
 import { asLabels, asText, RecordFields, readStoredResult, type SnapshotRecord, writeResult } from './snapshot-fields.ts';
@@ -38,6 +39,7 @@ const recordKinds = [
   'split',
   'taken',
   'sealkey',
+  ...workKinds,
   'agent',
   'purged',
   'orphan',
@@ -49,7 +51,7 @@ const recordKinds = [
 ] as const;
 type PartKind = Exclude<(typeof recordKinds)[number], 'state' | 'end'>;
 
-interface Parts {
+interface Parts extends WorkTables {
   readonly limits: StateLimits;
   readonly keys: KeyValue;
   readonly registry: Registry;
@@ -79,6 +81,7 @@ interface View {
   readonly access: Iterable<Token>;
   readonly retired: Iterable<string>;
   readonly sealKeys: Iterable<StoredSealKey>;
+  readonly work: Iterable<SnapshotRecord>;
   readonly agents: Iterable<Agent>;
   readonly purged: Iterable<readonly [StoredTask['id'], PurgedTask]>;
   readonly orphans: Iterable<Orphan>;
@@ -110,7 +113,8 @@ export function writeRecords(parts: Parts, at: Moment): Iterable<SnapshotRecord>
 }
 
 /** Tables that are small enough to be copied. */
-const smallOf = ({ epochs, decisions, secrets, tokens }: Parts) => ({
+const smallOf = ({ epochs, decisions, secrets, tokens, queues, rules, seats, schedules }: Parts) => ({
+  work: workRecords({ queues, rules, seats, schedules }),
   epochs: [...epochs.all()],
   lost: epochs.lost,
   decisions: [...decisions.all()],
@@ -177,6 +181,7 @@ function* body(view: View, at: Moment): Generator<SnapshotRecord, void, undefine
   for (const token of view.access) yield writeToken(token);
   for (const id of view.retired) yield ['retired', id];
   yield* writeSecrets(view.secrets, view.sealKeys);
+  if (at.version > 2) yield* view.work;
   for (const agent of view.agents) yield writeAgent(agent);
   for (const [id, { digest, state, ts }] of view.purged) yield ['purged', id, digest, state, ts];
   for (const { task, fence, index, ts, result } of view.orphans) yield ['orphan', task, fence, index, ts, result];
@@ -315,6 +320,12 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
     case 'taken':
     case 'sealkey':
       readSecret(secrets, kind, fields);
+      break;
+    case 'queue':
+    case 'routes':
+    case 'seat':
+    case 'schedule':
+      readWork(parts, kind, fields);
       break;
     case 'agent':
       registry.restore(readAgent(fields));

@@ -1,7 +1,8 @@
 import { agentId, nodeId, taskId } from '../../core/ids.ts';
-import { historyItem, signatureOf, type StoredTask } from '../../tasks/task.ts';
+import { defaultQueue, historyItem, signatureOf, type StoredTask, type TaskExtras } from '../../tasks/task.ts';
 import type { Orphan } from '../../tasks/task-table.ts';
-import { asAgent, asNumber, asText, RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
+import { optionsField } from '../work-fields.ts';
+import { asAgent, asAmounts, asNumber, asText, RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
 
 export function writeTask(task: StoredTask): SnapshotRecord {
   const { backoff, checkpoint } = task;
@@ -36,7 +37,12 @@ export function writeTask(task: StoredTask): SnapshotRecord {
     task.history.map(writeStep),
     task.deadlineMs ?? null,
     task.exclusionEndsTs,
-    ...(task.via === undefined ? [] : [task.via]),
+    ...trimmed([
+      task.via ?? null,
+      task.queue === defaultQueue ? null : task.queue,
+      task.assignedTs ?? null,
+      task.extras === undefined ? null : writeExtras(task.extras),
+    ]),
   ];
 }
 
@@ -45,12 +51,12 @@ const writeStep = (step: StoredTask['history'][number]): SnapshotRecord => [
   step.state,
   step.agent ?? null,
   step.reason ?? null,
-  ...(step.by === undefined ? [] : [step.by]),
+  ...trimmed([step.by ?? null, step.note ?? null]),
 ];
 
 function readStep(fields: RecordFields): StoredTask['history'][number] {
   const [index, state, who, reason] = [fields.number(), fields.taskState(), fields.maybe(asAgent), fields.maybe(asText)];
-  return historyItem({ index, by: fields.maybe(asText) }, state, who, reason);
+  return historyItem({ index, by: fields.maybe(asText) }, state, who, reason, fields.maybe(asText));
 }
 
 export function readTask(fields: RecordFields): StoredTask {
@@ -85,9 +91,35 @@ export function readTask(fields: RecordFields): StoredTask {
     deadlineMs: fields.maybe(asNumber),
     exclusionEndsTs: fields.number(),
     via: fields.maybe((each) => nodeId(each.text())),
+    queue: fields.maybe(asText) ?? defaultQueue,
+    assignedTs: fields.maybe(asNumber),
+    extras: fields.within(readExtras),
   };
   return { ...task, signature: signatureOf(task) };
 }
+
+function writeExtras(extras: TaskExtras): SnapshotRecord {
+  // In a fixed order, because the text enters the hash of the state.
+  const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent } = extras;
+  const { place = 0, waitsFor = [], asked, usage, losses = 0 } = extras;
+  return [
+    JSON.stringify({ title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent }),
+    place,
+    waitsFor,
+    asked === undefined ? null : [asked.index, asked.ts],
+    usage === undefined ? null : [[...usage.amounts], usage.isLast],
+    losses,
+  ];
+}
+
+const readExtras = (fields: RecordFields): TaskExtras => ({
+  ...fields.field(optionsField),
+  place: fields.number(),
+  waitsFor: fields.texts().map(taskId),
+  asked: fields.within((asked) => ({ index: asked.number(), ts: asked.number() })),
+  usage: fields.within((usage) => ({ amounts: asAmounts(usage), isLast: usage.boolean() })),
+  losses: fields.number(),
+});
 
 const readBackoff = (fields: RecordFields): StoredTask['backoff'] => ({
   baseMs: fields.number(),

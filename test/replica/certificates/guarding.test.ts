@@ -629,7 +629,7 @@ describe('node: certified epochs', () => {
     const verified = cluster.replica(away).guard?.current.epoch;
     cluster.world.machine(away).crash();
     for (let i = 0; i < 9; i++) {
-      const value = `${i}`.padEnd(200);
+      const value = `${i}`.padEnd(400);
       cluster.replica(at).requests.submit({ op: 'PutKey', key: 'k', value, ifVersion: undefined }, undefined, 2000, () => {});
       cluster.pass(0.5);
     }

@@ -3,7 +3,7 @@ import { type AgentId, agentId, nodeId, taskId } from '../../../src/core/ids.ts'
 import { LeaderDuties } from '../../../src/replica/leader/leader-duties.ts';
 import { Liveness } from '../../../src/replica/liveness.ts';
 import type { Command, CommandOf } from '../../../src/state/commands.ts';
-import type { Reply } from '../../../src/wire/frames.ts';
+import type { Reply } from '../../../src/wire/questions.ts';
 import { a1, a2, Log, registration, submission, t1, t2, t3 } from '../../state/support.ts';
 import { dutiesParts } from '../support.ts';
 
@@ -208,7 +208,7 @@ describe('node: heartbeats at the leader', () => {
     const log = new Log();
     log.must(registration());
     const added: Command[] = [];
-    const duties = new LeaderDuties(dutiesParts({ pipeline: { add: (command) => added.push(command) } }));
+    const duties = new LeaderDuties(dutiesParts({ pipeline: { add: (command) => added.push(command), now: () => log.ts } }));
     duties.begin(log.state, 0);
     const beat = (status: 'available' | 'draining'): void =>
       duties.answer({ kind: 'beat', agent: a1, generation: 1, report: { status } }, nodeId('n2'), 1, log.state, 0, () => {});

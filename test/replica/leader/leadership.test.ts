@@ -1,10 +1,12 @@
 import { expect } from 'chai';
+import { newestVersion } from '../../../src/state/versions.ts';
 import { agentId, nodeId, taskId } from '../../../src/core/ids.ts';
 import { Replica } from '../../../src/replica/replica.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import { emptyDisk, MemoryStore } from '../../../src/storage/memory-store.ts';
-import { decodeFrame, encodeFrame, type Reply } from '../../../src/wire/frames.ts';
+import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
+import type { Reply } from '../../../src/wire/questions.ts';
 import { registration, submission } from '../../state/support.ts';
 import { surroundingsOf } from '../support.ts';
 
@@ -63,7 +65,7 @@ describe('replica: the leader', () => {
     submit(submission());
     tick();
 
-    expect([leader.state.version, given]).to.deep.equal([2, ['t1']]);
+    expect([leader.state.version, given]).to.deep.equal([newestVersion, ['t1']]);
   });
 
   it('answers a question once it has applied what the asking node may have applied', () => {

@@ -5,7 +5,7 @@ import { Divergence } from '../../../src/replica/audit/divergence.ts';
 import { Upgrade } from '../../../src/replica/leader/upgrade.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
-import type { Reply } from '../../../src/wire/frames.ts';
+import type { Reply } from '../../../src/wire/questions.ts';
 import { contextOf } from '../support.ts';
 
 const [n1, n2, n3, learner] = [nodeId('n1'), nodeId('n2'), nodeId('n3'), nodeId('n4')];

@@ -7,7 +7,8 @@ import { LeaderDuties } from '../../../src/replica/leader/leader-duties.ts';
 import { Liveness } from '../../../src/replica/liveness.ts';
 import type { Answer } from '../../../src/core/errors.ts';
 import type { Command, CommandOf } from '../../../src/state/commands.ts';
-import { decodeFrame, encodeFrame, type Question, type Reply } from '../../../src/wire/frames.ts';
+import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
+import type { Question, Reply } from '../../../src/wire/questions.ts';
 import { a1, Log, registration, submission, t1, t2 } from '../../state/support.ts';
 import { contextOf, dutiesParts } from '../support.ts';
 
@@ -23,7 +24,7 @@ class Leader {
   readonly log = new Log();
   readonly #liveness = new Liveness(nodeId('n1'), 0);
   readonly #duties = new LeaderDuties(
-    dutiesParts({ liveness: this.#liveness, pipeline: { add: (command) => this.#proposed.push(command) } }),
+    dutiesParts({ liveness: this.#liveness, pipeline: { add: (command) => this.#proposed.push(command), now: () => 0 } }),
   );
   readonly #context = contextOf({
     clock: { monotonicMs: () => this.nowMs, unixMs: () => this.log.ts },

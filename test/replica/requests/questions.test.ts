@@ -5,7 +5,8 @@ import { agentId, nodeId, taskId } from '../../../src/core/ids.ts';
 import { priceOf } from '../../../src/intake/budgets.ts';
 import { readFrame } from '../../../src/replica/read-frame.ts';
 import { Questions } from '../../../src/replica/requests/questions.ts';
-import { decodeFrame, type Question } from '../../../src/wire/frames.ts';
+import { decodeFrame } from '../../../src/wire/frames.ts';
+import type { Question } from '../../../src/wire/questions.ts';
 import { maxFrameBytes } from '../../../src/wire/limits.ts';
 import { contextOf } from '../support.ts';
 

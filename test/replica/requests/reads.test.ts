@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { nodeId } from '../../../src/core/ids.ts';
 import { Questions } from '../../../src/replica/requests/questions.ts';
 import { Reads } from '../../../src/replica/requests/reads.ts';
-import type { Question } from '../../../src/wire/frames.ts';
+import type { Question } from '../../../src/wire/questions.ts';
 import { contextOf } from '../support.ts';
 
 const first = 7 * 2 ** 20;

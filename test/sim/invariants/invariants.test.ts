@@ -54,6 +54,7 @@ const meta = (index: number, term: number): SnapshotMeta => ({ index, term, conf
 const [task, one, two] = [taskId('task'), agentId('one'), agentId('two')];
 
 const taskEvent = (index: number, state: TaskState, fence: number, agent = one): StateEvent => ({
+  queue: 'default',
   kind: 'task',
   index,
   ts: 0,

@@ -1,6 +1,7 @@
 import { AgingMap } from '../core/aging-map.ts';
 import { assert, defined } from '../core/assert.ts';
 import { SortedList } from '../registry/sorted-list.ts';
+import { KeyLines } from './key-lines.ts';
 import { byTurn, type StoredTask } from './task.ts';
 
 /**
@@ -19,14 +20,17 @@ const maxServed = 256;
 /** Ended groups after which an absent reader's place is forgotten, or more if there are many groups. */
 const minEnded = 1024;
 
-/** Pending tasks that the same agents can do: one type, one swarm and one set of required capabilities. */
+/** Pending tasks of one queue that the same agents can do: one type, one swarm and one set of required capabilities. */
 export interface PendingGroup {
+  readonly queue: string;
   readonly type: string;
   readonly requires: readonly string[];
   readonly swarm: string | undefined;
   /** By priority, each in the order of `byTurn`. A lane is created with its first task. */
   readonly lanes: ReadonlyMap<number, SortedList<StoredTask>>;
 }
+
+export type PendingView = Pick<PendingTasks, 'groups' | 'served' | 'nextDueTs'>;
 
 interface Group extends PendingGroup {
   readonly lanes: Map<number, SortedList<StoredTask>>;
@@ -35,10 +39,11 @@ interface Group extends PendingGroup {
 
 /**
  * Pending tasks for the scheduler, in groups of equal requirements, so that it examines only the heads of a few lanes.
- * Delayed tasks are kept apart. All of this is derived from the task table. It is in no snapshot, and `apply` doesn't
- * use it for decisions.
+ * Delayed tasks are kept apart, and so are those whose key is taken. All of this is derived from the task table. It is
+ * in no snapshot, and `apply` doesn't use the lanes for decisions.
  */
-export class PendingQueue {
+export class PendingTasks {
+  readonly keys = new KeyLines({ add: (task) => this.#addToLane(task), remove: (task) => this.#removeFromLane(task) });
   readonly #groups = new Map<string, Group>();
   /**
    * The groups that are examined next. It also reaches those that are added meanwhile. While it isn't read, as on a
@@ -96,6 +101,11 @@ export class PendingQueue {
 
   remove(task: StoredTask): void {
     if (this.#delayed.size > 0 && this.#delayed.delete(task)) return;
+    if (task.extras?.key === undefined) this.#removeFromLane(task);
+    else this.keys.setReady(task, false);
+  }
+
+  #removeFromLane(task: StoredTask): void {
     const group = defined(this.#groups.get(task.signature), 'a pending task is in the queue');
     assert(group.lanes.get(task.priority)?.delete(task) === true, 'a pending task is in the queue');
     group.size -= 1;
@@ -117,9 +127,14 @@ export class PendingQueue {
   }
 
   #addReady(task: StoredTask): void {
+    if (task.extras?.key === undefined) this.#addToLane(task);
+    else this.keys.setReady(task, true);
+  }
+
+  #addToLane(task: StoredTask): void {
     let group = this.#groups.get(task.signature);
     if (group === undefined) {
-      group = { type: task.type, requires: task.requires, swarm: task.swarm, lanes: new Map(), size: 0 };
+      group = { queue: task.queue, type: task.type, requires: task.requires, swarm: task.swarm, lanes: new Map(), size: 0 };
       this.#groups.set(task.signature, group);
     }
     let lane = group.lanes.get(task.priority);

@@ -1,0 +1,111 @@
+import { failure, QuorateError } from '../../core/errors.ts';
+import { agentId } from '../../core/ids.ts';
+import { byText } from '../../core/text-order.ts';
+import type { NodeService } from '../../node/service.ts';
+import type { Seat } from '../../registry/seats.ts';
+import type { CommandResult } from '../../state/results.ts';
+import { indexOfFence } from '../../tasks/task.ts';
+import { broadcastAnswer } from '../answers.ts';
+import { indexHeader, resultOf, route, type Route, type RouteAnswer } from '../route.ts';
+import { deltaBody, noQuery, readQuery } from '../schemas.ts';
+import { pageByName } from '../views.ts';
+import { groupAnswer, groupsAnswer } from '../work-answers.ts';
+import { checkpointBody, groupParams, moveBody, pagesQuery } from '../work-schemas.ts';
+
+/** Limit of the members of one group in an answer. */
+const maxMembers = 1000;
+
+/** Groups of agents, each with one seat. */
+export const groupRoutes = (node: NodeService): Route[] => [
+  route({
+    method: 'GET',
+    path: '/v1/groups',
+    needs: 'read',
+    summary: 'Groups, ordered by name',
+    query: pagesQuery,
+    answers: { 200: groupsAnswer },
+    handle: async ({ query, read }) => {
+      await read(query.consistency);
+      const { items, cursor } = pageByName(node.state().seats.all(), ({ group }) => group, query);
+      return { body: { items: items.map((seat) => groupView(node, seat)), cursor } };
+    },
+  }),
+  route({
+    method: 'GET',
+    path: '/v1/groups/:name',
+    needs: 'read',
+    summary: 'The holder of the seat of a group, its fence and its members',
+    params: groupParams,
+    query: readQuery,
+    answers: { 200: groupAnswer },
+    handle: async ({ params: { name }, query: { consistency }, read }) => {
+      await read(consistency);
+      return { body: groupView(node, seatOf(node, name)) };
+    },
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/groups/:name/move',
+    needs: 'admin',
+    summary: 'Give the seat to another member',
+    params: groupParams,
+    query: noQuery,
+    body: moveBody,
+    answers: { 200: groupAnswer },
+    handle: async ({ params: { name }, body: { to, fence }, idempotencyKey, submit }) =>
+      changed(node, name, await submit({ op: 'MoveSeat', group: name, to: agentId(to), fence }, idempotencyKey)),
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/groups/:name/checkpoint',
+    needs: 'work',
+    summary: 'Record where the state of the group is saved, as the holder of its seat; at most once a second',
+    params: groupParams,
+    query: noQuery,
+    body: checkpointBody,
+    answers: { 200: groupAnswer },
+    handle: async ({ params: { name }, body, idempotencyKey, submit }) =>
+      changed(node, name, await submit({ op: 'CheckpointSeat', group: name, ...body }, idempotencyKey)),
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/groups/:name/state',
+    needs: 'work',
+    summary: 'Send a change of the state to the other members, as the holder of the seat; best effort',
+    params: groupParams,
+    query: noQuery,
+    body: deltaBody,
+    answers: { 200: broadcastAnswer },
+    handle: async ({ params: { name }, body, check, signal }) => {
+      if (node.state().index < indexOfFence(body.fence)) await node.readPoint('linearizable', { signal });
+      const { fence, holder } = seatOf(node, name);
+      check({ group: name });
+      if (fence !== body.fence || holder === undefined)
+        throw new QuorateError(failure('stale_fence', 'the seat is no longer held under this fence', { fence }));
+      return { body: await node.sendState(name, body, { signal }) };
+    },
+  }),
+];
+
+function seatOf(node: NodeService, name: string): Seat {
+  const seat = node.state().seats.get(name);
+  if (seat === undefined) throw new QuorateError(failure('not_found', `there is no group ${name}`));
+  return seat;
+}
+
+const changed = (node: NodeService, name: string, result: CommandResult): RouteAnswer => ({
+  headers: indexHeader(resultOf(result).index),
+  body: groupView(node, seatOf(node, name)),
+});
+
+function groupView(node: NodeService, { group, holder, generation, fence, checkpoint }: Seat): Record<string, unknown> {
+  const members = [...node.state().registry.upIn(group)].slice(0, maxMembers).toSorted((a, b) => byText(a.id, b.id));
+  return {
+    name: group,
+    holder: holder ?? null,
+    generation,
+    fence,
+    checkpoint: checkpoint && { seq: checkpoint.seq, digest: checkpoint.digest, ref: checkpoint.ref },
+    members: members.map(({ id, role }) => ({ id, role })),
+  };
+}

@@ -1,0 +1,190 @@
+import { failure, QuorateError } from '../../core/errors.ts';
+import type { NodeService } from '../../node/service.ts';
+import { routeOf } from '../../state/admission.ts';
+import type { ClusterState } from '../../state/state.ts';
+import { burstOf, type Rate } from '../../tasks/bucket.ts';
+import { accountsOf, isExhausted, periodEndTs } from '../../tasks/gates/budget.ts';
+import { queueReasonsOf, reasonsOf } from '../../tasks/gates/explain.ts';
+import { hasOutage } from '../../tasks/gates/outage.ts';
+import type { Queue } from '../../tasks/queues.ts';
+import { isTerminal, type Task } from '../../tasks/task.ts';
+import { indexAnswer } from '../answers.ts';
+import { indexHeader, resultOf, route, type Route } from '../route.ts';
+import { noQuery, readQuery } from '../schemas.ts';
+import { dateOf, pageByName } from '../views.ts';
+import { queueAnswer, queuesAnswer, routesAnswer, routeTestAnswer, waitingAnswer } from '../work-answers.ts';
+import { pagesQuery, queueBody, queueParams, routesBody, routeTestBody } from '../work-schemas.ts';
+
+/** Queues, the rules that choose among them, and what waits for a person. */
+export const queueRoutes = (node: NodeService): Route[] => [
+  route({
+    method: 'GET',
+    path: '/v1/queues',
+    needs: 'read',
+    summary: 'Queues, ordered by name',
+    query: pagesQuery,
+    answers: { 200: queuesAnswer },
+    handle: async ({ query, read }) => {
+      await read(query.consistency);
+      const { items, cursor } = pageByName(node.state().queues.values(), ({ name }) => name, query);
+      return { body: { items: items.map((queue) => queueView(node, queue)), cursor } };
+    },
+  }),
+  route({
+    method: 'GET',
+    path: '/v1/queues/:name',
+    needs: 'read',
+    summary: 'The settings of a queue, its tasks in numbers, and its closed gates',
+    params: queueParams,
+    query: readQuery,
+    answers: { 200: queueAnswer },
+    handle: async ({ params: { name }, query: { consistency }, read }) => {
+      await read(consistency);
+      return { body: queueView(node, queueNamed(node, name)) };
+    },
+  }),
+  route({
+    method: 'PUT',
+    path: '/v1/queues/:name',
+    needs: 'admin',
+    summary: 'Create a queue, or change the settings that the body names; null gives one its default again',
+    params: queueParams,
+    query: noQuery,
+    body: queueBody,
+    answers: { 200: queueAnswer },
+    handle: async ({ params: { name }, body: { paused, budget, ...settings }, submit }) => {
+      const { perMs, ...units } = budget ?? {};
+      const patch = JSON.stringify({ ...settings, budget: budget && { perMs, units } });
+      const { by: who, reason } = typeof paused === 'object' ? paused : {};
+      const { index } = resultOf(await submit({ op: 'PutQueue', queue: name, patch, paused: paused && true, who, reason }));
+      return { headers: indexHeader(index), body: queueView(node, queueNamed(node, name)) };
+    },
+  }),
+  route({
+    method: 'DELETE',
+    path: '/v1/queues/:name',
+    needs: 'admin',
+    summary: 'Delete a queue that has no unfinished tasks, and that no rule or schedule names',
+    params: queueParams,
+    query: noQuery,
+    answers: { 200: indexAnswer },
+    handle: async ({ params: { name }, submit }) => {
+      const { index } = resultOf(await submit({ op: 'DeleteQueue', queue: name }));
+      return { headers: indexHeader(index), body: { index } };
+    },
+  }),
+  route({
+    method: 'GET',
+    path: '/v1/routes',
+    needs: 'read',
+    summary: 'The rules that choose the queue of a task',
+    query: readQuery,
+    answers: { 200: routesAnswer },
+    handle: async ({ query: { consistency }, read }) => {
+      await read(consistency);
+      const { rules, version } = node.state().rules;
+      return { body: { rules, version } };
+    },
+  }),
+  route({
+    method: 'PUT',
+    path: '/v1/routes',
+    needs: 'admin',
+    summary: 'Replace all rules; with `ifVersion`, only if that is still their version',
+    query: noQuery,
+    body: routesBody,
+    answers: { 200: routesAnswer },
+    handle: async ({ body, submit }) => {
+      const rules = body.rules.map((rule) => ({ ...rule, by: rule.by }));
+      const { index } = resultOf(await submit({ op: 'PutRoutes', rules, ifVersion: body.ifVersion }));
+      return { headers: indexHeader(index), body: { rules, version: index } };
+    },
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/routes/test',
+    needs: 'read',
+    summary: 'The queue that a task with these labels would get, and the rule that chooses it',
+    query: readQuery,
+    body: routeTestBody,
+    answers: { 200: routeTestAnswer },
+    handle: async ({ query: { consistency }, body: { id = '', labels, key, ...task }, read }) => {
+      await read(consistency);
+      const [type, swarm] = [task.type ?? labels['type'] ?? '', task.swarm ?? labels['swarm']];
+      const { queue, rule } = routeOf(node.state(), { task: id, type, swarm, options: { labels, key } });
+      return { body: { queue, rule: rule ?? null } };
+    },
+  }),
+  route({
+    method: 'GET',
+    path: '/v1/waiting',
+    needs: 'read',
+    summary: 'What waits for a person: pauses, empty budgets, outages, approvals, questions, and failed tasks that others wait for',
+    query: readQuery,
+    answers: { 200: waitingAnswer },
+    handle: async ({ query: { consistency }, read }) => {
+      await read(consistency);
+      return { body: waitingIn(node.state(), node.logTs()) };
+    },
+  }),
+];
+
+export function queueNamed(node: Pick<NodeService, 'state'>, name: string): Queue {
+  const queue = node.state().queues.get(name);
+  if (queue === undefined) throw new QuorateError(failure('not_found', `there is no queue ${name}`));
+  return queue;
+}
+
+const rateView = (rate: Rate | undefined) => rate && { ...rate, burst: burstOf(rate) };
+
+function queueView(node: NodeService, queue: Queue): Record<string, unknown> {
+  const [state, ts] = [node.state(), node.logTs()];
+  const { name, settings, pause, level } = queue;
+  const { budget } = settings;
+  const { waiting, held, byState } = state.tasks.of(name);
+  const accounts = accountsOf(queue, ts);
+  const units = Object.fromEntries(accounts.map(({ unit, limit, reserve }) => [unit, { limit: limit / 1e6, reserve: reserve / 1e6 }]));
+  return {
+    name,
+    paused: pause !== undefined,
+    pause: pause && { by: pause.by, reason: pause.reason, at: dateOf(pause.ts) },
+    ...settings,
+    rate: rateView(settings.rate),
+    intake: rateView(settings.intake),
+    budget: budget && { ...units, perMs: budget.perMs },
+    spent: budget && Object.fromEntries(accounts.map(({ unit, spent }) => [unit, spent / 1e6])),
+    periodEndsAt: budget && dateOf(periodEndTs(budget, ts)),
+    waiting,
+    running: held,
+    tasks: Object.fromEntries([...byState].filter(([, count]) => count > 0)),
+    level,
+    closed: queueReasonsOf(state, queue, ts),
+  };
+}
+
+/** Limits of the items of an answer, and of the tasks that are looked at for it. */
+const [maxItems, maxLooked] = [1000, 20_000];
+
+function waitingIn(state: ClusterState, ts: number) {
+  const items: object[] = [];
+  for (const queue of state.queues.values()) {
+    const gates = [queue.pause && 'paused', isExhausted(queue, ts) && 'budget', hasOutage(queue) && 'outage'];
+    if (!gates.some(Boolean)) continue;
+    for (const reason of queueReasonsOf(state, queue, ts)) if (gates.includes(reason.gate)) items.push({ ...reason, queue: queue.name });
+  }
+  const about = ({ id, queue, extras }: Task) => ({ task: id, queue, title: extras?.title });
+  const listOf = (of: 'blocked' | 'pending') => state.tasks.list({ state: of, type: undefined, agent: undefined }, 0, maxLooked);
+  const [blocked, pending] = [listOf('blocked'), listOf('pending')];
+  const hasFailed = (before: Task | undefined): boolean => before !== undefined && isTerminal(before.state) && before.state !== 'succeeded';
+  for (const task of blocked.items) {
+    if (items.length >= maxItems) break;
+    const { asked, waitsFor = [] } = task.extras ?? {};
+    const gates = [asked && 'approval', waitsFor.some((id) => hasFailed(state.tasks.get(id))) && 'after'];
+    if (gates.some(Boolean))
+      for (const reason of reasonsOf(state, task, ts)) if (gates.includes(reason.gate)) items.push({ ...reason, ...about(task) });
+  }
+  for (const task of pending.items)
+    if (items.length < maxItems && task.requires.includes('person'))
+      items.push({ gate: 'agent', detail: 'waits for the answer of a person', next: `quorate answer ${task.id} TEXT`, ...about(task) });
+  return { items: items.slice(0, maxItems), isCut: items.length >= maxItems || (blocked.next ?? pending.next) !== undefined };
+}

@@ -1,0 +1,103 @@
+import { failure, QuorateError } from '../../core/errors.ts';
+import type { NodeService } from '../../node/service.ts';
+import type { Schedule } from '../../state/schedules.ts';
+import { CronDates } from '../../tasks/cron.ts';
+import { indexAnswer } from '../answers.ts';
+import { indexHeader, resultOf, route, type Route } from '../route.ts';
+import { noQuery, readQuery } from '../schemas.ts';
+import { submissionFor } from '../submitting.ts';
+import { shownJson } from '../text.ts';
+import { dateOf, fitting, pageByName } from '../views.ts';
+import { scheduleAnswer, schedulesAnswer } from '../work-answers.ts';
+import { pagesQuery, scheduleBody, scheduleParams } from '../work-schemas.ts';
+
+/** Schedules, which submit a task at each date of a cron pattern. */
+export const scheduleRoutes = (node: NodeService): Route[] => [
+  route({
+    method: 'GET',
+    path: '/v1/schedules',
+    needs: 'read',
+    summary: 'Schedules, ordered by name',
+    query: pagesQuery,
+    answers: { 200: schedulesAnswer },
+    handle: async ({ query, read }) => {
+      await read(query.consistency);
+      const page = pageByName(node.state().schedules.values(), ({ name }) => name, query);
+      const items = fitting(page.items, ({ tasks }) => tasks[0]?.payload.length ?? 0);
+      return { body: { items: items.map(scheduleView), cursor: items.length < page.items.length ? items.at(-1)?.name : page.cursor } };
+    },
+  }),
+  route({
+    method: 'GET',
+    path: '/v1/schedules/:name',
+    needs: 'read',
+    summary: 'One schedule, with its next date',
+    params: scheduleParams,
+    query: readQuery,
+    answers: { 200: scheduleAnswer },
+    handle: async ({ params: { name }, query: { consistency }, read }) => {
+      await read(consistency);
+      return { body: scheduleView(scheduleNamed(node, name)) };
+    },
+  }),
+  route({
+    method: 'PUT',
+    path: '/v1/schedules/:name',
+    needs: 'admin',
+    summary: 'Create or replace a schedule',
+    params: scheduleParams,
+    query: noQuery,
+    body: scheduleBody,
+    answers: { 200: scheduleAnswer },
+    handle: async ({ params: { name }, body: { task, ...schedule }, submit }) => {
+      const tasks = [submissionFor(node, { ...task, id: name }, undefined, 'task.payload')];
+      const { index } = resultOf(await submit({ op: 'PutSchedule', name, ...schedule, tasks, nextTs: firstDate(schedule, node.logTs()) }));
+      return { headers: indexHeader(index), body: scheduleView(scheduleNamed(node, name)) };
+    },
+  }),
+  route({
+    method: 'DELETE',
+    path: '/v1/schedules/:name',
+    needs: 'admin',
+    summary: 'Delete a schedule; the tasks that it has submitted stay',
+    params: scheduleParams,
+    query: noQuery,
+    answers: { 200: indexAnswer },
+    handle: async ({ params: { name }, submit }) => {
+      const { index } = resultOf(await submit({ op: 'DeleteSchedule', schedule: name }));
+      return { headers: indexHeader(index), body: { index } };
+    },
+  }),
+];
+
+/** @throws QuorateError if the time zone or the pattern is not valid, or has no date. */
+function firstDate({ cron, tz }: Pick<Schedule, 'cron' | 'tz'>, ts: number): number {
+  const invalid = (path: string, what: string): QuorateError =>
+    new QuorateError(failure('invalid_argument', `body ${path}: ${what}`, { path, in: 'body' }));
+  const dateOr = (path: string, given: Pick<Schedule, 'cron' | 'tz'>): number | undefined => {
+    try {
+      return new CronDates(given).after(ts);
+    } catch (error) {
+      throw invalid(path, error instanceof Error ? error.message : String(error));
+    }
+  };
+  dateOr('tz', { cron: '* * * * *', tz });
+  const date = dateOr('cron', { cron, tz });
+  if (date === undefined) throw invalid('cron', 'has no date in the future');
+  return date;
+}
+
+function scheduleNamed(node: NodeService, name: string): Schedule {
+  const schedule = node.state().schedules.get(name);
+  if (schedule === undefined) throw new QuorateError(failure('not_found', `there is no schedule ${name}`));
+  return schedule;
+}
+
+function scheduleView({ tasks, nextTs, ...schedule }: Schedule): Record<string, unknown> {
+  const [task] = tasks.map(({ task: _id, digest: _digest, own: _own, options, payload, ...fields }) => ({
+    ...fields,
+    ...options,
+    payload: shownJson(payload),
+  }));
+  return { ...schedule, task, nextAt: dateOf(nextTs) ?? null };
+}

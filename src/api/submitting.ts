@@ -1,0 +1,156 @@
+import { hash, randomUUID } from 'node:crypto';
+import { type Failure, failure, isDefinite, QuorateError } from '../core/errors.ts';
+import { taskId } from '../core/ids.ts';
+import type { Interruption, NodeService } from '../node/service.ts';
+import { maxPayloadLength } from '../state/bounds.ts';
+import type { Command, CommandOf } from '../state/commands.ts';
+import type { CommandResult } from '../state/results.ts';
+import { keyConflict, submissionOf } from '../state/submission.ts';
+import { indexHeader, resultOf, type RouteAnswer, type Submit } from './route.ts';
+import type { TaskRequest } from './schemas.ts';
+import { taskView } from './views.ts';
+
+type SubmitTask = CommandOf<'SubmitTask'>;
+
+/** One request that submits tasks. */
+export interface Submitter {
+  readonly node: Pick<NodeService, 'state' | 'logTs' | 'now' | 'waitForRoom'>;
+  readonly submit: Submit;
+  readonly key: string | undefined;
+  /** How long it may wait for room in a queue. */
+  readonly waitMs: number;
+  readonly signal: Interruption;
+}
+
+export async function submitOne(submitter: Submitter, body: TaskRequest): Promise<RouteAnswer> {
+  const { node, key } = submitter;
+  const command = submissionFor(node, body, key);
+  const { index, value } = resultOf(await submitTask(submitter, body, command, key));
+  const { task: id, state, created } = value.kind === 'task' ? value : { task: command.task, state: 'pending', created: true };
+  const headers = { ...indexHeader(index), ...fillHeader(node, [id]) };
+  if (created) return { status: 201, headers: { ...headers, location: `/v1/tasks/${id}` }, body: { id, state, index } };
+  const task = node.state().tasks.get(id);
+  return { status: 200, headers, body: task === undefined ? { id, state, index } : { ...taskView(node, task), index: task.createdIndex } };
+}
+
+/**
+ * Submits all tasks and answers in the same order. An item that was rejected, or whose outcome is unknown, has the
+ * error in its place. The whole request fails only if this node saw none of the tasks in the log, or the cluster had no
+ * room for any: a client that repeats it must not duplicate tasks.
+ */
+export async function submitMany(submitter: Submitter, bodies: readonly TaskRequest[]): Promise<RouteAnswer> {
+  const { node, key } = submitter;
+  const keyOf = (i: number): string | undefined => (key === undefined ? undefined : `${key}/${i}`);
+  const commands = bodies.map((body, i) => submissionFor(node, body, keyOf(i), `${i}.payload`));
+  const ties = tiesOf(commands);
+  const sent = new Map<number, Promise<CommandResult>>();
+  for (const [first, tied] of ties.entries()) {
+    if (tied !== first) continue;
+    const tasks = commands.filter((_, i) => ties[i] === first);
+    const [only] = tasks;
+    const result =
+      only !== undefined && tasks.length === 1
+        ? submitTask(submitter, bodies[first] ?? {}, only, keyOf(first))
+        : submitPatiently(submitter, { op: 'SubmitTasks', tasks }, keyOf(first));
+    sent.set(first, result.catch(withoutIndex));
+  }
+  const results = await Promise.all(ties.flatMap((first) => sent.get(first) ?? []));
+  // `overloaded` is temporary, also if it comes from the log: the cluster had no room for the task.
+  const isFinal = (why: Failure, index: number): boolean => index > 0 && why.code !== 'overloaded';
+  const refused = results.flatMap((result) => (result.ok || isFinal(result.failure, result.index) ? [] : [result.failure]));
+  const worst = refused.find((why) => !isDefinite(why)) ?? refused[0];
+  if (worst !== undefined && refused.length === results.length) throw new QuorateError(worst);
+  const { tasks } = node.state();
+  const items = commands.map(({ task: id }, i) => {
+    const result = results[i];
+    if (result?.ok !== true) return { id, code: result?.failure.code, detail: result?.failure.detail };
+    const { value, index } = result;
+    return value.kind === 'task'
+      ? { id: value.task, state: value.state, index }
+      : { id, state: (tasks.get(id) ?? tasks.purged(id))?.state ?? 'pending', index };
+  });
+  const last = results.length === 0 ? {} : indexHeader(Math.max(...results.map((result) => result.index)));
+  return {
+    headers: {
+      ...last,
+      ...fillHeader(
+        node,
+        items.map(({ id }) => id),
+      ),
+    },
+    body: { items },
+    isPartial: refused.length > 0,
+  };
+}
+
+/** For each task, the position of the first one with which it is tied by `after`, directly or through others. */
+function tiesOf(commands: readonly SubmitTask[]): readonly number[] {
+  const positions = new Map(commands.map(({ task }, i) => [task, i]));
+  const earlier = commands.map((_, i) => i);
+  const firstOf = (i: number): number => (earlier[i] === i ? i : (earlier[i] = firstOf(earlier[i] ?? i)));
+  for (const [i, { options }] of commands.entries())
+    for (const id of options?.after ?? []) {
+      const [a, b] = [firstOf(i), firstOf(positions.get(id) ?? i)];
+      earlier[Math.max(a, b)] = Math.min(a, b);
+    }
+  return commands.map((_, i) => firstOf(i));
+}
+
+async function submitTask(
+  submitter: Submitter,
+  { id }: Partial<TaskRequest>,
+  command: Command,
+  key: string | undefined,
+): Promise<CommandResult> {
+  const result = await submitPatiently(submitter, command, key);
+  const conflict = result.ok && result.value.kind === 'task' ? keyConflict(id, result.value.task) : undefined;
+  return conflict === undefined ? result : { ok: false, index: result.index, failure: conflict };
+}
+
+/** Submits again whenever the queue that had no room may have some, until the request's wait is over. */
+async function submitPatiently(
+  { node, submit, waitMs, signal }: Submitter,
+  command: Command,
+  key: string | undefined,
+): Promise<CommandResult> {
+  const endMs = waitMs === 0 ? 0 : node.now() + waitMs;
+  for (;;) {
+    const result = await submit(command, key);
+    if (result.ok || waitMs === 0 || result.failure.code !== 'overloaded') return result;
+    const { queue, count } = result.failure.data ?? {};
+    if (typeof queue !== 'string' || typeof count !== 'number') return result;
+    await node.waitForRoom(queue, count, endMs - node.now(), signal);
+    if (signal.aborted || node.now() >= endMs) return result;
+  }
+}
+
+/** How full the fullest queue of these tasks is, from 0 to 1, so that clients can slow down before they are refused. */
+function fillHeader(node: Submitter['node'], ids: readonly SubmitTask['task'][]): Record<string, string> {
+  const { tasks, queues } = node.state();
+  let fill = 0;
+  for (const id of ids) {
+    const queue = queues.get(tasks.get(id)?.queue ?? '');
+    if (queue !== undefined) fill = Math.max(fill, tasks.of(queue.name).waiting / queue.settings.maxWaiting);
+  }
+  return { 'quorate-queue-fill': String(Math.floor(100 * Math.min(fill, 1)) / 100) };
+}
+
+/** The failure of a command that this node has not seen in the log. */
+export function withoutIndex(error: unknown): CommandResult {
+  if (!(error instanceof QuorateError)) throw error;
+  return { ok: false, index: 0, failure: error.failure };
+}
+
+/** With an idempotency key, the id is derived from it, so that a repeat refers to the same task. */
+export function submissionFor(node: Pick<NodeService, 'state'>, body: TaskRequest, key: string | undefined, path = 'payload'): SubmitTask {
+  if (Buffer.byteLength(JSON.stringify(body.payload)) > maxPayloadLength)
+    throw new QuorateError(
+      failure('too_large', `body ${path}: too large; the limit is ${maxPayloadLength} bytes of JSON`, { path, in: 'body' }),
+    );
+  const made = key === undefined ? randomUUID().replaceAll('-', '') : sha256(`task ${key}`).slice(0, 32);
+  const command = submissionOf(taskId(body.id ?? made), body, sha256);
+  // Without queues, no default can differ.
+  return node.state().version < 3 ? { ...command, own: undefined } : command;
+}
+
+const sha256 = (text: string): string => hash('sha256', text);

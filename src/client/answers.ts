@@ -1,0 +1,17 @@
+import { failure, QuorateError } from '../core/errors.ts';
+import type { ResultValue } from '../state/results.ts';
+
+/** Whether the cluster may have rejected a request only because it doesn't know a field of it yet. */
+export const isOfEarlierRelease = (error: unknown): boolean =>
+  error instanceof QuorateError && (error.code === 'upgrade_unfinished' || error.code === 'invalid_argument');
+
+export function ofKind<K extends ResultValue['kind']>(value: ResultValue, kind: K): Extract<ResultValue, { kind: K }> {
+  const isKind = (each: ResultValue): each is Extract<ResultValue, { kind: K }> => each.kind === kind;
+  if (!isKind(value)) throw new QuorateError(failure('internal', `the cluster answered with ${value.kind} instead of ${kind}`));
+  return value;
+}
+
+export function orNone(error: unknown): undefined {
+  if (error instanceof QuorateError && error.code === 'not_found') return undefined;
+  throw error;
+}

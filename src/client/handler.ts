@@ -1,0 +1,50 @@
+import type { TaskState } from '../tasks/task.ts';
+import type { Usage } from './types.ts';
+
+export interface WorkerTask {
+  readonly id: string;
+  readonly type: string;
+  readonly payload: unknown;
+  readonly queue: string;
+  readonly correlation: string | undefined;
+  readonly traceparent: string | undefined;
+  /** Its predecessors, with their results. A result that would make all of them longer than 64 KiB is left out. */
+  readonly after: readonly { readonly id: string; readonly state: TaskState; readonly result: unknown }[];
+  /**
+   * Reports what this attempt has used so far, in total: `{ usd: 0.1 }`. It counts towards the budget of the queue.
+   * @throws QuorateError if an amount or a unit is not valid.
+   */
+  usage(totals: Usage): void;
+}
+
+export interface TaskContext {
+  /**
+   * Aborted when the lease is lost, the task is cancelled or the worker stops. The handler's result is ignored from
+   * then on. Never aborted after the handler has ended.
+   */
+  readonly signal: AbortSignal;
+  readonly attempt: number;
+  /**
+   * Increases with every assignment. Pass it to the systems that the task writes to, so that they can reject an earlier
+   * holder.
+   */
+  readonly fence: number;
+  /**
+   * Milliseconds to the task's deadline, from when its node gave it to this worker, a moment before the handler began.
+   * Undefined if it has none. The signal aborts after the deadline, with the agent's next heartbeat.
+   */
+  readonly deadlineMs: number | undefined;
+  /** Reports progress, 0 to 1. The cluster has it after a second or so. */
+  progress(fraction: number): void;
+}
+
+/**
+ * The returned value becomes the task's result, as JSON. An error fails the attempt; the task is retried unless it is a
+ * `FatalTaskError`.
+ */
+export type TaskHandler = (task: WorkerTask, context: TaskContext) => Promise<unknown>;
+
+/** Thrown by a handler if a retry would not help. */
+export class FatalTaskError extends Error {
+  override readonly name = 'FatalTaskError';
+}

@@ -1,0 +1,74 @@
+import type { Surroundings } from './surroundings.ts';
+import type { AgentCommand, SeatState } from './types.ts';
+
+/** A change of a group's state, from the holder of its seat. */
+export type StateChange = Extract<AgentCommand, { readonly type: 'state' }>;
+
+/**
+ * A group's seat as a worker knows it. It stops being the holder when 90 % of its time to live have passed since it
+ * sent its last acknowledged heartbeat. The cluster waits longer than that before it gives the seat to another one.
+ */
+export class WorkerSeat {
+  readonly listeners = new Set<(seat: SeatState) => void>();
+  readonly stateListeners = new Set<(change: StateChange) => void>();
+  /** Number of the newest state that this member has. */
+  seq: number | undefined;
+  readonly #surroundings: Pick<Surroundings, 'after' | 'now'>;
+  readonly #onError: (error: unknown) => void;
+  #seat: SeatState | undefined;
+  #endsMs = 0;
+  #cancel = (): void => {};
+
+  constructor(surroundings: Pick<Surroundings, 'after' | 'now'>, onError: (error: unknown) => void) {
+    this.#surroundings = surroundings;
+    this.#onError = onError;
+  }
+
+  /** Looks at the clock itself: a process that was frozen may get here before its timers. */
+  get current(): SeatState | undefined {
+    if (this.#surroundings.now() >= this.#endsMs) this.lose();
+    return this.#seat;
+  }
+
+  /** Takes the answer to a heartbeat that was sent at `sentMs`. Answers may overtake each other. */
+  hear(seat: SeatState, sentMs: number, ttlMs: number): void {
+    if (seat.fence < (this.#seat?.fence ?? 0)) return;
+    this.#endsMs = Math.max(this.#endsMs, sentMs + 0.9 * ttlMs);
+    const leftMs = this.#endsMs - this.#surroundings.now();
+    this.#cancel();
+    if (seat.isHolder && leftMs > 0) this.#cancel = this.#surroundings.after(leftMs, () => this.lose());
+    this.#set(seat.isHolder && leftMs <= 0 ? { ...seat, holder: null, isHolder: false } : seat);
+  }
+
+  /** The worker can't be sure of its seat any more. */
+  lose(): void {
+    this.#cancel();
+    if (this.#seat?.isHolder === true) this.#set({ ...this.#seat, holder: null, isHolder: false });
+  }
+
+  /**
+   * Passes on a change, unless it is old or a former holder sent it. One that comes after a gap is passed on too, but
+   * the member goes on reporting the state before the gap.
+   */
+  take(change: StateChange): void {
+    if (change.fence < (this.#seat?.fence ?? 0) || change.seq <= (this.seq ?? -1) || this.stateListeners.size === 0) return;
+    if (change.seq <= (this.seq ?? 0) + 1) this.seq = change.seq;
+    this.#tell(this.stateListeners, change);
+  }
+
+  #set(seat: SeatState): void {
+    const before = this.#seat;
+    this.#seat = seat;
+    if (before?.fence !== seat.fence || before.isHolder !== seat.isHolder) this.#tell(this.listeners, seat);
+  }
+
+  #tell<T>(listeners: ReadonlySet<(value: T) => void>, value: T): void {
+    for (const listener of listeners) {
+      try {
+        listener(value);
+      } catch (error) {
+        this.#onError(error);
+      }
+    }
+  }
+}

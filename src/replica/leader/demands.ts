@@ -1,0 +1,142 @@
+import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
+import type { Assignment } from '../../tasks/scheduler.ts';
+import type { Demand, DemandEntry } from '../../tasks/workers.ts';
+import type { QuestionOf } from '../../wire/questions.ts';
+import type { Links } from '../links.ts';
+import { isAskedBefore } from '../requests/questions.ts';
+
+/** Open claims of one agent at one node, as the node last reported them. */
+export interface OpenSlots {
+  readonly slots: number;
+  readonly types: ReadonlySet<string> | undefined;
+  /** Index up to which the node had applied the log when it reported. */
+  readonly applied: LogIndex;
+  readonly expiresMs: number;
+}
+
+/** How long an expired claim still counts. The node withdraws a claim itself, unless it is lost. */
+const claimGraceMs = 1000;
+
+/** The open claims of all agents, as their nodes report them to the leader. */
+export class Demands {
+  readonly #links: Pick<Links, 'isReachable'>;
+  readonly #open = new Map<AgentId, Map<NodeId, OpenSlots>>();
+  /** Types that each agent last asked for; undefined means all. A busy agent has no open claim. */
+  readonly #types = new Map<AgentId, ReadonlySet<string> | undefined>();
+  /**
+   * Id of the question with which each node last reported the agent's claims. Frames may be repeated or overtaken, and
+   * an older report must not replace a newer one: the agent would wait for nothing until its claim ends.
+   */
+  readonly #reports = new Map<AgentId, Map<NodeId, number>>();
+  /**
+   * Log index of the newest assignment to each agent. An assignment uses up claims, and the leader can't know how many.
+   * So reported slots count only if their node had applied that assignment before it reported them.
+   */
+  readonly #assignedAt = new Map<AgentId, LogIndex>();
+
+  constructor(links: Pick<Links, 'isReachable'>) {
+    this.#links = links;
+  }
+
+  get isEmpty(): boolean {
+    return this.#open.size === 0;
+  }
+
+  clear(): void {
+    for (const map of [this.#open, this.#types, this.#reports, this.#assignedAt]) map.clear();
+  }
+
+  /** The agent has a new registration, or none. Nodes report its claims again. */
+  forget(agent: AgentId): void {
+    for (const map of [this.#open, this.#types, this.#reports, this.#assignedAt]) map.delete(agent);
+  }
+
+  assignedAt(agent: AgentId): LogIndex | undefined {
+    return this.#assignedAt.get(agent);
+  }
+
+  onProposed(agent: AgentId, index: LogIndex): void {
+    this.#assignedAt.set(agent, index);
+  }
+
+  /** An assignment was applied. The nodes report the claims that are left; an agent that got no task still has all. */
+  onApplied(agent: AgentId, isServed: boolean): void {
+    if (!isServed) this.#assignedAt.delete(agent);
+    for (const [node, { applied }] of this.#open.get(agent) ?? [])
+      if (applied < (this.#assignedAt.get(agent) ?? 0)) this.#forgetOpen(agent, node);
+  }
+
+  /** Ends these slots, unless the node has reported a new claim since. */
+  end(agent: AgentId, node: NodeId, slots: OpenSlots): void {
+    if (this.#open.get(agent)?.get(node) === slots) this.#forgetOpen(agent, node);
+  }
+
+  /** False for a report that a newer one has overtaken. */
+  isNews(from: NodeId, id: number, agent: AgentId): boolean {
+    const byNode = this.#reports.get(agent) ?? new Map<NodeId, number>();
+    if (isAskedBefore(id, byNode.get(from) ?? id)) return false;
+    this.#reports.set(agent, byNode.set(from, id));
+    return true;
+  }
+
+  setOpen(from: NodeId, { agent, slots, types, waitMs, applied }: QuestionOf<'claim'>, nowMs: number): OpenSlots | undefined {
+    if (slots === 0) {
+      this.#forgetOpen(agent, from);
+      return undefined;
+    }
+    const open = { slots, types: types === undefined ? undefined : new Set(types), applied, expiresMs: nowMs + waitMs + claimGraceMs };
+    const others = [...(this.#open.get(agent) ?? [])].filter(([node]) => node !== from);
+    // The newest claims first, because the connection of earlier ones may be broken without a sign.
+    this.#open.set(agent, new Map([...others, [from, open] as const].toSorted(([, a], [, b]) => b.expiresMs - a.expiresMs)));
+    this.#types.set(agent, open.types);
+    return open;
+  }
+
+  #forgetOpen(agent: AgentId, node: NodeId): void {
+    const byNode = this.#open.get(agent);
+    if (byNode?.delete(node) === true && byNode.size === 0) this.#open.delete(agent);
+  }
+
+  /** Chooses the node that delivers each task. Other nodes, also those that were paused meanwhile, leave it alone. */
+  nodesFor(assignments: readonly Assignment[], typeOf: (task: TaskId) => string | undefined, nowMs: number): readonly string[] {
+    const given = new Map<OpenSlots, number>();
+    return assignments.map(({ agent, task }) => {
+      const type = typeOf(task) ?? '';
+      let chosen = '';
+      for (const [node, open] of this.#open.get(agent) ?? []) {
+        if (!this.#isCounted(node, open, agent, nowMs)) continue;
+        chosen = node;
+        const used = given.get(open) ?? 0;
+        if (used >= open.slots || open.types?.has(type) === false) continue;
+        given.set(open, used + 1);
+        break;
+      }
+      // If no claim has room for this type, this node requeues the task and reports which claims are left.
+      return chosen;
+    });
+  }
+
+  /** Whether the slots were reported after the node had applied the agent's newest assignment, and have not expired. */
+  #isCounted(node: NodeId, open: OpenSlots, agent: AgentId, nowMs: number): boolean {
+    return open.applied >= (this.#assignedAt.get(agent) ?? 0) && nowMs < open.expiresMs && this.#links.isReachable(node, nowMs);
+  }
+
+  at(nowMs: number): Demand {
+    const open = this.#open;
+    return { size: open.size, has: (agent) => open.has(agent), keys: () => open.keys(), get: (agent) => this.#demandOf(agent, nowMs) };
+  }
+
+  /** The agent's demand at all nodes together; undefined if it has not asked this leader. */
+  #demandOf(agent: AgentId, nowMs: number): DemandEntry | undefined {
+    let slots = 0;
+    let types: Set<string> | undefined = new Set<string>();
+    for (const [node, open] of this.#open.get(agent) ?? []) {
+      if (!this.#isCounted(node, open, agent, nowMs)) continue;
+      slots += open.slots;
+      if (open.types === undefined) types = undefined;
+      else if (types !== undefined) for (const type of open.types) types.add(type);
+    }
+    if (slots > 0) return { slots, types };
+    return this.#types.has(agent) ? { slots, types: this.#types.get(agent) } : undefined;
+  }
+}

@@ -1,0 +1,43 @@
+import type { LogIndex } from '../../core/ids.ts';
+import { maxDateTs } from '../../state/bounds.ts';
+import type { Command } from '../../state/commands.ts';
+import type { Schedule } from '../../state/schedules.ts';
+import { CronDates } from '../../tasks/cron.ts';
+
+/** A date that the leader comes to later than this was missed. */
+const missedMs = 60_000;
+/** Limit of schedules that one patrol fires: finding a date takes a fraction of a millisecond. */
+const maxFired = 64;
+
+/** The leader's part of schedules: it computes the dates, and proposes each once it has come. */
+export class Timetable {
+  /** Schedules whose next date is proposed. Each date that is applied replaces its schedule's record. */
+  #proposed = new WeakSet<Schedule>();
+
+  patrol(schedules: Iterable<Schedule>, ts: number, propose: (command: Command) => LogIndex | undefined): void {
+    const due = [...schedules].filter((each) => (each.nextTs ?? Infinity) <= ts && !this.#proposed.has(each));
+    for (const schedule of due.toSorted((a, b) => (a.nextTs ?? 0) - (b.nextTs ?? 0)).slice(0, maxFired)) {
+      const atTs = schedule.nextTs ?? 0;
+      const dates = datesOf(schedule);
+      const last = schedule.missed === 'all' ? atTs : (dates?.lastUntil(atTs, ts) ?? atTs);
+      const dateTs = schedule.missed === 'none' && ts - last > missedMs ? undefined : last;
+      const next = dates?.after(last) ?? Infinity;
+      if (propose({ op: 'FireSchedule', schedule: schedule.name, atTs, dateTs, nextTs: next > maxDateTs ? undefined : next }) === undefined)
+        return;
+      this.#proposed.add(schedule);
+    }
+  }
+
+  end(): void {
+    this.#proposed = new WeakSet();
+  }
+}
+
+/** Undefined if this node can't read the pattern or the time zone. The schedule then ends, visibly. */
+function datesOf(schedule: Schedule): CronDates | undefined {
+  try {
+    return new CronDates(schedule);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,177 @@
+import type { LogIndex, TaskId } from '../core/ids.ts';
+import { afterTaking, burstOf, type Rate, refillMs, tokensIn } from '../tasks/bucket.ts';
+import { isDecidedBy } from '../tasks/graph.ts';
+import { defaultSettings, type Queue } from '../tasks/queues.ts';
+import { type Routed, targetFor } from '../tasks/rule.ts';
+import { defaultQueue, historyItem, signatureOf, type StoredTask, type Task, type TaskExtras } from '../tasks/task.ts';
+import { emitTask, noteFill } from '../tasks/transitions.ts';
+import { type CommandOutcome, lackOfRoom, type Machine, refused, unknownQueue } from './machine.ts';
+import type { queuedFields, Submission } from './work-fields.ts';
+
+type Routing = Pick<Machine, 'queues' | 'rules' | 'tasks'>;
+
+/** The queue of a submission that names none: that of the first rule that fits, or `default`. */
+export function routeOf({ queues, rules, tasks }: Routing, task: Routed): { readonly queue: string; readonly rule: string | undefined } {
+  const rule = rules.ruleFor(task);
+  if (rule === undefined) return { queue: defaultQueue, rule };
+  const isOpen = (name: string): boolean => {
+    const queue = queues.get(name);
+    return queue !== undefined && queue.pause === undefined && tasks.of(name).waiting < queue.settings.maxWaiting;
+  };
+  return { queue: targetFor(rule, task, isOpen), rule: rule.id };
+}
+
+/**
+ * Adds the submitted tasks that don't exist yet: all of them, or none. Returns the rejection, or the new tasks. An id
+ * can't be reused for another body while the task, or its purged id, is remembered.
+ */
+export function admit(machine: Machine, submissions: readonly Submission[]): CommandOutcome | readonly StoredTask[] {
+  const { tasks } = machine;
+  const added = new Map<TaskId, StoredTask>();
+  const find = (id: TaskId): Task | undefined => tasks.get(id) ?? added.get(id);
+  for (const submission of submissions) {
+    const known = find(submission.task) ?? tasks.purged(submission.task);
+    if (known === undefined) {
+      const task = planned(machine, submission, added.size, find);
+      if ('ok' in task) return task;
+      added.set(task.id, task);
+    } else if (known.digest !== submission.digest) {
+      const which = submissions.length > 1 ? `the task id ${submission.task}` : 'this task id';
+      return refused('id_conflict', `${which} stands for another task`, { state: known.state });
+    }
+  }
+  const all = [...added.values()];
+  const lack = all.length === 0 ? undefined : (lackOfRoom(machine, all) ?? lackInQueues(machine, all));
+  if (lack !== undefined) return lack;
+  for (const task of all) {
+    const queue = machine.queues.of(task);
+    if (queue.settings.intake !== undefined) queue.intakeUs = afterTaking(queue.settings.intake, queue.intakeUs, machine.ts);
+    tasks.add(task);
+    emitTask(machine, task, undefined);
+    noteFill(machine, task.queue);
+  }
+  return all;
+}
+
+/** The task as it would be added, or why it can't be. */
+function planned(
+  machine: Machine,
+  submission: Submission,
+  place: number,
+  find: (id: TaskId) => Task | undefined,
+): StoredTask | CommandOutcome {
+  const name = submission.queue ?? routeOf(machine, submission).queue;
+  const queue = machine.queues.get(name);
+  if (queue === undefined) return unknownQueue(name);
+  const { swarm } = queue.settings;
+  if (swarm !== undefined && (submission.swarm ?? swarm) !== swarm)
+    return refused('invalid_argument', `queue ${name} is for the swarm ${swarm}, and the task is for ${submission.swarm}`);
+  const task = newTask(machine, submission, queue, place);
+  const after = task.extras?.after;
+  if (after === undefined) return task;
+  const waitsFor: TaskId[] = [];
+  for (const id of after) {
+    const before = find(id);
+    if (before === undefined)
+      return refused('unknown_task', `${task.id} is to run after ${id}, but there is no such task; submit that first`);
+    // The command cancels it right afterwards, if that is what a failure means.
+    if (!isDecidedBy(task, before) || (before.state !== 'succeeded' && task.extras?.afterFailure === 'cancel')) waitsFor.push(id);
+  }
+  const state = waitsFor.length > 0 ? 'blocked' : task.state;
+  return { ...task, extras: { ...task.extras, waitsFor }, state, history: [historyItem(machine, state, undefined, undefined)] };
+}
+
+/** Why a queue can't take its part of the tasks now, or why they name too many others. */
+function lackInQueues(machine: Machine, added: readonly StoredTask[]): CommandOutcome | undefined {
+  const { version, tasks, limits } = machine;
+  if (version < 3) return undefined;
+  const counts = new Map<Queue, number>();
+  let edges = 0;
+  for (const task of added) {
+    const queue = machine.queues.of(task);
+    counts.set(queue, (counts.get(queue) ?? 0) + 1);
+    edges += task.extras?.after?.length ?? 0;
+  }
+  if (edges > 0 && tasks.graph.size + edges > limits.maxEdges)
+    return refused('overloaded', `unfinished tasks name ${limits.maxEdges} others in after, which is the limit`);
+  for (const [queue, count] of counts) {
+    const lack = lackInQueue(machine, queue, count);
+    if (lack !== undefined) return lack;
+  }
+  return undefined;
+}
+
+/** Why a queue can't take so many tasks together at `ts`. */
+export function lackInQueue({ tasks, ts }: Pick<Machine, 'tasks' | 'ts'>, queue: Queue, count: number): CommandOutcome | undefined {
+  const { name, settings, intakeUs } = queue;
+  const { maxWaiting, intake } = settings;
+  if (count > maxWaiting)
+    return refused('invalid_argument', `${count} tasks are tied by after, and queue ${name} has room for ${maxWaiting}`);
+  if (tasks.of(name).waiting + count > maxWaiting)
+    return refused('overloaded', `queue ${name} is full: the limit is ${maxWaiting} waiting tasks`, { queue: name, count });
+  // More than a burst pass when the bucket is full, and are paid off afterwards. Otherwise they would never pass.
+  const needed = (rate: Rate): number => Math.min(count, burstOf(rate));
+  if (intake === undefined || tokensIn(intake, intakeUs, ts) >= needed(intake)) return undefined;
+  const retryAfterMs = refillMs(intake, intakeUs, ts, needed(intake));
+  return refused('overloaded', `queue ${name} takes ${intake.count} tasks in ${intake.perMs} ms`, { queue: name, count, retryAfterMs });
+}
+
+/** Whether a submission has the built-in default in this field. */
+export function hasDefault(submission: Pick<Submission, (typeof queuedFields)[number]>, field: (typeof queuedFields)[number]): boolean {
+  const usual = defaultSettings.task;
+  if (field !== 'backoff') return submission[field] === usual[field];
+  const { baseMs, factor, maxMs } = submission.backoff;
+  return baseMs === usual.backoff.baseMs && factor === usual.backoff.factor && maxMs === usual.backoff.maxMs;
+}
+
+/** The task as it is added to a queue, but for its predecessors. `place`: its position among the command's tasks. */
+export function newTask(
+  { index, ts, by }: { readonly index: LogIndex; readonly ts: number; readonly by?: string | undefined },
+  submission: Submission,
+  { name: queue, settings }: Queue,
+  place = 0,
+): StoredTask {
+  const { options, own = [] } = submission;
+  const sourceOf = (field: (typeof queuedFields)[number]) =>
+    own.includes(field) || !hasDefault(submission, field) ? submission : settings.task;
+  const asked = options?.approval === undefined ? undefined : { index, ts };
+  const extras: TaskExtras | undefined = options === undefined && place === 0 ? undefined : { ...options, place, asked };
+  const requires = settings.requires.length === 0 ? submission.requires : [...new Set([...submission.requires, ...settings.requires])];
+  const [{ type }, swarm, state] = [submission, submission.swarm ?? settings.swarm, asked === undefined ? 'pending' : 'blocked'] as const;
+  return {
+    id: submission.task,
+    queue,
+    extras,
+    type,
+    payload: submission.payload,
+    digest: submission.digest,
+    requires,
+    swarm,
+    priority: sourceOf('priority').priority,
+    maxAttempts: sourceOf('maxAttempts').maxAttempts,
+    leaseMs: sourceOf('leaseMs').leaseMs,
+    deadlineTs: submission.deadlineMs === undefined ? undefined : ts + submission.deadlineMs,
+    backoff: sourceOf('backoff').backoff,
+    state,
+    attempt: 0,
+    releases: 0,
+    fence: 0,
+    agent: undefined,
+    generation: 0,
+    via: undefined,
+    checkpoint: undefined,
+    result: undefined,
+    error: undefined,
+    createdIndex: index,
+    createdTs: ts,
+    notBeforeTs: ts + submission.delayMs,
+    assignedTs: undefined,
+    endedTs: undefined,
+    cancelReason: undefined,
+    excluded: [],
+    history: [historyItem({ index, by }, state, undefined, undefined)],
+    deadlineMs: submission.deadlineMs,
+    exclusionEndsTs: 0,
+    signature: signatureOf({ queue, type, requires, swarm, extras }),
+  };
+}

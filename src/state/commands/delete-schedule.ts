@@ -1,0 +1,12 @@
+import { command } from '../command.ts';
+import { name } from '../field.ts';
+import { done, unknownSchedule } from '../machine.ts';
+
+/** Removes a schedule. The tasks that it has submitted stay. */
+export const deleteSchedule = command({
+  op: 'DeleteSchedule',
+  number: 51,
+  since: 3,
+  fields: { schedule: name() },
+  apply: ({ schedules }, { schedule }) => (schedules.delete(schedule) ? done : unknownSchedule(schedule)),
+});

@@ -1,0 +1,40 @@
+import type { TaskId } from '../../core/ids.ts';
+import { emitQueue } from '../../tasks/task-machine.ts';
+import { defaultQueue, isTerminal } from '../../tasks/task.ts';
+import { admit } from '../admission.ts';
+import { command } from '../command.ts';
+import { name, optional } from '../field.ts';
+import { done, type Machine, refused } from '../machine.ts';
+import { dateField, type Schedule, taskOfDate } from '../schedules.ts';
+
+/** A date of a schedule has come. It counts only if `atTs` is the recorded next date, so two leaders fire it once. */
+export const fireSchedule = command({
+  op: 'FireSchedule',
+  number: 52,
+  since: 3,
+  leadersSince: 3,
+  /** `dateTs` is the date that makes a task: `atTs`, a later one that was missed too, or none. */
+  fields: { schedule: name(), atTs: dateField, dateTs: optional(dateField), nextTs: optional(dateField) },
+  apply(machine, { schedule: id, atTs, dateTs, nextTs }) {
+    const schedule = machine.schedules.get(id);
+    if (schedule?.nextTs !== atTs || (nextTs ?? Infinity) <= atTs)
+      return refused('wrong_state', 'this is not the next date of the schedule');
+    const task = taskOfDate(id, dateTs ?? atTs);
+    const isSubmitted = dateTs !== undefined && submit(machine, schedule, task);
+    if (!isSubmitted) emitQueue(machine, schedule.tasks[0]?.queue ?? defaultQueue, 'skipped', task);
+    machine.schedules.set(id, { ...schedule, nextTs, lastTask: isSubmitted ? task : schedule.lastTask });
+    return done;
+  },
+});
+
+/** False if the last task is unfinished and must not overlap with this one, or if the queue has no room. */
+function submit(machine: Machine, { name: id, overlap, lastTask, tasks }: Schedule, task: TaskId): boolean {
+  const last = lastTask === undefined ? undefined : machine.tasks.get(lastTask);
+  if (overlap === 'skip' && last !== undefined && !isTerminal(last.state)) return false;
+  const copies = tasks.map(({ options, ...fields }) => ({
+    ...fields,
+    task,
+    options: overlap === 'queue' ? { ...options, key: options?.key ?? `schedule:${id}`, inOrder: true } : options,
+  }));
+  return !('ok' in admit(machine, copies));
+}

@@ -1,0 +1,26 @@
+import type { AgentId } from '../../core/ids.ts';
+import { giveSeat, isBroken } from '../../tasks/seating.ts';
+import { maxNameLength } from '../bounds.ts';
+import { command } from '../command.ts';
+import { name, optional, text, whole } from '../field.ts';
+import { done, refused, staleSeat, unknownAgent, unknownGroup } from '../machine.ts';
+
+/** Gives a group's seat to a member by hand. With `fence`, only if the seat has not moved since. */
+export const moveSeat = command({
+  op: 'MoveSeat',
+  number: 48,
+  since: 3,
+  fields: { group: text(1, maxNameLength), to: name<AgentId>(), fence: optional(whole(0)) },
+  apply(machine, { group, to, fence }) {
+    const [seat, heir] = [machine.seats.get(group), machine.registry.get(to)];
+    if (seat === undefined) return unknownGroup(group);
+    if ((fence ?? seat.fence) !== seat.fence) return staleSeat(seat);
+    if (heir === undefined) return unknownAgent(to);
+    if (heir.group !== group) return refused('wrong_state', `agent ${to} is not a member of the group ${group}`);
+    if (heir.state !== 'up') return refused('wrong_state', `agent ${to} is ${heir.state}`);
+    if (seat.holder === to) return done;
+    if (isBroken(heir)) return refused('wrong_state', `agent ${to} has an open breaker`);
+    giveSeat(machine, group, heir);
+    return done;
+  },
+});

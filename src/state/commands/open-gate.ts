@@ -1,0 +1,40 @@
+import type { TaskId } from '../../core/ids.ts';
+import { end } from '../../tasks/transitions.ts';
+import { approve, onGateOpened } from '../../tasks/unblocking.ts';
+import { maxNameLength, maxNoteLength } from '../bounds.ts';
+import { command } from '../command.ts';
+import { flag, name, oneOf, optional, text } from '../field.ts';
+import { refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
+
+/** A person opens a gate of a blocked task, or refuses to, which cancels the task. */
+export const openGate = command({
+  op: 'OpenGate',
+  number: 45,
+  since: 3,
+  fields: {
+    task: name<TaskId>(),
+    gate: oneOf(['after', 'approval']),
+    open: flag,
+    who: optional(text(1, maxNameLength)),
+    reason: optional(text(1, maxNoteLength)),
+  },
+  apply(machine, { task: id, gate, open, who, reason }) {
+    const { tasks } = machine;
+    const task = tasks.record(id);
+    if (task === undefined) return unknownTask(id);
+    if (task.state !== 'blocked') return wrongState(task);
+    const { waitsFor = [], asked, approval } = task.extras ?? {};
+    if (gate === 'after' ? waitsFor.length === 0 : asked === undefined)
+      return refused('wrong_state', `the gate ${gate} of the task is open`, { state: task.state });
+    if (gate === 'approval' && open && approval === 'vote')
+      return refused('certificate_required', 'only a vote of the members can approve this task');
+    const note = [who, reason].filter((part) => part !== undefined).join(': ') || undefined;
+    if (!open) end(machine, task, 'cancelled', { cancelReason: 'client' }, 'rejected', note);
+    else if (gate === 'approval') approve(machine, task, note);
+    else {
+      for (const before of waitsFor.flatMap((each) => tasks.record(each) ?? [])) tasks.open({ before, task });
+      onGateOpened(machine, task, 'opened', note);
+    }
+    return taskAccepted(task);
+  },
+});

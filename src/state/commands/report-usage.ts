@@ -1,0 +1,21 @@
+import { isHeld } from '../../tasks/task.ts';
+import { recordUsage } from '../../tasks/usage.ts';
+import { command } from '../command.ts';
+import { heldTask, holding, isRefusal } from '../holding.ts';
+import { taskAccepted, wrongState } from '../machine.ts';
+import { usageField } from '../work-fields.ts';
+
+/** The usage of an attempt so far. The leader logs it from the heartbeats of the task. */
+export const reportUsage = command({
+  op: 'ReportUsage',
+  number: 47,
+  since: 3,
+  fields: { ...holding, usage: usageField },
+  apply(machine, report) {
+    const task = heldTask(machine, report);
+    if (isRefusal(task)) return task;
+    if (!isHeld(task.state)) return wrongState(task);
+    recordUsage(machine, task, report.usage, false);
+    return taskAccepted(task);
+  },
+});

@@ -1,0 +1,29 @@
+import type { AgentId, TaskId } from '../../core/ids.ts';
+import { closedGates } from '../../tasks/gates/all.ts';
+import { mayAssign } from '../../tasks/scheduler.ts';
+import { fenceOf } from '../../tasks/task.ts';
+import { assign } from '../../tasks/transitions.ts';
+import { command } from '../command.ts';
+import { name, whole } from '../field.ts';
+import { refused, staleGeneration, taskAccepted, unknownAgent, unknownTask, wrongState } from '../machine.ts';
+
+/** An agent takes this very task, out of turn. All its gates must be open. */
+export const takeTask = command({
+  op: 'TakeTask',
+  number: 46,
+  since: 3,
+  fields: { task: name<TaskId>(), agent: name<AgentId>(), generation: whole(0) },
+  apply(machine, { task: id, agent: taker, generation }) {
+    const [task, agent] = [machine.tasks.record(id), machine.registry.get(taker)];
+    if (agent === undefined) return unknownAgent(taker);
+    if (agent.generation !== generation) return staleGeneration(agent);
+    if (task === undefined) return unknownTask(id);
+    if (task.state !== 'pending') return wrongState(task);
+    if (!mayAssign(machine, task, agent, generation)) {
+      const gates = closedGates(machine, task, agent, machine.ts);
+      return refused('wrong_state', `the task can't start at this agent; closed: ${gates.join(', ') || 'deadline'}`, { state: task.state });
+    }
+    assign(machine, task, agent, fenceOf(machine.index, 0), undefined);
+    return taskAccepted(task);
+  },
+});

@@ -1,0 +1,103 @@
+import { taskId } from '../../core/ids.ts';
+import type { Seat } from '../../registry/seats.ts';
+import { fillLevels, type Queue } from '../../tasks/queues.ts';
+import { Flaw, group } from '../field.ts';
+import { json } from '../json-field.ts';
+import type { Machine } from '../machine.ts';
+import { type Schedule, scheduleFields } from '../schedules.ts';
+import { rulesField, settingsField } from '../work-fields.ts';
+import { asAgent, asAmounts, asText, type RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
+
+export const workKinds = ['queue', 'routes', 'seat', 'schedule'] as const;
+
+export type WorkTables = Pick<Machine, 'queues' | 'rules' | 'seats' | 'schedules'>;
+
+const settings = json(Infinity, settingsField);
+const schedule = group(scheduleFields);
+
+/** The records of queues, rules, seats and schedules as they are now. They may be read while the tables change. */
+export function workRecords({ queues, rules, seats, schedules }: WorkTables): Iterable<SnapshotRecord> {
+  const now = { queues: [...queues.values()].map((queue) => ({ ...queue })), seats: seats.all(), schedules: [...schedules.values()] };
+  const { version, rules: table } = rules;
+  return {
+    *[Symbol.iterator]() {
+      for (const queue of now.queues) yield writeQueue(queue);
+      yield ['routes', version, JSON.stringify(table)];
+      for (const seat of now.seats) yield writeSeat(seat);
+      for (const each of now.schedules) yield writeSchedule(each);
+    },
+  };
+}
+
+export function readWork({ queues, rules, seats, schedules }: WorkTables, kind: (typeof workKinds)[number], fields: RecordFields): void {
+  if (kind === 'queue') {
+    const queue = readQueue(fields);
+    queues.set(queue.name, queue);
+  } else if (kind === 'routes') {
+    const version = fields.number();
+    const flaw = rules.replace(fields.field(rulesField), version);
+    if (flaw !== undefined) throw new RangeError(flaw);
+  } else if (kind === 'seat') {
+    seats.put(readSeat(fields));
+  } else {
+    const read = readSchedule(fields);
+    schedules.set(read.name, read);
+  }
+}
+
+const writeQueue = ({ pause, failures, ...queue }: Queue): SnapshotRecord => [
+  'queue',
+  queue.name,
+  JSON.stringify(queue.settings),
+  pause === undefined ? null : [pause.by ?? null, pause.reason ?? null, pause.ts],
+  queue.rateUs,
+  queue.intakeUs,
+  [...queue.spent],
+  queue.spentTs,
+  failures === undefined ? null : [failures.count, failures.lastTask, failures.lastError, failures.trialTs],
+  queue.level,
+];
+
+const readQueue = (fields: RecordFields): Queue => ({
+  name: fields.text(),
+  settings: fields.field(settings),
+  pause: fields.within((pause) => ({ by: pause.maybe(asText), reason: pause.maybe(asText), ts: pause.number() })),
+  rateUs: fields.number(),
+  intakeUs: fields.number(),
+  spent: asAmounts(fields),
+  spentTs: fields.number(),
+  failures: fields.within((row) => ({ count: row.number(), lastTask: taskId(row.text()), lastError: row.text(), trialTs: row.number() })),
+  level: fields.word(fillLevels),
+});
+
+const writeSeat = ({ checkpoint: saved, ...seat }: Seat): SnapshotRecord => [
+  'seat',
+  seat.group,
+  seat.holder ?? null,
+  seat.generation,
+  seat.fence,
+  saved === undefined ? null : [saved.seq, saved.digest, saved.ref, saved.ts],
+];
+
+const readSeat = (fields: RecordFields): Seat => ({
+  group: fields.text(),
+  holder: fields.maybe(asAgent),
+  generation: fields.number(),
+  fence: fields.number(),
+  checkpoint: fields.within((saved) => ({ seq: saved.number(), digest: saved.text(), ref: saved.text(), ts: saved.number() })),
+});
+
+/** Its fields are those of the command that set it. */
+function writeSchedule(given: Schedule): SnapshotRecord {
+  const values: unknown[] = [];
+  schedule.write(given, values);
+  return ['schedule', given.lastTask ?? null, JSON.stringify(values)];
+}
+
+function readSchedule(fields: RecordFields): Schedule {
+  const lastTask = fields.maybe((each) => taskId(each.text()));
+  const values: unknown = JSON.parse(fields.text());
+  const read = schedule.read(Array.isArray(values) ? values : [], 0);
+  if (read instanceof Flaw) throw new RangeError(`snapshot record "schedule": ${read.detail}`);
+  return { ...read, lastTask };
+}

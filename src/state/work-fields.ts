@@ -1,0 +1,181 @@
+import type { TaskId } from '../core/ids.ts';
+import type { Rate } from '../tasks/bucket.ts';
+import { maxPriority, maxUnits } from '../tasks/limits.ts';
+import { defaultSettings, type QueueSettings } from '../tasks/queues.ts';
+import type { Rule } from '../tasks/rule.ts';
+import { strategyNames } from '../tasks/strategies/all.ts';
+import type { TaskOptions } from '../tasks/task.ts';
+import type { UsageReport } from '../tasks/usage.ts';
+import {
+  digestLength,
+  leaseMs,
+  maxAfter,
+  maxAmount,
+  maxAttempts,
+  maxBackoffFactor,
+  maxBackoffMs,
+  maxDelayMs,
+  maxNameLength,
+  maxNoteLength,
+  maxPayloadLength,
+  maxTags,
+  queueBounds,
+  ruleBounds,
+  taskLabels,
+  traceparentPattern,
+  unitPattern,
+} from './bounds.ts';
+import {
+  decimal,
+  type Field,
+  flag,
+  group,
+  name,
+  oneOf,
+  optional,
+  setOf,
+  since,
+  text,
+  texts,
+  type ValuesOf,
+  where,
+  whole,
+} from './field.ts';
+import { arrayOf, json, mapOf, orElse, orEmpty, shape, textOr } from './json-field.ts';
+
+// The fields of tasks, queues and rules, as commands and snapshots read them.
+
+const tag = text(1, maxNameLength);
+const labelName = text(1, taskLabels.name);
+const unit = where(text(1, 32), (given) => unitPattern.test(given), `a unit must match ${unitPattern.source}`);
+const amount = decimal(0, maxAmount);
+const [priority, attempts, lease] = [whole(0, maxPriority), whole(1, maxAttempts), whole(leaseMs.min, leaseMs.max)];
+const backoff = { baseMs: whole(0, maxBackoffMs), factor: decimal(1, maxBackoffFactor), maxMs: whole(0, maxBackoffMs) };
+
+export const usageField: Field<UsageReport> = json(1024, mapOf(maxUnits, unit, amount));
+
+export const optionsField: Field<TaskOptions> = json(
+  64 * 1024,
+  shape({
+    title: optional(text(1, maxNoteLength)),
+    labels: optional(mapOf(taskLabels.most, labelName, text(0, taskLabels.value))),
+    after: optional(where(arrayOf(1, maxAfter, name<TaskId>()), (ids) => new Set(ids).size === ids.length, 'names a task twice')),
+    afterFailure: optional(oneOf(['wait', 'cancel', 'run'])),
+    approval: optional(oneOf(['person', 'vote'])),
+    key: optional(tag),
+    inOrder: optional(flag),
+    correlation: optional(tag),
+    traceparent: optional(where(tag, (given) => traceparentPattern.test(given), 'is not in the form of W3C Trace Context')),
+  }),
+);
+
+/** The fields of a task for which its queue has defaults. */
+export const queuedFields = ['priority', 'maxAttempts', 'leaseMs', 'backoff'] as const;
+
+export const taskFields = {
+  task: name<TaskId>(),
+  type: tag,
+  /** JSON text. */
+  payload: text(0, maxPayloadLength),
+  /**
+   * Hexadecimal SHA-256 of the canonical request body. It distinguishes a repeat from another task with the same id.
+   */
+  digest: text(0, digestLength),
+  requires: texts(maxTags, 1, maxNameLength),
+  swarm: optional(tag),
+  /** Higher is more urgent. */
+  priority,
+  maxAttempts: attempts,
+  leaseMs: lease,
+  /** Time from submission to the deadline; undefined for none. */
+  deadlineMs: optional(whole(1, maxDelayMs)),
+  delayMs: whole(0, maxDelayMs),
+  backoff: group(backoff),
+  queue: since(3, name()),
+  /**
+   * A field with the built-in default counts as left out, and gets its queue's value, unless it is named here. So a
+   * plain submission has the same bytes in all versions.
+   */
+  own: since(3, setOf(queuedFields)),
+  options: since(3, optionsField),
+};
+
+export type Submission = ValuesOf<typeof taskFields>;
+
+const period = whole(1, queueBounds.perMs);
+const rate: Field<Rate> = where(
+  shape({ count: whole(1, queueBounds.count), perMs: period, burst: optional(whole(1, queueBounds.burst)) }),
+  ({ count, perMs }) => count <= 1000 * perMs,
+  'the limit is 1000 in a millisecond',
+);
+const usual = defaultSettings;
+
+/** All settings of a queue. One that is missing has its default. */
+export const settingsField: Field<QueueSettings> = shape({
+  weight: orElse(whole(1, queueBounds.weight), usual.weight),
+  strategy: orElse(oneOf(strategyNames), usual.strategy),
+  weights: orEmpty(
+    shape({
+      load: orElse(decimal(0, queueBounds.weight), usual.weights.load),
+      latency: orElse(decimal(0, queueBounds.weight), usual.weights.latency),
+      failures: orElse(decimal(0, queueBounds.weight), usual.weights.failures),
+    }),
+  ),
+  requires: orElse(texts(maxTags, 1, maxNameLength), usual.requires),
+  swarm: optional(tag),
+  task: orEmpty(
+    shape({
+      priority: orElse(priority, usual.task.priority),
+      maxAttempts: orElse(attempts, usual.task.maxAttempts),
+      leaseMs: orElse(lease, usual.task.leaseMs),
+      backoff: orEmpty(
+        shape({
+          baseMs: orElse(backoff.baseMs, usual.task.backoff.baseMs),
+          factor: orElse(backoff.factor, usual.task.backoff.factor),
+          maxMs: orElse(backoff.maxMs, usual.task.backoff.maxMs),
+        }),
+      ),
+    }),
+  ),
+  maxWaiting: orElse(whole(1, queueBounds.maxWaiting), usual.maxWaiting),
+  warnAt: orElse(decimal(0.01, 1), usual.warnAt),
+  maxRunning: optional(whole(1, queueBounds.maxRunning)),
+  rate: optional(rate),
+  intake: optional(rate),
+  budget: optional(
+    shape({ perMs: optional(period), units: orEmpty(mapOf(maxUnits, unit, shape({ limit: amount, reserve: optional(amount) }))) }),
+  ),
+  breaker: orEmpty(
+    shape({
+      failures: orElse(whole(1, queueBounds.failures), usual.breaker.failures),
+      openMs: orElse(whole(1, queueBounds.breakerMs), usual.breaker.openMs),
+      trialMs: orElse(whole(1, queueBounds.breakerMs), usual.breaker.trialMs),
+    }),
+  ),
+  dead: orEmpty(
+    shape({ keep: orElse(whole(0, queueBounds.keep), usual.dead.keep), forMs: orElse(whole(0, queueBounds.perMs), usual.dead.forMs) }),
+  ),
+});
+
+const pattern = text(0, ruleBounds.pattern);
+const rule: Field<Rule> = shape({
+  id: name(),
+  when: mapOf(ruleBounds.conditions, labelName, textOr(pattern, shape({ re: pattern }))),
+  to: textOr(name(), arrayOf(1, ruleBounds.targets, shape({ queue: name(), weight: whole(1, queueBounds.weight) }))),
+  by: optional(labelName),
+});
+const expressionsIn = (rules: readonly Rule[]): number =>
+  rules.flatMap(({ when }) => Object.values(when)).filter((condition) => typeof condition !== 'string').length;
+
+export const rulesField: Field<readonly Rule[]> = json(
+  1_000_000,
+  where(
+    where(
+      arrayOf(0, ruleBounds.rules, rule),
+      (rules) => new Set(rules.map(({ id }) => id)).size === rules.length,
+      'two rules have the same id',
+    ),
+    (rules) => expressionsIn(rules) <= ruleBounds.expressions,
+    `the limit is ${ruleBounds.expressions} regular expressions`,
+  ),
+);

@@ -1,0 +1,46 @@
+import type { Agent } from '../../registry/agent.ts';
+import type { Queue } from '../queues.ts';
+import type { Task } from '../task.ts';
+import { afterGate } from './after.ts';
+import { isAgentClosed } from './agent.ts';
+import { approvalGate } from './approval.ts';
+import { budgetGate } from './budget.ts';
+import type { GateTables, QueueGate, TaskGate } from './gate.ts';
+import { keyGate } from './key.ts';
+import { outageGate } from './outage.ts';
+import { pausedGate } from './paused.ts';
+import { rateGate } from './rate.ts';
+import { runningGate } from './running.ts';
+import { timeGate } from './time.ts';
+
+// A new gate is a file and a name in one of these lists.
+export const taskGates: readonly TaskGate[] = [afterGate, approvalGate, timeGate, keyGate];
+export const queueGates: readonly QueueGate[] = [pausedGate, runningGate, rateGate, budgetGate, outageGate];
+
+export type GateName = TaskGate['name'] | QueueGate['name'] | 'agent';
+
+/**
+ * The gates that keep a waiting task from starting at `ts`, its own first. The gate `agent` is looked at if one is
+ * given. `apply` skips an assignment with a closed gate, the leader proposes none, and `explain` prints them.
+ */
+export function closedGates(tables: GateTables, task: Task, agent: Agent | undefined, ts: number): readonly GateName[] {
+  const closed: GateName[] = [];
+  for (const gate of taskGates) if (gate.isClosed(tables, task, ts)) closed.push(gate.name);
+  const [queue, { held }] = [tables.queues.of(task), tables.tasks.of(task.queue)];
+  let isPlain = task.extras?.key === undefined;
+  for (const gate of queueGates) {
+    const room = gate.room(queue, held, ts);
+    if (room < 1) closed.push(gate.name);
+    if (room < Infinity) isPlain = false;
+  }
+  if (agent !== undefined && isAgentClosed(tables, task, agent, ts, isPlain)) closed.push('agent');
+  return closed;
+}
+
+/** How many more tasks of the queue may start at `ts`; Infinity if it has no limit. */
+export function roomIn({ tasks }: GateTables, queue: Queue, ts: number): number {
+  const { held } = tasks.of(queue.name);
+  let room = Infinity;
+  for (const gate of queueGates) room = Math.min(room, gate.room(queue, held, ts));
+  return room;
+}

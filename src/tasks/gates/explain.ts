@@ -1,0 +1,65 @@
+import type { Agent } from '../../registry/agent.ts';
+import type { Queue } from '../queues.ts';
+import { isSuspect, isWaiting, type Task } from '../task.ts';
+import { holdsSuspect, isBackup, trialTsOf } from './agent.ts';
+import { closedGates, type GateName, queueGates, taskGates } from './all.ts';
+import { type GateReason, type GateTables, spanText } from './gate.ts';
+
+export interface ClosedGate extends GateReason {
+  readonly gate: GateName;
+}
+
+/** Agents that an explanation looks at. */
+const maxLooked = 10_000;
+
+/** The closed gates of the task itself and of its queue, with their reasons; none unless it waits. */
+export function reasonsOf(tables: GateTables, task: Task, ts: number): readonly ClosedGate[] {
+  if (!isWaiting(task.state)) return [];
+  const closed = closedGates(tables, task, undefined, ts);
+  return [
+    ...taskGates.filter(({ name }) => closed.includes(name)).map((gate) => ({ gate: gate.name, ...gate.why(tables, task, ts) })),
+    ...queueReasonsOf(tables, tables.queues.of(task), ts),
+  ];
+}
+
+export function queueReasonsOf({ tasks }: GateTables, queue: Queue, ts: number): readonly ClosedGate[] {
+  const { held } = tasks.of(queue.name);
+  return queueGates.filter((gate) => gate.room(queue, held, ts) < 1).map((gate) => ({ gate: gate.name, ...gate.why(queue, held, ts) }));
+}
+
+/** The gate `agent`, if it is closed at every agent. Whether an agent asks for work is known only to the leader. */
+export function agentReasonOf(tables: GateTables, task: Task, ts: number): readonly ClosedGate[] {
+  if (!isWaiting(task.state)) return [];
+  const counts = new Map<string, number>();
+  let able = 0;
+  for (const id of tables.registry.able(task.requires, task.swarm)) {
+    const agent = tables.registry.get(id);
+    if (agent === undefined || !closedGates(tables, task, agent, ts).includes('agent') || ++able > maxLooked) return [];
+    const why = hindranceOf(tables, task, agent, ts);
+    counts.set(why, (counts.get(why) ?? 0) + 1);
+  }
+  if (able === 0) return [{ gate: 'agent', detail: lackText(tables, task), next: 'quorate agent run' }];
+  const parts = [...counts].slice(0, 8).map(([why, count]) => `${count} ${why}`);
+  return [{ gate: 'agent', detail: `${able} ${able === 1 ? 'agent' : 'agents'} can do it: ${parts.join(', ')}` }];
+}
+
+function hindranceOf(tables: GateTables, task: Task, agent: Agent, ts: number): string {
+  const trialTs = trialTsOf(tables, agent) ?? 0;
+  if (isBackup(tables, agent)) return 'as a backup';
+  if (trialTs > ts) return `with an open breaker for ${spanText(trialTs - ts)} more`;
+  return isSuspect(task) && holdsSuspect(tables, agent) ? 'with another task that was lost twice' : 'full';
+}
+
+function lackText({ registry }: GateTables, { requires, swarm }: Task): string {
+  const needs = [...requires, ...(swarm === undefined ? [] : [`the swarm ${swarm}`])];
+  let [closest, looked]: [{ id: string; lacks: readonly string[] } | undefined, number] = [undefined, 0];
+  for (const id of registry.able([], undefined)) {
+    const lacks = needs.filter(
+      (need, at) => !(at < requires.length ? registry.satisfies(id, [need], undefined) : registry.satisfies(id, [], swarm)),
+    );
+    if (closest === undefined || lacks.length < closest.lacks.length) closest = { id, lacks };
+    if ((looked += needs.length) > maxLooked) break;
+  }
+  if (closest === undefined) return 'no agent is up';
+  return `no agent has ${needs.join(' and ')}; closest: ${closest.id} lacks ${closest.lacks.join(' and ')}`;
+}

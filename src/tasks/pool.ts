@@ -1,0 +1,110 @@
+import { Heap } from './heap.ts';
+import type { Candidate, Strategy } from './strategies/strategy.ts';
+
+/** An agent that asks for work, during one round of the scheduler. */
+export interface FreeAgent extends Candidate {
+  load: number;
+  /** How many more tasks it may get. */
+  free: number;
+}
+
+/** An agent in a pool, with its load and order when it entered. */
+interface Place {
+  readonly pool: Pool;
+  readonly member: FreeAgent;
+  load: number;
+  order: number;
+}
+
+/** Agents that a score compares. */
+const maxScored = 16;
+
+/** Ties go to the larger weight, then to the smaller id. */
+function isBefore(a: Place, b: Place): boolean {
+  if (a.order !== b.order) return a.order < b.order;
+  const [first, second] = [a.member.agent, b.member.agent];
+  return first.weight === second.weight ? first.id < second.id : first.weight > second.weight;
+}
+
+/**
+ * Free agents in the order of a strategy. Those that enter in order stand in a ring, the others in a heap. So a choice
+ * of round-robin takes constant time, and any other O(log n). An agent may be in several pools.
+ */
+export class Pool {
+  readonly #strategy: Strategy;
+  readonly #heap = new Heap<Place>(isBefore);
+  #ring: Place[] = [];
+  #next = 0;
+
+  constructor(strategy: Strategy) {
+    this.#strategy = strategy;
+  }
+
+  add(member: FreeAgent): void {
+    this.#enter({ pool: this, member, load: 0, order: 0 });
+  }
+
+  /**
+   * Gives one more task to the first agent of the pools that `accepts` it. With a `score`, to the one with the lowest
+   * among the first 16. `onChosen` is called before the agent enters its pool again.
+   */
+  static choose(
+    pools: readonly Pool[],
+    accepts: (member: FreeAgent) => boolean,
+    score: ((member: FreeAgent) => number) | undefined,
+    onChosen: (member: FreeAgent) => void,
+  ): FreeAgent | undefined {
+    let best: Place | undefined;
+    let aside: Place[] | undefined;
+    for (let [left, lowest] = [score === undefined ? 1 : maxScored, Infinity]; left > 0; ) {
+      const place = Pool.#takeFirst(pools);
+      if (place === undefined) break;
+      let loser: Place | undefined = place;
+      if (accepts(place.member)) {
+        left--;
+        const value = score?.(place.member) ?? 0;
+        if (value < lowest) [loser, best, lowest] = [best, place, value];
+      }
+      if (loser !== undefined) (aside ??= []).push(loser);
+    }
+    if (aside !== undefined) for (const place of aside) place.pool.#enter(place);
+    if (best === undefined) return undefined;
+    best.member.load++;
+    best.member.free--;
+    onChosen(best.member);
+    best.pool.#enter(best);
+    return best.member;
+  }
+
+  static #takeFirst(pools: readonly Pool[]): Place | undefined {
+    for (;;) {
+      let first: Place | undefined;
+      for (const pool of pools) first = earlier(first, earlier(pool.#ring[pool.#next], pool.#heap.first));
+      if (first === undefined) return undefined;
+      first.pool.#remove(first);
+      if (first.load === first.member.load && first.member.free > 0) return first;
+      // Meanwhile it got a task through another pool. Its order has only risen, so no agent was passed over.
+      first.pool.#enter(first);
+    }
+  }
+
+  #enter(place: Place): void {
+    if (place.member.free <= 0) return;
+    place.load = place.member.load;
+    place.order = this.#strategy.order(place.member);
+    const last = this.#next < this.#ring.length ? this.#ring[this.#ring.length - 1] : undefined;
+    if (last === undefined || isBefore(last, place)) this.#ring.push(place);
+    else this.#heap.push(place);
+  }
+
+  #remove(first: Place): void {
+    if (first !== this.#ring[this.#next]) return void this.#heap.pop();
+    if (++this.#next < 1024 || this.#next * 2 < this.#ring.length) return undefined;
+    this.#ring = this.#ring.slice(this.#next);
+    this.#next = 0;
+    return undefined;
+  }
+}
+
+const earlier = (a: Place | undefined, b: Place | undefined): Place | undefined =>
+  a === undefined || (b !== undefined && isBefore(b, a)) ? b : a;

@@ -1,0 +1,85 @@
+import { RE2JS } from 're2js';
+import { AgingMap } from '../core/aging-map.ts';
+import { matches } from '../core/glob.ts';
+import type { LogIndex } from '../core/ids.ts';
+import { type Routed, type Rule, valueFor } from './rule.ts';
+
+/** Limits of the cache: its entries, and the length of the values that one may have. */
+const [maxCached, maxCachedLength] = [10_000, 512];
+/** Limit of the instructions of one regular expression. Matching takes at most so many steps for each character. */
+const maxProgramSize = 1000;
+
+type Test = (value: string) => boolean;
+
+interface Compiled {
+  readonly rule: Rule;
+  /** Each with the position of its value in the table's names. */
+  readonly tests: readonly (readonly [at: number, test: Test])[];
+}
+
+/**
+ * The rules that choose a task's queue. A cache remembers which rule fits the values that rules mention. It is emptied
+ * with every new table, so it can't be stale.
+ */
+export class RuleTable {
+  /** Index of the entry that set the rules; 0 if none has. */
+  #version: LogIndex = 0;
+  #compiled: readonly Compiled[] = [];
+  /** The names that rules mention. */
+  #names: readonly string[] = [];
+  readonly #cache = new AgingMap<string, Rule | null>();
+  /** Lookups of this process. They are no part of the state. */
+  readonly lookups = { hits: 0, misses: 0 };
+
+  get version(): LogIndex {
+    return this.#version;
+  }
+
+  get rules(): readonly Rule[] {
+    return this.#compiled.map(({ rule }) => rule);
+  }
+
+  /** The first rule whose conditions all hold. */
+  ruleFor(task: Routed): Rule | undefined {
+    if (this.#compiled.length === 0) return undefined;
+    const values = this.#names.map((name) => valueFor(task, name));
+    const key = JSON.stringify(values);
+    const cached = this.#cache.get(key);
+    this.lookups[cached === undefined ? 'misses' : 'hits']++;
+    if (cached !== undefined) return cached ?? undefined;
+    const holds = ([at, test]: Compiled['tests'][number]): boolean => values[at] !== undefined && test(values[at]);
+    const rule = this.#compiled.find(({ tests }) => tests.every(holds))?.rule;
+    if (key.length <= maxCachedLength) this.#cache.set(key, rule ?? null);
+    if (this.#cache.size > maxCached) this.#cache.delete(this.#cache.oldest ?? '');
+    return rule;
+  }
+
+  /** Only for `apply`. If a regular expression is not valid, returns why and changes nothing. */
+  replace(rules: readonly Rule[], version: LogIndex): string | undefined {
+    const names = [...new Set(rules.flatMap(({ when }) => Object.keys(when)))];
+    const compiled: Compiled[] = [];
+    for (const rule of rules) {
+      const tests: [number, Test][] = [];
+      for (const [name, condition] of Object.entries(rule.when)) {
+        const test = typeof condition === 'string' ? testOfGlob(condition) : testOfExpression(condition.re);
+        if (test === undefined) return `rule ${rule.id}: the condition on ${name} is not in the syntax of RE2, or is too large`;
+        tests.push([names.indexOf(name), test]);
+      }
+      compiled.push({ rule, tests });
+    }
+    [this.#version, this.#compiled, this.#names] = [version, compiled, names];
+    this.#cache.clear();
+    return undefined;
+  }
+}
+
+const testOfGlob = (glob: string): Test => (glob.includes('*') ? (value) => matches(glob, value) : (value) => value === glob);
+
+function testOfExpression(text: string): Test | undefined {
+  try {
+    const expression = RE2JS.compile(text);
+    return expression.programSize() > maxProgramSize ? undefined : (value) => expression.testExact(value);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,94 @@
+import type { AgentId, TaskId } from '../core/ids.ts';
+import type { Agent } from '../registry/agent.ts';
+import type { StateEvent } from './events.ts';
+import type { Queues } from './queues.ts';
+import { strategies } from './strategies/all.ts';
+import { type Costs, LearningGuard } from './strategies/learning-guard.ts';
+import { Learning } from './strategies/learning.ts';
+import type { Given, SelfReport, Strategy } from './strategies/strategy.ts';
+
+/** The leader's memory of the tasks that it started in a queue. */
+export interface QueueTurns {
+  /** Starts / weight. The queue with the lowest has its turn (stride scheduling). */
+  pass: number;
+  readonly guard: LearningGuard;
+  /** During an outage: the number of the last choice of each type. */
+  readonly trials: Map<string, number>;
+}
+
+/** The same for an agent. */
+export interface AgentTurns extends Given {
+  /** The pass of the queue whose task it got last. */
+  level: number;
+}
+
+/** Limit of remembered levels of pools, and of attempts whose cost a guard waits for. */
+const maxRemembered = 100_000;
+
+/**
+ * The scheduler's memory from one round to the next. Only `learning` outlives a leadership: with a new leader,
+ * queues and agents start even. No limit depends on any of this.
+ */
+export class SchedulerMemory {
+  readonly learning = new Learning();
+  readonly reportOf: (agent: Agent) => SelfReport | undefined;
+  /** Number of choices so far. */
+  choices = 0;
+  readonly #queues = new Map<string, QueueTurns>();
+  readonly #agents = new Map<AgentId, AgentTurns>();
+  /** The share of the agent that `weighted` chose last, by requirements. */
+  readonly #levels = new Map<string, number>();
+  readonly #compared = new Map<TaskId, Costs>();
+
+  constructor(reportOf: SchedulerMemory['reportOf'] = () => undefined) {
+    this.reportOf = reportOf;
+  }
+
+  ofQueue(name: string): QueueTurns {
+    const turns = this.#queues.get(name) ?? { pass: 0, guard: new LearningGuard(), trials: new Map() };
+    this.#queues.set(name, turns);
+    return turns;
+  }
+
+  ofAgent(id: AgentId): AgentTurns {
+    const turns = this.#agents.get(id) ?? { turn: 0, share: 0, level: 0 };
+    this.#agents.set(id, turns);
+    return turns;
+  }
+
+  levelOf(pool: string): number {
+    return this.#levels.get(pool) ?? 0;
+  }
+
+  setLevel(pool: string, share: number): void {
+    if (this.#levels.set(pool, share).size > maxRemembered) this.#levels.clear();
+  }
+
+  /** Notes a choice of a strategy that learns. */
+  onGuardedChoice({ guard }: QueueTurns, task: TaskId): void {
+    const costs = guard.onChoice();
+    if (costs === undefined) this.#compared.delete(task);
+    else if (this.#compared.set(task, costs).size > maxRemembered) this.#compared.clear();
+  }
+
+  /** Called on every node, so that a new leader has learned as much as the old one. */
+  onApplied(events: readonly StateEvent[], queues: Queues): void {
+    for (const event of events) {
+      if (event.kind === 'agent' && (event.state === 'gone' || event.state === 'down')) this.#agents.delete(event.agent);
+      else if (event.kind === 'queue' && event.change === 'deleted') this.#queues.delete(event.queue);
+      else if (event.kind === 'task' && event.ran !== undefined) {
+        const strategy: Strategy = strategies[queues.get(event.queue)?.settings.strategy ?? 'least-used'];
+        if (strategy.learns !== true) continue;
+        const { agent, ms, outcome } = event.ran;
+        const cost = outcome === 'other' ? undefined : this.learning.add(agent, event.type, ms, outcome === 'failure');
+        if (cost !== undefined) this.#compared.get(event.task)?.add(cost);
+        this.#compared.delete(event.task);
+      }
+    }
+  }
+
+  /** The leadership has ended. */
+  forget(): void {
+    for (const map of [this.#queues, this.#agents, this.#levels, this.#compared]) map.clear();
+  }
+}

@@ -1,0 +1,34 @@
+import type { AgentId } from '../core/ids.ts';
+import type { Agent } from '../registry/agent.ts';
+import type { TaskMachine } from './task-machine.ts';
+import { fenceOf } from './task.ts';
+
+export const isBroken = ({ breaker }: Agent): boolean => breaker?.trialTs !== undefined;
+
+/**
+ * Fills the group's seat if its holder is not up any more, or has an open breaker while another member doesn't. The
+ * seat goes to a member that the leader has named as an heir; else to a primary, and then to the longest registered.
+ */
+export function fillSeat(machine: TaskMachine, group: string | undefined, heirs: ReadonlySet<AgentId> = new Set()): void {
+  if (group === undefined || machine.version < 3) return;
+  const { registry, seats } = machine;
+  const seat = seats.get(group);
+  const holder = seat?.holder === undefined ? undefined : registry.get(seat.holder);
+  const isHeld = holder?.state === 'up' && holder.generation === seat?.generation;
+  if (isHeld && !isBroken(holder)) return;
+  const rank = (agent: Agent): number => 4 * Number(isBroken(agent)) + 2 * Number(!heirs.has(agent.id)) + Number(agent.role !== 'primary');
+  let heir: Agent | undefined;
+  for (const agent of registry.upIn(group))
+    if (heir === undefined || (rank(agent) - rank(heir) || agent.registeredIndex - heir.registeredIndex) < 0) heir = agent;
+  if (isHeld && (heir === undefined || isBroken(heir))) return;
+  if (heir !== undefined || seat?.holder !== undefined) giveSeat(machine, group, heir);
+}
+
+/** Gives the seat to an agent under a new fence, or leaves it vacant. */
+export function giveSeat({ seats, events, index, ts }: TaskMachine, group: string, heir: Agent | undefined): void {
+  const before = seats.get(group);
+  // One command may move a seat twice.
+  const fence = Math.max(fenceOf(index, 0), (before?.fence ?? 0) + 1);
+  seats.put({ group, holder: heir?.id, generation: heir?.generation ?? 0, fence, checkpoint: before?.checkpoint });
+  events.push({ kind: 'seat', index, ts, group, holder: heir?.id, fence, former: before?.holder });
+}

@@ -1,0 +1,23 @@
+import type { LogIndex } from '../core/ids.ts';
+import type { QueueChange, StateEvent } from './events.ts';
+import type { GateTables } from './gates/gate.ts';
+import type { StateLimits } from './limits.ts';
+
+/**
+ * The entry that is being applied, and the part of the state that task transitions use. A changed rule takes effect
+ * from the state version that introduced it (`state/versions.ts`).
+ */
+export interface TaskMachine extends GateTables {
+  readonly limits: StateLimits;
+  /** Index of the entry. */
+  readonly index: LogIndex;
+  /** The entry's timestamp: the only source of time here. Never earlier than the previous entry's. */
+  readonly ts: number;
+  /** Id of the token that gave the command. */
+  readonly by: string | undefined;
+  readonly events: StateEvent[];
+}
+
+export function emitQueue({ events, index, ts }: TaskMachine, queue: string, change: QueueChange, task?: string): void {
+  events.push({ kind: 'queue', index, ts, queue, change, task });
+}

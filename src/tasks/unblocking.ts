@@ -1,0 +1,36 @@
+import { afterGate } from './gates/after.ts';
+import { approvalGate } from './gates/approval.ts';
+import type { TaskMachine } from './task-machine.ts';
+import type { StoredTask, Task } from './task.ts';
+import { become, end } from './transitions.ts';
+
+/** Whether `after` or `approval` is closed. */
+export const isBlocked = (machine: TaskMachine, task: Task): boolean =>
+  afterGate.isClosed(machine, task, machine.ts) || approvalGate.isClosed(machine, task, machine.ts);
+
+/** Called when a gate of a blocked task has opened. If it was the last one, the task's turn counts from now. */
+export function onGateOpened(machine: TaskMachine, task: StoredTask, reason: string, note?: string): void {
+  if (isBlocked(machine, task)) become(machine, task, 'blocked', {}, reason, note);
+  else become(machine, task, 'pending', { notBeforeTs: Math.max(task.notBeforeTs, machine.ts) }, reason, note);
+}
+
+export function approve(machine: TaskMachine, task: StoredTask, note: string | undefined): void {
+  machine.tasks.move(task, { extras: { ...task.extras, asked: undefined } });
+  onGateOpened(machine, task, 'approved', note);
+}
+
+/** Tells at most `limit` tasks that a predecessor has ended, the oldest first. The rest stays due for a `Tick`. */
+export function passOnEnds(machine: TaskMachine, limit: number): void {
+  const { tasks } = machine;
+  for (let moved = 0; moved < limit; moved++) {
+    const edge = tasks.graph.due;
+    if (edge === undefined) return;
+    const { before, task } = edge;
+    if (before.state !== 'succeeded' && task.extras?.afterFailure === 'cancel') {
+      end(machine, task, 'cancelled', {}, 'predecessor_failed', before.id);
+    } else {
+      tasks.open(edge);
+      if (!isBlocked(machine, task)) onGateOpened(machine, task, 'unblocked');
+    }
+  }
+}
