@@ -191,12 +191,10 @@ describe('tidiness', () => {
       (file) =>
         /^(src\/(core|raft|byzantine|gossip|registry|detector|partition|intake|tasks|state|voting|wire|replica)|sim(?!\/clients))\//.test(
           file,
-        ) && !/^src\/core\/(polyfill|system-time)\.ts$/.test(file),
+        ) && !/^src\/core\/(dates|polyfill|system-time)\.ts$/.test(file),
     );
     const found = pure.filter((file) =>
-      /\b(async|await|setTimeout|setInterval|setImmediate|Math\.random|Date\.now|performance\.now)\b|new Date\(\)/.test(
-        withoutComments(file),
-      ),
+      /\b(async|await|setTimeout|setInterval|setImmediate|Math\.random|Date\.now|new Date|performance\.now)\b/.test(withoutComments(file)),
     );
 
     expect(found).to.deep.equal([]);

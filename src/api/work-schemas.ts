@@ -22,7 +22,7 @@ const { name, tag, tags, index, consistency, limit, cursor } = schemaParts;
 const whole = (min: number, max: number) => z.number().int().min(min).max(max);
 
 /** Some of these settings. Null gives one its default again. */
-const someOf = <Shape extends Record<string, z.ZodType>>(shape: Shape) =>
+const someOf = (shape: Readonly<Record<string, z.ZodType>>) =>
   z.strictObject(Object.fromEntries(Object.entries(shape).map(([setting, schema]) => [setting, schema.nullish()])));
 
 const period = whole(1, queueBounds.perMs);

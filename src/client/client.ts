@@ -24,7 +24,7 @@ import { Beats } from './beats.ts';
 import { submitInBulk, untilRoom } from './bulk.ts';
 import { eventsOf } from './events.ts';
 import { endpointsOf, Http, type Method, type RequestOptions } from './http.ts';
-import type { SecretRequest } from './secrets.ts';
+import { secretCalls } from './secret-calls.ts';
 import { mayPass } from './session.ts';
 import { ClientStream } from './stream.ts';
 import { realSurroundings, secureSurroundings, type Surroundings } from './surroundings.ts';
@@ -252,18 +252,8 @@ export class QuorateClient {
   readonly groups = groupCalls(this.#calls);
   readonly schedules = scheduleCalls(this.#calls);
 
-  /** Values that no node can read (docs/byzantine.md). The first call loads the code that encrypts. */
-  readonly secrets = {
-    /** Encrypts and stores a value. `genesis`, from a source you trust, proves who the members are. */
-    put: async (name: string, value: string, options: { readonly genesis?: string | Uint8Array } = {}) =>
-      (await import('./secrets.ts')).putSecret(this.#http, name, value, { genesis: options.genesis, nodes: this.#each }),
-    /** Opens the vote on reading a secret. Keep the result to yourself: it contains the private key that reads it. */
-    ask: async (name: string, options: { readonly openForMs?: number } = {}): Promise<SecretRequest> =>
-      (await import('./secrets.ts')).askForSecret(this.#http, name, options.openForMs),
-    /** Returns the value once the members have approved the request. Waits for that up to `waitMs`. */
-    read: async (request: SecretRequest, options: { readonly waitMs?: number } = {}): Promise<string> =>
-      (await import('./secrets.ts')).readSecret(this.#http, request, options.waitMs),
-  };
+  /** Values that no node can read (docs/byzantine.md). */
+  readonly secrets = secretCalls(() => ({ http: this.#http, nodes: this.#each }));
 
   readonly agents = {
     /**

@@ -14,7 +14,7 @@ export const isObject = (value: unknown): value is Readonly<Record<string, unkno
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** Half of a surrogate pair, as `JSON.stringify` writes it. A snapshot would store three other characters. */
-const hasHalfPair = (json: string): boolean => /\\u[dD][89a-fA-F]/.test(json.replaceAll('\\\\', ''));
+const hasHalfPair = (given: string): boolean => /\\u[dD][89a-fA-F]/.test(given.replaceAll('\\\\', ''));
 
 /** A value as JSON text of at most this length. */
 export function json<T>(maxLength: number, field: Field<T>): Field<T> {

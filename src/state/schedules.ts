@@ -1,3 +1,4 @@
+import { dateAt } from '../core/dates.ts';
 import { type TaskId, taskId } from '../core/ids.ts';
 import { maxDateTs, maxNameLength, maxScheduleNameLength } from './bounds.ts';
 import { list, name, oneOf, optional, text, type ValuesOf, where, whole } from './field.ts';
@@ -27,4 +28,8 @@ export interface Schedule extends ValuesOf<typeof scheduleFields> {
 
 /** Returns for example `nightly@2026-12-18T01:00Z`. */
 export const taskOfDate = (schedule: string, ts: number): TaskId =>
-  taskId(`${schedule}@${new Date(ts).toISOString().replace(/(:00)?\.\d+Z$/, 'Z')}`);
+  taskId(
+    `${schedule}@${dateAt(ts)
+      .toISOString()
+      .replace(/(:00)?\.\d+Z$/, 'Z')}`,
+  );

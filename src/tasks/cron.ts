@@ -1,4 +1,5 @@
 import { Cron } from 'croner';
+import { dateAt } from '../core/dates.ts';
 
 /** The dates of a schedule. Time zones differ between versions of Node, so `apply` never computes one. */
 export class CronDates {
@@ -15,7 +16,7 @@ export class CronDates {
   after(ts: number): number | undefined {
     // In the hour that clocks repeat, the same local time may lie before `ts`.
     for (const from of [ts, ts + 1_800_000, ts + 3_600_000]) {
-      const next = this.#cron.nextRun(new Date(from))?.getTime();
+      const next = this.#cron.nextRun(dateAt(from))?.getTime();
       if (next === undefined || next > ts) return next;
     }
     return undefined;

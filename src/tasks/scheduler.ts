@@ -191,7 +191,10 @@ class Round {
     const { group } = lane;
     const hasKey = task.extras?.key !== undefined;
     if (hasKey || isSuspect(task)) this.#comingIn(task.queue);
-    if (hasKey && this.#takenKeys.has(keyOf(task))) return void this.#advance(line, lane);
+    if (hasKey && this.#takenKeys.has(keyOf(task))) {
+      this.#advance(line, lane);
+      return undefined;
+    }
     const needsSlot = hasKey || line.room < Infinity || task.releases >= maxReturnsAhead;
     // `mayAssign` of version 1 would reject the next ones.
     const isLast = lane.passedOver === maxPassedOver;

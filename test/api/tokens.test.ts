@@ -176,7 +176,7 @@ describe('api: tokens', function () {
     const { digest } = Object(submission({ type: 'backup', swarm: 'blue' }, 'nightly'));
 
     expect(streamRefusal(own, caller)).to.equal(undefined);
-    expect(streamRefusal({ ...own, digest } as Command, caller)?.detail).to.contain('digest');
+    expect(streamRefusal({ ...own, digest }, caller)?.detail).to.contain('digest');
   });
 
   it('own the agents that they register, and are named in the history of tasks', async () => {

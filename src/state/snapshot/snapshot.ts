@@ -336,13 +336,9 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
     case 'orphan':
       tasks.addOrphan(readOrphan(fields), limits);
       break;
-    case 'task': {
-      const task = readTask(fields);
-      tasks.add(task);
-      // An agent's load is not in its record: it follows from the tasks.
-      if (isHeld(task.state) && task.agent !== undefined) registry.changeLoad(task.agent, 1);
+    case 'task':
+      restoreTask(parts, readTask(fields));
       break;
-    }
     case 'idempotent':
       idempotency.restore(fields.text(), {
         fingerprint: fields.text(),
@@ -354,6 +350,12 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
     case 'results':
       break;
   }
+}
+
+function restoreTask({ tasks, registry }: Parts, task: StoredTask): void {
+  tasks.add(task);
+  // An agent's load is not in its record: it follows from the tasks.
+  if (isHeld(task.state) && task.agent !== undefined) registry.changeLoad(task.agent, 1);
 }
 
 const readEpoch = (fields: RecordFields): EpochRecord => ({ configuration: fields.text(), certificate: fields.maybe(asText) });

@@ -1,0 +1,2 @@
+/** The date at a time that the caller gives. Pure code makes dates only here, so it can't read the clock by mistake. */
+export const dateAt = (unixMs: number): Date => new Date(unixMs);

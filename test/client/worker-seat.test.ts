@@ -1,0 +1,61 @@
+import { expect } from 'chai';
+import { WorkerSeat } from '../../src/client/worker-seat.ts';
+
+function seatAt() {
+  const clock = { nowMs: 0, timers: new Map<() => void, number>() };
+  const after = (ms: number, job: () => void) => (clock.timers.set(job, clock.nowMs + ms), () => void clock.timers.delete(job));
+  const seat = new WorkerSeat({ now: () => clock.nowMs, after }, () => {});
+  const told: boolean[] = [];
+  seat.listeners.add(({ isHolder }) => told.push(isHolder));
+  return { seat, clock, told };
+}
+
+const own = { holder: 'w', fence: 5, isHolder: true };
+
+describe("client: a worker's seat", () => {
+  it('ends 90 % of the time to live after the last acknowledged heartbeat was sent', () => {
+    const { seat, clock, told } = seatAt();
+    clock.nowMs = 300;
+    seat.hear(own, 100, 1000);
+
+    expect([...clock.timers.values()]).to.deep.equal([1000]);
+    for (const job of clock.timers.keys()) job();
+    expect(told).to.deep.equal([true, false]);
+  });
+
+  it('is lost for a process that was frozen, before its timers run, and a late answer does not bring it back', () => {
+    const { seat, clock, told } = seatAt();
+    seat.hear(own, 0, 1000);
+    clock.nowMs = 5000;
+
+    expect(seat.current?.isHolder).to.equal(false);
+    seat.hear(own, 400, 1000);
+    expect(told).to.deep.equal([true, false]);
+  });
+
+  it('ignores an answer that a newer one has overtaken', () => {
+    const { seat, told } = seatAt();
+
+    seat.hear({ holder: 'other', fence: 6, isHolder: false }, 0, 1000);
+    seat.hear(own, 0, 1000);
+
+    expect(told).to.deep.equal([false]);
+  });
+
+  it('reports the state up to the first gap, and takes no change from a former holder', () => {
+    const { seat } = seatAt();
+    const taken: number[] = [];
+    seat.stateListeners.add(({ seq }) => taken.push(seq));
+    seat.hear({ holder: 'other', fence: 6, isHolder: false }, 0, 1000);
+
+    for (const [fence, seq] of [
+      [6, 1],
+      [6, 1],
+      [5, 2],
+      [6, 3],
+    ] as const)
+      seat.take({ type: 'state', group: 'g', fence, seq, data: null });
+
+    expect([taken, seat.seq]).to.deep.equal([[1, 3], 1]);
+  });
+});

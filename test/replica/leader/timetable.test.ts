@@ -1,0 +1,87 @@
+import { expect } from 'chai';
+import { Timetable } from '../../../src/replica/leader/timetable.ts';
+import type { Command, CommandOf } from '../../../src/state/commands.ts';
+import { CronDates } from '../../../src/tasks/cron.ts';
+import { settings, work, WorkLog } from '../../state/work-log.ts';
+
+const hourMs = 3_600_000;
+
+function scheduled(fields: Partial<CommandOf<'PutSchedule'>> = {}, from = '2026-12-18T00:30Z') {
+  const log = new WorkLog();
+  log.ts = Date.parse(from);
+  const schedule = { op: 'PutSchedule', name: 's', cron: '0 * * * *', tz: 'UTC', overlap: 'queue', missed: 'last', ...fields } as const;
+  const put = () => log.must({ ...schedule, tasks: [work('s')], nextTs: new CronDates(schedule).after(log.ts) });
+  put();
+  const timetable = new Timetable();
+  /** Lets time pass at once, and then lets the leader work. Returns the ids of all tasks. */
+  const pass = (ms: number): readonly string[] => {
+    log.later(ms);
+    for (let patrol = 0; patrol < 9; patrol++)
+      timetable.patrol(log.state.schedules.values(), log.ts, (command) => log.apply(command).index);
+    return [...log.state.tasks].map(({ id }) => id);
+  };
+  return { log, pass, put };
+}
+
+describe('replica: schedules', () => {
+  it('submit one task for each date, also if two leaders fire it', () => {
+    const { log, pass } = scheduled();
+    expect(pass(hourMs / 2 - 1)).to.deep.equal([]);
+    log.later(1);
+    const proposed: Command[] = [];
+
+    for (const leader of [new Timetable(), new Timetable()])
+      for (let patrol = 0; patrol < 2; patrol++) leader.patrol(log.state.schedules.values(), log.ts, (command) => proposed.push(command));
+
+    expect(proposed.map((command) => log.apply(command).ok)).to.deep.equal([true, false]);
+    log.restore();
+    expect(pass(hourMs)).to.deep.equal(['s@2026-12-18T01:00Z', 's@2026-12-18T02:00Z']);
+    expect(log.gatesOf('s@2026-12-18T02:00Z'), 'it runs after the first').to.deep.equal(['key']);
+  });
+
+  for (const [missed, hours] of [
+    ['last', ['03']],
+    ['all', ['01', '02', '03']],
+    ['none', []],
+  ] as const)
+    it(`submit ${missed} of the dates that were missed`, () => {
+      const { log, pass } = scheduled({ missed });
+
+      expect(pass(3 * hourMs)).to.deep.equal(hours.map((hour) => `s@2026-12-18T${hour}:00Z`));
+      expect(log.state.schedules.get('s')?.nextTs).to.equal(Date.parse('2026-12-18T04:00Z'));
+    });
+
+  it('find the last date of a year of seconds', () => {
+    const { pass } = scheduled({ cron: '* * * * * *' });
+
+    expect(pass(365 * 24 * hourMs + 7500)).to.deep.equal(['s@2027-12-18T00:30:07Z']);
+  });
+
+  it('leave a date out, with an event, while the last task is unfinished or the queue is full', () => {
+    const [busy, full] = [scheduled({ overlap: 'skip' }), scheduled()];
+    full.log.must(settings('default', { maxWaiting: 1 }));
+
+    for (const { log, pass } of [busy, full]) {
+      pass(hourMs);
+      expect([pass(hourMs).length, log.changesOf('default').at(-1)]).to.deep.equal([1, 'skipped']);
+    }
+  });
+
+  it('lose no date that is due when they are set again', () => {
+    const { log, pass, put } = scheduled();
+    log.later(hourMs);
+
+    put();
+
+    expect(pass(0)).to.deep.equal(['s@2026-12-18T01:00Z']);
+  });
+
+  it('follow their time zone, once a night also when its clocks go back', () => {
+    const { pass } = scheduled({ cron: '30 2 * * *', tz: 'Europe/Berlin' }, '2026-10-24T12:00Z');
+
+    const tasks = Array.from({ length: 4 * 40 }, () => pass(hourMs / 4)).at(-1) ?? [];
+
+    expect(tasks.map((id) => id.slice(2, 12))).to.deep.equal(['2026-10-25', '2026-10-26']);
+    expect(tasks[1]).to.equal('s@2026-10-26T01:30Z');
+  });
+});
