@@ -146,6 +146,7 @@ const agent = named(
       .object({ state: z.enum(['closed', 'open', 'half-open', 'ignored']), failures: z.int(), trialAt: z.iso.datetime().optional() })
       .optional()
       .describe('absent unless its last attempt failed; ignored while most agents have an open one'),
+    soft: z.boolean().optional(),
     drainEndsAt: z.iso.datetime().optional(),
     learned: z
       .array(z.object({ type: text, factor: z.number(), attempts: z.number() }))

@@ -127,6 +127,7 @@ export const agentBody = z.strictObject({
   ttlMs: z.number().int().min(ttlMs.min).max(ttlMs.max).default(10_000),
   role: z.enum(['primary', 'backup']).optional(),
   group: tag.optional(),
+  soft: z.boolean().optional().describe('it keeps a task beyond its lease for as long as nothing else could use it'),
 });
 /** With a generation, only that registration is drained or removed. */
 export const drainBody = z.strictObject({ generation: index.optional(), withinMs }).default({});
@@ -246,7 +247,11 @@ export const failBody = z.strictObject({
   retryable: z.boolean().default(true),
   usage,
 });
-export const releaseBody = z.strictObject({ fence: index, usage });
+export const releaseBody = z.strictObject({
+  fence: index,
+  usage,
+  to: tag.optional().describe('a capability that the next agent must have, or agent:NAME for one agent'),
+});
 export const taskHeartbeatBody = z.strictObject({
   fence: index,
   progress: z.number().min(-maxProgress).max(maxProgress).optional(),

@@ -140,6 +140,7 @@ const digestOf = ({ op: _op, task, digest: _digest, options, ...body }: CommandO
 
 function tagsOf(command: Command): readonly string[] {
   if (command.op === 'SubmitTask') return [command.type, ...command.requires, ...(command.swarm === undefined ? [] : [command.swarm])];
+  if (command.op === 'ReleaseTask' && command.to !== undefined) return [command.to];
   if (command.op !== 'RegisterAgent') return [];
   return [...command.capabilities, ...command.swarms, ...(command.group === undefined ? [] : [command.group])];
 }

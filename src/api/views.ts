@@ -117,6 +117,7 @@ export function agentView(
     reported: report,
     reportedMs: reportedMs ?? null,
     breaker: breakerView(node.state(), agent, node.logTs()),
+    soft: agent.soft,
     drainEndsAt: dateOf(agent.drainEndsTs),
     evidence: evidence && evidenceView(evidence),
   };

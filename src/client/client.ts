@@ -219,8 +219,8 @@ export class QuorateClient {
     fail: (id: string, fence: number, error: string, retryable: boolean, options: ReportOptions = {}): Promise<TaskAnswer> =>
       this.#change(id, (task) => ({ op: 'FailTask', task, fence, error: error.slice(0, maxErrorLength), retryable }), options),
     /** Returns the task to the queue without counting the attempt; only the first few returns are free. */
-    release: (id: string, fence: number, options: ReportOptions = {}): Promise<TaskAnswer> =>
-      this.#change(id, (task) => ({ op: 'ReleaseTask', task, fence }), options),
+    release: (id: string, fence: number, { to, ...options }: ReportOptions & { readonly to?: string } = {}): Promise<TaskAnswer> =>
+      this.#change(id, (task) => ({ op: 'ReleaseTask', task, fence, to }), options),
     /**
      * Says that these tasks have arrived, so that they stay with the agent if its connection breaks. Renews their
      * leases. If one of them is no longer the agent's, this fails and has no effect.
@@ -278,6 +278,7 @@ export class QuorateClient {
           group: agent.group,
           node: name,
           ahead: agent.ahead,
+          soft: agent.soft || undefined,
         },
         options,
       );

@@ -217,6 +217,8 @@ export interface AgentRegistration {
   readonly role?: 'primary' | 'backup' | undefined;
   /** One member of a group at a time holds its seat. */
   readonly group?: string | undefined;
+  /** The agent keeps a task beyond its lease for as long as nothing else could use it. Not for members of groups. */
+  readonly soft?: boolean | undefined;
 }
 
 export type AgentStatus = 'available' | 'busy' | 'draining' | 'suspect' | 'down';

@@ -24,6 +24,8 @@ export interface Registration {
    * one without waiting for the cluster.
    */
   readonly ahead?: number | undefined;
+  /** It keeps a task beyond its lease for as long as nothing else could use it. For agents that think for long. */
+  readonly soft?: boolean | undefined;
 }
 
 /** The attempts that have failed at an agent in a row. */

@@ -154,6 +154,7 @@ export class Registry {
       group: rest.group,
       node: rest.node,
       ahead: rest.ahead,
+      soft: rest.soft,
       state: 'up',
       load: 0,
       registeredIndex: index,

@@ -59,6 +59,8 @@ export interface TaskExtras extends TaskOptions {
   readonly usage?: { readonly amounts: Amounts; readonly isLast: boolean } | undefined;
   /** How often an agent was lost while it ran the task. */
   readonly losses?: number | undefined;
+  /** The capability that a release has added to what it requires, or the one agent to which a release has passed it. */
+  readonly passedTo?: { readonly capability: string } | { readonly agent: string } | undefined;
 }
 
 /** The pause before attempt n+1 is min(maxMs, baseMs * factor^(n-1)), with a deterministic jitter. */
@@ -170,6 +172,10 @@ export const isHeld = (state: TaskState): boolean => state === 'assigned' || sta
 /** True for a task that may be one that crashes its agents. */
 export const isSuspect = ({ extras }: Pick<Task, 'extras'>): boolean => (extras?.losses ?? 0) >= 2;
 
+/** The only agent that may take the task, if a release has named one. */
+export const namedAgentOf = ({ extras }: Pick<Task, 'extras'>): string | undefined =>
+  extras?.passedTo !== undefined && 'agent' in extras.passedTo ? extras.passedTo.agent : undefined;
+
 const lengthOf = (texts: readonly (string | undefined)[]): number => texts.reduce((sum, text) => sum + (text?.length ?? 0), 0);
 
 /** Length of the capabilities that the task requires, and of its options. */
@@ -185,8 +191,8 @@ export const otherTextOf = (task: Pick<Task, 'requires' | 'extras' | 'error'>): 
 /** Equal for tasks of one queue that the same agents can take at any moment. */
 export function signatureOf(task: Pick<Task, 'queue' | 'type' | 'requires' | 'swarm' | 'extras'>): string {
   const needs = JSON.stringify([task.type, task.swarm ?? null, ...[...new Set(task.requires)].toSorted()]);
-  const isPlain = task.queue === defaultQueue && task.extras?.key === undefined && !isSuspect(task);
-  return isPlain ? needs : JSON.stringify([task.queue, task.extras?.key !== undefined, isSuspect(task)]) + needs;
+  const isPlain = task.queue === defaultQueue && task.extras?.key === undefined && !isSuspect(task) && namedAgentOf(task) === undefined;
+  return isPlain ? needs : JSON.stringify([task.queue, task.extras?.key !== undefined, isSuspect(task), namedAgentOf(task)]) + needs;
 }
 
 /** Appends a step to the history, and drops the oldest one if it is full. */

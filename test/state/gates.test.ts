@@ -333,6 +333,20 @@ describe('state: the gate agent', () => {
     expect(log.task(taskId('t'))).to.include({ state: 'pending', attempt: 0, releases: 0 });
   });
 
+  it('a release passes a task on to a capability or to one agent, in place of what it was passed to before', () => {
+    const log = new WorkLog();
+    log.join('a2', { capabilities: ['review'] });
+    log.submit('t');
+    const pass = (from: string, to: string) => {
+      expect(log.starts('t', from), `${from} takes it`).to.equal(true);
+      log.must({ op: 'ReleaseTask', ...log.holding('t'), to });
+      log.restore();
+      return [a1, a2].filter((agent) => log.gatesOf('t', agent).length === 0);
+    };
+
+    expect([pass('a1', 'review'), pass('a2', 'agent:a1'), pass('a1', 'review')]).to.deep.equal([[a2], [a1], [a2]]);
+  });
+
   it('an agent takes one task out of turn, if its gates are open', () => {
     const log = new WorkLog();
     log.submit('question', { requires: ['person'] });

@@ -137,8 +137,8 @@ export const taskRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: releaseBody,
     answers: { 200: taskChangeAnswer },
-    handle: async ({ params: { id }, body: { fence, usage }, idempotencyKey, submit }) => {
-      const command = { op: 'ReleaseTask', task: taskId(id), fence, usage } as const;
+    handle: async ({ params: { id }, body: { fence, usage, to }, idempotencyKey, submit }) => {
+      const command = { op: 'ReleaseTask', task: taskId(id), fence, usage, to } as const;
       return stateAnswer(id, await submit(command, idempotencyKey));
     },
   }),

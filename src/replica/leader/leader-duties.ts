@@ -10,6 +10,7 @@ import { PendingTasks } from '../../tasks/pending-tasks.ts';
 import { roomIn } from '../../tasks/gates/all.ts';
 import type { SchedulerMemory } from '../../tasks/scheduler-memory.ts';
 import { hasWork, schedule } from '../../tasks/scheduler.ts';
+import { wantedOf } from '../../tasks/soft-leases.ts';
 import { isDrainOver } from '../../tasks/transitions.ts';
 import type { UsageReport } from '../../tasks/usage.ts';
 import type { ClusterState } from '../../state/state.ts';
@@ -21,6 +22,7 @@ import { beatReply } from '../pulse.ts';
 import type { Pipeline, Proposed } from '../requests/pipeline.ts';
 import type { TaskProgress } from '../task-progress.ts';
 import { Demands, type OpenSlots } from './demands.ts';
+import { heirsOf, ordersFor } from './orders.ts';
 
 type Respond = (reply: Reply) => void;
 
@@ -32,6 +34,8 @@ interface Lease {
    */
   via: NodeId | undefined;
   readonly sinceMs: number;
+  /** It ends only once something could use the task. */
+  readonly isSoft: boolean;
   expiresMs: number;
   /** Its expiry is proposed, so it can't be renewed any more. */
   isEnding: boolean;
@@ -69,8 +73,6 @@ const maxPerCommand = 1024;
 const maxLooks = 4096;
 /** Shortest time between two entries with the usage of one running task. */
 const usageMs = 10_000;
-/** Limit of the heirs that are named for one seat. */
-const maxHeirs = 4;
 
 /**
  * Duties of the leader alone, with state that it loses with its leadership. It renews leases, detects silent agents and
@@ -102,6 +104,8 @@ export class LeaderDuties {
   #asked: AskedClaim[] = [];
   #workToDo = true;
   #tickInFlight = false;
+  /** Whether any lease was soft. If not, no patrol looks for such leases. */
+  #hasSoft = false;
 
   constructor({ liveness, links, pipeline, progress, memory }: DutiesParts) {
     this.#memory = memory;
@@ -118,7 +122,7 @@ export class LeaderDuties {
     this.#beganAt = state.index;
     this.#unseen = [...state.registry.all()];
     this.#restartTimeouts(state, nowMs);
-    for (const task of state.tasks.held()) this.#startLease(task, nowMs);
+    for (const task of state.tasks.held()) this.#startLease(task, state, nowMs);
   }
 
   end(): void {
@@ -156,7 +160,7 @@ export class LeaderDuties {
         if (question.report.status === 'draining' && state.registry.get(question.agent)?.state === 'up')
           this.#pipeline.add({ op: 'DrainAgent', agent: question.agent, generation: state.version < 2 ? undefined : question.generation });
         if (question.seq !== undefined) this.#seqs.set(question.agent, question.seq);
-        return respond({ ...beatReply(state, question.agent), ...this.#ordersFor(question.agent, state) });
+        return respond({ ...beatReply(state, question.agent), ...ordersFor(question.agent, state, this.#accused, this.#pipeline.now()) });
       }
       case 'taskBeat':
         return this.#taskBeat(question, from, state, nowMs, respond);
@@ -171,29 +175,6 @@ export class LeaderDuties {
         return undefined;
       }
     }
-  }
-
-  /** Only the leader can tell an agent who holds its group's seat, and how long its drain may still take. */
-  #ordersFor(id: AgentId, { registry, seats }: ClusterState): Pick<Reply & { kind: 'beat' }, 'seat' | 'drainMs'> {
-    const { group, drainEndsTs } = registry.get(id) ?? {};
-    const seat = group === undefined ? undefined : seats.get(group);
-    // The entry that gives its seat to another one may be on its way.
-    const holder = seat?.holder === id && this.#accused.has(id) ? undefined : seat?.holder;
-    return { seat: seat && { holder, fence: seat.fence }, drainMs: drainEndsTs && Math.max(0, drainEndsTs - this.#pipeline.now()) };
-  }
-
-  /** For each seat that one of these agents holds: the member that has reported the newest state. */
-  #heirsOf(lost: readonly Agent[], { registry, seats }: ClusterState): readonly { readonly agent: AgentId }[] {
-    const ids = new Set(lost.map(({ id }) => id));
-    return lost.flatMap(({ id, group }) => {
-      if (group === undefined || seats.get(group)?.holder !== id) return [];
-      const members = [...registry.upIn(group)].filter((each) => !ids.has(each.id) && !this.#accused.has(each.id));
-      const seqOf = (member: Agent): number => this.#seqs.get(member.id) ?? -1;
-      const newest = members.reduce((most, member) => Math.max(most, seqOf(member)), -1);
-      // If all have the same state, the rule of the seat decides.
-      const best = members.filter((member) => seqOf(member) === newest);
-      return best.length === members.length ? [] : best.slice(0, maxHeirs).map((member) => ({ agent: member.id }));
-    });
   }
 
   /** Updates leases and proposed assignments after entries were applied. */
@@ -211,7 +192,7 @@ export class LeaderDuties {
       if (event.state === 'assigned') {
         this.#inFlight.delete(event.task);
         const task = state.tasks.get(event.task);
-        if (task !== undefined) this.#startLease(task, nowMs);
+        if (task !== undefined) this.#startLease(task, state, nowMs);
       } else if (event.state === 'pending' || event.state === 'retry_wait' || isTerminal(event.state)) {
         this.#leases.delete(event.task);
       }
@@ -324,12 +305,16 @@ export class LeaderDuties {
     const agents = this.#silentAgents(state, nowMs);
     for (let at = 0; at < agents.length; at += maxPerCommand) {
       const lost = agents.slice(at, at + maxPerCommand);
-      const [some, heirs] = [lost.map(({ id, generation }) => ({ agent: id, generation })), this.#heirsOf(lost, state)];
+      const [some, heirs] = [
+        lost.map(({ id, generation }) => ({ agent: id, generation })),
+        heirsOf(lost, state, this.#accused, this.#seqs),
+      ];
       if (propose({ op: 'AgentsDown', agents: some, ...(heirs.length === 0 ? {} : { heirs }) }) === undefined) return;
       for (const { agent } of some) this.#accused.add(agent);
     }
+    const wanted = this.#wantedOfSoft(state, ts, nowMs);
     this.#endLeases(
-      ({ expiresMs }) => nowMs >= expiresMs,
+      (lease) => nowMs >= lease.expiresMs && (!lease.isSoft || wanted.has(lease)),
       (leases) => propose({ op: 'ExpireLeases', leases }),
       { isEnding: true },
     );
@@ -342,6 +327,23 @@ export class LeaderDuties {
     if (dueTs !== undefined && dueTs <= ts && !this.#tickInFlight) this.#tickInFlight = propose({ op: 'Tick' }) !== undefined;
     // Waiting raises a task's effective priority, so the scheduler has to look again even if nothing has changed.
     this.#workToDo = true;
+  }
+
+  /** The soft leases that have run out and must end, the longest silent first. */
+  #wantedOfSoft(state: ClusterState, ts: number, nowMs: number): ReadonlySet<Lease | undefined> {
+    const overdue: Task[] = [];
+    const wanted = new Set<Lease | undefined>();
+    for (const [id, lease] of this.#hasSoft ? this.#leases : []) {
+      const task = lease.isSoft && !lease.isEnding && nowMs >= lease.expiresMs ? state.tasks.get(id) : undefined;
+      if (task !== undefined && isDrainOver({ registry: state.registry, ts }, task)) wanted.add(lease);
+      else if (task !== undefined) overdue.push(task);
+    }
+    const expiryOf = ({ id }: Task): number => this.#leases.get(id)?.expiresMs ?? 0;
+    // Until the last ones are back in the queue, the agents that asked for them would count again.
+    const isWaiting = overdue.length > 0 && [...this.#leases.values()].some(({ isSoft, isEnding }) => isSoft && isEnding);
+    const sorted = isWaiting ? [] : overdue.toSorted((a, b) => expiryOf(a) - expiryOf(b));
+    for (const { id } of wantedOf(state, sorted, this.#demands.at(nowMs), ts)) wanted.add(this.#leases.get(id));
+    return wanted;
   }
 
   #endLeases(
@@ -380,7 +382,8 @@ export class LeaderDuties {
       this.#looks.pop();
       const agent = registry.get(look.agent);
       if (agent?.generation !== look.generation || agent.state === 'down') continue;
-      if (!this.#accused.has(agent.id) && this.#liveness.accuse(agent, nowMs)) {
+      const isThinking = agent.soft === true && agent.load > 0;
+      if (!this.#accused.has(agent.id) && !isThinking && this.#liveness.accuse(agent, nowMs)) {
         silent.push(agent);
         held += agent.load;
       }
@@ -428,8 +431,10 @@ export class LeaderDuties {
     this.#pipeline.add({ op: 'ReportUsage', task, fence: lease.fence, usage });
   }
 
-  #startLease({ id, fence, via, leaseMs }: Task, nowMs: number): void {
-    this.#leases.set(id, { fence, via, sinceMs: nowMs, expiresMs: nowMs + leaderLeaseMs(leaseMs), isEnding: false, waiting: [] });
+  #startLease({ id, fence, via, leaseMs, agent }: Task, { registry }: ClusterState, nowMs: number): void {
+    const isSoft = agent !== undefined && registry.get(agent)?.soft === true;
+    this.#hasSoft ||= isSoft;
+    this.#leases.set(id, { fence, via, isSoft, sinceMs: nowMs, expiresMs: nowMs + leaderLeaseMs(leaseMs), isEnding: false, waiting: [] });
   }
 }
 

@@ -7,7 +7,7 @@ import { fillSeat } from '../../tasks/seating.ts';
 import { loseAllOf } from '../../tasks/transitions.ts';
 import { maxAhead, maxConcurrency, maxKeyLength, maxLabelLength, maxNameLength, maxTags, maxWeight, ttlMs } from '../bounds.ts';
 import { command } from '../command.ts';
-import { labels, name, oneOf, optional, since, text, texts, whole } from '../field.ts';
+import { flag, labels, name, oneOf, optional, since, text, texts, whole } from '../field.ts';
 
 /**
  * Registers an agent, or replaces its registration. Then its generation rises, and the tasks of the old generation are
@@ -29,6 +29,7 @@ export const registerAgent = command({
     /** Name of the node that accepted the registration. */
     node: text(0, maxNameLength),
     ahead: since(2, whole(0, maxAhead)),
+    soft: since(3, flag),
   },
   // Without `node`, because a repeat may go through another node.
   essence: ({ agent, capabilities, swarms, concurrency, weight, labels: given, ttlMs: ttl, role, group }) => [
@@ -44,6 +45,8 @@ export const registerAgent = command({
   ],
   apply(machine, registration) {
     const { registry, limits, index, by, version } = machine;
+    if (registration.soft === true && registration.group !== undefined)
+      return refused('invalid_argument', "a soft agent can't join a group: its silence would keep the seat");
     const before = registry.get(registration.agent);
     const maxText = version < 2 ? Infinity : limits.maxAgentText;
     if (textOfUp(registry, before) + registrationLength(registration) > maxText)

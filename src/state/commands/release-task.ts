@@ -1,9 +1,10 @@
 import { maxReleases, maxReturns, releaseCharge } from '../../tasks/limits.ts';
-import { isHeld } from '../../tasks/task.ts';
+import { isHeld, signatureOf, type StoredTask } from '../../tasks/task.ts';
 import { endCancelling, giveBack } from '../../tasks/transitions.ts';
 import { recordUsage } from '../../tasks/usage.ts';
+import { maxNameLength } from '../bounds.ts';
 import { command } from '../command.ts';
-import { flag, since } from '../field.ts';
+import { flag, since, text } from '../field.ts';
 import { heldTask, holding, isRefusal } from '../holding.ts';
 import { taskAccepted, wrongState } from '../machine.ts';
 import { usageField } from '../work-fields.ts';
@@ -16,8 +17,14 @@ import { usageField } from '../work-fields.ts';
 export const releaseTask = command({
   op: 'ReleaseTask',
   number: 14,
-  /** `unsent`: the task's node says that no byte of it went to the agent. */
-  fields: { ...holding, usage: since(3, usageField), unsent: since(3, flag) },
+  fields: {
+    ...holding,
+    usage: since(3, usageField),
+    /** The task's node says that no byte of it went to the agent. */
+    unsent: since(3, flag),
+    /** A capability that the next agent must have, or `agent:NAME` for one agent. */
+    to: since(3, text(1, maxNameLength)),
+  },
   apply(machine, release) {
     const task = heldTask(machine, release);
     if (isRefusal(task)) return task;
@@ -33,7 +40,18 @@ export const releaseTask = command({
     const isFree = isDraining || (release.unsent === true && task.state === 'assigned');
     const charge = isFree ? 0 : isCounted && task.state === 'running' ? releaseCharge : 1;
     const isSpared = task.releases + charge <= (isCounted ? maxReturns : maxReleases);
-    giveBack(machine, task, { isSpared, charge }, 'released');
+    giveBack(machine, task, { isSpared, charge, ...(release.to === undefined ? {} : passedOn(task, release.to)) }, 'released');
     return taskAccepted(task);
   },
 });
+
+const agentPrefix = 'agent:';
+
+/** The task's needs with `to` in place of what an earlier release has added. */
+function passedOn(task: StoredTask, to: string): Pick<StoredTask, 'requires' | 'extras' | 'signature'> {
+  const before = task.extras?.passedTo;
+  const own = task.requires.filter((name) => before === undefined || !('capability' in before) || name !== before.capability);
+  const passedTo = to.startsWith(agentPrefix) ? { agent: to.slice(agentPrefix.length) } : own.includes(to) ? undefined : { capability: to };
+  const changed = { requires: passedTo?.capability === undefined ? own : [...own, to], extras: { ...task.extras, passedTo } };
+  return { ...changed, signature: signatureOf({ ...task, ...changed }) };
+}

@@ -23,6 +23,7 @@ export function writeAgent(agent: Agent): SnapshotRecord {
       agent.by ?? null,
       agent.breaker === undefined ? null : writeBreaker(agent.breaker),
       agent.drainEndsTs ?? null,
+      agent.soft ?? null,
     ]),
   ];
 }
@@ -47,6 +48,7 @@ export function readAgent(fields: RecordFields): Agent {
     by: fields.maybe(asText),
     breaker: fields.within(readBreaker),
     drainEndsTs: fields.maybe(asNumber),
+    soft: fields.maybe((each) => each.boolean()),
     load: 0,
   };
 }

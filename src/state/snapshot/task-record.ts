@@ -101,7 +101,7 @@ export function readTask(fields: RecordFields): StoredTask {
 function writeExtras(extras: TaskExtras): SnapshotRecord {
   // In a fixed order, because the text enters the hash of the state.
   const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent } = extras;
-  const { place = 0, waitsFor = [], asked, usage, losses = 0 } = extras;
+  const { place = 0, waitsFor = [], asked, usage, losses = 0, passedTo } = extras;
   return [
     JSON.stringify({ title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent }),
     place,
@@ -109,6 +109,7 @@ function writeExtras(extras: TaskExtras): SnapshotRecord {
     asked === undefined ? null : [asked.index, asked.ts],
     usage === undefined ? null : [[...usage.amounts], usage.isLast],
     losses,
+    passedTo === undefined ? null : Object.entries(passedTo).flat(),
   ];
 }
 
@@ -119,6 +120,7 @@ const readExtras = (fields: RecordFields): TaskExtras => ({
   asked: fields.within((asked) => ({ index: asked.number(), ts: asked.number() })),
   usage: fields.within((usage) => ({ amounts: asAmounts(usage), isLast: usage.boolean() })),
   losses: fields.number(),
+  passedTo: fields.within((to) => (to.word(['agent', 'capability']) === 'agent' ? { agent: to.text() } : { capability: to.text() })),
 });
 
 const readBackoff = (fields: RecordFields): StoredTask['backoff'] => ({

@@ -1,5 +1,5 @@
 import { type Agent, capacityOf } from '../../registry/agent.ts';
-import { isSuspect, type Task } from '../task.ts';
+import { isSuspect, namedAgentOf, type Task } from '../task.ts';
 import type { GateTables } from './gate.ts';
 
 type Tables = Pick<GateTables, 'version' | 'registry' | 'seats'>;
@@ -20,7 +20,7 @@ export function roomAt(tables: Tables, agent: Agent, ts: number, isPlain: boolea
   if (agent.state !== 'up' || (tables.version >= 3 && isBackup(tables, agent))) return 0;
   const trialTs = trialTsOf(tables, agent);
   if (trialTs !== undefined) return Math.min(Number(ts >= trialTs), agent.concurrency - agent.load);
-  return (isPlain ? capacityOf(agent) : agent.concurrency) - agent.load;
+  return (isPlain && agent.soft !== true ? capacityOf(agent) : agent.concurrency) - agent.load;
 }
 
 /** A task that crashes its agents takes its neighbours along. So no agent holds two that may be such tasks. */
@@ -32,5 +32,6 @@ export function holdsSuspect({ tasks }: Pick<GateTables, 'tasks'>, { id }: Agent
 /** Whether the agent can't take the task now. */
 export const isAgentClosed = (tables: GateTables, task: Task, agent: Agent, ts: number, isPlain: boolean): boolean =>
   roomAt(tables, agent, ts, isPlain) < 1 ||
+  (namedAgentOf(task) ?? agent.id) !== agent.id ||
   !tables.registry.satisfies(agent.id, task.requires, task.swarm) ||
   (isSuspect(task) && holdsSuspect(tables, agent));

@@ -1,0 +1,42 @@
+import type { AgentId } from '../../core/ids.ts';
+import type { Agent } from '../../registry/agent.ts';
+import type { ClusterState } from '../../state/state.ts';
+import type { Reply } from '../../wire/questions.ts';
+
+// `accused` are the agents that the leader has proposed to mark down.
+
+/** Limit of the heirs that are named for one seat. */
+const maxHeirs = 4;
+
+/** Only the leader can tell an agent who holds its group's seat, and how long its drain may still take. */
+export function ordersFor(
+  id: AgentId,
+  { registry, seats }: ClusterState,
+  accused: ReadonlySet<AgentId>,
+  ts: number,
+): Pick<Reply & { kind: 'beat' }, 'seat' | 'drainMs'> {
+  const { group, drainEndsTs } = registry.get(id) ?? {};
+  const seat = group === undefined ? undefined : seats.get(group);
+  // The entry that gives its seat to another one may be on its way.
+  const holder = seat?.holder === id && accused.has(id) ? undefined : seat?.holder;
+  return { seat: seat && { holder, fence: seat.fence }, drainMs: drainEndsTs && Math.max(0, drainEndsTs - ts) };
+}
+
+/** For each seat that a lost agent holds: the members that have reported the newest state, by `seqs`. */
+export function heirsOf(
+  lost: readonly Agent[],
+  { registry, seats }: ClusterState,
+  accused: ReadonlySet<AgentId>,
+  seqs: ReadonlyMap<AgentId, number>,
+): readonly { readonly agent: AgentId }[] {
+  const ids = new Set(lost.map(({ id }) => id));
+  const seqOf = ({ id }: Agent): number => seqs.get(id) ?? -1;
+  return lost.flatMap(({ id, group }) => {
+    if (group === undefined || seats.get(group)?.holder !== id) return [];
+    const members = [...registry.upIn(group)].filter((each) => !ids.has(each.id) && !accused.has(each.id));
+    const newest = members.reduce((most, member) => Math.max(most, seqOf(member)), -1);
+    const best = members.filter((member) => seqOf(member) === newest);
+    // If all have the same state, the rule of the seat decides.
+    return best.length === members.length ? [] : best.slice(0, maxHeirs).map((member) => ({ agent: member.id }));
+  });
+}

@@ -1,0 +1,46 @@
+import type { AgentId } from '../core/ids.ts';
+import { isAgentClosed, roomAt } from './gates/agent.ts';
+import { budgetGate } from './gates/budget.ts';
+import type { GateTables } from './gates/gate.ts';
+import { runningGate } from './gates/running.ts';
+import type { Task } from './task.ts';
+import type { Demand } from './workers.ts';
+
+/** Limit of the agents that one call looks at, over all tasks. */
+const maxLookups = 10_000;
+
+/**
+ * Of the tasks whose soft lease has run out, those that something could use: an able agent asks for the task, or
+ * another task waits for its key, its place in the queue or its reserve. No more than can be used, in the given order.
+ */
+export function wantedOf(tables: GateTables, overdue: readonly Task[], demand: Demand, ts: number): readonly Task[] {
+  /** Slots of agents, and places of queues, that tasks of this call will fill. */
+  const [slotsUsed, placesFreed] = [new Map<AgentId, number>(), new Map<string, number>()];
+  let lookups = 0;
+
+  const isAskedFor = (task: Task): boolean => {
+    if (tables.queues.of(task).pause !== undefined) return false;
+    for (const id of demand.keys()) {
+      if (++lookups > maxLookups) return false;
+      const [asked, agent, used] = [demand.get(id), tables.registry.get(id), slotsUsed.get(id) ?? 0];
+      if (asked === undefined || agent === undefined || id === task.agent || asked.types?.has(task.type) === false) continue;
+      if (Math.min(asked.slots, roomAt(tables, agent, ts, false)) <= used || isAgentClosed(tables, task, agent, ts, false)) continue;
+      slotsUsed.set(id, used + 1);
+      return true;
+    }
+    return false;
+  };
+
+  const holdsUpOthers = (task: Task): boolean => {
+    const [queue, tally, freed] = [tables.queues.of(task), tables.tasks.of(task.queue), placesFreed.get(task.queue) ?? 0];
+    if (queue.pause !== undefined) return false;
+    if (task.extras?.key !== undefined) for (const other of tables.tasks.keys.lineOf(task)) if (other.state === 'pending') return true;
+    const isFull = [runningGate, budgetGate].some((gate) => gate.room(queue, tally.held, ts) < 1 && gate.room(queue, 0, ts) >= 1);
+    if (!isFull || (tally.byState.get('pending') ?? 0) <= freed) return false;
+    placesFreed.set(task.queue, freed + 1);
+    return true;
+  };
+
+  // No one else will ever want a task that is being cancelled.
+  return overdue.filter((task) => task.state === 'cancelling' || holdsUpOthers(task) || isAskedFor(task));
+}

@@ -1,0 +1,147 @@
+import { expect } from 'chai';
+import { agentId, nodeId } from '../../../src/core/ids.ts';
+import { LeaderDuties } from '../../../src/replica/leader/leader-duties.ts';
+import type { Command } from '../../../src/state/commands.ts';
+import type { Reply } from '../../../src/wire/questions.ts';
+import { registration } from '../../state/support.ts';
+import { settings, WorkLog } from '../../state/work-log.ts';
+import { dutiesParts } from '../support.ts';
+
+/** A leader whose proposals are applied at once. */
+function leading(log: WorkLog) {
+  let [nowMs, questions] = [0, 0];
+  const apply = (command: Command): number => {
+    const from = log.events.length;
+    const { index } = log.apply(command);
+    duties.onApplied(log.events.slice(from), log.state, nowMs);
+    return index;
+  };
+  const parts = dutiesParts({ pipeline: { add: (command) => void apply(command), now: () => log.ts } });
+  const duties = new LeaderDuties(parts);
+  duties.begin(log.state, nowMs);
+  const named = (id: string) => ({ agent: agentId(id), generation: log.state.registry.get(agentId(id))?.generation ?? 0 });
+  const ask = (question: Parameters<LeaderDuties['answer']>[0]): Reply | undefined => {
+    let answer: Reply | undefined;
+    duties.answer(question, nodeId('n1'), ++questions, log.state, nowMs, (reply) => (answer = reply));
+    return answer;
+  };
+  return {
+    ask,
+    apply,
+    beat: (id: string, seq?: number) => ask({ kind: 'beat', ...named(id), report: {}, seq }),
+    claim: (id: string, slots: number) => ask({ kind: 'claim', ...named(id), slots, types: undefined, waitMs: 60_000, applied: log.index }),
+    /** Lets time pass, in which these agents send heartbeats. */
+    pass(ms: number, alive: readonly string[] = [], propose = apply): void {
+      for (const endMs = nowMs + ms; nowMs < endMs; ) {
+        nowMs += 100;
+        log.later(100);
+        parts.liveness.listen(nowMs);
+        for (const id of alive) this.beat(id);
+        duties.patrol(log.state, log.ts, nowMs, propose);
+      }
+    },
+  };
+}
+
+describe('replica: soft leases', () => {
+  function thinking(fields: Parameters<WorkLog['submit']>[1] = {}) {
+    const log = new WorkLog();
+    log.join('soft', { soft: true, ttlMs: 1000 });
+    for (const [id, leaseMs] of [
+      ['x', 2000],
+      ['y', 1000],
+    ] as const) {
+      log.submit(id, { leaseMs, ...(id === 'x' ? fields : {}) });
+      log.starts(id, 'soft');
+      log.begin(id);
+    }
+    const leader = leading(log);
+    leader.pass(5000, ['a1']);
+    return { log, leader, states: () => ['x', 'y'].map((id) => log.stateOf(id)) };
+  }
+
+  it('outlast their time and the silence of their agent while nothing could use their tasks', () => {
+    const { log, leader, states } = thinking();
+
+    expect([states(), log.state.registry.get(agentId('soft'))?.state]).to.deep.equal([['running', 'running'], 'up']);
+    for (const id of ['x', 'y']) log.complete(id);
+    leader.pass(1000);
+    expect(log.state.registry.get(agentId('soft'))?.state).to.equal('down');
+  });
+
+  it('end for an agent that asks: no more than it can take, the longest silent first', () => {
+    const { leader, states } = thinking();
+
+    leader.claim('a1', 1);
+    leader.pass(100);
+
+    expect(states()).to.deep.equal(['running', 'pending']);
+  });
+
+  it('end for a task that waits for the key or for a place, and for a cancellation', () => {
+    const [keyed, full, cancelled] = [thinking({ key: 'k' }), thinking(), thinking()];
+    keyed.log.submit('next', { key: 'k' });
+    full.log.must(settings('default', { maxRunning: 2 }));
+    full.log.submit('next');
+    cancelled.log.must({ op: 'CancelTask', task: cancelled.log.holding('x').task });
+
+    const states = [keyed, full, cancelled].map((each) => (each.leader.pass(300), each.states().join()));
+
+    expect(states).to.deep.equal(['pending,running', 'running,pending', 'cancelled,running']);
+  });
+
+  it('are not for members of a group', () => {
+    expect(new WorkLog().refusal(registration({ soft: true, group: 'g' }))).to.equal('invalid_argument');
+  });
+});
+
+describe('replica: the leader and its agents', () => {
+  it('names the member with the newest state as the heir, and tells a holder that it has accused that it is none', () => {
+    const log = new WorkLog();
+    for (const id of ['holder', 'old', 'new']) log.join(id, { group: 'g', ttlMs: 1000 });
+    const leader = leading(log);
+    leader.beat('old', 3);
+    leader.beat('new', 4);
+    expect(leader.beat('holder')).to.have.nested.property('seat.holder', 'holder');
+    const proposed: Command[] = [];
+
+    leader.pass(1500, ['old', 'new'], (command) => proposed.push(command));
+
+    expect(leader.beat('holder')).to.have.nested.property('seat.holder', undefined);
+    for (const command of proposed) leader.apply(command);
+    expect(log.state.seats.get('g')?.holder).to.equal('new');
+  });
+
+  it('logs the usage of a running task at most every 10 s', () => {
+    const log = new WorkLog();
+    log.submit('t');
+    log.starts('t');
+    log.begin('t');
+    const leader = leading(log);
+
+    const logged = [1, 2, 3].map((usd) => {
+      leader.ask({ kind: 'taskBeat', ...log.holding('t'), progress: undefined, usage: { usd } });
+      leader.pass(5000, ['a1']);
+      return log.task(log.holding('t').task).extras?.usage?.amounts.get('usd');
+    });
+
+    expect(logged).to.deep.equal([1e6, 1e6, 3e6]);
+  });
+
+  it('renews no lease of an agent whose time to drain is over, and takes the task a lease later', () => {
+    const log = new WorkLog();
+    log.submit('t', { leaseMs: 1000, maxAttempts: 1 });
+    log.starts('t');
+    log.begin('t');
+    log.must({ op: 'DrainAgent', agent: agentId('a1'), withinMs: 500 });
+    const leader = leading(log);
+    const renew = () => leader.ask({ kind: 'taskBeat', ...log.holding('t'), progress: undefined })?.kind;
+
+    expect(leader.beat('a1')).to.include({ drainMs: 500 });
+    expect(renew()).to.equal('taskBeat');
+    leader.pass(500);
+    expect([renew(), log.stateOf('t')]).to.deep.equal(['failure', 'running']);
+    leader.pass(700);
+    expect(log.task(log.holding('t').task)).to.include({ state: 'pending', attempt: 0 });
+  });
+});
