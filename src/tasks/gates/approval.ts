@@ -6,7 +6,7 @@ export const approvalGate: TaskGate = {
   name: 'approval',
   isClosed: (_tables, { extras }) => extras?.asked !== undefined,
   why: (_tables, { id, extras }, ts) => ({
-    detail: `waits for ${extras?.approval === 'vote' ? 'a vote of the members' : 'a person'} to approve it, since ${spanText(ts - (extras?.asked?.ts ?? ts))}`,
+    detail: `waits for ${extras?.approval === 'vote' ? 'a vote of the members' : 'a person'} to approve it, asked ${spanText(ts - (extras?.asked?.ts ?? ts))} ago`,
     next: `quorate approve ${id}`,
   }),
 };

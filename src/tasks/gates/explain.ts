@@ -38,6 +38,8 @@ export function agentReasonOf(tables: GateTables, task: Task, ts: number): reado
     const why = hindranceOf(tables, task, agent, ts);
     counts.set(why, (counts.get(why) ?? 0) + 1);
   }
+  if (able === 0 && task.requires.includes('person'))
+    return [{ gate: 'agent', detail: 'waits for the answer of a person', next: `quorate answer ${task.id} TEXT` }];
   if (able === 0) return [{ gate: 'agent', detail: lackText(tables, task), next: 'quorate agent run' }];
   const parts = [...counts].slice(0, 8).map(([why, count]) => `${count} ${why}`);
   return [{ gate: 'agent', detail: `${able} ${able === 1 ? 'agent' : 'agents'} can do it: ${parts.join(', ')}` }];
