@@ -224,6 +224,7 @@ const taskFields = {
   usage: z.record(text, z.number()).optional().describe('of its newest attempt'),
   waitsFor: z.array(closedGate).optional().describe('the closed gates of a waiting task; the gate agent is not in lists'),
   blocks: z.array(text).optional().describe('the first 1000 tasks that wait for it; not in lists'),
+  behind: z.int().optional().describe('ready tasks of its queue, type and requirements that are before it, up to 1000; not in lists'),
   priority: z.int(),
   maxAttempts: z.int(),
   leaseMs: ms,

@@ -30,6 +30,7 @@ import { scheduleRoutes } from './routes/schedules.ts';
 import { secretRoutes } from './routes/secrets.ts';
 import { taskRoutes } from './routes/tasks.ts';
 import { tokenRoutes } from './routes/tokens.ts';
+import { treeRoutes } from './routes/trees.ts';
 import { voteRoutes } from './routes/votes.ts';
 import { noQuery } from './schemas.ts';
 import { attachStream } from './stream.ts';
@@ -81,6 +82,7 @@ function routesOf(
     ...kvRoutes(node),
     ...agentRoutes(node),
     ...taskRoutes(node),
+    ...treeRoutes(node),
     ...queueRoutes(node),
     ...groupRoutes(node),
     ...scheduleRoutes(node),

@@ -2,7 +2,7 @@ import { AgingMap } from '../core/aging-map.ts';
 import { assert, defined } from '../core/assert.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { KeyLines } from './key-lines.ts';
-import { byTurn, type StoredTask } from './task.ts';
+import { byTurn, type StoredTask, type Task, signatureOf } from './task.ts';
 
 /**
  * Limit of delayed tasks that one entry makes ready, so that many tasks due at once don't hold up the log. The next
@@ -30,7 +30,7 @@ export interface PendingGroup {
   readonly lanes: ReadonlyMap<number, SortedList<StoredTask>>;
 }
 
-export type PendingView = Pick<PendingTasks, 'groups' | 'served' | 'nextDueTs'>;
+export type PendingView = Pick<PendingTasks, 'groups' | 'countBefore' | 'served' | 'nextDueTs'>;
 
 interface Group extends PendingGroup {
   readonly lanes: Map<number, SortedList<StoredTask>>;
@@ -87,6 +87,20 @@ export class PendingTasks {
     if (next !== undefined) return next;
     this.#rest = this.#groups.values();
     return defined(this.#rest.next().value, 'there is a group to examine');
+  }
+
+  /**
+   * The ready tasks of the same group that have a higher priority, or the same and an earlier turn; at most `most`. The
+   * priority that tasks gain by waiting is left out.
+   */
+  countBefore(task: Task, most: number): number {
+    let count = 0;
+    for (const [priority, lane] of this.#groups.get(signatureOf(task))?.lanes ?? []) {
+      if (priority > task.priority) count += lane.size;
+      if (priority !== task.priority) continue;
+      for (const other of lane) if (byTurn(other, task) >= 0 || ++count >= most) break;
+    }
+    return Math.min(count, most);
   }
 
   /** When the next delayed task is due. */

@@ -189,6 +189,8 @@ const gateRoute = (gate: 'approval' | 'after', needs: 'approve' | 'submit', summ
 
 /** Limit of the successors in an answer. */
 const maxBlocked = 1000;
+/** Limit of the tasks that are counted before a pending one. */
+const maxBehind = 1000;
 
 /** A task with all that would take too long for a list. */
 function wholeTaskView(node: NodeService, task: Task): Record<string, unknown> {
@@ -200,6 +202,7 @@ function wholeTaskView(node: NodeService, task: Task): Record<string, unknown> {
     progress: node.progressOf(task.id),
     waitsFor: isWaiting(task.state) ? [...reasonsOf(state, task, ts), ...agentReasonOf(state, task, ts)] : undefined,
     blocks: blocks.length === 0 ? undefined : blocks,
+    behind: task.state === 'pending' && task.notBeforeTs <= ts ? state.tasks.pending.countBefore(task, maxBehind) : undefined,
   };
 }
 
