@@ -8,12 +8,21 @@ type Add = (program: Command, context: Context) => void;
 /** Headings of `quorate --help`, and below them the commands, in order. A file is loaded only for its own commands. */
 const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Add>>>>> = {
   'Work:': {
-    'task dlq': async () => (await import('./commands/task/task.ts')).addTaskCommands,
+    task: async () => (await import('./commands/task/task.ts')).addTaskCommands,
+    flow: async () => (await import('./commands/task/flow.ts')).addFlowCommands,
+    queue: async () => (await import('./commands/queue/queue.ts')).addQueueCommands,
+    route: async () => (await import('./commands/route.ts')).addRouteCommands,
+    schedule: async () => (await import('./commands/schedule.ts')).addScheduleCommands,
+    dlq: async () => (await import('./commands/task/dlq.ts')).addDlqCommands,
     agent: async () => (await import('./commands/agent/agent.ts')).addAgentCommands,
     swarm: async () => (await import('./commands/swarm.ts')).addSwarmCommands,
+    group: async () => (await import('./commands/group.ts')).addGroupCommands,
     kv: async () => (await import('./commands/kv.ts')).addKvCommands,
   },
   'Decisions:': {
+    waiting: async () => (await import('./commands/people/waiting.ts')).addWaitingCommand,
+    approve: async () => (await import('./commands/people/approve.ts')).addApproveCommand,
+    answer: async () => (await import('./commands/people/answer.ts')).addAnswerCommand,
     vote: async () => (await import('./commands/vote/vote.ts')).addVoteCommands,
     secret: async () => (await import('./commands/secret.ts')).addSecretCommands,
   },
@@ -124,7 +133,7 @@ const ownVersion = (): string => {
 
 /** Commands that read the replicated state and take --consistency. */
 const reads =
-  /^(agent (get|list|query)|token list|swarm (list|members)|task (get|list|wait|submit)|dlq list|kv (get|list|watch)|explain (agent|task)|vote (decisions|epoch))$/;
+  /^(agent (get|list|query)|token list|swarm (list|members)|task (get|list|wait|submit|tree)|(dlq|queue|group|schedule) (get|list)|route (list|test)|waiting|kv (get|list|watch)|explain (agent|task)|vote (decisions|epoch))$/;
 
 /** Returns for example `kv get`. */
 function pathOf(command: Command): string {

@@ -49,6 +49,7 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   commander: ['daemon', 'tools'],
   pino: ['daemon'],
   'smol-toml': ['daemon'],
+  yaml: ['daemon'],
   'node:fs': ['src/storage', 'src/transport', 'src/api', 'src/client', 'src/node', 'daemon', 'sim', 'tools'],
   'node:crypto': ['src/crypto', 'src/api', 'src/client', 'src/node', 'daemon'],
   'node:zlib': ['src/storage', 'src/wire'],

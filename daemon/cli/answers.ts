@@ -55,6 +55,10 @@ export const agentSchema = z.looseObject({
   heardBy: z.string().nullish(),
   ttlMs: z.number().optional(),
   role: z.string().optional(),
+  group: z.string().optional(),
+  breaker: z.object({ state: z.string(), failures: z.number(), trialAt: z.string().optional() }).optional(),
+  drainEndsAt: z.string().optional(),
+  learned: z.array(z.object({ type: z.string(), factor: z.number(), attempts: z.number() })).optional(),
   evidence: z
     .object({
       noticedBy: z.string().nullable(),
@@ -69,6 +73,18 @@ export const agentSchema = z.looseObject({
 export type AgentAnswer = z.infer<typeof agentSchema>;
 
 export const registeredSchema = z.object({ id: z.string(), generation: z.number(), heartbeatMs: z.number() });
+
+export const groupSchema = z.looseObject({
+  name: z.string(),
+  holder: z.string().nullable(),
+  fence: z.number(),
+  checkpoint: z.looseObject({ seq: z.number(), ref: z.string() }).optional(),
+  members: z.array(z.object({ id: z.string(), role: z.string().optional() })),
+});
+export type GroupAnswer = z.infer<typeof groupSchema>;
+
+export const closedGateSchema = z.object({ gate: z.string(), detail: z.string(), next: z.string().optional() });
+export type ClosedGate = z.infer<typeof closedGateSchema>;
 
 export const taskSchema = z.object({
   id: z.string(),
@@ -85,6 +101,21 @@ export const taskSchema = z.object({
   priority: z.number(),
   maxAttempts: z.number().optional(),
   notBeforeAt: z.string().optional(),
+  queue: z.string().optional(),
+  title: z.string().optional(),
+  labels: z.record(z.string(), z.string()).optional(),
+  after: z.array(z.string()).optional(),
+  afterFailure: z.string().optional(),
+  approval: z.string().optional(),
+  approvalPayload: z.string().optional(),
+  key: z.string().optional(),
+  inOrder: z.boolean().optional(),
+  correlation: z.string().optional(),
+  traceparent: z.string().optional(),
+  usage: z.record(z.string(), z.number()).optional(),
+  waitsFor: z.array(closedGateSchema).optional(),
+  blocks: z.array(z.string()).optional(),
+  behind: z.number().optional(),
   history: z
     .array(
       z.object({
@@ -93,6 +124,7 @@ export const taskSchema = z.object({
         agent: z.string().nullish(),
         reason: z.string().nullish(),
         by: z.string().nullish(),
+        note: z.string().optional(),
       }),
     )
     .optional(),

@@ -5,7 +5,7 @@ import type { Context } from '../cli/context.ts';
 import { fieldText } from '../cli/output.ts';
 import { openSession, type Session } from '../cli/session.ts';
 
-const eventTypes = ['task', 'agent', 'key', 'member', 'partition', 'vote', 'decision', 'divergence'] as const;
+const eventTypes = ['task', 'agent', 'queue', 'seat', 'breaker', 'key', 'member', 'partition', 'vote', 'decision', 'divergence'] as const;
 
 /** For commander: comma-separated event types. */
 function types(text: string): string {
@@ -31,16 +31,17 @@ export function addEventsCommand(program: Command, context: Context): void {
   );
 }
 
-/** `task watch`, `agent watch`, `vote watch`. */
-export function addWatch(parent: Command, context: Context, kind: 'task' | 'agent' | 'vote'): void {
+/** `task watch`, `agent watch`, `group watch`, `vote watch`. */
+export function addWatch(parent: Command, context: Context, kind: 'task' | 'agent' | 'group' | 'vote'): void {
+  const type = kind === 'group' ? 'seat' : kind;
   parent
     .command('watch')
     .description(`print events of ${kind}s as they happen, until Ctrl-C`)
     .argument('[id]', `only this ${kind}`)
     .option(...fromFlag)
     .action(async (id: string | undefined, { from }: { readonly from?: number }, command: Command) => {
-      const isAbout = (event: Event): boolean => id === undefined || event.kind !== kind || event[kind] === id;
-      await printEvents(openSession(command, context), { from, kinds: kind }, isAbout);
+      const isAbout = (event: Event): boolean => id === undefined || event.kind !== type || event[kind] === id;
+      await printEvents(openSession(command, context), { from, kinds: type }, isAbout);
     });
 }
 

@@ -6,13 +6,15 @@ import type { Context } from '../cli/context.ts';
 import { jsonOrText, textOf } from '../cli/payload.ts';
 import { openSession } from '../cli/session.ts';
 import { type AgentFilter, listAgents, withAgentFilter } from './agent/agent.ts';
+import { drain, withinFlag } from './agent/drain.ts';
+import { count } from './explain/explanations.ts';
 
 const swarmsSchema = pageOf(z.object({ name: z.string(), agents: z.number(), up: z.number() }));
 const deliverySchema = z.object({ delivered: z.number(), reachable: z.number() });
 
-/** `swarm list`, `members`, `broadcast`. */
+/** `swarm list`, `members`, `broadcast`, `drain`. */
 export function addSwarmCommands(program: Command, context: Context): void {
-  const swarm = program.command('swarm').description('groups of agents');
+  const swarm = program.command('swarm').description('named sets of agents');
   withPages(swarm.command('list'))
     .description('list swarms')
     .action(async (flags: PageFlags, command: Command) => {
@@ -36,5 +38,14 @@ export function addSwarmCommands(program: Command, context: Context): void {
       const answer = await http.request('POST', `/v1/swarms/${encodeURIComponent(name)}/broadcast`, { body });
       const { delivered, reachable } = deliverySchema.parse(answer);
       printer.value(answer, () => `delivered to ${delivered} of ${reachable} reachable agents`);
+    });
+  swarm
+    .command('drain')
+    .description('assign no more tasks to the agents of a swarm until they register again')
+    .argument('<swarm>')
+    .option(...withinFlag)
+    .action(async (name: string, { within: withinMs }: { readonly within?: number }, command: Command) => {
+      const text = (agents: readonly string[]): string => `draining ${count(agents.length, 'agent')} of the swarm ${name}`;
+      await drain({ path: `/v1/swarms/${encodeURIComponent(name)}/drain`, body: { withinMs }, text }, openSession(command, context));
     });
 }

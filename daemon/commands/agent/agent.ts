@@ -5,6 +5,7 @@ import type { Context } from '../../cli/context.ts';
 import { forPeople, interrupted, usageError } from '../../cli/errors.ts';
 import { openOperatorSession, openSession, operatorFlag, type Session } from '../../cli/session.ts';
 import { addWatch } from '../events.ts';
+import { drain, withinFlag } from './drain.ts';
 import { type ResultKind, resultKinds } from './subprocess.ts';
 import { Judge, runCommands } from './worker.ts';
 
@@ -15,13 +16,13 @@ interface RegisterFlags {
   readonly swarms?: readonly string[];
   readonly concurrency?: number;
   readonly ttl?: number;
+  readonly role?: 'primary' | 'backup';
+  readonly group?: string;
 }
 
 interface AllRegisterFlags extends RegisterFlags {
   readonly weight?: number;
   readonly labels?: Readonly<Record<string, string>>;
-  readonly role?: string;
-  readonly group?: string;
 }
 
 interface RegistrationFlags {
@@ -49,7 +50,14 @@ const withRegistration = (command: Command): Command =>
     command
       .requiredOption('--capabilities <names>', 'comma-separated capabilities, which tasks may require', list)
       .option('--swarms <names>', 'comma-separated swarms to join', list)
-      .option('--ttl <duration>', 'mark the agent down after this long without a heartbeat (default 10s)', durationFrom('1s', '5m')),
+      .option('--ttl <duration>', 'mark the agent down after this long without a heartbeat (default 10s)', durationFrom('1s', '5m'))
+      .option('--group <name>', 'group to join; one member at a time holds its seat')
+      .addOption(
+        new Option('--role <role>', "get tasks only while holding the group's seat, which goes to a primary first").choices([
+          'primary',
+          'backup',
+        ]),
+      ),
     { 'ttl-ms': 'ttl' },
   );
 
@@ -61,10 +69,6 @@ function addRegistration(agent: Command, context: Context): void {
     .option('--concurrency <n>', 'tasks at once (default 1)', wholeNumber(1, 10_000))
     .option('--weight <n>', 'share of the work relative to other agents (default 1)', wholeNumber(1, 1_000_000))
     .option('--labels <pairs>', 'comma-separated name=value pairs', pairs)
-    .addOption(
-      register.createOption('--role <role>', 'backups get work only while no primary of their group is up').choices(['primary', 'backup']),
-    )
-    .option('--group <name>', 'group of primary and backup agents')
     .action(async (id: string, { ttl: ttlMs, ...registration }: AllRegisterFlags, command: Command) => {
       const { http, printer } = openSession(command, context);
       const answer = await http.request('PUT', pathOf(id), { body: { ...registration, ttlMs } });
@@ -89,10 +93,10 @@ function addRegistration(agent: Command, context: Context): void {
     .description('assign no more tasks to an agent until it registers again; it finishes those it has')
     .argument('<id>')
     .option('--generation <n>', onlyRegistration, wholeNumber(0, Number.MAX_SAFE_INTEGER))
-    .action(async (id: string, { generation }: RegistrationFlags, command: Command) => {
-      const { http, printer } = openSession(command, context);
-      const answer = await http.request('POST', `${pathOf(id)}/drain`, { body: { generation }, isRepeatable: true });
-      printer.value(answer, () => `agent ${id} gets no more tasks until it registers again`);
+    .option(...withinFlag)
+    .action(async (id: string, { generation, within: withinMs }: RegistrationFlags & { readonly within?: number }, command: Command) => {
+      const text = (): string => `agent ${id} gets no more tasks until it registers again`;
+      await drain({ path: `${pathOf(id)}/drain`, body: { generation, withinMs }, agent: id, text }, openSession(command, context));
     });
 
   agent

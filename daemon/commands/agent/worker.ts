@@ -5,6 +5,7 @@ import { messageOf } from '../../cli/errors.ts';
 import type { Http } from '../../cli/http.ts';
 import type { ClientSettings, Environment } from '../../cli/settings.ts';
 import { maxOutputBytes, type ResultKind, resultOf, Subprocess } from './subprocess.ts';
+import { TaskFiles } from './task-files.ts';
 
 export interface CommandWorkerOptions {
   readonly settings: ClientSettings;
@@ -14,6 +15,8 @@ export interface CommandWorkerOptions {
     readonly swarms?: readonly string[];
     readonly concurrency: number;
     readonly ttlMs?: number;
+    readonly role?: 'primary' | 'backup';
+    readonly group?: string;
   };
   /** Shell command for each task. Without it, the worker claims no tasks. */
   readonly exec: string | undefined;
@@ -58,7 +61,10 @@ export async function runCommands(options: CommandWorkerOptions, stop: AbortSign
     },
     onHeard: () => log(`agent ${agent.id}: the cluster answers again`),
   });
-  if (exec !== undefined) worker.onTask('*', (task, context) => runCommand(exec, options, task, context));
+  if (exec !== undefined) worker.onTask('*', (task, context) => runWithFiles(exec, options, task, context));
+  worker.onSeat(({ isHolder, fence }) =>
+    log(`agent ${agent.id} ${isHolder ? 'holds' : "doesn't hold"} the seat of group ${agent.group}${isHolder ? `, fence ${fence}` : ''}`),
+  );
   try {
     if (!(await hasStarted(worker, stop, log))) return;
     log(`agent ${agent.id} registered, generation ${worker.generation}`);
@@ -90,6 +96,16 @@ async function hasStarted(worker: Worker, stop: AbortSignal, log: (text: string)
     }
   }
   return false;
+}
+
+async function runWithFiles(exec: string, options: CommandWorkerOptions, task: WorkerTask, context: TaskContext): Promise<unknown> {
+  const files = new TaskFiles(task);
+  try {
+    return await runCommand(exec, { ...options, env: { ...options.env, ...files.env } }, task, context);
+  } finally {
+    const flaw = files.close();
+    if (flaw !== undefined) options.log(`task ${task.id}: its usage file is ignored: ${flaw}`);
+  }
 }
 
 async function runCommand(

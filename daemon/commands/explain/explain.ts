@@ -1,5 +1,14 @@
 import type { Command } from 'commander';
-import { type AgentAnswer, agentSchema, membersSchema, pageOf, statusSchema, type TaskAnswer, taskSchema } from '../../cli/answers.ts';
+import {
+  type AgentAnswer,
+  agentSchema,
+  groupSchema,
+  membersSchema,
+  pageOf,
+  statusSchema,
+  type TaskAnswer,
+  taskSchema,
+} from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
@@ -28,12 +37,12 @@ export function addExplainCommands(program: Command, context: Context): void {
 
   explain
     .command('agent')
-    .description('explain the status of an agent: evidence, and tasks it holds')
+    .description('explain the status of an agent: evidence, breaker, seat, and tasks it holds')
     .argument('<id>')
     .action(async (id: string, _flags: unknown, command: Command) => showAgent(session(command), id));
   explain
     .command('task')
-    .description('explain the state of a task: its agent, or what it waits for')
+    .description('explain the state of a task: its agent, or its closed gates with the commands that help')
     .argument('<id>')
     .action(async (id: string, _flags: unknown, command: Command) => showTask(session(command), id));
   explain
@@ -61,7 +70,13 @@ async function showAgent(session: Session, id: string): Promise<void> {
   const tasksIn = async (state: string): Promise<readonly TaskAnswer[]> =>
     pageOf(taskSchema).parse(await http.request('GET', '/v1/tasks', { query: { agent: id, state, limit, consistency } })).items;
   const held = (await Promise.all(heldStates.map(tasksIn))).flat();
-  show(session, explainAgent(agent, held), { agent, holds: held });
+  // A cluster of an older state version has no seats.
+  const groupNamed = (name: string): Promise<unknown> =>
+    http.request('GET', `/v1/groups/${encodeURIComponent(name)}`, { query: { consistency } }).catch((error: unknown) => {
+      if (!(error instanceof CliError) || error.exitCode !== exitCodes.notFound) throw error;
+    });
+  const group = groupSchema.optional().parse(agent.group === undefined ? undefined : await groupNamed(agent.group));
+  show(session, explainAgent(agent, held, group), { agent, holds: held, group });
 }
 
 /** If the asked node knows a status only from the log, asks the node that noticed it for its measurement. */

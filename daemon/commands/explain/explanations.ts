@@ -1,4 +1,6 @@
-import type { AgentAnswer, Status, TaskAnswer } from '../../cli/answers.ts';
+import type { AgentAnswer, GroupAnswer, Status, TaskAnswer } from '../../cli/answers.ts';
+import { gateLines } from '../../cli/facts.ts';
+import { visible } from '../../cli/output.ts';
 import type { LostStores } from '../doctor/member-view.ts';
 import type { PartitionAnswer, SplitAnswer } from '../partition/answers.ts';
 
@@ -19,20 +21,46 @@ export const count = (n: number, what: string): string => `${n} ${what}${n === 1
 export const listed = (names: readonly string[]): string => (names.length === 0 ? 'no one' : names.join(', '));
 
 /** Explains the status of an agent with its evidence and its tasks. */
-export function explainAgent(agent: AgentAnswer, held: readonly TaskAnswer[]): Explanation {
-  const { id, status, node, capabilities } = agent;
+export function explainAgent(agent: AgentAnswer, held: readonly TaskAnswer[], group?: GroupAnswer): Explanation {
+  const { id, status, node, capabilities, breaker, role } = agent;
+  const isHindered = breaker?.state === 'open' || (role !== undefined && group !== undefined && group.holder !== id);
   return {
     verdict: `agent ${id} is ${status}`,
     reasons: [
       ...(status === 'suspect' || status === 'down' ? [accusation(agent)] : []),
       lastHeard(agent),
-      meaning(status),
+      ...(status === 'available' && isHindered ? [] : [meaning(agent)]),
+      ...breakerOf(agent),
+      ...(group === undefined ? [] : [seatOf(agent, group)]),
       `registered at ${node ?? 'no node'}, generation ${agent.generation}, for ${capabilities.join(', ') || 'tasks that require nothing'}`,
       held.length === 0 ? 'it holds no task' : `it holds ${count(held.length, 'task')}:`,
       ...held.map((task) => `  ${task.id}, ${task.state}, attempt ${task.attempt}, fence ${task.fence ?? '-'}`),
+      ...learnedOf(agent),
     ],
   };
 }
+
+function breakerOf({ breaker }: AgentAnswer): string[] {
+  if (breaker === undefined) return [];
+  const meanings: Readonly<Record<string, string>> = {
+    open: `it gets no task until ${breaker.trialAt}`,
+    'half-open': 'it gets one task as a trial, and a success closes the breaker',
+    ignored: "most agents have an open one, so the fault is taken to be the tasks'",
+  };
+  const state = `its breaker is ${breaker.state}, after ${count(breaker.failures, 'failure')} in a row`;
+  return [[state, meanings[breaker.state]].filter(Boolean).join(': ')];
+}
+
+function seatOf({ id, role }: AgentAnswer, { name, holder, fence }: GroupAnswer): string {
+  if (holder === id) return `it holds the seat of group ${name}, fence ${fence}`;
+  const seat = `the seat of group ${name} is ${holder === null ? 'vacant' : `held by ${holder}`}`;
+  return role === undefined ? seat : `${seat}, and only the holder gets tasks; \`quorate group move ${name} --to ${id}\` moves it`;
+}
+
+const learnedOf = ({ learned = [] }: AgentAnswer): string[] => [
+  ...(learned.length === 0 ? [] : ['learned cost of its attempts, where 1 is the mean of all agents and less is better:']),
+  ...learned.map(({ type, factor, attempts }) => `  ${type}: ${factor.toFixed(2)}, from ${count(Math.round(attempts), 'recent attempt')}`),
+];
 
 function accusation({ status, evidence }: AgentAnswer): string {
   if (evidence === undefined) return 'the log marks it down; this node does not know why: it started later, or installed a snapshot';
@@ -55,14 +83,14 @@ function lastHeard({ lastSeenMs, heardBy }: AgentAnswer): string {
   return `last heartbeat ${ms(lastSeenMs)} ago, ${typeof heardBy === 'string' ? `received by ${heardBy}` : 'according to the log'}`;
 }
 
-function meaning(status: string): string {
+function meaning({ status, drainEndsAt }: AgentAnswer): string {
   switch (status) {
     case 'suspect':
       return 'it keeps its tasks until the leader marks it down, after two heartbeats';
     case 'down':
       return 'its tasks were requeued; it must register again';
     case 'draining':
-      return 'it gets no more tasks';
+      return `it gets no more tasks${drainEndsAt === undefined ? '' : `; those that it still holds at ${drainEndsAt} move to others`}`;
     case 'busy':
       return 'it reports so, or has reached its concurrency';
     default:
@@ -78,22 +106,36 @@ export interface Agents {
 
 /** Explains the state of a task: its agent and fence, or what it waits for. */
 export function explainTask(task: TaskAnswer, agents: Agents, nowMs: number): Explanation {
-  const { id, type, state, attempt, maxAttempts } = task;
+  const { id, type, state, attempt, maxAttempts, queue = 'default' } = task;
   return {
     verdict: `task ${id} (${type}) is ${state}`,
     reasons: [
-      ...because(task, agents, nowMs),
-      `attempt ${attempt}${maxAttempts === undefined ? '' : ` of ${maxAttempts}`}, priority ${task.priority}`,
+      ...gateLines(task.waitsFor),
+      ...(task.waitsFor?.some(({ gate }) => gate !== 'agent') === true ? [] : because(task, agents, nowMs)),
+      ...placeInLine(task),
+      ...successorsOf(task),
+      `attempt ${attempt}${maxAttempts === undefined ? '' : ` of ${maxAttempts}`}, priority ${task.priority}${queue === 'default' ? '' : `, queue ${queue}`}`,
       ...historyOf(task),
     ],
   };
 }
 
+/** The node counts no further. */
+const maxBehind = 1000;
+
+function placeInLine({ behind = 0 }: TaskAnswer): string[] {
+  if (behind === 0) return [];
+  return [`it is behind ${behind < maxBehind ? '' : 'at least '}${count(behind, 'task')} of its kind`];
+}
+
+const successorsOf = ({ id, blocks }: TaskAnswer): string[] =>
+  blocks === undefined ? [] : [`it blocks ${few(blocks)}; see \`quorate task tree ${id}\``];
+
 /** Returns a line for each state that the task has been in, for example `  at index 7 running (worker-1)`. */
 export const historyOf = ({ history = [] }: TaskAnswer): string[] =>
-  history.map(({ index, state, agent, reason, by }) => {
+  history.map(({ index, state, agent, reason, by, note }) => {
     const told = (value: unknown, before: string, after = ''): string => (typeof value === 'string' ? `${before}${value}${after}` : '');
-    return `  at index ${index} ${state}${told(agent, ' (', ')')}${told(reason, ': ')}${told(by, ', with token ')}`;
+    return `  at index ${index} ${state}${told(agent, ' (', ')')}${told(reason, ': ')}${told(note && visible(note), ' (', ')')}${told(by, ', with token ')}`;
   });
 
 function because(task: TaskAnswer, agents: Agents, nowMs: number): string[] {
@@ -115,9 +157,18 @@ function because(task: TaskAnswer, agents: Agents, nowMs: number): string[] {
       return [`${endOf(task)}; \`quorate task retry\` requeues it`, ...lastError(error)];
     case 'expired':
       return ['its deadline has passed'];
+    case 'cancelled':
+      return [...cancellationOf(task), ...lastError(error)];
     default:
       return lastError(error);
   }
+}
+
+function cancellationOf({ id, history }: TaskAnswer): string[] {
+  const { reason, note } = history?.at(-1) ?? {};
+  if (reason === 'rejected') return [`a person rejected it; \`quorate task retry ${id}\` asks again`];
+  if (reason !== 'predecessor_failed') return [];
+  return [`its predecessor ${note} failed, and it was to be cancelled then; retry ${note} first, and then ${id}`];
 }
 
 const lossReasons = new Map<unknown, string>([
@@ -139,14 +190,19 @@ function endOf({ history }: TaskAnswer): string {
 const lastError = (error: unknown): string[] => (typeof error === 'string' ? [`the last error: ${error}`] : []);
 
 /** Explains why no agent has a pending task yet, with the agents that could take it. */
-function waiting({ type, requires, swarm }: TaskAnswer, { able, others }: Agents, waitMs: number): string[] {
+function waiting({ type, requires, swarm, waitsFor = [] }: TaskAnswer, { able, others }: Agents, waitMs: number): string[] {
+  // The closed gate has said all that there is to say.
+  if (waitsFor.length > 0 && able.length === 0 && (others.length === 0 || requires.includes('person'))) return [];
   const wanted = `an agent${requires.length === 0 ? '' : ` with ${requires.join(', ')}`}${typeof swarm === 'string' ? ` of the swarm ${swarm}` : ''}`;
   if (able.length === 0) return [`it needs ${wanted}, and none is registered`, ...offers(others, swarm)];
   const statuses = [...new Set(able.map(({ status }) => status))].toSorted();
   return [
     `it needs ${wanted}; registered:`,
     ...statuses.map((status) => `  ${status}: ${few(able.filter((agent) => agent.status === status).map(nameWithLoad))}`),
-    waitMs > 0 ? `its delay ends in ${ms(waitMs)}` : nextChance(type, statuses, able),
+    // An available agent may be a backup, or have an open breaker. Then the closed gate has said so.
+    ...(waitsFor.length > 0 && statuses.includes('available')
+      ? []
+      : [waitMs > 0 ? `its delay ends in ${ms(waitMs)}` : nextChance(type, statuses)]),
   ];
 }
 
@@ -164,12 +220,10 @@ function offers(agents: readonly AgentAnswer[], swarm: unknown): string[] {
 const nameWithLoad = ({ id, status, load, concurrency }: AgentAnswer): string =>
   status === 'busy' && typeof load === 'number' && concurrency !== undefined ? `${id} (${load} of ${count(concurrency, 'task')})` : id;
 
-const few = (names: readonly string[]): string =>
+export const few = (names: readonly string[]): string =>
   names.length === 0 ? 'none' : `${names.slice(0, 8).join(', ')}${names.length <= 8 ? '' : ` and ${names.length - 8} more`}`;
 
-function nextChance(type: string, statuses: readonly string[], able: readonly AgentAnswer[]): string {
-  if (statuses.includes('available') && able.every(({ status, role }) => status !== 'available' || role === 'backup'))
-    return 'the available ones are backups, which get tasks only while no primary of their group is up';
+function nextChance(type: string, statuses: readonly string[]): string {
   if (statuses.includes('available'))
     return `the next agent that claims tasks of type ${type} gets it; for that, it needs a running worker with a handler for them`;
   if (statuses.includes('busy')) return 'it waits until a busy agent has finished a task';

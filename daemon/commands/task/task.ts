@@ -1,88 +1,86 @@
 import { randomUUID } from 'node:crypto';
-import { type Command, InvalidArgumentError } from 'commander';
-import * as z from 'zod';
+import { type Command, Option } from 'commander';
 import { pageOf, submittedSchema, type TaskAnswer, taskSchema } from '../../cli/answers.ts';
-import { durationFrom, durationMs, formerly, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
+import { durationFrom, formerly, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
-import { jsonOf, readText, textOf } from '../../cli/payload.ts';
+import { factLines, gateLines, pairsText } from '../../cli/facts.ts';
+import { readText } from '../../cli/payload.ts';
+import { byFlag, personOf } from '../../cli/person.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { addWatch } from '../events.ts';
-import { historyOf } from '../explain/explanations.ts';
+import { few, historyOf } from '../explain/explanations.ts';
 import { againWith, submitMany } from './submit-many.ts';
+import { type TaskFlags, taskFieldsOf, withTaskFlags } from './task-flags.ts';
+import { treeSchema, treeText } from './tree.ts';
 
-const pathOf = (id: string): string => `/v1/tasks/${encodeURIComponent(id)}`;
+export const taskPath = (id: string): string => `/v1/tasks/${encodeURIComponent(id)}`;
 
-interface SubmitFlags {
+interface SubmitFlags extends TaskFlags {
   readonly from?: string;
   readonly id?: string;
-  readonly requires?: readonly string[];
-  readonly swarm?: string;
-  readonly payload?: string;
-  readonly priority?: number;
-  readonly maxAttempts?: number;
-  readonly lease?: number;
-  readonly deadline?: number;
-  readonly delay?: number;
-  readonly backoff?: Backoff;
   readonly wait?: boolean;
+  readonly waitForRoom?: number;
 }
 
-interface Backoff {
-  readonly baseMs: number;
-  readonly factor: number;
-  readonly maxMs: number;
-}
-
-/** For commander: the first delay, the factor and the maximum delay. */
-function backoff(text: string): Backoff {
-  const [base = '', factor = '2', most = '1m', ...rest] = text.split(',');
-  const [baseMs, maxMs] = [durationMs(base), durationMs(most)];
-  if (baseMs === undefined || maxMs === undefined || !(Number(factor) >= 1 && Number(factor) <= 100) || rest.length > 0)
-    throw new InvalidArgumentError('Expected FIRST,FACTOR,MAXIMUM such as 1s,2,1m; the factor is 1 to 100.');
-  return { baseMs, factor: Number(factor), maxMs };
-}
-
-/** `task submit`, `get`, `list`, `wait`, `cancel`, `retry`, `watch`; `dlq list`, `retry`, `purge`. */
+/** `task submit`, `get`, `list`, `wait`, `watch`, `tree`, `open`, `cancel`, `retry`. */
 export function addTaskCommands(program: Command, context: Context): void {
   const task = program.command('task').description('submit and follow tasks');
   addSubmit(task, context);
   addReads(task, context);
+  addGraphCommands(task, context);
   task
     .command('cancel')
     .description('cancel a task')
     .argument('<id>')
     .action(async (id: string, _flags: unknown, command: Command) => {
       const { http, printer } = openSession(command, context);
-      const answer = await http.request('DELETE', pathOf(id), { isRepeatable: true });
+      const answer = await http.request('DELETE', taskPath(id), { isRepeatable: true });
       const { state } = submittedSchema.parse(answer);
       printer.value(answer, () =>
         state === 'cancelled' ? `task ${id} is cancelled` : `task ${id} is ${state}: its agent was told to stop, but may still complete it`,
       );
     });
-  const retryCommand = (parent: Command): void => {
-    parent
-      .command('retry')
-      .description('requeue a dead task')
-      .argument('<id>')
-      .action(async (id: string, _flags: unknown, command: Command) => {
-        const { http, printer } = openSession(command, context);
-        const answer = await http.request('POST', `${pathOf(id)}/retry`);
-        printer.value(answer, () => `task ${id} is in the queue again`);
-      });
-  };
-  retryCommand(task);
-  const dlq = program.command('dlq').description('dead tasks: those whose attempts all failed');
-  addList(dlq, context, 'list dead tasks', 'dead');
-  retryCommand(dlq);
-  dlq
-    .command('purge')
-    .description('delete dead tasks')
-    .option('--type <type>', 'only those of this type')
-    .action(async ({ type }: { readonly type?: string }, command: Command) => {
+  task
+    .command('retry')
+    .description('requeue a dead task')
+    .argument('<id>')
+    .action(async (id: string, _flags: unknown, command: Command) => retryTask(id, openSession(command, context)));
+}
+
+export async function retryTask(id: string, { http, printer }: Session): Promise<void> {
+  const answer = await http.request('POST', `${taskPath(id)}/retry`);
+  const task = submittedSchema.parse(answer);
+  printer.value(answer, () => `task ${id} is in the queue again${task.state === 'pending' ? '' : `, ${stateText(task)}`}`);
+}
+
+/** Returns for example `and is pending now`. */
+export const stateText = ({ id, state }: { readonly id: string; readonly state: string }): string =>
+  state === 'blocked' ? `but is still blocked: see \`quorate explain task ${id}\`` : `and is ${state} now`;
+
+function addGraphCommands(task: Command, context: Context): void {
+  task
+    .command('tree')
+    .description('show the predecessors of a task, and the tasks that wait for it')
+    .argument('<id>')
+    .option('--limit <n>', 'tasks to draw on each side, the nearest first; the rest is counted', wholeNumber(0, 1000), 20)
+    .action(async (id: string, { limit }: { readonly limit: number }, command: Command) => {
+      const { http, printer, settings } = openSession(command, context);
+      const answer = await http.request('GET', `${taskPath(id)}/tree`, { query: { consistency: settings.consistency } });
+      printer.value(answer, () => treeText(treeSchema.parse(answer), limit));
+    });
+  task
+    .command('open')
+    .description('let a blocked task go on without the predecessors that it waits for')
+    .argument('<id>')
+    .addOption(new Option('--gate <gate>', 'the gate to open; for approval see `quorate approve`').choices(['after']).makeOptionMandatory())
+    .option('--reason <text>', "kept in the task's history")
+    .option(...byFlag)
+    .action(async (id: string, { reason, by }: { readonly reason?: string; readonly by?: string }, command: Command) => {
       const { http, printer } = openSession(command, context);
-      const answer = await http.request('DELETE', '/v1/tasks', { query: { state: 'dead', type }, isRepeatable: true });
-      printer.value(answer, () => `deleted ${z.object({ purged: z.number() }).parse(answer).purged} dead tasks`);
+      const body = { open: true, by: personOf(by, context.env), reason };
+      const answer = await http.request('POST', `${taskPath(id)}/gates/after`, { body });
+      printer.value(answer, () => `task ${id} no longer waits for its predecessors, ${stateText(submittedSchema.parse(answer))}`);
     });
 }
 
@@ -92,20 +90,13 @@ function addSubmit(task: Command, context: Context): void {
     .description('submit a task, or many with --from')
     .argument('[type]')
     .option('--from <file>', 'file with one task a line, as JSON; - for stdin')
-    .option('--id <id>', 'id of the task, or with --from how their ids begin; submitting the same again changes nothing')
-    .option('--requires <capabilities>', 'comma-separated capabilities that the agent must have', list)
-    .option('--swarm <swarm>', 'swarm whose agents may take it')
-    .option('--payload <json>', 'JSON as text, @file, or - for stdin')
-    .option('--priority <n>', '0 to 9, highest first; a waiting task gains 1 every 30 s, up to 9 (default 0)', wholeNumber(0, 9))
-    .option('--max-attempts <n>', 'failed attempts until the task is dead (default 3)', wholeNumber(1, 1000))
-    .option('--backoff <times>', 'delay between attempts: first, factor, maximum (default 1s,2,1m)', backoff)
-    .option(
-      '--lease <duration>',
-      'requeue the task after this long without a heartbeat of its agent (default 10s)',
-      durationFrom('100ms', '1d'),
+    .option('--id <id>', 'id of the task, or with --from how their ids begin; submitting the same again changes nothing');
+  withTaskFlags(submit)
+    .option('--after <ids>', 'comma-separated tasks that must succeed first; its agent gets their results', list)
+    .addOption(
+      new Option('--after-failure <rule>', 'if one of them fails (default: wait for its retry)').choices(['wait', 'cancel', 'run']),
     )
-    .option('--deadline <duration>', 'expire the task after this long', durationFrom('1ms', '365d'))
-    .option('--delay <duration>', 'wait this long before the first attempt', durationFrom('0', '365d'))
+    .option('--wait-for-room <duration>', 'if the queue is full, wait this long for room', durationFrom('1ms', '1m'))
     .option('--wait', 'wait for the result; exit 1 if the task fails');
   formerly(submit, { 'lease-ms': 'lease', 'deadline-ms': 'deadline', 'delay-ms': 'delay' }).action(
     async (type: string | undefined, flags: SubmitFlags, command: Command) => {
@@ -118,17 +109,10 @@ function addSubmit(task: Command, context: Context): void {
         return;
       }
       if (type === undefined) throw usageError('a task needs a type', 'write `quorate task submit TYPE`, or name a file with --from');
-      const { from: _from, wait = false, payload, lease: leaseMs, deadline: deadlineMs, delay: delayMs, ...rest } = flags;
-      const body = {
-        type,
-        ...rest,
-        id,
-        leaseMs,
-        deadlineMs,
-        delayMs,
-        ...(payload === undefined ? {} : { payload: jsonOf(await textOf(payload, context), '--payload') }),
-      };
-      const answer = await session.http.request('POST', '/v1/tasks', { body, isRepeatable: true }).catch((error: unknown) => {
+      const { from: _from, wait = false, waitForRoom, ...fields } = flags;
+      const body = { type, ...(await taskFieldsOf(fields, context)), id };
+      const patience = waitForRoom === undefined ? {} : { waitMs: waitForRoom };
+      const answer = await session.http.request('POST', '/v1/tasks', { body, isRepeatable: true, ...patience }).catch((error: unknown) => {
         throw isCutOff(error) ? withStep(error, againWith(id)) : error;
       });
       const { state, type: known } = submittedSchema.parse(answer);
@@ -136,6 +120,7 @@ function addSubmit(task: Command, context: Context): void {
       const isDeleted = known === undefined && terminal.has(state);
       const [outcome, next] = [`task ${id} was ${state}, and its record is deleted`, 'choose another --id to run it again'];
       if (wait && isDeleted) throw new CliError(exitCodes.notFound, outcome, next);
+      if (wait && state === 'blocked') session.printer.note(`Task ${id} is blocked; see \`quorate explain task ${id}\``);
       if (wait) await waitFor(id, session);
       else session.printer.value(answer, () => (isDeleted ? `${outcome}: ${next}` : `task ${id} ${state}`));
     },
@@ -147,15 +132,8 @@ function addReads(task: Command, context: Context): void {
     .command('get')
     .description('show a task')
     .argument('<id>')
-    .action(async (id: string, _flags: unknown, command: Command) => {
-      const { http, printer, settings } = openSession(command, context);
-      const answer = await http.request('GET', pathOf(id), { query: { consistency: settings.consistency } });
-      printer.value(answer, () => {
-        const found = taskSchema.parse(answer);
-        return [describe(found), ...historyOf(found)].join('\n');
-      });
-    });
-  addList(task, context, 'list tasks', undefined);
+    .action(async (id: string, _flags: unknown, command: Command) => showTask(id, openSession(command, context)));
+  addList(task, context);
   task
     .command('wait')
     .description('wait for the result of a task; exit 1 if it fails')
@@ -164,31 +142,55 @@ function addReads(task: Command, context: Context): void {
   addWatch(task, context, 'task');
 }
 
-interface ListFlags extends PageFlags {
-  readonly state?: string;
-  readonly type?: string;
-  readonly agent?: string;
+export async function showTask(id: string, { http, printer, settings }: Session): Promise<void> {
+  const answer = await http.request('GET', taskPath(id), { query: { consistency: settings.consistency } });
+  printer.value(answer, () => {
+    const task = taskSchema.parse(answer);
+    return [describe(task), ...placeOf(task), ...gateLines(task.waitsFor), ...historyOf(task)].join('\n');
+  });
 }
 
-function addList(parent: Command, context: Context, description: string, onlyState: string | undefined): void {
-  const command = parent.command('list').description(description);
-  if (onlyState === undefined)
-    command.option('--state <state>', 'only tasks in this state: pending, assigned, running, succeeded, dead, …');
+/** Describes the place of a task among the others. A plain task of the queue `default` has no such lines. */
+function placeOf(task: TaskAnswer): string[] {
+  const { queue, after, afterFailure = 'wait', blocks, key, inOrder } = task;
+  return factLines([
+    ['title', task.title],
+    ['queue', queue === 'default' ? undefined : queue],
+    ['labels', pairsText(task.labels)],
+    ['after', after && `${few(after)}; after a failure: ${afterFailure}`],
+    ['blocks', blocks && few(blocks)],
+    ['approval', task.approval],
+    ['key', inOrder === true ? `${key}, in order` : key],
+    ['correlation', task.correlation],
+    ['traceparent', task.traceparent],
+    ['usage', pairsText(task.usage)],
+  ]);
+}
+
+function addList(task: Command, context: Context): void {
+  const command = task
+    .command('list')
+    .description('list tasks')
+    .option('--state <state>', 'only tasks in this state: blocked, pending, assigned, running, succeeded, dead, …');
   withPages(command)
     .option('--type <type>', 'only tasks of this type')
     .option('--agent <id>', 'only tasks that this agent holds or has ended')
-    .action(async ({ state = onlyState, ...flags }: ListFlags, self: Command) => {
+    .option('--queue <name>', 'only tasks of this queue')
+    .option('--correlation <id>', 'only tasks with this correlation')
+    .action(async (flags: PageFlags, self: Command) => {
       const { http, printer, settings } = openSession(self, context);
-      const query = { ...flags, state, consistency: settings.consistency };
+      const query = { ...flags, consistency: settings.consistency };
       const answer = await http.request('GET', '/v1/tasks', { query });
       const page = pageOf(taskSchema).parse(answer);
-      printer.rows(answer, page.items, ['TASK', 'TYPE', 'STATE', 'ATTEMPT', 'AGENT', 'REQUIRES'], (item) => [
+      printer.rows(answer, page.items, ['TASK', 'TYPE', 'STATE', 'ATTEMPT', 'AGENT', 'REQUIRES', 'QUEUE', 'WAITS FOR'], (item) => [
         item.id,
         item.type,
         item.state,
         String(item.attempt),
         item.agent ?? '-',
         item.requires.join(',') || '-',
+        item.queue ?? '-',
+        item.waitsFor?.map(({ gate }) => gate).join(',') || '-',
       ]);
       printer.more(page.cursor);
     });
@@ -215,7 +217,7 @@ async function waitFor(id: string, { http, printer, settings }: Session): Promis
 async function ended(id: string, { http, settings: { consistency } }: Pick<Session, 'http' | 'settings'>, endMs: number): Promise<unknown> {
   for (;;) {
     const waitMs = Math.max(1, Math.min(30_000, Math.ceil(endMs - performance.now())));
-    const answer = await http.request('GET', pathOf(id), { query: { consistency }, waitMs });
+    const answer = await http.request('GET', taskPath(id), { query: { consistency }, waitMs });
     const { state } = taskSchema.parse(answer);
     if (terminal.has(state)) return answer;
     if (performance.now() >= endMs) throw new CliError(exitCodes.timeout, `task ${id} is still ${state}`);

@@ -77,6 +77,7 @@ const emptyDigest = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b785
 
 const changeSchema = z.object({ added: z.array(z.string()), removed: z.array(z.string()), force: z.boolean().optional() });
 const unlockSchema = z.object({ version: z.number(), forMs: z.number().default(60_000), to: z.string().optional() });
+const taskApprovalSchema = z.object({ digest: z.string(), since: z.number() });
 
 /** Describes the effect of an approval, for the kinds that the cluster carries out. */
 function meaningOf({ kind, subject, payload = '' }: VoteAnswer, nameOf: (nodeId: string) => string): string | undefined {
@@ -98,6 +99,12 @@ function meaningOf({ kind, subject, payload = '' }: VoteAnswer, nameOf: (nodeId:
       const { version, forMs, to } = unlock.data;
       const readers = to === undefined ? 'every client' : `the owner of the key ${to}`;
       return `${readers} can read ${subject}, version ${version}, for ${forMs / 1000} s`;
+    }
+    case 'task-approve': {
+      const { data } = taskApprovalSchema.safeParse(parsed(payload));
+      if (data === undefined || !subject.startsWith('task:')) return 'nothing: this is not the approval of a task';
+      const id = subject.slice('task:'.length);
+      return `task ${id} may start, as it has waited since index ${data.since}; read it first: quorate task get ${id} -o json`;
     }
     case 'force':
       return `ends the task of ${subject} at once, without waiting for its agent`;

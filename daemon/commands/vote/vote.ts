@@ -156,7 +156,7 @@ function addReading(vote: Command, context: Context): void {
 }
 
 /** Waits until the vote has ended. Waits forever without --timeout. */
-async function decided(answer: unknown, { http, settings, printer }: Session): Promise<unknown> {
+export async function decided(answer: unknown, { http, settings, printer }: Session): Promise<unknown> {
   const endMs = performance.now() + (settings.givenTimeoutMs ?? Number.POSITIVE_INFINITY);
   let latest = answer;
   for (let vote = voteSchema.parse(latest); vote.state === 'open'; vote = voteSchema.parse(latest)) {
@@ -176,7 +176,7 @@ async function decided(answer: unknown, { http, settings, printer }: Session): P
 }
 
 /** @throws CliError if no option won, or another than the expected one, so that a script stops. */
-function judge(answer: unknown, expected: string | undefined): void {
+export function judge(answer: unknown, expected: string | undefined): void {
   const { id, state, outcome } = voteSchema.parse(answer);
   const advice = `see the ballots with \`quorate vote get ${id}\``;
   if (state === 'no_consensus') throw new CliError(exitCodes.denied, `no option won (${outcome ?? ''})`, advice);

@@ -274,9 +274,10 @@ describe('daemon: explain task', () => {
   it('says why a backup that waits for work does not get it', () => {
     const able = [agent({ id: 'a', role: 'backup' }), agent({ id: 'b', status: 'busy' })];
 
-    expect(waitsFor({}, able).at(-1)).to.equal(
-      'the available ones are backups, which get tasks only while no primary of their group is up',
-    );
+    const reasons = waitsFor({ waitsFor: [{ gate: 'agent', detail: '2 agents can do it: 1 as a backup, 1 full' }] }, able);
+
+    expect(reasons[0]).to.equal('gate agent: 2 agents can do it: 1 as a backup, 1 full');
+    expect(reasons.join()).not.to.contain('the next agent that claims');
   });
 
   it('names only a few of many agents', () => {

@@ -37,6 +37,15 @@ describe('daemon: the text that people see of a vote', () => {
     ]);
   });
 
+  it('says which task an approval lets start', () => {
+    const approval = { kind: 'task-approve', subject: 'task:deploy-1' };
+
+    expect(shown({ ...approval, payload: '{"digest":"ab","since":19}' })).to.include(
+      'means   task deploy-1 may start, as it has waited since index 19; read it first: quorate task get deploy-1 -o json',
+    );
+    expect(shown({ ...approval, payload: 'yes' })).to.include('means   nothing: this is not the approval of a task');
+  });
+
   it('says what the cluster does after an approval, with names', () => {
     const change = { added: ['x'], removed: ['a'], force: true };
     const [unlock, end] = [

@@ -1,0 +1,57 @@
+import { randomUUID } from 'node:crypto';
+import type { Command } from 'commander';
+import * as z from 'zod';
+import { registeredSchema, type TaskAnswer, taskSchema } from '../../cli/answers.ts';
+import type { Context } from '../../cli/context.ts';
+import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
+import { jsonOrText, textOf } from '../../cli/payload.ts';
+import { byFlag, personOf } from '../../cli/person.ts';
+import { openSession, type Session } from '../../cli/session.ts';
+import { taskPath } from '../task/task.ts';
+
+const claimSchema = z.object({ items: z.array(z.object({ fence: z.number() })) });
+
+/** `answer`. */
+export function addAnswerCommand(program: Command, context: Context): void {
+  program
+    .command('answer')
+    .description('answer a question: complete a task that requires the capability person')
+    .argument('<id>')
+    .argument('<text>', 'its result: text or JSON, @file, or - for stdin')
+    .option(...byFlag)
+    .action(async (id: string, text: string, { by }: { readonly by?: string }, command: Command) => {
+      const session = openSession(command, context);
+      const result = jsonOrText(await textOf(text, context));
+      const task = taskSchema.parse(await session.http.request('GET', taskPath(id)));
+      checkQuestion(task);
+      // The agent's id shows in the task's history who answered.
+      const name = (personOf(by, context.env) ?? '').replaceAll(/[^\w.@-]/g, '_').slice(0, 64);
+      const answer = await complete(task, ['person', name, randomUUID().slice(0, 8)].filter(Boolean).join('-'), result, session);
+      session.printer.value(answer, () => `task ${id} is answered`);
+    });
+}
+
+/** @throws CliError unless the task is a question that can be answered now. */
+function checkQuestion({ id, requires, state, waitsFor = [] }: TaskAnswer): void {
+  if (!requires.includes('person'))
+    throw usageError(`task ${id} is no question: it doesn't require person`, '`quorate waiting` lists questions and approvals');
+  const closed = waitsFor.find(({ gate }) => gate !== 'agent');
+  if (closed !== undefined) throw new CliError(exitCodes.conflict, `task ${id} can't be answered yet: ${closed.detail}`, closed.next);
+  if (state !== 'pending') throw new CliError(exitCodes.conflict, `task ${id} is ${state}`, `see \`quorate task get ${id}\``);
+}
+
+/** Completes the task as an agent that exists only for this. If the process is lost, the agent expires. */
+async function complete({ id, requires, swarm }: TaskAnswer, agent: string, result: unknown, { http }: Session): Promise<unknown> {
+  const path = `/v1/agents/${encodeURIComponent(agent)}`;
+  const registration = { capabilities: requires, swarms: typeof swarm === 'string' ? [swarm] : [] };
+  const { generation } = registeredSchema.parse(await http.request('PUT', path, { body: registration }));
+  try {
+    const [claimed] = claimSchema.parse(await http.request('POST', `${path}/claims`, { body: { generation, task: id } })).items;
+    if (claimed === undefined)
+      throw new CliError(exitCodes.conflict, `task ${id} has gone to another agent`, `see \`quorate task get ${id}\``);
+    // Without a report of usage, the answer would cost the reserve of the queue's budget.
+    return await http.request('POST', `${taskPath(id)}/complete`, { body: { fence: claimed.fence, result, usage: {} } });
+  } finally {
+    await http.request('DELETE', path).catch(() => {});
+  }
+}

@@ -1,0 +1,64 @@
+import type { Command } from 'commander';
+import { submittedSchema, taskSchema } from '../../cli/answers.ts';
+import { durationFrom } from '../../cli/arguments.ts';
+import type { Context } from '../../cli/context.ts';
+import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
+import { byFlag, personOf } from '../../cli/person.ts';
+import { openSession, type Session } from '../../cli/session.ts';
+import { stateText, taskPath } from '../task/task.ts';
+import { decided, judge } from '../vote/vote.ts';
+import { voteSchema } from '../vote/vote-text.ts';
+
+interface ApproveFlags {
+  readonly reject?: boolean;
+  readonly reason?: string;
+  readonly by?: string;
+  readonly openFor?: number;
+}
+
+const usualOpenMs = 600_000;
+
+/** `approve`. */
+export function addApproveCommand(program: Command, context: Context): void {
+  program
+    .command('approve')
+    .description('approve a task that waits for a person; if it needs a vote, hold that')
+    .argument('<id>')
+    .option('--reject', 'cancel the task instead')
+    .option('--reason <text>', "kept in the task's history")
+    .option(...byFlag)
+    .option('--open-for <duration>', 'time for the members to vote (default 10m)', durationFrom('100ms', '7d'))
+    .action(async (id: string, { reject = false, reason, by, openFor = usualOpenMs }: ApproveFlags, command: Command) => {
+      const session = openSession(command, context);
+      const { http, printer } = session;
+      const { state, approval, approvalPayload } = taskSchema.parse(await http.request('GET', taskPath(id)));
+      if (approval === undefined)
+        throw new CliError(exitCodes.conflict, `task ${id} needs no approval`, `see \`quorate explain task ${id}\``);
+      if (state !== 'blocked') throw new CliError(exitCodes.conflict, `task ${id} waits for no approval: it is ${state}`);
+      const isVoted = approvalPayload !== undefined && !reject;
+      if (isVoted && (reason ?? by) !== undefined)
+        throw usageError(`task ${id} needs a vote, which has no name or reason`, 'leave out --reason and --by');
+      const body = { open: !reject, by: personOf(by, context.env), reason };
+      const answer = isVoted
+        ? await approveByVote(id, approvalPayload, openFor, session)
+        : await http.request('POST', `${taskPath(id)}/gates/approval`, { body });
+      printer.value(answer, () => `task ${id} is ${reject ? 'rejected' : 'approved'}, ${stateText(submittedSchema.parse(answer))}`);
+    });
+}
+
+/** Holds the vote and has its decision carried out. @throws CliError unless the members approve. */
+async function approveByVote(id: string, payload: string, timeoutMs: number, session: Session): Promise<unknown> {
+  const { http, printer } = session;
+  const opened = await http.request('POST', '/v1/votes', { body: { subject: `task:${id}`, kind: 'task-approve', payload, timeoutMs } });
+  const vote = voteSchema.parse(opened);
+  if (vote.state === 'open') {
+    printer.note(`The vote is open. For each member: quorate vote cast ${vote.id} approve --endpoints URL`);
+    printer.note(`If you stop waiting: quorate vote cert ${vote.id} FILE, then quorate vote enact FILE --payload '${payload}'`);
+  }
+  const ended = await decided(opened, session);
+  judge(ended, 'approve');
+  const body = { certificate: voteSchema.parse(ended).certificate, subject: `task:${id}`, payload };
+  const enacted = await http.request('POST', '/v1/decisions', { body, isRepeatable: true });
+  const { state } = taskSchema.parse(await http.request('GET', taskPath(id)));
+  return Object.assign({ id, state }, enacted);
+}

@@ -1,0 +1,97 @@
+import * as z from 'zod';
+import { closedGateSchema } from '../../cli/answers.ts';
+import { durationText } from '../../cli/arguments.ts';
+import { type Fact, factLines, gateLines, pairsText } from '../../cli/facts.ts';
+import { count } from '../explain/explanations.ts';
+
+const [text, number] = [z.string(), z.number()];
+const rateSchema = z.object({ count: number, perMs: number, burst: number }).optional();
+
+export const queueSchema = z.looseObject({
+  name: text,
+  weight: number,
+  strategy: text,
+  weights: z.record(text, number),
+  requires: z.array(text),
+  swarm: text.optional(),
+  task: z.object({
+    priority: number,
+    maxAttempts: number,
+    leaseMs: number,
+    backoff: z.object({ baseMs: number, factor: number, maxMs: number }),
+  }),
+  maxWaiting: number,
+  warnAt: number,
+  maxRunning: number.optional(),
+  rate: rateSchema,
+  intake: rateSchema,
+  budget: z.record(text, z.union([number, z.object({ limit: number, reserve: number })])).optional(),
+  breaker: z.object({ failures: number, openMs: number, trialMs: number }),
+  dead: z.object({ keep: number, forMs: number }),
+  spent: z.record(text, number).optional(),
+  periodEndsAt: text.optional(),
+  waiting: number,
+  running: number,
+  tasks: z.record(text, number),
+  level: text,
+  closed: z.array(closedGateSchema),
+});
+type Queue = z.infer<typeof queueSchema>;
+type Rate = NonNullable<Queue['rate']>;
+
+/** Returns for example `2/s`, as the flag takes it. */
+const rateText = (rate: Rate): string => `${rate.count}/${durationText(rate.perMs).replace(/^1(?=\D)/, '')}`;
+
+const accountsOf = ({ budget = {}, spent = {} }: Queue) =>
+  Object.entries(budget).flatMap(([unit, terms]) =>
+    typeof terms === 'number' ? [] : [{ used: `${spent[unit] ?? 0} of ${terms.limit} ${unit}`, reserve: terms.reserve }],
+  );
+
+const runningText = ({ running, maxRunning }: Queue): string => `${running}${maxRunning === undefined ? '' : ` of ${maxRunning}`}`;
+
+export const queueHead = ['QUEUE', 'WAITING', 'RUNNING', 'DEAD', 'RATE', 'SPENT', 'STRATEGY', 'CLOSED GATES'] as const;
+export const queueRow = (queue: Queue): readonly string[] => [
+  queue.name,
+  `${queue.waiting}${queue.level === 'normal' ? '' : ` (${queue.level})`}`,
+  runningText(queue),
+  String(queue.tasks['dead'] ?? 0),
+  queue.rate === undefined ? '-' : rateText(queue.rate),
+  accountsOf(queue)
+    .map(({ used }) => used)
+    .join(', ') || '-',
+  queue.strategy,
+  queue.closed.map(({ gate }) => gate).join(',') || '-',
+];
+
+/** Describes a queue: its tasks, its settings and its closed gates. */
+export function queueText(queue: Queue): string {
+  const { name, rate, intake, strategy, task, breaker, dead, level, periodEndsAt } = queue;
+  const limit = (given: Rate | undefined): string | undefined => given && `${rateText(given)}, burst ${given.burst}`;
+  const perMs = queue.budget?.['perMs'];
+  const backoff = `${durationText(task.backoff.baseMs)},${task.backoff.factor},${durationText(task.backoff.maxMs)}`;
+  const states = Object.entries(queue.tasks).map(([state, tasks]) => `${tasks} ${state}`);
+  const facts: readonly Fact[] = [
+    ['queue', name],
+    ['tasks', states.join(', ') || 'none'],
+    ['waiting', `${queue.waiting} of ${queue.maxWaiting}${level === 'normal' ? '' : ` (${level})`}, warns at ${queue.warnAt}`],
+    ['running', runningText(queue)],
+    ['rate', limit(rate)],
+    ['intake', limit(intake)],
+    ...accountsOf(queue).map(({ used, reserve }): Fact => ['budget', `spent ${used}; each start reserves ${reserve}`]),
+    ['period', typeof perMs === 'number' ? `${durationText(perMs)}; the next begins at ${periodEndsAt}` : undefined],
+    ['weight', String(queue.weight)],
+    ['strategy', strategy === 'load-aware' ? `${strategy}, ${pairsText(queue.weights)}` : strategy],
+    ['requires', queue.requires.join(',')],
+    ['swarm', queue.swarm],
+    [
+      'defaults',
+      `priority ${task.priority}, ${count(task.maxAttempts, 'attempt')}, lease ${durationText(task.leaseMs)}, backoff ${backoff}`,
+    ],
+    [
+      'breaker',
+      `${count(breaker.failures, 'failure')}, open ${durationText(breaker.openMs)}, a trial each ${durationText(breaker.trialMs)}`,
+    ],
+    ['dead', `keeps ${dead.keep} for ${durationText(dead.forMs)}`],
+  ];
+  return [...factLines(facts), ...gateLines(queue.closed)].join('\n');
+}

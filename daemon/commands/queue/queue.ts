@@ -1,0 +1,80 @@
+import type { Command } from 'commander';
+import { pageOf } from '../../cli/answers.ts';
+import { type PageFlags, withPages } from '../../cli/arguments.ts';
+import type { Context } from '../../cli/context.ts';
+import { gateLines } from '../../cli/facts.ts';
+import { byFlag, personOf } from '../../cli/person.ts';
+import { openSession, type Session } from '../../cli/session.ts';
+import { changesOf, namingFlags, withSettings } from './queue-flags.ts';
+import { queueHead, queueRow, queueSchema, queueText } from './queue-text.ts';
+
+const pathOf = (name: string): string => `/v1/queues/${encodeURIComponent(name)}`;
+
+/** `queue list`, `get`, `set`, `pause`, `resume`, `delete`. */
+export function addQueueCommands(program: Command, context: Context): void {
+  const queue = program.command('queue').description('queues: limits, budgets and strategies for their tasks');
+  withPages(queue.command('list').description('list queues')).action(async (flags: PageFlags, command: Command) => {
+    const { http, printer, settings } = openSession(command, context);
+    const answer = await http.request('GET', '/v1/queues', { query: { ...flags, consistency: settings.consistency } });
+    const { items, cursor } = pageOf(queueSchema).parse(answer);
+    printer.rows(answer, items, queueHead, queueRow);
+    printer.more(cursor);
+  });
+  queue
+    .command('get')
+    .description('show a queue: its tasks in numbers, its settings and its closed gates')
+    .argument('<name>')
+    .action(async (name: string, _flags: unknown, command: Command) => {
+      const { http, printer, settings } = openSession(command, context);
+      const answer = await http.request('GET', pathOf(name), { query: { consistency: settings.consistency } });
+      printer.value(answer, () => queueText(queueSchema.parse(answer)));
+    });
+  withSettings(queue.command('set').description('create a queue, or change the settings that are named').argument('<name>')).action(
+    async (name: string, { per }: { readonly per?: number }, command: Command) => {
+      const { http, printer } = openSession(command, context);
+      const answer = await http.request('PUT', pathOf(name), { body: changesOf(command), isRepeatable: true }).catch(namingFlags);
+      const changed = queueSchema.parse(answer);
+      printer.value(answer, () => queueText(changed));
+      if (per !== undefined && changed.budget === undefined) printer.note(`--per has no effect, because queue ${name} has no budget`);
+    },
+  );
+  addPausing(queue, context);
+  queue
+    .command('delete')
+    .description('delete a queue that has no unfinished tasks, and that no rule or schedule names')
+    .argument('<name>')
+    .action(async (name: string, _flags: unknown, command: Command) => {
+      const { http, printer } = openSession(command, context);
+      printer.value(await http.request('DELETE', pathOf(name)), () => `queue ${name} deleted`);
+    });
+}
+
+function addPausing(queue: Command, context: Context): void {
+  queue
+    .command('pause')
+    .description('start no more tasks of a queue; running ones finish, and new ones wait')
+    .argument('<name>')
+    .option('--reason <text>', 'shown to those who ask why a task waits')
+    .option(...byFlag)
+    .action(async (name: string, { reason, by }: { readonly reason?: string; readonly by?: string }, command: Command) => {
+      const session = openSession(command, context);
+      const answer = await setPaused(name, { by: personOf(by, context.env), reason }, session);
+      const { running, waiting } = queueSchema.parse(answer);
+      session.printer.value(answer, () => `queue ${name} is paused: ${running} still running, ${waiting} waiting`);
+    });
+  queue
+    .command('resume')
+    .description('let a paused queue start tasks again')
+    .argument('<name>')
+    .action(async (name: string, _flags: unknown, command: Command) => {
+      const session = openSession(command, context);
+      const answer = await setPaused(name, false, session);
+      session.printer.value(answer, () => [`queue ${name} is resumed`, ...gateLines(queueSchema.parse(answer).closed)].join('\n'));
+    });
+}
+
+async function setPaused(name: string, paused: object | false, { http }: Session): Promise<unknown> {
+  // With a misspelt name, the PUT would create a queue, and the intended one would go on.
+  await http.request('GET', pathOf(name));
+  return await http.request('PUT', pathOf(name), { body: { paused }, isRepeatable: true });
+}

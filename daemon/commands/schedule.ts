@@ -1,0 +1,96 @@
+import { type Command, Option } from 'commander';
+import * as z from 'zod';
+import { pageOf } from '../cli/answers.ts';
+import { type PageFlags, withPages } from '../cli/arguments.ts';
+import type { Context } from '../cli/context.ts';
+import { factLines } from '../cli/facts.ts';
+import { openSession } from '../cli/session.ts';
+import { type TaskFlags, taskFieldsOf, withTaskFlags } from './task/task-flags.ts';
+
+const scheduleSchema = z.looseObject({
+  name: z.string(),
+  cron: z.string(),
+  tz: z.string(),
+  overlap: z.string(),
+  missed: z.string(),
+  task: z.looseObject({ type: z.string() }),
+  nextAt: z.string().nullable(),
+  lastTask: z.string().optional(),
+});
+
+interface SetFlags extends TaskFlags {
+  readonly tz?: string;
+  readonly overlap?: string;
+  readonly missed?: string;
+}
+
+const pathOf = (name: string): string => `/v1/schedules/${encodeURIComponent(name)}`;
+
+function scheduleText({ name, cron, tz, overlap, missed, task, nextAt, lastTask }: z.infer<typeof scheduleSchema>): string {
+  return factLines([
+    ['schedule', name],
+    ['dates', `${cron} in ${tz}`],
+    ['next', nextAt ?? 'none'],
+    ['last', lastTask],
+    ['overlap', overlap],
+    ['missed', missed],
+    ['task', JSON.stringify(task)],
+  ]).join('\n');
+}
+
+/** `schedule list`, `get`, `set`, `delete`. */
+export function addScheduleCommands(program: Command, context: Context): void {
+  const schedule = program.command('schedule').description('submit tasks at the dates of a cron pattern');
+  withPages(schedule.command('list').description('list schedules')).action(async (flags: PageFlags, command: Command) => {
+    const { http, printer, settings } = openSession(command, context);
+    const answer = await http.request('GET', '/v1/schedules', { query: { ...flags, consistency: settings.consistency } });
+    const { items, cursor } = pageOf(scheduleSchema).parse(answer);
+    printer.rows(answer, items, ['SCHEDULE', 'CRON', 'ZONE', 'TYPE', 'NEXT', 'LAST TASK'], ({ name, cron, tz, task, nextAt, lastTask }) => [
+      name,
+      cron,
+      tz,
+      task.type,
+      nextAt ?? '-',
+      lastTask ?? '-',
+    ]);
+    printer.more(cursor);
+  });
+  schedule
+    .command('get')
+    .description('show a schedule with its next date')
+    .argument('<name>')
+    .action(async (name: string, _flags: unknown, command: Command) => {
+      const { http, printer, settings } = openSession(command, context);
+      const answer = await http.request('GET', pathOf(name), { query: { consistency: settings.consistency } });
+      printer.value(answer, () => scheduleText(scheduleSchema.parse(answer)));
+    });
+  addSet(schedule, context);
+  schedule
+    .command('delete')
+    .description('delete a schedule; the tasks that it has submitted stay')
+    .argument('<name>')
+    .action(async (name: string, _flags: unknown, command: Command) => {
+      const { http, printer } = openSession(command, context);
+      printer.value(await http.request('DELETE', pathOf(name)), () => `schedule ${name} deleted`);
+    });
+}
+
+function addSet(schedule: Command, context: Context): void {
+  const set = schedule
+    .command('set')
+    .description('create or replace a schedule')
+    .argument('<name>')
+    .argument('<cron>', 'five fields, or six with the seconds first; in quotes')
+    .option('--tz <zone>', 'time zone, such as Europe/Berlin (default UTC)')
+    .addOption(new Option('--overlap <rule>', 'for a date at which the last task is unfinished (default skip)').choices(['skip', 'queue']))
+    .addOption(
+      new Option('--missed <rule>', 'dates to make up for after the cluster was down (default last)').choices(['last', 'all', 'none']),
+    )
+    .requiredOption('--type <type>', 'type of its tasks');
+  withTaskFlags(set).action(async (name: string, cron: string, { tz, overlap, missed, ...task }: SetFlags, command: Command) => {
+    const { http, printer } = openSession(command, context);
+    const body = { cron, tz, overlap, missed, task: await taskFieldsOf(task, context) };
+    const answer = await http.request('PUT', pathOf(name), { body, isRepeatable: true });
+    printer.value(answer, () => `schedule ${name} set; its next date is ${scheduleSchema.parse(answer).nextAt}`);
+  });
+}

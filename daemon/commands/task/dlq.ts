@@ -1,0 +1,82 @@
+import type { Command } from 'commander';
+import * as z from 'zod';
+import { pageOf, taskSchema } from '../../cli/answers.ts';
+import { type PageFlags, withPages } from '../../cli/arguments.ts';
+import type { Context } from '../../cli/context.ts';
+import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
+import { ApiError, everyItem } from '../../cli/http.ts';
+import { openSession, type Session } from '../../cli/session.ts';
+import { count } from '../explain/explanations.ts';
+import { retryTask, showTask, taskPath } from './task.ts';
+
+interface Filter {
+  readonly queue?: string;
+  readonly type?: string;
+}
+
+/** Characters of an error in a table. */
+const maxErrorShown = 60;
+/** Retries that are in flight at once. */
+const retriedAtOnce = 32;
+
+const withFilter = (command: Command): Command =>
+  command.option('--queue <name>', 'only those of this queue').option('--type <type>', 'only those of this type');
+
+/** `dlq list`, `get`, `retry`, `purge`. */
+export function addDlqCommands(program: Command, context: Context): void {
+  const dlq = program.command('dlq').description('dead tasks: those whose attempts all failed');
+  withFilter(withPages(dlq.command('list').description('list dead tasks')))
+    .option('--agent <id>', 'only those that died at this agent')
+    .action(async (flags: Filter & PageFlags, command: Command) => {
+      const { http, printer, settings } = openSession(command, context);
+      const answer = await http.request('GET', '/v1/tasks', { query: { ...flags, state: 'dead', consistency: settings.consistency } });
+      const { items, cursor } = pageOf(taskSchema).parse(answer);
+      printer.rows(answer, items, ['TASK', 'TYPE', 'QUEUE', 'ATTEMPTS', 'AGENT', 'ERROR'], (task) => [
+        task.id,
+        task.type,
+        task.queue ?? '-',
+        String(task.attempt),
+        task.agent ?? '-',
+        typeof task.error === 'string' ? shortened(task.error) : (task.history?.at(-1)?.reason ?? '-'),
+      ]);
+      printer.more(cursor);
+    });
+  dlq
+    .command('get')
+    .description('show a dead task with its error and its history')
+    .argument('<id>')
+    .action(async (id: string, _flags: unknown, command: Command) => showTask(id, openSession(command, context)));
+  withFilter(dlq.command('retry').description('requeue a dead task, or all of a queue or a type').argument('[id]')).action(
+    async (id: string | undefined, filter: Filter, command: Command) => {
+      if ((id === undefined) === ((filter.queue ?? filter.type) === undefined))
+        throw usageError('name either one task, or many with --queue or --type', '`quorate dlq list` shows them');
+      const session = openSession(command, context);
+      await (id === undefined ? retryAll(filter, session) : retryTask(id, session));
+    },
+  );
+  withFilter(dlq.command('purge').description('delete dead tasks, except those that other tasks wait for')).action(
+    async (filter: Filter, command: Command) => {
+      const { http, printer } = openSession(command, context);
+      const answer = await http.request('DELETE', '/v1/tasks', { query: { ...filter, state: 'dead' }, isRepeatable: true });
+      printer.value(answer, () => `deleted ${z.object({ purged: z.number() }).parse(answer).purged} dead tasks`);
+    },
+  );
+}
+
+const shortened = (error: string): string => (error.length > maxErrorShown ? `${error.slice(0, maxErrorShown - 1)}…` : error);
+
+/** Retries the tasks that are dead now, each once. One that is rejected doesn't hold up the others. */
+async function retryAll(filter: Filter, { http, printer }: Session): Promise<void> {
+  const ids: string[] = [];
+  for await (const { id } of everyItem(() => http, '/v1/tasks', pageOf(taskSchema), { ...filter, state: 'dead' })) ids.push(id);
+  const refusals: string[] = [];
+  const retry = (id: string): Promise<unknown> =>
+    http.request('POST', `${taskPath(id)}/retry`).catch((error: unknown) => {
+      if (!(error instanceof ApiError) || (error.status !== 404 && error.status !== 409)) throw error;
+      refusals.push(`${id}: ${error.message}`);
+    });
+  for (let at = 0; at < ids.length; at += retriedAtOnce) await Promise.all(ids.slice(at, at + retriedAtOnce).map(retry));
+  const [retried, refused] = [ids.length - refusals.length, refusals.length];
+  printer.value({ retried, refused }, () => `requeued ${count(retried, 'dead task')}`);
+  if (refused > 0) throw new CliError(exitCodes.error, `${refused} of ${ids.length} were rejected, such as ${refusals[0]}`);
+}

@@ -1,0 +1,81 @@
+import { randomUUID } from 'node:crypto';
+import type { Command } from 'commander';
+import * as z from 'zod';
+import type { Context } from '../../cli/context.ts';
+import { readList } from '../../cli/document.ts';
+import { adviceOf, CliError, exitCodeOf, exitCodes, usageError, withStep } from '../../cli/errors.ts';
+import { tallyText } from '../../cli/facts.ts';
+import { openSession, type Session } from '../../cli/session.ts';
+import { count } from '../explain/explanations.ts';
+import { againWith } from './submit-many.ts';
+
+/** Limit of the tasks of one request. */
+const maxTasks = 1000;
+
+const itemSchema = z.looseObject({ id: z.string().optional(), type: z.string(), after: z.array(z.string()).optional() });
+type FlowTask = z.infer<typeof itemSchema> & { readonly id: string };
+
+const answerSchema = z.object({
+  items: z.array(
+    z.looseObject({ id: z.string(), state: z.string().optional(), code: z.string().optional(), detail: z.string().optional() }),
+  ),
+});
+
+/** `flow submit`. */
+export function addFlowCommands(program: Command, context: Context): void {
+  program
+    .command('flow')
+    .description('graphs of tasks')
+    .command('submit')
+    .description('submit up to 1000 tasks in one request; those that are tied by `after` are taken or rejected together')
+    .argument('<file>', 'YAML or JSON: a list of tasks with the fields of HTTP, each below those in its `after`; - for stdin')
+    .option('--id <id>', 'how the ids of tasks without one begin; submitting the same again changes nothing')
+    .action(async (file: string, { id = randomUUID().replaceAll('-', '') }: { readonly id?: string }, command: Command) => {
+      const session = openSession(command, context);
+      await submitFlow(tasksOf(await readList(file, 'tasks', context), id), id, session);
+    });
+}
+
+/** @throws CliError for the first item that is no task, or stands in the wrong place. */
+function tasksOf(items: readonly unknown[], prefix: string): readonly FlowTask[] {
+  if (items.length === 0) throw usageError('the flow has no tasks', 'write for example `- { id: first, type: plan }`');
+  if (items.length > maxTasks)
+    throw usageError(`the flow has ${items.length} tasks; the limit is ${maxTasks}`, 'split it: `after` may name tasks of an earlier flow');
+  const tasks = items.map((item, at): FlowTask => {
+    const { data, error } = itemSchema.safeParse(item);
+    if (data !== undefined) return { ...data, id: data.id ?? `${prefix}-${at + 1}` };
+    const field = error.issues[0]?.path[0];
+    const why =
+      field === undefined ? 'it is no object' : field === 'after' ? 'after must be a list of ids' : `${String(field)} must be a text`;
+    throw usageError(`task ${at + 1} is not valid: ${why}`, 'write for example `- { id: second, type: read, after: [first] }`');
+  });
+  const places = new Map(tasks.map(({ id }, at) => [id, at]));
+  for (const [at, { id, after = [] }] of tasks.entries()) {
+    const last = places.get(id) ?? at;
+    if (last !== at) throw usageError(`tasks ${at + 1} and ${last + 1} both have the id ${id}`, 'give each task its own');
+    const later = after.find((before) => (places.get(before) ?? -1) >= at);
+    if (later !== undefined)
+      throw usageError(`${id} is to run after ${later}, which doesn't stand above it`, 'put each task below all that it waits for');
+  }
+  return tasks;
+}
+
+async function submitFlow(tasks: readonly FlowTask[], prefix: string, { http, printer }: Session): Promise<void> {
+  const answer = await http.request('POST', '/v1/tasks', { body: tasks, isRepeatable: true }).catch((error: unknown) => {
+    if (!(error instanceof CliError)) throw error;
+    if (error.exitCode === exitCodes.timeout || error.exitCode === exitCodes.interrupted) throw withStep(error, againWith(prefix));
+    // The node names a field by the task's place in the request.
+    const why = error.message.replace(/^body (\d+)(?:\.|: )?/, (_, at) => `task ${Number(at) + 1} (${tasks[Number(at)]?.id}): `);
+    throw new CliError(error.exitCode, `${why}; no task was submitted`, error.next);
+  });
+  const { items } = answerSchema.parse(answer);
+  const states = items.flatMap(({ state }) => state ?? []);
+  if (printer.format === 'ndjson') for (const item of items) printer.line(JSON.stringify(item));
+  else printer.value(answer, () => `submitted ${count(states.length, 'task')}${states.length === 0 ? '' : `: ${tallyText(states)}`}`);
+  const { code, detail } = items.find((item) => item.code !== undefined) ?? {};
+  if (code !== undefined) {
+    const next = code === 'id_conflict' ? 'give the tasks new ids, or submit exactly the same ones' : adviceOf(code);
+    throw new CliError(exitCodeOf(code), `${items.length - states.length} of ${count(items.length, 'task')} rejected: ${detail}`, next);
+  }
+  if (printer.format === 'table') printer.note(`Next: quorate task tree ${tasks.at(-1)?.id}`);
+}

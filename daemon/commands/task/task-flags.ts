@@ -1,0 +1,59 @@
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { durationFrom, durationMs, list, pairs, wholeNumber } from '../../cli/arguments.ts';
+import type { Context } from '../../cli/context.ts';
+import { jsonOf, textOf } from '../../cli/payload.ts';
+
+/** The flags that aren't sent as they are. All others have the names of their fields. */
+export interface TaskFlags {
+  readonly payload?: string;
+  readonly lease?: number;
+  readonly deadline?: number;
+  readonly delay?: number;
+}
+
+/** For commander: the first delay, the factor and the maximum delay. */
+export function backoff(text: string): { readonly baseMs: number; readonly factor: number; readonly maxMs: number } {
+  const [base = '', factor = '2', most = '1m', ...rest] = text.split(',');
+  const [baseMs, maxMs] = [durationMs(base), durationMs(most)];
+  if (baseMs === undefined || maxMs === undefined || !(Number(factor) >= 1 && Number(factor) <= 100) || rest.length > 0)
+    throw new InvalidArgumentError('Expected FIRST,FACTOR,MAXIMUM such as 1s,2,1m; the factor is 1 to 100.');
+  return { baseMs, factor: Number(factor), maxMs };
+}
+
+/** Adds the flags that describe a task, for `task submit` and `schedule set`. */
+export const withTaskFlags = (command: Command): Command =>
+  command
+    .option('--requires <capabilities>', 'comma-separated capabilities that the agent must have', list)
+    .option('--swarm <swarm>', 'swarm whose agents may take it')
+    .option('--payload <json>', 'JSON as text, @file, or - for stdin')
+    .option('--title <text>', 'a line about it for people')
+    .option('--queue <name>', 'its queue (default: that of the first rule that fits, or default)')
+    .option('--labels <pairs>', 'comma-separated name=value pairs, by which rules choose the queue', pairs)
+    .option(
+      '--priority <n>',
+      "0 to 9, highest first; a waiting task gains 1 every 30 s, up to 9 (default: the queue's, or 0)",
+      wholeNumber(0, 9),
+    )
+    .option('--max-attempts <n>', "failed attempts until the task is dead (default: the queue's, or 3)", wholeNumber(1, 1000))
+    .option('--backoff <times>', "delay between attempts: first, factor, maximum (default: the queue's, or 1s,2,1m)", backoff)
+    .option(
+      '--lease <duration>',
+      "requeue the task after this long without a heartbeat of its agent (default: the queue's, or 10s)",
+      durationFrom('100ms', '1d'),
+    )
+    .option('--deadline <duration>', 'expire the task after this long', durationFrom('1ms', '365d'))
+    .option('--delay <duration>', 'wait this long before the first attempt', durationFrom('0', '365d'))
+    .addOption(new Option('--approval <by>', 'start only after `quorate approve`').choices(['person', 'vote']))
+    .option('--key <key>', 'of the tasks of a queue with this key, one runs at a time')
+    .option('--in-order', 'also wait for all older tasks with its key')
+    .option('--correlation <id>', 'stays with the task and its events; `task list` finds it')
+    .option('--traceparent <header>', 'W3C trace context, which its agent gets');
+
+/** The fields of a task, as HTTP has them. */
+export async function taskFieldsOf(
+  { payload, lease: leaseMs, deadline: deadlineMs, delay: delayMs, ...rest }: TaskFlags,
+  context: Pick<Context, 'readStdin'>,
+): Promise<object> {
+  const given = payload === undefined ? {} : { payload: jsonOf(await textOf(payload, context), '--payload') };
+  return { ...rest, leaseMs, deadlineMs, delayMs, ...given };
+}

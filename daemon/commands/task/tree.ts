@@ -1,0 +1,70 @@
+import * as z from 'zod';
+import { tallyText } from '../../cli/facts.ts';
+import { visible } from '../../cli/output.ts';
+import { count, few } from '../explain/explanations.ts';
+
+const nodeSchema = z.looseObject({
+  id: z.string(),
+  type: z.string(),
+  state: z.string(),
+  agent: z.string().optional(),
+  title: z.string().optional(),
+  via: z.string().optional(),
+});
+type Node = z.infer<typeof nodeSchema>;
+
+export const treeSchema = z.object({ task: nodeSchema, after: z.array(nodeSchema), blocks: z.array(nodeSchema), isCut: z.boolean() });
+
+/** Levels that are drawn. Deeper lines would be mostly indentation. */
+const maxDepth = 8;
+/** Failed predecessors that are named. */
+const maxFailed = 10;
+
+const failedStates: ReadonlySet<string> = new Set(['dead', 'cancelled', 'expired']);
+
+/** Draws the nearest `limit` tasks on each side of a task, and counts the rest by state. */
+export function treeText({ task, after, blocks, isCut }: z.infer<typeof treeSchema>, limit: number): string {
+  const side = (heading: string, nodes: readonly Node[]): string[] =>
+    nodes.length === 0 ? [] : ['', `${heading} ${count(nodes.length, 'task')}: ${statesOf(nodes)}`, ...branches(task, nodes, limit)];
+  const failed = [task, ...after].filter(({ state }) => failedStates.has(state));
+  const front = after.filter(({ state }) => state !== 'succeeded' && state !== 'blocked' && !failedStates.has(state));
+  return [
+    nodeText(task),
+    ...side('it runs after', after),
+    ...side('it blocks', blocks),
+    ...(after.length + blocks.length === 0 ? ['it has no predecessors, and no task waits for it'] : []),
+    ...(failed.length + front.length === 0 ? [] : ['']),
+    ...(front.length === 0 ? [] : [`under way before it: ${few(front.map(({ id, state }) => `${id} (${state})`))}`]),
+    ...failed.slice(0, maxFailed).map(({ id, state }) => `${id} is ${state}; next: quorate task retry ${id}`),
+    ...(failed.length > maxFailed ? [`${failed.length - maxFailed} more have failed`] : []),
+    ...(isCut ? ['', 'The graph has more tasks than these.'] : []),
+  ].join('\n');
+}
+
+const statesOf = (nodes: readonly Node[]): string => tallyText(nodes.map(({ state }) => state));
+
+const nodeText = ({ id, type, state, agent, title }: Node): string =>
+  visible(`${id}  ${type}  ${state}${agent === undefined ? '' : ` at ${agent}`}${title === undefined ? '' : `  ${title}`}`);
+
+/** `nodes` has the nearest first. Each names the one through which it was reached. */
+function branches(root: Node, nodes: readonly Node[], limit: number): string[] {
+  const children = new Map<string | undefined, Node[]>();
+  for (const node of nodes) children.set(node.via, [...(children.get(node.via) ?? []), node]);
+  const drawn = new Set(nodes.slice(0, limit));
+  const withAllBelow = (tops: readonly Node[]): readonly Node[] => {
+    const all = [...tops];
+    for (const { id } of all) all.push(...(children.get(id) ?? []));
+    return all;
+  };
+  const below = ({ id }: Node, indent: string, depth: number): string[] => {
+    const own = children.get(id) ?? [];
+    const shown = depth < maxDepth ? own.filter((node) => drawn.has(node)) : [];
+    const rest = withAllBelow(own.slice(shown.length));
+    const lines = shown.flatMap((node, at) => {
+      const [corner, edge] = at === own.length - 1 ? ['└─', '   '] : ['├─', '│  '];
+      return [`${indent}${corner} ${nodeText(node)}`, ...below(node, indent + edge, depth + 1)];
+    });
+    return rest.length === 0 ? lines : [...lines, `${indent}└─ … ${rest.length} more: ${statesOf(rest)}`];
+  };
+  return below(root, '', 0);
+}
