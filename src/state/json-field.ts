@@ -41,6 +41,8 @@ export function shape<F extends Fields>(fields: F): Field<ValuesOf<F>> {
     if (!isObject(value)) return new Flaw(`${described(value)}; expected an object`);
     const unknown = Object.keys(value).find((name) => !names.includes(name));
     if (unknown !== undefined) return new Flaw(`unknown field ${JSON.stringify(unknown.slice(0, 64))}`);
+    const missing = names.find((name) => value[name] === undefined && fields[name]?.read([null], 0) instanceof Flaw);
+    if (missing !== undefined) return new Flaw(`${missing} is missing`);
     return all.read(
       names.map((name) => value[name] ?? null),
       0,

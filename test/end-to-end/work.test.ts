@@ -50,6 +50,8 @@ describe('end to end: queues, gates and graphs', function () {
     const page = readFileSync(new URL('../../../docs/work.md', import.meta.url), 'utf8');
     const [, queueSet = '', rules = '', plan = ''] =
       /quorate (queue set .*)\necho '(.*)' \| quorate route set -\nquorate flow submit plan.yaml\n```\s+```yaml\n([^`]*)/.exec(page) ?? [];
+    // The budget's period must not end during the test.
+    await until('a day that lasts', () => (Date.now() % 86_400_000 < 86_400_000 - 45_000 ? true : undefined));
     await quorate(queueSet);
     await quorate('route set -', rules);
     expect(await quorate(`flow submit ${file('plan.yaml', plan)}`)).to.equal('submitted 3 tasks: 1 pending, 2 blocked\n');

@@ -38,6 +38,15 @@ describe('state: queues', () => {
       expect(log.state.queues.has('q')).to.equal(false);
     });
 
+  it('keep the period of a budget that has no unit yet, and name a missing setting', () => {
+    const log = new WorkLog();
+
+    log.must(settings('q', { budget: { perMs: 1000 } }));
+
+    expect(log.state.queues.get('q')?.settings.budget).to.deep.equal({ perMs: 1000, units: {} });
+    expect(log.apply(settings('q', { rate: { burst: 1 } }))).to.have.nested.property('failure.detail', 'rate: count is missing');
+  });
+
   it('give their defaults to a task, unless it has its own', () => {
     const log = new WorkLog();
     log.must(settings('q', { task: { maxAttempts: 9, priority: 4 }, requires: ['gpu'], swarm: 'red' }));

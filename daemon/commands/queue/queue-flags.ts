@@ -88,9 +88,9 @@ export function changesOf(command: Command): unknown {
 
 /** Rethrows an error. If the node misses the part of a setting that another one depends on, it names their flags. */
 export function namingFlags(error: unknown): never {
-  const [, limit] = /^(rate|intake): count: null/.exec(messageOf(error)) ?? [];
+  const [, limit] = /^(rate|intake): count is missing/.exec(messageOf(error)) ?? [];
   if (limit !== undefined) throw usageError(`a burst needs a rate, and the queue has no ${limit}`, `add --${limit}`);
-  const [, unit] = /^budget: units: "(.*)": limit: null/.exec(messageOf(error)) ?? [];
+  const [, unit] = /^budget: units: "(.*)": limit is missing/.exec(messageOf(error)) ?? [];
   throw unit === undefined
     ? error
     : usageError(`a reserve needs a limit, and the queue has none for ${unit}`, `add --budget ${unit}=LIMIT`);

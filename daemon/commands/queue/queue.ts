@@ -35,7 +35,8 @@ export function addQueueCommands(program: Command, context: Context): void {
       const answer = await http.request('PUT', pathOf(name), { body: changesOf(command), isRepeatable: true }).catch(namingFlags);
       const changed = queueSchema.parse(answer);
       printer.value(answer, () => queueText(changed));
-      if (per !== undefined && changed.budget === undefined) printer.note(`--per has no effect, because queue ${name} has no budget`);
+      if (per !== undefined && Object.keys(changed.spent ?? {}).length === 0)
+        printer.note(`--per has no effect until queue ${name} has a budget`);
     },
   );
   addPausing(queue, context);

@@ -52,6 +52,6 @@ function settingsAfter(before: QueueSettings, patch: string): QueueSettings | Fl
     ...settings,
     // Submissions come in bunches, so a whole period's worth may come at once.
     intake: intake && { ...intake, burst: intake.burst ?? Math.min(intake.count, queueBounds.burst) },
-    budget: Object.keys(budget?.units ?? {}).length === 0 ? undefined : budget,
+    budget: budget?.perMs === undefined && Object.keys(budget?.units ?? {}).length === 0 ? undefined : budget,
   };
 }
