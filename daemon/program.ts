@@ -133,7 +133,7 @@ const ownVersion = (): string => {
 
 /** Commands that read the replicated state and take --consistency. */
 const reads =
-  /^(agent (get|list|query)|token list|swarm (list|members)|task (get|list|wait|submit|tree)|(dlq|queue|group|schedule) (get|list)|route (list|test)|waiting|kv (get|list|watch)|explain (agent|task)|vote (decisions|epoch))$/;
+  /^(agent (get|list|query)|token list|swarm (list|members)|task (get|list|wait|submit|tree|output)|queue stats|(dlq|queue|group|schedule) (get|list)|route (list|test)|waiting|kv (get|list|watch)|explain (agent|task)|vote (decisions|epoch))$/;
 
 /** Returns for example `kv get`. */
 function pathOf(command: Command): string {

@@ -94,6 +94,7 @@ export const taskSchema = z.object({
   fence: z.number().nullish(),
   agent: z.string().nullish(),
   progress: z.number().nullish(),
+  note: z.string().nullish(),
   result: z.unknown().optional().optional(),
   error: z.unknown().optional().optional(),
   requires: z.array(z.string()),

@@ -84,14 +84,9 @@ export function addMemberCommands(program: Command, context: Context): void {
     .option(...operatorFlag)
     .option('--force', 'stop it even if it remains a member, for example because a majority would be lost')
     .action(async (name: string | undefined, flags: CertificateFlags & { readonly force?: boolean }, command: Command) => {
-      const session = openOperatorSession(command, context);
-      // Other nodes know a client's token, but not this operator's.
-      const client = openSession(command, context);
-      const reader = client.settings.token === undefined ? session : client;
-      const [url = '', ...others] = name === undefined ? session.settings.endpoints : [(await find(reader, name)).http];
-      if (others.length > 0) throw usageError('there are several nodes', 'name the one that is to leave');
+      const { http, session } = await operated(name, command, context, 'leave');
       const body = { force: flags.force === true, ...(await certificateOf(flags)) };
-      const answer = await asOperator(session, url).request('POST', '/v1/members/leave', { body });
+      const answer = await http.request('POST', '/v1/members/leave', { body });
       const left = z.object({ name: z.string(), removed: z.boolean() }).parse(answer);
       session.printer.value(answer, () =>
         left.removed
@@ -100,7 +95,40 @@ export function addMemberCommands(program: Command, context: Context): void {
       );
     });
 
+  addDrain(member, context);
   addRoleCommands(member, context);
+}
+
+function addDrain(member: Command, context: Context): void {
+  member
+    .command('drain')
+    .description("send a node's clients to other nodes and stop it, as its operator; it remains a member")
+    .argument('[member]', 'default: the node at --endpoints')
+    .option(...operatorFlag)
+    .option('--within <duration>', 'stop after this time although it still has clients (default 30s)', durationFrom('0s', '1m'))
+    .option('--force', 'stop it even if the other voters are no majority')
+    .action(async (name: string | undefined, flags: { readonly within?: number; readonly force?: boolean }, command: Command) => {
+      const { within: withinMs = 30_000, force = false } = flags;
+      const { http, session } = await operated(name, command, context, 'drain');
+      const which = name ?? z.object({ nodeId: z.string() }).parse(await http.request('GET', '/v1/status')).nodeId;
+      const init = { body: { withinMs, force }, timeoutMs: withinMs + session.settings.timeoutMs };
+      const answer = await http.request('POST', `/v1/members/${encodeURIComponent(which)}/drain`, init);
+      const drained = z.object({ name: z.string(), clientsGone: z.boolean() }).parse(answer);
+      session.printer.value(answer, () =>
+        drained.clientsGone ? `${drained.name} is drained and stops` : `${drained.name} stops: the time is up, but it still has clients`,
+      );
+    });
+}
+
+/** The way to the node that a command of its operator is for: the named member, or the only endpoint. */
+async function operated(name: string | undefined, command: Command, context: Context, verb: string) {
+  const session = openOperatorSession(command, context);
+  // Other nodes know a client's token, but not this operator's.
+  const client = openSession(command, context);
+  const reader = client.settings.token === undefined ? session : client;
+  const [url = '', ...others] = name === undefined ? session.settings.endpoints : [(await find(reader, name)).http];
+  if (others.length > 0) throw usageError('there are several nodes', `name the one that is to ${verb}`);
+  return { session, http: asOperator(session, url) };
 }
 
 function addRoleCommands(member: Command, context: Context): void {

@@ -85,7 +85,7 @@ export async function runNode(
       starting,
       logger,
       diagnostics: () => ({ ...processFacts(), settings: keys, log: log.lines.map((line): unknown => JSON.parse(line)) }),
-      onLeft: () => end.stop('left the cluster'),
+      onLeft: (why) => end.stop(why),
     });
     logger.info(addressesOf(settings, api.port), 'ready');
     const stopFaults = devFaults ? followFaults(node, join(dataDir, faultsFile), logger) : () => {};

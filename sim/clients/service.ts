@@ -34,6 +34,7 @@ export function serviceOf({ replica, clock, timers, urlOf }: SimulatedNode): Nod
     },
     metrics: { text: () => Promise.resolve(''), onRequest: () => {} },
     broadcasts: { take: () => [], listen: () => () => {}, call: () => {}, broadcast: absent },
+    send: absent,
     votes: () => undefined,
   });
 }

@@ -231,6 +231,7 @@ const taskFields = {
   backoff: z.object({ baseMs: ms, factor: z.number(), maxMs: ms }),
   payload: z.unknown(),
   progress: z.number().optional(),
+  note: text.optional().describe("the agent's words about its progress; volatile, like that"),
   createdIndex: index,
   createdAt: z.iso.datetime(),
   deadlineAt: z.iso.datetime().optional(),

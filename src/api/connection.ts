@@ -5,11 +5,10 @@ import type { Logger } from '../core/logger.ts';
 import { TransientMap } from '../core/transient-map.ts';
 import type { BeatAnswer, NodeService } from '../node/service.ts';
 import { encodeSessionCommand, resultFields } from '../wire/commands.ts';
-import { maxKeyLength, maxNameLength, maxProgress, maxTags } from '../state/bounds.ts';
+import { maxKeyLength, maxNameLength, maxTags } from '../state/bounds.ts';
 import { Flaw } from '../state/field.ts';
 import type { Subject } from '../state/rights.ts';
 import { maxClaimWaitMs, maxSharedBeats } from '../wire/limits.ts';
-import { readUsage } from '../wire/questions.ts';
 import { FieldReader } from '../wire/reader.ts';
 import { eventsReply, failureReply, sizeOf, type StreamReply, type StreamRequest, type StreamSocket } from '../wire/stream.ts';
 import { anyone, type Caller, knowRegistration, lacksAssignment } from './callers.ts';
@@ -26,6 +25,7 @@ import {
   maxRequests,
   type Message,
   requestsIn,
+  taskReportIn,
 } from './stream-requests.ts';
 import { EventFeed } from './stream-events.ts';
 import { Replies } from './stream-replies.ts';
@@ -316,7 +316,7 @@ export class ClientConnection {
       }
       case 'tbeat': {
         const [task, fence] = [r.name(taskId), r.int()];
-        const report = { progress: r.optional(() => r.number(-maxProgress, maxProgress)), usage: readUsage(r) };
+        const report = taskReportIn(r);
         if (this.#caller.id !== undefined && lacksAssignment(node, fence)) await node.readPoint('linearizable');
         check(task && { held: [{ task, fence }], fence });
         return task === undefined ? null : node.taskHeartbeat(task, fence, report);

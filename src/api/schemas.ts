@@ -16,7 +16,9 @@ import {
   maxLabelLength,
   maxNameLength,
   maxNoteLength,
+  maxOutputBytes,
   maxProgress,
+  maxProgressNoteLength,
   maxSealedLength,
   maxShareLength,
   maxShares,
@@ -28,6 +30,7 @@ import {
   ttlMs,
   unitPattern,
 } from '../state/bounds.ts';
+import { maxOutputOffset } from '../wire/output.ts';
 import { areOfDifferentKeys, changeRule, isOneChange } from '../state/commands/transact-keys.ts';
 import { scopes } from '../state/tokens.ts';
 import { maxUnits } from '../tasks/limits.ts';
@@ -252,11 +255,24 @@ export const releaseBody = z.strictObject({
   usage,
   to: tag.optional().describe('a capability that the next agent must have, or agent:NAME for one agent'),
 });
-export const taskHeartbeatBody = z.strictObject({
-  fence: index,
-  progress: z.number().min(-maxProgress).max(maxProgress).optional(),
-  usage,
-});
+export const taskHeartbeatBody = z
+  .strictObject({
+    fence: index,
+    progress: z.number().min(-maxProgress).max(maxProgress).optional(),
+    note: z.string().max(maxProgressNoteLength).optional().describe('words about the progress; volatile, like that'),
+    output: z
+      .strictObject({
+        text: z.string().max(maxOutputBytes),
+        offset: index
+          .max(maxOutputOffset)
+          .optional()
+          .describe('bytes of UTF-8 that the attempt wrote before; with it, a repeat counts once'),
+      })
+      .optional()
+      .describe('new output of this attempt; volatile'),
+    usage,
+  })
+  .refine(({ note, progress }) => note === undefined || progress !== undefined, { path: ['note'], error: 'needs progress' });
 
 /** The certificate file of a vote, or only its field `certificate`. */
 const certificate = z

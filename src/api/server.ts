@@ -13,6 +13,7 @@ import { Access, type AccessRules, anyone, bearerOf, type Caller } from './calle
 import { byVoter } from './by-voter.ts';
 import { backlog, clientServer, closeServer, refuseBroken, renewTls, sourceOf, type Tls } from './client-port.ts';
 import { FirstAnswers } from './first-answers.ts';
+import { NodeDrain } from './node-drain.ts';
 import { maxBodyBytes, OpenRequests, smallBodyBytes } from './open-requests.ts';
 import { openApi } from './openapi.ts';
 import { pathOf, problem, problemOf, type Problem } from './problem.ts';
@@ -23,8 +24,10 @@ import { decisionRoutes } from './routes/decisions.ts';
 import { eventRoutes } from './routes/events.ts';
 import { groupRoutes } from './routes/groups.ts';
 import { kvRoutes } from './routes/kv.ts';
+import { memberDrainRoute } from './routes/member-drain.ts';
 import { memberRoutes } from './routes/members.ts';
 import { nodeRoutes } from './routes/node.ts';
+import { queueStatsRoutes } from './routes/queue-stats.ts';
 import { queueRoutes } from './routes/queues.ts';
 import { scheduleRoutes } from './routes/schedules.ts';
 import { secretRoutes } from './routes/secrets.ts';
@@ -47,8 +50,8 @@ export interface ApiOptions extends BrowserRules, AccessRules {
   readonly logger: Logger;
   /** Facts about the process for bug reports: its settings and its last log lines, without secrets. */
   readonly diagnostics: () => Readonly<Record<string, unknown>>;
-  /** Called when the node has left the cluster and should stop. */
-  readonly onLeft: () => void;
+  /** Called when the node has left the cluster or is drained, and should stop. */
+  readonly onLeft: (reason: string) => void;
 }
 
 interface Api {
@@ -72,18 +75,21 @@ const noSchemas = (): never => {
 
 function routesOf(
   node: NodeService,
+  drain: NodeDrain,
   { host, diagnostics, onLeft, hasOpenMetrics }: Pick<ApiOptions, 'host' | 'diagnostics' | 'onLeft' | 'hasOpenMetrics'>,
 ): readonly Route[] {
   // The leader takes such changes from voters only.
   const administered = (each: Route): Route => (each.method === 'GET' || each.needs === 'operator' ? each : byVoter(node, each));
   const routes: Route[] = [
     ...nodeRoutes(node, diagnostics, { host, hasOpenMetrics }),
-    ...memberRoutes(node, onLeft).map(administered),
+    ...memberRoutes(node, () => onLeft('left the cluster')).map(administered),
+    memberDrainRoute(node, drain, () => onLeft('drained')),
     ...kvRoutes(node),
     ...agentRoutes(node),
     ...taskRoutes(node),
     ...treeRoutes(node),
     ...queueRoutes(node),
+    ...queueStatsRoutes(node),
     ...groupRoutes(node),
     ...scheduleRoutes(node),
     ...voteRoutes(node),
@@ -110,7 +116,8 @@ function routesOf(
 
 /** Opens the client port: the HTTP API and the stream. @throws Error with a one-line message if the port is in use. */
 export async function startApi(node: NodeService, { host, port, tls, starting, logger, ...rules }: ApiOptions): Promise<Api> {
-  const routes = routesOf(node, { ...rules, host });
+  const drain = new NodeDrain(node);
+  const routes = routesOf(node, drain, { ...rules, host });
   const app = fastify({
     bodyLimit: maxBodyBytes,
     routerOptions: { maxParamLength },
@@ -131,6 +138,7 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
   const turn = (request: FastifyRequest): Promise<void> => open.turn(`${clientOf(request)} ${request.routeOptions.url}`, request.raw);
   boundRequests(app, open, guard, rules, clientOf);
   timeRequests(app, node);
+  followDrain(app, drain);
   acceptJson(app, turn);
   for (const each of routes) {
     app.route({
@@ -156,7 +164,7 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
   }
   answerStrays(app, node, routes, logger);
   const { server } = app;
-  const closeStreams = attachStream(server, node, { guard, access }, logger);
+  const closeStreams = attachStream(server, node, { guard, access, drain }, logger);
   await app.ready();
   await listen(server, { host, port }, starting);
   const address = server.address();
@@ -164,6 +172,7 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
     port: typeof address === 'object' && address !== null ? address.port : port,
     renewTls: (renewed) => renewTls(server, renewed),
     async stop() {
+      drain.stop();
       open.stop();
       closeStreams();
       const writes = setTimeout(() => open.end(), writeGraceMs);
@@ -257,6 +266,15 @@ function timeRequests(app: FastifyInstance, node: NodeService): void {
   app.addHook('onResponse', (request, reply, next) => {
     const { url: path = 'unknown' } = request.routeOptions;
     node.onRequest({ method: request.method, route: path, code: reply.statusCode, seconds: reply.elapsedTime / 1000 });
+    next();
+  });
+}
+
+function followDrain(app: FastifyInstance, drain: NodeDrain): void {
+  app.addHook('onRequest', (request, reply, next) => {
+    drain.onRequest(request.routeOptions.url);
+    // Behind a load balancer, the client's next connection leads to a node that is ready.
+    if (drain.hasBegun) void reply.header('connection', 'close');
     next();
   });
 }

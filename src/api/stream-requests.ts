@@ -1,12 +1,14 @@
 import { type Failure, failure, QuorateError } from '../core/errors.ts';
 import { type AgentId, agentId } from '../core/ids.ts';
-import type { HeardReport, NodeService, NodeStatus } from '../node/service.ts';
+import type { HeardReport, NodeService, NodeStatus, TaskReport } from '../node/service.ts';
 import { type ClaimRequest, handedLength } from '../replica/requests/claims.ts';
+import { maxOutputBytes, maxProgress, maxProgressNoteLength } from '../state/bounds.ts';
 import type { Subject } from '../state/rights.ts';
 import type { SessionCommand } from '../state/commands.ts';
 import { Flaw } from '../state/field.ts';
 import { decodeSessionCommand } from '../wire/commands.ts';
-import { readReport } from '../wire/questions.ts';
+import { maxOutputOffset } from '../wire/output.ts';
+import { readReport, readUsage } from '../wire/questions.ts';
 import { FieldReader } from '../wire/reader.ts';
 import { decodeRequests, sizeOf, type StreamRequest } from '../wire/stream.ts';
 import type { Caller } from './callers.ts';
@@ -138,4 +140,12 @@ function reportIn(r: FieldReader): HeardReport {
   const report = { ...readReport(reader), seq: reader.optional(() => reader.int()) };
   if (!reader.ok) r.reject();
   return report;
+}
+
+/** The fields of a `tbeat` after the fence. */
+export function taskReportIn(r: FieldReader): TaskReport {
+  const [progress, usage] = [r.optional(() => r.number(-maxProgress, maxProgress)), readUsage(r)];
+  const note = r.optional(() => r.text(maxProgressNoteLength));
+  const output = r.optional(() => ({ text: r.text(maxOutputBytes), offset: r.optional(() => r.int(0, maxOutputOffset)) }));
+  return { progress, usage, note, output };
 }

@@ -10,6 +10,7 @@ import { type Access, anyone, bearerOf, type Caller } from './callers.ts';
 import { declineUpgrade, isAnswering } from './client-port.ts';
 import { ClientConnection } from './connection.ts';
 import { failureOf } from './stream-requests.ts';
+import type { NodeDrain } from './node-drain.ts';
 import { pathOf, problem, problemOf, rawProblem, type Problem } from './problem.ts';
 import { streamRoom } from './stream-room.ts';
 
@@ -20,7 +21,7 @@ import { streamRoom } from './stream-room.ts';
 export function attachStream(
   server: Server,
   node: NodeService,
-  { guard, access }: { readonly guard: BrowserGuard; readonly access: Access },
+  { guard, access, drain }: { readonly guard: BrowserGuard; readonly access: Access; readonly drain: NodeDrain },
   logger: Logger,
 ): () => void {
   const sockets = new WebSocketServer({
@@ -43,6 +44,7 @@ export function attachStream(
     const accept = (caller: Caller): void =>
       sockets.handleUpgrade(request, socket, head, (client) => {
         const connection = new ClientConnection(client, node, logger, backgroundTimers, room, caller);
+        drain.onStream(client);
         socket.prependListener('data', ({ length }: Buffer) => connection.onBytes(length));
       });
     if (!access.asksFor('token')) return accept(anyone);

@@ -28,6 +28,7 @@ import { secretCalls } from './secret-calls.ts';
 import { mayPass } from './session.ts';
 import { ClientStream } from './stream.ts';
 import { realSurroundings, secureSurroundings, type Surroundings } from './surroundings.ts';
+import { laterBeatFields } from './task-news.ts';
 import { pause } from './timers.ts';
 import type {
   AgentQuery,
@@ -50,12 +51,13 @@ import type {
   SubmitTaskOptions,
   SubmittedTask,
   TaskAnswer,
+  TaskBeatOptions,
   TaskHeartbeatAnswer,
+  TaskOutput,
   TaskQuery,
   TaskRecord,
   TaskSubmission,
   WriteOptions,
-  Usage,
 } from './types.ts';
 import { groupCalls, type HttpCalls, queueCalls, routeCalls, scheduleCalls } from './work-calls.ts';
 
@@ -194,6 +196,9 @@ export class QuorateClient {
      */
     result: (id: string, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<TaskRecord> =>
       this.#result(id, options.signal),
+    /** The last 64 KiB of the task's output, which is volatile. With `after`, only what follows that answer. */
+    output: (id: string, { after, ...options }: ReadOptions & { readonly after?: TaskOutput | undefined } = {}): Promise<TaskOutput> =>
+      this.#get(`/v1/tasks/${encodeURIComponent(id)}/output`, options, { from: after?.end, fence: after?.fence }),
     /** All tasks, in order of submission, fetched page by page. */
     list: (query: TaskQuery = {}, options: ReadOptions = {}): AsyncGenerator<TaskRecord> => this.#list('/v1/tasks', { ...query }, options),
     cancel: (id: string, options: WriteOptions = {}): Promise<TaskAnswer> =>
@@ -230,16 +235,11 @@ export class QuorateClient {
       await this.#write({ op: 'ReceiveTasks', tasks: received }, options);
     },
     /** Renews the lease. */
-    heartbeat: async (
-      id: string,
-      fence: number,
-      progress?: number,
-      options: CallOptions & { readonly usage?: Usage | undefined } = {},
-    ): Promise<TaskHeartbeatAnswer> => {
-      const renew = (...usage: string[]) => this.#request<TaskHeartbeatAnswer>('tbeat', [id, fence, progress ?? null, ...usage], options);
-      if (options.usage === undefined) return renew();
-      checkUsage(options.usage);
-      return renew(JSON.stringify(options.usage)).catch((error: unknown) => (isOfEarlierRelease(error) ? renew() : Promise.reject(error)));
+    heartbeat: async (id: string, fence: number, progress?: number, options: TaskBeatOptions = {}): Promise<TaskHeartbeatAnswer> => {
+      const renew = (...later: unknown[]) => this.#request<TaskHeartbeatAnswer>('tbeat', [id, fence, progress ?? null, ...later], options);
+      const later = laterBeatFields(options);
+      if (later.length === 0) return renew();
+      return renew(...later).catch((error: unknown) => (isOfEarlierRelease(error) ? renew() : Promise.reject(error)));
     },
   };
 

@@ -34,8 +34,13 @@ export interface TaskContext {
    * Undefined if it has none. The signal aborts after the deadline, with the agent's next heartbeat.
    */
   readonly deadlineMs: number | undefined;
-  /** Reports progress, 0 to 1. The cluster has it after a second or so. */
-  progress(fraction: number): void;
+  /**
+   * Reports progress, 0 to 1, with a note that is cut to 4096 characters. Both replace the last report. The cluster has
+   * them after a second or so, in memory only.
+   */
+  progress(fraction: number, note?: string): void;
+  /** Adds to the attempt's output. One node keeps the last 64 KiB, in memory only. */
+  output(text: string): void;
 }
 
 /**

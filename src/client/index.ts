@@ -2,6 +2,7 @@
 // global side effects.
 
 export { createClient, QuorateClient } from './client.ts';
+export type { QueueStatsRecord } from './queue-stats.ts';
 export type { SecretRequest } from './secrets.ts';
 export type * from './types.ts';
 export { FatalTaskError, type TaskContext, type TaskHandler, type WorkerTask } from './handler.ts';

@@ -1,12 +1,13 @@
 import { inspect } from 'node:util';
 import { failure, type FailureCode, QuorateError } from '../core/errors.ts';
 import { TransientMap } from '../core/transient-map.ts';
-import { maxAhead, maxPayloadLength, maxProgress } from '../state/bounds.ts';
+import { maxAhead, maxPayloadLength } from '../state/bounds.ts';
 import { defaultQueue } from '../tasks/task.ts';
 import { checkUsage } from './arguments.ts';
 import type { QuorateClient } from './client.ts';
 import { FatalTaskError, type TaskContext, type TaskHandler, type WorkerTask } from './handler.ts';
 import type { Surroundings } from './surroundings.ts';
+import { TaskNews } from './task-news.ts';
 import { pause } from './timers.ts';
 import type { AgentReport, ClaimedTask, Usage } from './types.ts';
 
@@ -39,7 +40,7 @@ interface Held {
   leaseEndsMs: number;
   /** When to renew the lease next; Infinity while that is under way. */
   renewMs: number;
-  progress: number | undefined;
+  readonly news: TaskNews;
   usage: Usage | undefined;
   /** Why the handler's result no longer counts. */
   givenUp: 'lost' | 'cancelled' | 'released' | undefined;
@@ -70,7 +71,7 @@ const watchMs = 50;
 /** How long a handler may go on after its signal has aborted, before `onError` learns of it. */
 const patienceMs = 10_000;
 const retryMs = 250;
-/** Longest time for which new progress waits for a renewal of the lease, which carries it. */
+/** Longest time for which new progress or output waits for a renewal of the lease, which carries it. */
 const progressMs = 1000;
 /**
  * How long at least to retry reporting a result when the cluster doesn't answer, with pauses up to `maxRetryMs`. Longer
@@ -204,7 +205,7 @@ export class TaskRunner {
       begin: undefined,
       leaseEndsMs: nowMs + task.leaseMs,
       renewMs: Infinity,
-      progress: undefined,
+      news: new TaskNews(),
       usage: undefined,
       givenUp: undefined,
       stuckMs: Infinity,
@@ -302,13 +303,8 @@ export class TaskRunner {
         attempt: task.attempt,
         fence: task.fence,
         deadlineMs: task.deadlineMs ?? undefined,
-        progress: (fraction: unknown) => {
-          // A node would reject text, as from `toFixed`, and NaN, as from 0 / 0, and the lease would be lost.
-          const progress = Number(fraction);
-          if (!(Math.abs(progress) <= maxProgress) || progress === held.progress) return;
-          held.progress = progress;
-          if (held.renewMs < Infinity) held.renewMs = Math.min(held.renewMs, this.#surroundings.now() + progressMs);
-        },
+        progress: (fraction, note) => held.news.setProgress(fraction, note),
+        output: (text) => held.news.write(text),
       };
       const result = await handler(workerTask(held), context);
       const length = lengthOf(result);
@@ -327,6 +323,11 @@ export class TaskRunner {
     const tell = (call: () => Promise<unknown>) => this.#tell(call, held);
     const fail = (error: string, isRetryable: boolean) => tell(() => tasks.fail(taskId, fence, error, isRetryable, { usage }));
     if (givenUp === 'lost' && outcome !== nothing) return undefined;
+    // The result ends the fence under which the last output has to be sent. It is worth one try.
+    if (held.news.hasOutput) {
+      const { progress, note, output } = held.news.tell();
+      await tasks.heartbeat(taskId, fence, progress, { note, output, timeoutMs: progressMs }).catch(() => {});
+    }
     // The cluster may still hold a lost task for this worker. If no handler has begun, the attempt must not count.
     if (givenUp === 'lost' || givenUp === 'released') return await tell(() => tasks.release(taskId, fence, { usage }));
     if (givenUp === 'cancelled') return await fail('cancelled', false);
@@ -371,6 +372,7 @@ export class TaskRunner {
       const nowMs = this.#surroundings.now();
       for (const held of this.#held.values()) {
         if (nowMs >= held.leaseEndsMs) this.#giveUp(held, 'lost');
+        if (held.news.isFresh && held.renewMs < Infinity) held.renewMs = Math.min(held.renewMs, nowMs + progressMs);
         if (nowMs >= held.renewMs && held.givenUp === undefined) void this.#renew(held);
       }
       const { size } = this.#waiting;
@@ -383,17 +385,20 @@ export class TaskRunner {
 
   /** False if the renewal has to be retried. */
   async #renew(held: Held): Promise<boolean> {
-    const { task, abort, progress } = held;
+    const { task, abort } = held;
+    const { progress, onTaken, ...news } = held.news.tell();
     const sentMs = this.#surroundings.now();
     held.renewMs = Infinity;
     try {
       const { leaseMs, cancelRequested } = await this.#parts.client.tasks.heartbeat(task.taskId, task.fence, progress, {
+        ...news,
         signal: abort.signal,
         usage: held.usage,
         timeoutMs: Math.ceil(task.leaseMs / 3),
       });
+      onTaken();
       held.leaseEndsMs = sentMs + 0.9 * leaseMs;
-      held.renewMs = this.#surroundings.now() + Math.min(leaseMs / 3, held.progress === progress ? Infinity : progressMs);
+      held.renewMs = this.#surroundings.now() + leaseMs / 3;
       if (cancelRequested) this.#giveUp(held, 'cancelled');
     } catch (error) {
       if (held.givenUp !== undefined) return true;

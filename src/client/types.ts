@@ -160,6 +160,8 @@ export interface TaskRecord extends Pick<TaskSubmission, (typeof optionNames)[nu
   readonly agent?: string;
   /** Progress last reported by the handler, 0 to 1. */
   readonly progress?: number;
+  /** The handler's words about it. */
+  readonly note?: string;
   readonly payload: unknown;
   /** Present once the task has succeeded. */
   readonly result?: unknown;
@@ -323,6 +325,24 @@ export interface ClaimedTask {
   readonly traceparent?: string | undefined;
   /** Its predecessors, with their results as JSON text. One that would make all longer than 64 KiB is left out. */
   readonly after?: readonly { readonly id: string; readonly state: TaskState; readonly result?: string | undefined }[] | undefined;
+}
+
+export interface TaskBeatOptions extends CallOptions {
+  readonly usage?: Usage | undefined;
+  /** Up to 4096 characters about the progress. Counts only with one. */
+  readonly note?: string | undefined;
+  /** New output. `offset`: the bytes of UTF-8 that the attempt wrote before. With it, a repeat counts once. */
+  readonly output?: { readonly text: string; readonly offset?: number | undefined } | undefined;
+}
+
+/** The last output of a task's newest attempt. `offset` and `end` count bytes of UTF-8 from the attempt's beginning. */
+export interface TaskOutput {
+  readonly id: string;
+  readonly state: TaskState;
+  readonly fence: number;
+  readonly offset: number;
+  readonly end: number;
+  readonly text: string;
 }
 
 export interface TaskHeartbeatAnswer {

@@ -1,5 +1,6 @@
 import type { StrategyName } from '../tasks/strategies/all.ts';
 import type { Method } from './http.ts';
+import type { QueueStatsRecord } from './queue-stats.ts';
 import type { CallOptions, GroupCheckpoint, ReadOptions, TaskSubmission, WaitReason } from './types.ts';
 
 // The client's calls about queues, rules, groups and schedules. docs/work.md describes their fields.
@@ -98,6 +99,8 @@ const pathOf = (table: string, name: string, action = ''): string => `/v1/${tabl
 export const queueCalls = ({ send, list }: HttpCalls) => ({
   list: (options: ReadOptions = {}) => list<QueueRecord>('/v1/queues', options),
   get: (name: string, options: ReadOptions = {}) => send<QueueRecord>('GET', pathOf('queues', name), undefined, options),
+  /** The queue's work in the last hour. */
+  stats: (name: string, options: ReadOptions = {}) => send<QueueStatsRecord>('GET', pathOf('queues', name, '/stats'), undefined, options),
   /** Creates the queue, or changes the settings that are named. */
   set: (name: string, changes: QueueChanges = {}, options: CallOptions = {}) =>
     send<QueueRecord>('PUT', pathOf('queues', name), changes, options),

@@ -15,12 +15,13 @@ import { isPeerId } from '../transport/identity.ts';
 import { faultTolerance } from '../byzantine/quorum.ts';
 import { isObject } from '../state/json-field.ts';
 import { addressOfGroup, type Delivery, groupAt } from '../wire/broadcast.ts';
+import type { OutputPiece } from '../wire/output.ts';
 import type { Question, QuestionOf } from '../wire/questions.ts';
 import { agentPage, viewOfAgent } from './agent-views.ts';
 import type { Broadcasts } from './broadcasts.ts';
 import type { Trail } from '../replica/audit/trail.ts';
 import { type ToldEvent, toldOf } from '../replica/event-log.ts';
-import type { Genesis } from './genesis.ts';
+import { clusterTag, type Genesis } from './genesis.ts';
 import type { BadGuard } from '../replica/certificates/door.ts';
 import type { Guard } from '../replica/certificates/guard.ts';
 import { changeContext, enactment } from '../wire/guarded.ts';
@@ -28,6 +29,8 @@ import type { Metrics } from './metrics.ts';
 import { readinessOf, type StatusParts, statusOf } from './node-status.ts';
 import type { NodePartition } from './partition/node-partition.ts';
 import type { Peers } from './peers.ts';
+import { QueueStats } from './queue-stats.ts';
+import { withRetryAfter } from './retry-after.ts';
 import { RoomWaits } from './room-waits.ts';
 import { seatView } from './seat-views.ts';
 import type {
@@ -55,9 +58,11 @@ import type { SignedRoster } from './signed-roster.ts';
 import type { ReplyTo } from '../replica/requests/requests.ts';
 import { writeSnapshotFile } from './snapshot-file.ts';
 import { readChunk, withoutSecrets } from './snapshot-reading.ts';
+import { TaskOutputs } from './task-outputs.ts';
 import type { OpenedVote, VoteQuestion, VoteRequest } from '../voting/vote-views.ts';
 import type { Voting } from '../voting/votes.ts';
 import { Deletions, settle, Waits, waitUntil } from './waits.ts';
+import { workMetrics } from './work-metrics.ts';
 
 interface ServiceParts extends StatusParts {
   readonly genesis: Genesis;
@@ -65,6 +70,8 @@ interface ServiceParts extends StatusParts {
   readonly partition: Pick<NodePartition, 'state' | 'status' | 'history'>;
   readonly metrics: Pick<Metrics, 'text' | 'onRequest'>;
   readonly broadcasts: Pick<Broadcasts, 'broadcast' | 'take' | 'listen' | 'call'>;
+  /** Sends a frame to a peer. */
+  readonly send: (to: NodeId, frame: Uint8Array) => void;
   readonly clock: Clock;
   readonly timers: Pick<Timers, 'after'>;
 }
@@ -74,6 +81,8 @@ interface ServiceParts extends StatusParts {
  * timeout, and this node's own knowledge.
  */
 export class LocalService implements NodeService {
+  readonly queueStats: QueueStats;
+  readonly outputs: TaskOutputs;
   readonly #parts: ServiceParts;
   readonly #replica: Replica;
   readonly #waits: Waits;
@@ -94,6 +103,10 @@ export class LocalService implements NodeService {
         if (event.kind === 'seat') for (const agent of [event.former, event.holder]) if (agent !== undefined) parts.broadcasts.call(agent);
       }
     });
+    this.queueStats = new QueueStats(() => this.state(), parts.clock.unixMs());
+    events.subscribe((batch) => this.queueStats.onEvents(batch));
+    const { send, clock, timers } = parts;
+    this.outputs = new TaskOutputs({ clusterTag: clusterTag(parts.clusterId), heard: () => this.#heard(), send, clock, timers });
     this.#waits = new Waits(events, parts.timers);
     this.#roomWaits = new RoomWaits({ state: () => this.state(), clock: parts.clock, timers: parts.timers });
     events.subscribe((batch) => {
@@ -129,8 +142,8 @@ export class LocalService implements NodeService {
     this.#parts.metrics.onRequest(request);
   }
 
-  metrics(): Promise<string> {
-    return this.#parts.metrics.text();
+  async metrics(): Promise<string> {
+    return (await this.#parts.metrics.text()) + workMetrics(this.state(), this.queueStats, this.logTs());
   }
 
   get partition(): ServiceParts['partition'] {
@@ -174,8 +187,19 @@ export class LocalService implements NodeService {
     return Math.max(this.#replica.state.ts, this.#parts.clock.unixMs());
   }
 
-  progressOf(task: TaskId): number | undefined {
+  progressOf(task: TaskId): Pick<TaskReport, 'progress' | 'note'> | undefined {
     return this.#replica.progress.of(task);
+  }
+
+  readOutput(fence: number, from: number, { signal }: RequestBounds = {}): Promise<OutputPiece> {
+    return settle((done) => this.outputs.read(fence, from, done), signal, false);
+  }
+
+  /** The other members that can be asked for output. Before state version 3, some may not know the question. */
+  #heard(): readonly NodeId[] {
+    const { id, links, state } = this.#replica;
+    const members = state.version < 3 ? [] : this.#parts.peers.members();
+    return members.map(({ nodeId }) => nodeId).filter((node) => node !== id && links.isReachable(node, this.now()));
   }
 
   agents(query: AgentFilter, limit: number, cursor: string | undefined): Page<AgentView> {
@@ -202,7 +226,9 @@ export class LocalService implements NodeService {
     const refused = refusalOf(command, version) ?? this.#refusalOf(command);
     if (refused !== undefined) return Promise.reject(new QuorateError(refused));
     const known = version < 2 ? undefined : by;
-    return settle((done) => this.#replica.requests.submit(command, idempotencyKey, timeoutMs, done, known), signal, true);
+    const submit = (done: (answer: Answer<CommandResult>) => void): void =>
+      this.#replica.requests.submit(command, idempotencyKey, timeoutMs, (answer) => done(withRetryAfter(answer, this)), known);
+    return settle(submit, signal, true);
   }
 
   submitEncoded(command: SessionCommand, bytes: Uint8Array, done: (answer: Answer<CommandResult>) => void): void {
@@ -229,7 +255,8 @@ export class LocalService implements NodeService {
   }
 
   onConnectionLost(agent: AgentId, generation: number): void {
-    this.#replica.liveness.onConnectionLost(agent, generation, this.#parts.clock.monotonicMs());
+    // A node that drains ends connections itself, which says nothing about their agents.
+    if (!this.#replica.requests.isDraining) this.#replica.liveness.onConnectionLost(agent, generation, this.#parts.clock.monotonicMs());
   }
 
   async heartbeat(agent: AgentId, generation: number, { seq, ...report }: HeardReport, options: BeatOptions = {}): Promise<BeatAnswer> {
@@ -281,8 +308,11 @@ export class LocalService implements NodeService {
   }
 
   async taskHeartbeat(task: TaskId, fence: number, report: TaskReport, options: RequestBounds = {}): Promise<TaskBeatAnswer> {
-    const [{ progress }, usage] = [report, this.state().version < 3 ? undefined : report.usage];
-    const { leaseMs, cancelRequested } = await this.#ask({ kind: 'taskBeat', task, fence, progress, usage }, options, false);
+    const { progress } = report;
+    const { usage, note, output }: TaskReport = this.state().version < 3 ? {} : report;
+    const { leaseMs, cancelRequested } = await this.#ask({ kind: 'taskBeat', task, fence, progress, usage, note }, options, false);
+    // The leader has confirmed the fence.
+    if (output !== undefined) this.outputs.write(fence, output);
     return { leaseMs, cancelRequested };
   }
 
@@ -317,6 +347,16 @@ export class LocalService implements NodeService {
     });
     // The token was revoked before this node knew.
     if (result?.ok === false && result.failure.code === 'unauthorized') throw new QuorateError(result.failure);
+  }
+
+  drain(): void {
+    this.#replica.requests.drain();
+  }
+
+  hasWorkingAgents(): boolean {
+    const { id, state, liveness } = this.#replica;
+    for (const agent of state.registry.all()) if (agent.load > 0 && liveness.sign(agent)?.by === id) return true;
+    return false;
   }
 
   async transferLeadership(to: NodeId | undefined, options: RequestBounds = {}): Promise<NodeId> {

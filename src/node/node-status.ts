@@ -96,6 +96,7 @@ export function readinessOf({ replica, peers, disk }: StatusParts, nowMs: number
       ok: !isMinority,
       detail: isMinority ? 'only a minority of the voters can be reached' : 'a majority of the voters can be reached',
     },
+    ...(requests.isDraining ? [{ name: 'drain', ok: false, detail: 'this node is draining, and will stop' }] : []),
     { name: 'divergence', ok: !divergence.isDiverged, detail: divergence.detail },
     { name: 'state', ok: requests.suspended === undefined, detail: requests.suspended ?? 'no audit has found a difference in the state' },
   ];

@@ -17,6 +17,7 @@ import { isBroadcastFrame } from '../wire/broadcast.ts';
 import { priceOfUrgent } from '../wire/frame-price.ts';
 import { isGossipFrame } from '../wire/gossip.ts';
 import { maxEntryBytes, snapshotChunkBytes } from '../wire/limits.ts';
+import { isOutputFrame } from '../wire/output.ts';
 import { isPartitionFrame } from '../wire/partition.ts';
 import { Broadcasts, recipientsAt } from './broadcasts.ts';
 import type { GossipSettings } from './gossip/driver.ts';
@@ -221,6 +222,7 @@ export class Node {
       disk: this.#disk,
       metrics,
       broadcasts: this.#broadcasts,
+      send: (to, frame) => this.#transmit(to, frame),
       clock: systemClock,
       timers: systemTimers,
       votes: () => this.#votes,
@@ -312,6 +314,7 @@ export class Node {
     if (isPartitionFrame(frame)) return this.#serve(from, frame, this.#partition.protocol);
     if (isGossipFrame(frame)) this.#gossip.onFrame(from, frame);
     else if (isBroadcastFrame(frame)) this.#serve(from, frame, this.#broadcasts);
+    else if (isOutputFrame(frame)) this.#serve(from, frame, this.service.outputs);
     else this.#deliver(from, frame);
   }
 

@@ -25,8 +25,11 @@ import type { Learning } from '../tasks/strategies/learning.ts';
 import type { Task } from '../tasks/task.ts';
 import type { UsageReport } from '../tasks/usage.ts';
 import type { Delivery } from '../wire/broadcast.ts';
+import type { OutputPiece } from '../wire/output.ts';
 import type { OpenedVote, VoteRequest } from '../voting/vote-views.ts';
+import type { QueueStats } from './queue-stats.ts';
 import type { SignedRoster } from './signed-roster.ts';
+import type { WrittenOutput } from './task-outputs.ts';
 
 export interface NodeStatus {
   readonly nodeId: NodeId;
@@ -81,6 +84,9 @@ export interface SeatView {
 /** An agent's report with the renewal of a lease. */
 export interface TaskReport {
   readonly progress?: number | undefined;
+  /** Counts only with `progress`. */
+  readonly note?: string | undefined;
+  readonly output?: WrittenOutput | undefined;
   readonly usage?: UsageReport | undefined;
 }
 
@@ -270,10 +276,14 @@ export interface NodeService {
   taskHeartbeat(task: TaskId, fence: number, report: TaskReport, options?: RequestBounds): Promise<TaskBeatAnswer>;
   /** The costs of the agents' attempts, as this node has learned them from the log. */
   readonly learning: Pick<Learning, 'typesOf'>;
+  /** The work of the queues in numbers, as this node has counted it from the log's events. */
+  readonly queueStats: Pick<QueueStats, 'lastHour'>;
   /** The log's present time, as well as this node knows it. */
   logTs(): number;
   /** The progress that the task's agent last reported; undefined if none, or if it no longer has the task. */
-  progressOf(task: TaskId): number | undefined;
+  progressOf(task: TaskId): Pick<TaskReport, 'progress' | 'note'> | undefined;
+  /** The output of the attempt with this fence from an offset on, as far as the nodes that answer still have it. */
+  readOutput(fence: number, from: number, options?: RequestBounds): Promise<OutputPiece>;
   /**
    * Resolves when the change is applied and a joint configuration that leaves itself is left. A repeated request
    * succeeds. `context`: base64 of the certificate that permits the change, if one is required.
@@ -292,6 +302,10 @@ export interface NodeService {
   readonly guard: Pick<Guard, 'current' | 'founding' | 'isGuarded'>;
   /** Entries that leaders sent without the required certificate, oldest first. */
   readonly badGuards: readonly BadGuard[];
+  /** Makes this node not ready, and answers all claims with `unavailable`, until it stops. */
+  drain(): void;
+  /** True if an agent that holds a task was last heard by this node. */
+  hasWorkingAgents(): boolean;
   /** Resolves with the new leader. */
   transferLeadership(to: NodeId | undefined, options?: RequestBounds): Promise<NodeId>;
   /**

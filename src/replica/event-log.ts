@@ -81,10 +81,11 @@ export const isNoticed = ({ kind }: { readonly kind: ToldEvent['kind'] }): boole
 
 /**
  * Limit of events kept for watchers that reconnect: a few seconds of full load, or hours of normal use. A vote counts
- * once for each of its items.
+ * once for each of its items, and a note once more for each 256 characters.
  */
 const capacity = 20_000;
-const sizeOf = (event: NodeEvent): number => (event.kind === 'vote' ? event.subjects.length : 1);
+const sizeOf = (event: NodeEvent): number =>
+  event.kind === 'vote' ? event.subjects.length : 1 + (event.kind === 'task' ? Math.floor((event.note?.length ?? 0) / 256) : 0);
 
 export type EventListener = (events: readonly (NodeEvent | EventGap)[]) => void;
 

@@ -3,30 +3,45 @@ import { members } from '../raft/configuration.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import type { ToldProgress } from '../wire/frames.ts';
 import type { Context } from './context.ts';
+import { inFrames } from './outbox.ts';
+
+/** Limit of the characters of all notes. Beyond it, a report is kept without its note. */
+const maxKnownText = 8 * 1024 * 1024;
+/** The same for the notes that the leader sends in one tick. A report beyond it has to come again. */
+const maxUntoldText = 256 * 1024;
+/** Upper bound of a report without its note. */
+const reportBytes = 200;
+
+const textIn = (told: ToldProgress | undefined): number => told?.note?.length ?? 0;
 
 /**
  * Progress of running tasks, as their agents report it. It is lost on a restart. The leader receives it with lease
  * renewals and sends it to all members. A lost frame does no harm, because the next renewal repeats the report. The
- * number of held tasks limits its size.
+ * number of held tasks limits the number of reports.
  */
 export class TaskProgress {
   readonly #context: Context;
   readonly #known = new Map<TaskId, ToldProgress>();
   /** The newest reports since the last tick. */
   readonly #untold = new Map<TaskId, ToldProgress>();
+  #knownText = 0;
+  #untoldText = 0;
 
   constructor(context: Context) {
     this.#context = context;
   }
 
   /** Undefined if the task's current holder has not reported any. */
-  of(id: TaskId): number | undefined {
+  of(id: TaskId): ToldProgress | undefined {
     const known = this.#known.get(id);
-    return known?.fence === this.#context.applier.state.tasks.get(id)?.fence ? known?.progress : undefined;
+    return known?.fence === this.#context.applier.state.tasks.get(id)?.fence ? known : undefined;
   }
 
   /** For the leader: records an agent's report. */
   hear(told: ToldProgress): void {
+    const text = this.#untoldText + textIn(told) - textIn(this.#untold.get(told.task));
+    if (text > maxUntoldText) return;
+    this.#untoldText = text;
     this.#untold.set(told.task, told);
   }
 
@@ -38,8 +53,10 @@ export class TaskProgress {
     if (this.#untold.size === 0) return;
     const told = [...this.#untold.values()];
     this.#untold.clear();
+    this.#untoldText = 0;
     const { id, raft, outbox } = this.#context;
-    for (const peer of members(raft.configuration)) if (peer !== id) outbox.frame(peer, { kind: 'progress', tasks: told });
+    for (const tasks of inFrames(told, (each) => reportBytes + textIn(each)))
+      for (const peer of members(raft.configuration)) if (peer !== id) outbox.frame(peer, { kind: 'progress', tasks });
     this.learn(told);
   }
 
@@ -50,21 +67,33 @@ export class TaskProgress {
     const events: StateEvent[] = [];
     for (const each of told) {
       const task = tasks.get(each.task);
-      if (task?.state !== 'running' || task.fence !== each.fence || this.of(task.id) === each.progress) continue;
-      this.#known.set(task.id, each);
+      if (task?.state !== 'running' || task.fence !== each.fence) continue;
+      const before = this.of(task.id);
+      this.#forget(task.id);
+      const kept = this.#knownText + textIn(each) > maxKnownText ? { ...each, note: undefined } : each;
+      this.#known.set(task.id, kept);
+      this.#knownText += textIn(kept);
+      const { progress, note } = kept;
+      if (before?.progress === progress && before.note === note) continue;
       const { type, state, attempt, fence, agent, queue } = task;
       const about = { task: task.id, type, state, attempt, fence, agent, queue, reason: undefined };
-      events.push({ kind: 'task', index: applier.index, ts, ...about, progress: each.progress });
+      events.push({ kind: 'task', index: applier.index, ts, ...about, progress, ...(note === undefined ? {} : { note }) });
     }
     if (events.length > 0) log.append(events);
   }
 
   onApplied(events: readonly StateEvent[]): void {
-    if (this.#known.size > 0) for (const event of events) if (event.kind === 'task') this.#known.delete(event.task);
+    if (this.#known.size > 0) for (const event of events) if (event.kind === 'task') this.#forget(event.task);
+  }
+
+  #forget(id: TaskId): void {
+    this.#knownText -= textIn(this.#known.get(id));
+    this.#known.delete(id);
   }
 
   /** Forgets all reports after a snapshot has replaced the state; the next renewals repeat them. */
   onInstalled(): void {
     this.#known.clear();
+    this.#knownText = 0;
   }
 }

@@ -49,6 +49,9 @@ export const maxBackoffFactor = 100;
 export const maxDelayMs = 365 * dayMs;
 /** An agent's reported progress is between this and its negative. */
 export const maxProgress = 1e9;
+export const maxProgressNoteLength = 4 * 1024;
+/** The end of an attempt's output that is kept. One heartbeat may carry as many characters. */
+export const maxOutputBytes = 64 * 1024;
 /** Labels of a task: their number, and the lengths of names and values. */
 export const taskLabels = { most: 16, name: 64, value: 256 };
 /** Predecessors of one task. */

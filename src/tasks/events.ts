@@ -51,6 +51,8 @@ type Change =
       readonly ran?: EndedAttempt | undefined;
       /** Progress that the agent reported. If set, nothing else has changed, and the event is not in the log. */
       readonly progress?: number;
+      /** The agent's words about its progress. */
+      readonly note?: string;
     }
   | {
       readonly kind: 'agent';

@@ -3,7 +3,7 @@ import { copyBytes } from '../core/bytes.ts';
 import type { AgentId, LogIndex, NodeId, TaskId, Term } from '../core/ids.ts';
 import { linkVersions } from '../core/link-versions.ts';
 import type { RaftMessage } from '../raft/messages.ts';
-import { maxProgress } from '../state/bounds.ts';
+import { maxProgress, maxProgressNoteLength } from '../state/bounds.ts';
 import type { EpochRecord } from '../state/members.ts';
 import { maxCommandBytes, maxCommandsPerEntry, maxEntryBytes, maxFrameBytes, maxFrameMembers } from './limits.ts';
 import { pack, unpackFrame } from './pack.ts';
@@ -52,6 +52,8 @@ export interface ToldProgress {
   readonly task: TaskId;
   readonly fence: number;
   readonly progress: number;
+  /** From state version 3 on: older nodes reject a frame with one. */
+  readonly note?: string | undefined;
 }
 
 export type Frame =
@@ -145,13 +147,20 @@ function frameFields(frame: Frame): readonly unknown[] {
     case 'ping':
       return [];
     case 'progress':
-      return [frame.tasks.map(({ task, fence, progress }) => [task, fence, progress])];
+      return [frame.tasks.map(({ task, fence, progress, note }) => [task, fence, progress, ...(note === undefined ? [] : [note])])];
     case 'alive':
       return [frame.node, frame.agents.map(({ agent: id, generation }) => [id, generation])];
     default:
       return unreachable(frame);
   }
 }
+
+const readProgress = (r: FieldReader): ToldProgress => ({
+  task: taskNameIn(r),
+  fence: r.int(),
+  progress: r.number(-maxProgress, maxProgress),
+  ...r.optional(() => ({ note: r.text(maxProgressNoteLength) })),
+});
 
 function readFrame(kind: Frame['kind'] | undefined, r: FieldReader): Frame | undefined {
   switch (kind) {
@@ -182,7 +191,7 @@ function readFrame(kind: Frame['kind'] | undefined, r: FieldReader): Frame | und
     case 'progress':
       return {
         kind,
-        tasks: r.list(maxQuestions, (i) => ({ task: taskNameIn(i), fence: i.int(), progress: i.number(-maxProgress, maxProgress) })),
+        tasks: r.list(maxQuestions, readProgress),
       };
     case 'alive':
       return { kind, node: nodeNameIn(r), agents: r.list(maxQuestions, (i) => ({ agent: agentNameIn(i), generation: i.int() })) };

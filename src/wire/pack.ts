@@ -116,3 +116,6 @@ export const gossipMark = 0x47;
 
 /** Messages to the agents of a swarm: 'S'. */
 export const broadcastMark = 0x53;
+
+/** First byte of a frame about the output of a task. */
+export const outputMark = 0x4f;

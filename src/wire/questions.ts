@@ -10,7 +10,7 @@ import {
   maxMemberChanges,
 } from '../raft/configuration-change.ts';
 import type { Configuration } from '../raft/messages.ts';
-import { maxConcurrency, maxErrorLength, maxNameLength, maxProgress, maxTags } from '../state/bounds.ts';
+import { maxConcurrency, maxErrorLength, maxNameLength, maxProgress, maxProgressNoteLength, maxTags } from '../state/bounds.ts';
 import { Flaw } from '../state/field.ts';
 import { usageField } from '../state/work-fields.ts';
 import type { UsageReport } from '../tasks/usage.ts';
@@ -46,6 +46,7 @@ export type Question =
       readonly fence: number;
       readonly progress: number | undefined;
       readonly usage?: UsageReport | undefined;
+      readonly note?: string | undefined;
     }
   /**
    * Reports the agent's open slots at the sender; 0 withdraws them. Replaces the sender's previous report. Answered
@@ -143,14 +144,11 @@ export function questionFields(question: Question): readonly unknown[] {
   switch (question.kind) {
     case 'beat':
       return ['beat', question.agent, question.generation, ...reportFields(question.report), ...ifGiven(question.seq)];
-    case 'taskBeat':
-      return [
-        'taskBeat',
-        question.task,
-        question.fence,
-        question.progress ?? null,
-        ...ifGiven(question.usage && JSON.stringify(question.usage)),
-      ];
+    case 'taskBeat': {
+      const { task, fence, progress, note } = question;
+      const usage = question.usage && JSON.stringify(question.usage);
+      return ['taskBeat', task, fence, progress ?? null, ...(note === undefined ? ifGiven(usage) : [usage ?? null, note])];
+    }
     case 'claim':
       return ['claim', question.agent, question.generation, question.slots, question.types ?? null, question.waitMs, question.applied];
     case 'members':
@@ -180,6 +178,7 @@ export function readQuestion(r: FieldReader): Question {
         fence: r.int(),
         progress: r.optional(() => r.number(-maxProgress, maxProgress)),
         ...r.optional(() => ({ usage: readUsage(r) })),
+        ...r.optional(() => ({ note: r.text(maxProgressNoteLength) })),
       };
     case 'claim':
       return {

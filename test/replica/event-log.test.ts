@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { digest } from '../../src/byzantine/digest.ts';
 import { split } from '../../src/byzantine/ballots/witness.ts';
+import { taskId } from '../../src/core/ids.ts';
 import { EventLog, toldOf } from '../../src/replica/event-log.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
 
@@ -37,6 +38,16 @@ describe('node: event log', () => {
       { ...common, vote: `${news.proposal}.1`, subject: 'db', state: 'no_consensus', outcome: 'split' },
     ]);
     expect(log.after(0).length).to.be.within(20, 40);
+  });
+
+  it('keeps fewer events if they have long notes', () => {
+    const about = { kind: 'task', ts: 0, task: taskId('t'), type: 't', state: 'running', attempt: 1, fence: 1, queue: 'q' } as const;
+    const log = new EventLog(0);
+
+    for (let index = 1; index <= 5000; index++)
+      log.append([{ ...about, index, agent: undefined, reason: undefined, progress: 0, note: 'x'.repeat(4096) }]);
+
+    expect(log.after(0).length).to.be.within(1000, 2500);
   });
 
   it('returns the events after an index, and says when older ones are gone', () => {

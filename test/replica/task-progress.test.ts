@@ -40,8 +40,8 @@ class Cluster {
     return fence;
   }
 
-  renew(fence: number, progress: number | undefined): void {
-    this.replicas[0]?.requests.ask({ kind: 'taskBeat', task: t1, fence, progress }, 1000, () => {});
+  renew(fence: number, progress: number | undefined, note?: string): void {
+    this.replicas[0]?.requests.ask({ kind: 'taskBeat', task: t1, fence, progress, note }, 1000, () => {});
     this.pass(200);
   }
 }
@@ -56,7 +56,7 @@ describe('replica: progress of tasks', () => {
     cluster.replicas[2]?.events.subscribe((events) => {
       for (const event of events) if (event.kind === 'task' && event.progress !== undefined) told.push(event.progress);
     });
-    const known = (): readonly (number | undefined)[] => cluster.replicas.map(({ progress }) => progress.of(t1));
+    const known = (): readonly (number | undefined)[] => cluster.replicas.map(({ progress }) => progress.of(t1)?.progress);
 
     cluster.renew(fence, undefined);
     const atFirst = known();
@@ -68,5 +68,21 @@ describe('replica: progress of tasks', () => {
     expect(half).to.deep.equal([0.5, 0.5, 0.5]);
     expect(told).to.deep.equal([0.25, 0.5]);
     expect(known()).to.deep.equal([undefined, undefined, undefined]);
+  });
+
+  it('a note goes with it, and a new note is an event too', () => {
+    const cluster = new Cluster();
+    cluster.submit(registration());
+    cluster.submit(submission());
+    const fence = cluster.claim();
+    const told: (string | undefined)[] = [];
+    cluster.replicas[2]?.events.subscribe((events) => {
+      for (const event of events) if (event.kind === 'task' && event.progress !== undefined) told.push(event.note);
+    });
+
+    for (const note of ['one', 'one', undefined, 'two']) cluster.renew(fence, 0.5, note);
+
+    expect(told).to.deep.equal(['one', undefined, 'two']);
+    expect(cluster.replicas.map(({ progress }) => progress.of(t1)?.note)).to.deep.equal(['two', 'two', 'two']);
   });
 });

@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Writable } from 'node:stream';
+import { StringDecoder } from 'node:string_decoder';
 import { FatalTaskError } from '../../../src/client/index.ts';
 import { maxResultLength } from '../../../src/state/bounds.ts';
 import { jsonOrText } from '../../cli/payload.ts';
@@ -13,6 +14,8 @@ export interface SubprocessOptions {
   readonly env: Environment;
   /** Bytes to keep of the end of stdout (default 64 KiB). */
   readonly maxStdoutBytes?: number;
+  /** Called with the text of stdout and stderr as it arrives. */
+  readonly onOutput?: (text: string) => void;
 }
 
 export interface SubprocessResult {
@@ -76,11 +79,16 @@ export class Subprocess {
   readonly result: Promise<SubprocessResult>;
   #killer: NodeJS.Timeout | undefined;
 
-  constructor({ command, stdin, env, maxStdoutBytes = 65_536 }: SubprocessOptions) {
+  constructor({ command, stdin, env, maxStdoutBytes = 65_536, onOutput }: SubprocessOptions) {
     this.#child = spawn('sh', ['-c', command], { detached: true, stdio: ['pipe', 'pipe', 'pipe'], env: { ...env } });
     const { pid } = this.#child;
     watchdog.note('+', pid);
     this.#child.once('exit', () => watchdog.note('-', pid));
+    for (const stream of [this.#child.stdout, this.#child.stderr]) {
+      // A chunk may end within a character.
+      const decoder = new StringDecoder();
+      stream?.on('data', (chunk: Buffer) => onOutput?.(decoder.write(chunk)));
+    }
     this.result = this.#run(stdin, maxStdoutBytes);
   }
 

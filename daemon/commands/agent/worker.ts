@@ -112,13 +112,15 @@ async function runCommand(
   exec: string,
   { env, log, result }: CommandWorkerOptions,
   { id, type, payload }: WorkerTask,
-  { signal, attempt, fence }: TaskContext,
+  context: TaskContext,
 ): Promise<unknown> {
+  const { signal, attempt, fence } = context;
   const process = new Subprocess({
     command: exec,
     stdin: JSON.stringify(payload),
     env: { ...env, QUORATE_TASK_ID: id, QUORATE_TASK_TYPE: type, QUORATE_ATTEMPT: String(attempt), QUORATE_FENCE: String(fence) },
     maxStdoutBytes: maxOutputBytes,
+    onOutput: (text) => context.output(text),
   });
   signal.addEventListener('abort', () => process.kill(), { once: true });
   const { exitCode, stderr, isCut, ...output } = await process.result;

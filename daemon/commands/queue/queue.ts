@@ -6,6 +6,7 @@ import { gateLines } from '../../cli/facts.ts';
 import { byFlag, personOf } from '../../cli/person.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { changesOf, namingFlags, withSettings } from './queue-flags.ts';
+import { addQueueStats } from './queue-stats.ts';
 import { queueHead, queueRow, queueSchema, queueText } from './queue-text.ts';
 
 const pathOf = (name: string): string => `/v1/queues/${encodeURIComponent(name)}`;
@@ -40,6 +41,7 @@ export function addQueueCommands(program: Command, context: Context): void {
     },
   );
   addPausing(queue, context);
+  addQueueStats(queue, context);
   queue
     .command('delete')
     .description('delete a queue that has no unfinished tasks, and that no rule or schedule names')

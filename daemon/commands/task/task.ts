@@ -10,6 +10,7 @@ import { byFlag, personOf } from '../../cli/person.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { addWatch } from '../events.ts';
 import { few, historyOf } from '../explain/explanations.ts';
+import { addOutput } from './output.ts';
 import { againWith, submitMany } from './submit-many.ts';
 import { type TaskFlags, taskFieldsOf, withTaskFlags } from './task-flags.ts';
 import { treeSchema, treeText } from './tree.ts';
@@ -29,6 +30,7 @@ export function addTaskCommands(program: Command, context: Context): void {
   addSubmit(task, context);
   addReads(task, context);
   addGraphCommands(task, context);
+  addOutput(task, context, terminal);
   task
     .command('cancel')
     .description('cancel a task')
@@ -224,10 +226,11 @@ async function ended(id: string, { http, settings: { consistency } }: Pick<Sessi
   }
 }
 
-function describe({ id, type, state, attempt, agent, progress, result, error }: TaskAnswer): string {
+function describe({ id, type, state, attempt, agent, progress, note, result, error }: TaskAnswer): string {
   const facts = [
     `task ${id}  ${type}  ${state}  attempt ${attempt}${typeof agent === 'string' ? `  agent ${agent}` : ''}`,
     ...(typeof progress === 'number' ? [`progress ${progress}`] : []),
+    ...(typeof note === 'string' ? [`note    ${JSON.stringify(note)}`] : []),
     ...(result === undefined || result === null ? [] : [`result  ${JSON.stringify(result)}`]),
     ...(error === undefined || error === null ? [] : [`error   ${typeof error === 'string' ? error : JSON.stringify(error)}`]),
   ];

@@ -25,6 +25,7 @@ import {
 import { isWaiting, needsLength, ordinalOf, type Task } from '../../tasks/task.ts';
 import { submitMany, submitOne, withoutIndex } from '../submitting.ts';
 import { fitting, taskView } from '../views.ts';
+import { taskOutputRoute } from './task-output.ts';
 
 export const taskRoutes = (node: NodeService): Route[] => [
   route({
@@ -169,6 +170,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
     handle: async ({ params: { id }, idempotencyKey, submit }) =>
       stateAnswer(id, await submit({ op: 'RetryTask', task: taskId(id) }, idempotencyKey)),
   }),
+  taskOutputRoute(node),
   gateRoute('approval', 'approve', 'Approve a task that waits for a person, or reject it'),
   gateRoute('after', 'submit', 'Let a task go on without the predecessors that it waits for, or cancel it'),
 ];
@@ -195,11 +197,13 @@ const maxBehind = 1000;
 /** A task with all that would take too long for a list. */
 function wholeTaskView(node: NodeService, task: Task): Record<string, unknown> {
   const [state, ts] = [node.state(), node.logTs()];
+  const { progress, note } = node.progressOf(task.id) ?? {};
   const blocks: string[] = [];
   for (const edge of state.tasks.graph.after(task)) if (blocks.push(edge.task.id) === maxBlocked) break;
   return {
     ...taskView(node, task),
-    progress: node.progressOf(task.id),
+    progress,
+    note,
     waitsFor: isWaiting(task.state) ? [...reasonsOf(state, task, ts), ...agentReasonOf(state, task, ts)] : undefined,
     blocks: blocks.length === 0 ? undefined : blocks,
     behind: task.state === 'pending' && task.notBeforeTs <= ts ? state.tasks.pending.countBefore(task, maxBehind) : undefined,

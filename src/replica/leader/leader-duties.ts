@@ -400,6 +400,7 @@ export class LeaderDuties {
    */
   #taskBeat(question: QuestionOf<'taskBeat'>, from: NodeId, state: ClusterState, nowMs: number, respond: Respond): void {
     const { task: id, fence, progress, usage } = question;
+    const note = state.version < 3 ? undefined : question.note;
     const task = state.tasks.get(id);
     if (task === undefined) return respond({ kind: 'failure', failure: failure('unknown_task', `there is no task ${id}`) });
     const lease = this.#leases.get(id);
@@ -415,7 +416,7 @@ export class LeaderDuties {
     lease.expiresMs = nowMs + leaderLeaseMs(task.leaseMs);
     lease.via = undefined;
     if (task.agent !== undefined) this.#liveness.beat(task.agent, task.generation, { atMs: nowMs, by: from });
-    if (task.state === 'running' && progress !== undefined) this.#progress.hear({ task: id, fence, progress });
+    if (task.state === 'running' && progress !== undefined) this.#progress.hear({ task: id, fence, progress, note });
     if (usage !== undefined && state.version >= 3) this.#logUsage(id, lease, usage, nowMs);
     if (task.state !== 'assigned')
       return respond({ kind: 'taskBeat', leaseMs: task.leaseMs, cancelRequested: task.state === 'cancelling' });

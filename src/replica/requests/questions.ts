@@ -170,6 +170,7 @@ export class Questions {
 /** Estimated size: 100 bytes, plus the fields that can be large. */
 export function bytesOf(question: Question): number {
   if (question.kind === 'enact') return 100 + question.certificate.length + question.action.payload.length;
+  if (question.kind === 'taskBeat') return 100 + (question.note?.length ?? 0);
   return 100 + (question.kind === 'claim' ? (question.types ?? []).join('').length : 0);
 }
 

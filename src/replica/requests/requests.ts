@@ -33,6 +33,8 @@ const hungDetail = "this node's disk doesn't answer; ask another node";
 
 const stoppingDetail = 'this node is stopping';
 
+const drainingDetail = 'this node is draining; claim at another node';
+
 const behindDetail = 'this node has yet to catch up with the log; ask another node, or read with consistency=local';
 
 type Done<T> = (answer: Answer<T>) => void;
@@ -47,6 +49,7 @@ export class Requests {
   readonly #context: Context;
   readonly #queues: RequestQueues;
   #isRemoved = false;
+  #isDraining = false;
   /** Set while this node lacks more of the log than it can apply in the time of a request. */
   #isFarBehind = false;
   /** Reason why this node rejects all requests at present. */
@@ -120,7 +123,7 @@ export class Requests {
 
   /** Opens a claim. Returns a function that withdraws it. */
   claim(request: ClaimRequest, done: Done<readonly HandedTask[]>): () => void {
-    const refused = this.#refusal();
+    const refused = this.#isDraining ? failure('unavailable', drainingDetail) : this.#refusal();
     if (refused === undefined) return this.#queues.claims.open(request, done);
     done({ ok: false, failure: refused });
     return () => {};
@@ -147,6 +150,16 @@ export class Requests {
   setRemoved(isRemoved: boolean): void {
     this.#isRemoved = isRemoved;
     if (isRemoved) this.#failAll('unavailable', removedDetail);
+  }
+
+  /** Fails the open claims and all later ones. Tasks on their way to them return to the queue without an attempt. */
+  drain(): void {
+    this.#isDraining = true;
+    this.#queues.claims.failAll('unavailable', drainingDetail);
+  }
+
+  get isDraining(): boolean {
+    return this.#isDraining;
   }
 
   /** Rejects all requests with this reason, until called with undefined. */

@@ -1,0 +1,114 @@
+import type { Command } from 'commander';
+import * as z from 'zod';
+import { pageOf } from '../../cli/answers.ts';
+import type { Context } from '../../cli/context.ts';
+import { everyItem } from '../../cli/http.ts';
+import { tableText } from '../../cli/output.ts';
+import { openSession, type Session } from '../../cli/session.ts';
+import type { GlobalFlags } from '../../cli/settings.ts';
+
+const number = z.number();
+const durationsSchema = z.looseObject({ count: number, p50Ms: number, p99Ms: number });
+const figuresSchema = z.looseObject({
+  submitted: number,
+  waited: durationsSchema,
+  ran: durationsSchema,
+  ends: z.array(z.object({ state: z.string(), reason: z.string().optional(), count: number })),
+  breakersOpened: number,
+  outages: number,
+  mostWaiting: number,
+});
+const summarySchema = figuresSchema.extend({ queue: z.string(), since: z.string(), waiting: number, running: number });
+const statsSchema = summarySchema.extend({
+  breakersOpen: number,
+  ruleCache: z.object({ hits: number, misses: number }),
+  minutes: z.array(figuresSchema.extend({ at: z.string() })),
+});
+type Figures = z.infer<typeof figuresSchema>;
+
+/** A value is undefined if there is nothing to compute it from. */
+type Column<T> = readonly [name: string, valueOf: (item: T) => string | number | undefined];
+
+const endsIn = ({ ends }: Figures, wanted: string): number =>
+  ends.reduce((sum, { state, count }) => sum + (state === wanted ? count : 0), 0);
+const quantile = (of: 'waited' | 'ran', field: 'p50Ms' | 'p99Ms') => (figures: Figures) =>
+  figures[of].count === 0 ? undefined : figures[of][field];
+
+const columns: readonly Column<Figures>[] = [
+  ['submitted', ({ submitted }) => submitted],
+  ['started', ({ waited }) => waited.count],
+  ['succeeded', (figures) => endsIn(figures, 'succeeded')],
+  ['retried', (figures) => endsIn(figures, 'retry_wait') + endsIn(figures, 'pending')],
+  ['dead', (figures) => endsIn(figures, 'dead')],
+  ['wait_p50_ms', quantile('waited', 'p50Ms')],
+  ['wait_p99_ms', quantile('waited', 'p99Ms')],
+  ['run_p50_ms', quantile('ran', 'p50Ms')],
+  ['run_p99_ms', quantile('ran', 'p99Ms')],
+];
+/** A table has no room for these. */
+const csvColumns: readonly Column<Figures>[] = [
+  ['cancelled', (figures) => endsIn(figures, 'cancelled')],
+  ['expired', (figures) => endsIn(figures, 'expired')],
+  ['breakers_opened', ({ breakersOpened }) => breakersOpened],
+  ['outages', ({ outages }) => outages],
+];
+
+/** `queue stats`: the only command that also prints CSV. */
+export function addQueueStats(queue: Command, context: Context): void {
+  queue
+    .command('stats')
+    .description('the work of all queues in the last hour, or of one in each minute; also with -o csv')
+    .argument('[name]')
+    .action(async (name: string | undefined, _flags: unknown, command: Command) => {
+      const isCsv = command.optsWithGlobals<GlobalFlags>().output === 'csv';
+      // A session accepts only the formats that all commands have.
+      if (isCsv) queue.parent?.setOptionValue('output', 'table');
+      const session = openSession(command, context);
+      await (name === undefined ? showAll(session, isCsv) : showOne(session, name, isCsv));
+    });
+}
+
+async function showAll(session: Session, isCsv: boolean): Promise<void> {
+  const items: z.infer<typeof summarySchema>[] = [];
+  const { consistency } = session.settings;
+  for await (const item of everyItem(() => session.http, '/v1/queue-stats', pageOf(summarySchema), { consistency })) items.push(item);
+  show(session, isCsv, { items }, items, [
+    ['queue', ({ queue }) => queue],
+    ['waiting', ({ waiting }) => waiting],
+    ['running', ({ running }) => running],
+  ]);
+}
+
+async function showOne(session: Session, name: string, isCsv: boolean): Promise<void> {
+  const { http, printer, settings, context } = session;
+  const answer = await http.request('GET', `/v1/queues/${encodeURIComponent(name)}/stats`, {
+    query: { consistency: settings.consistency },
+  });
+  const { since, waiting, running, ends, breakersOpened, breakersOpen, outages, ruleCache, minutes } = statsSchema.parse(answer);
+  show(session, isCsv, answer, minutes, [
+    ['minute', ({ at }) => `${at.slice(0, 16)}Z`],
+    ['most_waiting', ({ mostWaiting }) => mostWaiting],
+  ]);
+  if (isCsv || printer.format !== 'table') return;
+  const rows = ends.map(({ state, reason = '-', count }) => [state, reason, String(count)]);
+  if (rows.length > 0) context.out(`\n${tableText(['END', 'REASON', 'COUNT'], rows, printer.colors)}`);
+  printer.line(
+    `\nqueue ${name}: waiting ${waiting}, running ${running}; since ${since}: breakers opened ${breakersOpened}, outages ${outages}`,
+  );
+  printer.line(`all queues: open breakers ${breakersOpen}; rule cache: hits ${ruleCache.hits}, misses ${ruleCache.misses}`);
+}
+
+/** No cell needs quotes in CSV: names of queues have neither commas nor quotes. */
+function show<T extends Figures>(
+  { printer }: Session,
+  isCsv: boolean,
+  whole: unknown,
+  items: readonly T[],
+  first: readonly Column<T>[],
+): void {
+  const all = [...first, ...columns, ...(isCsv ? csvColumns : [])];
+  const head = all.map(([name]) => (isCsv ? name : name.toUpperCase()));
+  const row = (item: T): string[] => all.map(([, valueOf]) => String(valueOf(item) ?? (isCsv ? '' : '-')));
+  if (isCsv) for (const cells of [head, ...items.map(row)]) printer.line(cells.join(','));
+  else printer.rows(whole, items, head, row);
+}

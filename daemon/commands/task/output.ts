@@ -1,0 +1,45 @@
+import type { Command } from 'commander';
+import * as z from 'zod';
+import type { Context } from '../../cli/context.ts';
+import { pause } from '../../cli/http.ts';
+import { visible } from '../../cli/output.ts';
+import { openSession, type Session } from '../../cli/session.ts';
+
+const outputSchema = z.looseObject({ state: z.string(), fence: z.number(), offset: z.number(), end: z.number(), text: z.string() });
+type Output = z.infer<typeof outputSchema>;
+
+/** Pause between two reads. Workers send their output once a second. */
+const followMs = 500;
+
+/** `task output`. `terminal`: the states in which a task has ended. */
+export function addOutput(task: Command, context: Context, terminal: ReadonlySet<string>): void {
+  task
+    .command('output')
+    .description("print the last 64 KiB of the output of a task's newest attempt; it is only in the memory of one node")
+    .argument('<id>')
+    .option('-f, --follow', 'go on until the task has ended')
+    .action(async (id: string, { follow = false }: { readonly follow?: boolean }, command: Command) => {
+      const session = openSession(command, context);
+      const { http, printer, settings } = session;
+      const path = `/v1/tasks/${encodeURIComponent(id)}/output`;
+      for (let last: Output | undefined; ; await pause(followMs, context.interrupt)) {
+        const query = { consistency: settings.consistency, from: last?.end, fence: last?.fence };
+        const output = outputSchema.parse(await http.request('GET', path, { query }));
+        const isLast = !follow || terminal.has(output.state);
+        if (printer.format === 'table') show(session, output, last);
+        else if (!follow) printer.value(output, () => '');
+        else if (isLast || output.text !== '') printer.event(output, () => '');
+        if (isLast && output.end === 0 && printer.format === 'table')
+          printer.note(`task ${id} is ${output.state}, and no node has output of it`);
+        if (isLast) return;
+        last = output;
+      }
+    });
+}
+
+function show({ printer, context }: Session, { fence, offset, text }: Output, last: Output | undefined): void {
+  if (last !== undefined && last.fence !== 0 && last.fence !== fence) printer.note('-- another attempt has begun');
+  const missing = offset - (last?.fence === fence ? last.end : 0);
+  if (missing > 0) printer.note(`-- ${missing} bytes are not kept`);
+  if (text !== '') context.out(context.stdoutIsTerminal ? visible(text, '\n\t') : text);
+}

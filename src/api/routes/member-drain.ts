@@ -1,0 +1,45 @@
+import * as z from 'zod';
+import { failure, QuorateError } from '../../core/errors.ts';
+import type { NodeService } from '../../node/service.ts';
+import type { NodeDrain } from '../node-drain.ts';
+import { route, type Route } from '../route.ts';
+import { memberParams, noQuery } from '../schemas.ts';
+
+/** The answer comes at the end, and a connection may not be silent for much longer. */
+const maxWithinMs = 60_000;
+
+const drainBody = z
+  .strictObject({
+    withinMs: z.int().min(0).max(maxWithinMs).default(30_000).describe('after this time the node stops although it still has clients'),
+    force: z.boolean().default(false).describe('stop it even if the other voters are no majority'),
+  })
+  .prefault({});
+
+const drainedAnswer = z.object({ name: z.string(), clientsGone: z.boolean().describe('false if the time was up first') });
+
+/** @param onDrained called when this node should stop. */
+export const memberDrainRoute = (node: NodeService, drain: NodeDrain, onDrained: () => void): Route =>
+  route({
+    method: 'POST',
+    path: '/v1/members/:nodeId/drain',
+    needs: 'operator',
+    summary:
+      "Send this node's clients to other nodes, and stop it; it remains a member. Requires the node's operator.token as bearer token",
+    params: memberParams,
+    query: noQuery,
+    body: drainBody,
+    answers: { 200: drainedAnswer },
+    handle: async ({ params, body: { withinMs, force } }) => {
+      const { members, nodeId, name } = node.status();
+      if (params.nodeId !== nodeId && params.nodeId !== name) {
+        const other = members.find((member) => member.nodeId === params.nodeId || member.name === params.nodeId);
+        if (other === undefined) throw new QuorateError(failure('not_found', `there is no member ${params.nodeId}`));
+        const detail = `this is ${name}, and a node drains only itself; ask ${other.name} at ${other.http}, with the token of its operator`;
+        throw new QuorateError(failure('wrong_state', detail));
+      }
+      // The drain goes on if the client stops waiting.
+      const clientsGone = await drain.run(withinMs, force);
+      onDrained();
+      return { body: { name, clientsGone } };
+    },
+  });
