@@ -34,9 +34,11 @@ export class SchedulerMemory {
   readonly reportOf: (agent: Agent) => SelfReport | undefined;
   /** Number of choices so far. */
   choices = 0;
+  /** Agents that get nothing ahead, because a task waits for a free slot of theirs. */
+  readonly reserved = new Set<AgentId>();
   readonly #queues = new Map<string, QueueTurns>();
   readonly #agents = new Map<AgentId, AgentTurns>();
-  /** The share of the agent that `weighted` chose last, by requirements. */
+  /** The share of the agent that `weighted` chose last, by the signature of the task. */
   readonly #levels = new Map<string, number>();
   readonly #compared = new Map<TaskId, Costs>();
 
@@ -56,12 +58,11 @@ export class SchedulerMemory {
     return turns;
   }
 
-  levelOf(pool: string): number {
-    return this.#levels.get(pool) ?? 0;
-  }
-
-  setLevel(pool: string, share: number): void {
-    if (this.#levels.set(pool, share).size > maxRemembered) this.#levels.clear();
+  /** The share of an agent that `weighted` has chosen for this kind of task: at least that of the one before. */
+  levelled(signature: string, share: number): number {
+    const level = Math.max(share, this.#levels.get(signature) ?? 0);
+    if (this.#levels.set(signature, level).size > maxRemembered) this.#levels.clear();
+    return level;
   }
 
   /** Notes a choice of a strategy that learns. */
@@ -89,6 +90,6 @@ export class SchedulerMemory {
 
   /** The leadership has ended. */
   forget(): void {
-    for (const map of [this.#queues, this.#agents, this.#levels, this.#compared]) map.clear();
+    for (const map of [this.#queues, this.#agents, this.#levels, this.#compared, this.reserved]) map.clear();
   }
 }

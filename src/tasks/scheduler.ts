@@ -87,6 +87,8 @@ export function schedule(
   { memory = new SchedulerMemory(), pending = work.tasks.pending }: { memory?: SchedulerMemory; pending?: PendingView } = {},
 ): Assignment[] {
   if (demand.size === 0) return [];
+  // A round for new tasks alone doesn't see the tasks for which agents are reserved.
+  if (pending === work.tasks.pending && memory.reserved.size > 0) memory.reserved.clear();
   const { all, isCut } = affordable(pending.groups(), work.registry, demand);
   // Otherwise thousands of groups that no agent takes would delay each task of the others until its next turn.
   const examined = isCut ? [...new Set([...all, ...affordable(pending.served(), work.registry, demand).all])] : all;
@@ -118,27 +120,18 @@ class Round {
   choose(limit: number): Assignment[] {
     const chosen: Assignment[] = [];
     const lines = new Heap<Line>((a, b) => a.turns.pass < b.turns.pass);
-    for (const line of this.#lines.values()) if (line.heads.first !== undefined) lines.push(line);
-    let last: Agent | undefined;
+    const waiting = [...this.#lines.values()].filter(({ heads }) => heads.first !== undefined);
+    closeGaps(waiting);
+    for (const line of waiting) lines.push(line);
     while (chosen.length < limit && !this.#workers.areFull) {
       const line = lines.pop();
       const head = line?.heads.pop();
       if (line === undefined || head === undefined) break;
       const agent = this.#agentFor(line, head);
       if (agent !== undefined) chosen.push({ task: head.task.id, agent: agent.id, generation: agent.generation });
-      last = agent ?? last;
       if (line.room >= 1 && line.heads.first !== undefined) lines.push(line);
     }
-    if (last !== undefined && this.#lines.size > 1) this.#boundLeads(last);
     return chosen;
-  }
-
-  /** A queue that other agents have served for a long time must not wait as long for this one. */
-  #boundLeads(agent: Agent): void {
-    // No queue that takes turns with the others is further ahead than one start of weight 1.
-    const bound = this.#facts.memory.ofAgent(agent.id).level + 1;
-    for (const { turns, groups } of this.#lines.values())
-      if (turns.pass > bound && groups.some((group) => this.#workers.takes(agent, group))) turns.pass = bound;
   }
 
   #lineOf(name: string): Line {
@@ -213,7 +206,7 @@ class Round {
       return false;
     });
     // They get no later task either, because then no slot would ever be free.
-    if (chosen === undefined) for (const worker of busy) this.#workers.close(worker);
+    if (chosen === undefined) for (const worker of busy) this.#workers.reserve(worker);
     if (chosen === undefined && (!wasAvoided || isLast)) return undefined;
     if (chosen === undefined) lane.passedOver++;
     this.#advance(line, lane);
@@ -233,8 +226,8 @@ class Round {
       const given = memory.ofAgent(agent.id);
       given.turn = ++memory.choices;
       if (name === 'weighted') {
-        memory.setLevel(needsOf(group.pending), given.share);
-        given.share += 1 / agent.weight;
+        // An agent that is new, or was busy, starts level with the others that get such tasks.
+        given.share = memory.levelled(task.signature, given.share) + 1 / agent.weight;
       }
       // A queue that comes back starts level with those that the agent has served: it has saved up no turns.
       given.level = Math.max(given.level, turns.pass);
@@ -245,6 +238,21 @@ class Round {
       this.#workers.onChosen();
       this.#noteTaken(task, agent.id);
     });
+  }
+}
+
+/**
+ * Takes from queues the turns that they have saved up: while they had no work, or while other agents served the rest.
+ * Each queue spans the passes from its last start to its next one. The spans of queues that take turns overlap. So all
+ * queues below a gap move up together, and keep their places among each other.
+ */
+function closeGaps(lines: readonly Line[]): void {
+  if (lines.length < 2) return;
+  let [lowest, shift] = [Infinity, 0];
+  for (const { queue, turns } of lines.toSorted((a, b) => b.turns.pass - a.turns.pass)) {
+    if (lowest < Infinity) shift = Math.max(shift, lowest - turns.pass);
+    turns.pass += shift;
+    lowest = Math.min(lowest, turns.pass - 1 / queue.settings.weight);
   }
 }
 

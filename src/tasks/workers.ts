@@ -80,8 +80,9 @@ export class Workers {
     this.#free--;
   }
 
-  /** The agent gets no more tasks in this round. */
-  close(worker: FreeAgent): void {
+  /** The agent gets no more tasks until the next round that sees all tasks. */
+  reserve(worker: FreeAgent): void {
+    this.#facts.memory.reserved.add(worker.agent.id);
     this.#free -= worker.free;
     worker.free = 0;
   }
@@ -94,14 +95,8 @@ export class Workers {
       this.#asked ??= this.#crowdOf([], undefined, 'least-used', () => true);
     }
     if (this.#asked !== undefined && !this.#asked.has(type) && !this.#asked.has(undefined)) return [];
-    const needs = needsOf(group);
-    const name = `${strategy} ${needs}`;
-    const level = strategy === 'weighted' ? this.#facts.memory.levelOf(needs) : 0;
-    const admit = ({ agent, given }: Asking): boolean => {
-      // An agent that is new, or was busy, starts level with the others.
-      given.share = Math.max(given.share, level);
-      return this.#mayWorkIn(swarm, agent);
-    };
+    const name = `${strategy} ${needsOf(group)}`;
+    const admit = ({ agent }: Asking): boolean => this.#mayWorkIn(swarm, agent);
     const crowd = this.#crowds.get(name) ?? this.#crowdOf(requires, swarm, strategy, admit);
     this.#crowds.set(name, crowd);
     return [type, undefined].flatMap((each) => crowd.get(each) ?? []);
@@ -137,7 +132,7 @@ export class Workers {
     const [asked, agent] = [demand.get(id), work.registry.get(id)];
     if (asked === undefined || agent?.state !== 'up' || isBackup(work, agent)) return undefined;
     const coming = this.#coming.get(id) ?? 0;
-    const free = Math.max(0, Math.min(asked.slots, roomAt(work, agent, ts, true) - coming));
+    const free = memory.reserved.has(id) ? 0 : Math.max(0, Math.min(asked.slots, roomAt(work, agent, ts, true) - coming));
     return { agent, types: asked.types, load: agent.load + coming, free, given: memory.ofAgent(id) };
   }
 
@@ -147,7 +142,7 @@ export class Workers {
   }
 
   /** Whether the agent could take the group's tasks, now or once it has less to do. */
-  takes(agent: Agent, { type, requires, swarm }: PendingGroup): boolean {
+  #takes(agent: Agent, { type, requires, swarm }: PendingGroup): boolean {
     const { work, demand } = this.#facts;
     // An agent that has never asked for tasks may be there for votes alone.
     const asked = demand.get(agent.id);
@@ -162,7 +157,7 @@ export class Workers {
     for (const id of registry.able(group.requires, group.swarm)) {
       const agent = registry.get(id);
       // `mayAssign` of version 1 counts them all.
-      if (version < 2 || (agent !== undefined && this.takes(agent, group))) takers.push(id);
+      if (version < 2 || (agent !== undefined && this.#takes(agent, group))) takers.push(id);
       if (takers.length > maxExcluded) break;
     }
     return takers;
