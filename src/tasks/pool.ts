@@ -33,6 +33,8 @@ function isBefore(a: Place, b: Place): boolean {
 export class Pool {
   readonly #strategy: Strategy;
   readonly #heap = new Heap<Place>(isBefore);
+  /** Agents that were compared and not chosen, the first one last. They keep their places at no cost. */
+  readonly #front: Place[] = [];
   #ring: Place[] = [];
   #next = 0;
 
@@ -55,19 +57,21 @@ export class Pool {
     onChosen: (member: FreeAgent) => void,
   ): FreeAgent | undefined {
     let best: Place | undefined;
-    let aside: Place[] | undefined;
-    for (let [left, lowest] = [score === undefined ? 1 : maxScored, Infinity]; left > 0; ) {
+    let lowest = Infinity;
+    let taken: Place[] | undefined;
+    for (let left = score === undefined ? 1 : maxScored; left > 0; ) {
       const place = Pool.#takeFirst(pools);
       if (place === undefined) break;
-      let loser: Place | undefined = place;
-      if (accepts(place.member)) {
-        left--;
-        const value = score?.(place.member) ?? 0;
-        if (value < lowest) [loser, best, lowest] = [best, place, value];
-      }
-      if (loser !== undefined) (aside ??= []).push(loser);
+      const isAccepted = accepts(place.member);
+      if (!isAccepted || score !== undefined) (taken ??= []).push(place);
+      if (!isAccepted) continue;
+      left--;
+      const value = score?.(place.member) ?? 0;
+      if (value >= lowest) continue;
+      best = place;
+      lowest = value;
     }
-    if (aside !== undefined) for (const place of aside) place.pool.#enter(place);
+    for (let place = taken?.pop(); place !== undefined; place = taken?.pop()) if (place !== best) place.pool.#front.push(place);
     if (best === undefined) return undefined;
     best.member.load++;
     best.member.free--;
@@ -79,7 +83,7 @@ export class Pool {
   static #takeFirst(pools: readonly Pool[]): Place | undefined {
     for (;;) {
       let first: Place | undefined;
-      for (const pool of pools) first = earlier(first, earlier(pool.#ring[pool.#next], pool.#heap.first));
+      for (const pool of pools) first = earlier(first, earlier(pool.#front.at(-1), earlier(pool.#ring[pool.#next], pool.#heap.first)));
       if (first === undefined) return undefined;
       first.pool.#remove(first);
       if (first.load === first.member.load && first.member.free > 0) return first;
@@ -98,6 +102,7 @@ export class Pool {
   }
 
   #remove(first: Place): void {
+    if (first === this.#front.at(-1)) return void this.#front.pop();
     if (first !== this.#ring[this.#next]) return void this.#heap.pop();
     if (++this.#next < 1024 || this.#next * 2 < this.#ring.length) return undefined;
     this.#ring = this.#ring.slice(this.#next);
