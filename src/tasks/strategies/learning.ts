@@ -20,8 +20,11 @@ interface Faded {
 
 /** Limits of the remembered pairs of agent and type, and of types. The longest unused go first. */
 const [maxPairs, maxTypes] = [200_000, 20_000];
-/** Attempts fade with a half-life of 200. */
-const fading = 0.5 ** (1 / 200);
+/**
+ * The attempts of a type fade with a half-life of 200, those of one agent with 25. With 200 an agent that has become
+ * slow would keep its work for so long that learning does harm.
+ */
+const [typeFading, pairFading] = [0.5 ** (1 / 200), 0.5 ** (1 / 25)];
 /** The factor begins as if so many attempts had cost 1. */
 const prior = 10;
 /** Without it, an agent that fails fast would look fast and attract all the work. */
@@ -51,10 +54,10 @@ export class Learning {
   /** Learns from an attempt, and returns its cost: its running time / the type's mean, plus 3 for a failure. */
   add(agent: AgentId, type: string, ranMs: number, hasFailed: boolean): number {
     // The log counts whole milliseconds.
-    const mean = add(used(this.#types, type, maxTypes, { sum: 0, count: 0 }), ranMs + 1);
+    const mean = add(used(this.#types, type, maxTypes, { sum: 0, count: 0 }), ranMs + 1, typeFading);
     const cost = (ranMs + 1) / mean + (hasFailed ? failureCost : 0);
     const pair = used(this.#pairs, `${agent} ${type}`, maxPairs, { sum: 0, count: 0, q: 1 });
-    add(pair, cost);
+    add(pair, cost, pairFading);
     pair.q += learningRate * (cost - pair.q);
     return cost;
   }
@@ -63,7 +66,7 @@ export class Learning {
 const bounded = (factor: number): number => Math.min(Math.max(factor, 1 / 8), 8);
 
 /** Returns the new mean. */
-function add(faded: Faded, value: number): number {
+function add(faded: Faded, value: number, fading: number): number {
   faded.sum = faded.sum * fading + value;
   faded.count = faded.count * fading + 1;
   return faded.sum / faded.count;
