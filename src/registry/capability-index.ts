@@ -1,5 +1,6 @@
 import { assert, defined } from '../core/assert.ts';
 import type { AgentId } from '../core/ids.ts';
+import { byText } from '../core/text-order.ts';
 import type { Agent, AgentState } from './agent.ts';
 import { SortedList } from './sorted-list.ts';
 
@@ -25,15 +26,16 @@ export class CapabilityIndex {
   readonly #byCapability = new Map<string, Set<AgentId>>();
   readonly #bySwarm = new Map<string, Set<AgentId>>();
   readonly #swarms = new SortedList<string>((a, b) => (a < b ? -1 : a > b ? 1 : 0));
+  readonly #sorted = new WeakMap<ReadonlySet<AgentId>, SortedList<AgentId>>();
 
   add(agent: Agent): void {
-    for (const capability of agent.capabilities) put(this.#byCapability, capability, agent.id);
-    for (const swarm of agent.swarms) if (put(this.#bySwarm, swarm, agent.id)) this.#swarms.add(swarm);
+    for (const capability of agent.capabilities) this.#put(this.#byCapability, capability, agent.id);
+    for (const swarm of agent.swarms) if (this.#put(this.#bySwarm, swarm, agent.id)) this.#swarms.add(swarm);
   }
 
   remove(agent: Agent): void {
-    for (const capability of new Set(agent.capabilities)) take(this.#byCapability, capability, agent.id);
-    for (const swarm of new Set(agent.swarms)) if (take(this.#bySwarm, swarm, agent.id)) this.#swarms.delete(swarm);
+    for (const capability of new Set(agent.capabilities)) this.#take(this.#byCapability, capability, agent.id);
+    for (const swarm of new Set(agent.swarms)) if (this.#take(this.#bySwarm, swarm, agent.id)) this.#swarms.delete(swarm);
   }
 
   withCapability(capability: string): ReadonlySet<AgentId> {
@@ -79,19 +81,33 @@ export class CapabilityIndex {
     if (query.any.length > 0 && !query.any.some((capability) => this.withCapability(capability).has(agent))) return false;
     return !query.none.some((capability) => this.withCapability(capability).has(agent));
   }
-}
 
-/** Returns true if the name is new. */
-function put(index: Map<string, Set<AgentId>>, name: string, agent: AgentId): boolean {
-  const set = index.get(name);
-  if (set === undefined) index.set(name, new Set([agent]));
-  else set.add(agent);
-  return set === undefined;
-}
+  /** A set of this index in the order of ids. It is sorted for the first query, and kept in order from then on. */
+  sorted(set: ReadonlySet<AgentId>): SortedList<AgentId> {
+    const known = this.#sorted.get(set);
+    if (known !== undefined) return known;
+    const list = new SortedList<AgentId>(byText);
+    for (const agent of [...set].toSorted(byText)) list.add(agent);
+    this.#sorted.set(set, list);
+    return list;
+  }
 
-/** Returns true if the name is gone. */
-function take(index: Map<string, Set<AgentId>>, name: string, agent: AgentId): boolean {
-  const set = defined(index.get(name), 'a registered agent is in the index');
-  assert(set.delete(agent), 'a registered agent is in the index');
-  return set.size === 0 && index.delete(name);
+  /** Returns true if the name is new. */
+  #put(index: Map<string, Set<AgentId>>, name: string, agent: AgentId): boolean {
+    const set = index.get(name);
+    if (set === undefined) index.set(name, new Set([agent]));
+    else if (!set.has(agent)) {
+      set.add(agent);
+      this.#sorted.get(set)?.add(agent);
+    }
+    return set === undefined;
+  }
+
+  /** Returns true if the name is gone. */
+  #take(index: Map<string, Set<AgentId>>, name: string, agent: AgentId): boolean {
+    const set = defined(index.get(name), 'a registered agent is in the index');
+    assert(set.delete(agent), 'a registered agent is in the index');
+    this.#sorted.get(set)?.delete(agent);
+    return set.size === 0 && index.delete(name);
+  }
 }

@@ -7,6 +7,9 @@ import { SortedList } from './sorted-list.ts';
 
 type AgentRecord = { -readonly [Field in keyof Agent]: Agent[Field] };
 
+/** Size from which the agents of a capability or swarm are kept in order, instead of being sorted for each query. */
+const minKeptSorted = 256;
+
 const byId = (a: AgentId, b: AgentId): number => (a < b ? -1 : a > b ? 1 : 0);
 
 /**
@@ -62,9 +65,9 @@ export class Registry {
    */
   *query(query: RegistryQuery, afterId: string | undefined): Generator<Agent, void, undefined> {
     for (const id of this.#inOrder(query, afterId)) {
+      if (!this.#index.matches(id, query)) continue;
       const agent = this.#record(id);
-      if (query.state !== undefined && agent.state !== query.state) continue;
-      if (this.#index.matches(id, query)) yield agent;
+      if (query.state === undefined || agent.state === query.state) yield agent;
     }
   }
 
@@ -264,9 +267,12 @@ export class Registry {
    * Candidates for a query, in order, after an id: from the smallest set that contains all matches, or from all agents.
    */
   #inOrder(query: RegistryQuery, afterId: string | undefined): Iterable<AgentId> {
-    const few = this.#index.rarest(query.all, query.swarm) ?? this.#union(query.any);
-    if (few === undefined) return afterId === undefined ? this.#ids : this.#ids.from((id) => id <= afterId);
-    return [...few].filter((id) => afterId === undefined || id > afterId).toSorted(byId);
+    const rarest = this.#index.rarest(query.all, query.swarm);
+    const few = rarest ?? this.#union(query.any);
+    const isEarlier = (id: AgentId): boolean => afterId !== undefined && id <= afterId;
+    if (few === undefined) return this.#ids.from(isEarlier);
+    if (few === rarest && few.size >= minKeptSorted) return this.#index.sorted(few).from(isEarlier);
+    return [...few].filter((id) => !isEarlier(id)).toSorted(byId);
   }
 
   #union(capabilities: readonly string[]): ReadonlySet<AgentId> | undefined {

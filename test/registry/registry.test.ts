@@ -119,6 +119,22 @@ describe('registry: agents by capability and swarm', () => {
     expect([...found]).to.deep.equal(['a2', 'none']);
   });
 
+  it('pages through a common capability in order while its agents come and go', () => {
+    const registry = new Registry();
+    const add = (id: string): unknown => registry.register(registration({ agent: agentId(id), capabilities: ['x', 'x'] }), 1);
+    for (let i = 999; i > 500; i--) add(`a${i}`);
+    const last = (): string[] => idsOf(registry.query({ ...everyAgent, all: ['x'] }, 'a997'));
+
+    const before = last();
+    registry.remove(agentId('a998'));
+    add('b');
+
+    expect([before, last()]).to.deep.equal([
+      ['a998', 'a999'],
+      ['a999', 'b'],
+    ]);
+  });
+
   it('knows the groups whose primary is up', () => {
     const registry = new Registry();
     const primary = registration({ role: 'primary', group: 'g' });
