@@ -59,7 +59,7 @@ export async function compareWith(
       return lines
         .trim()
         .split('\n')
-        .map((line) => lineSchema.parse(JSON.parse(line)));
+        .flatMap((line) => lineSchema.safeParse(JSON.parse(line)).data ?? []);
     };
     const pairs: (readonly [readonly Line[], readonly Line[]])[] = [];
     for (let round = 0; round < rounds; round++) {

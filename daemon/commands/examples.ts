@@ -142,6 +142,7 @@ export const examples: Readonly<Record<string, string>> = {
   'bench tasks': 'quorate bench tasks --outstanding 1,10,50',
   'bench registry': 'quorate bench registry --agents 10000',
   'bench balance': 'quorate bench balance --agents 16',
+  'bench failover': 'quorate bench failover --trials 200',
   'bench chaos': 'quorate bench chaos --duration 10m',
   'bench gossip': 'quorate bench gossip --nodes 60',
 

@@ -6,6 +6,8 @@ import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { wantsJson } from '../../cli/session.ts';
 import type { GossipBenchFlags } from './gossip.ts';
 import type { RoundFigures } from './chaos.ts';
+import type { FailoverBench } from './failover.ts';
+import type { Figure } from './figure.ts';
 import type { KvBench, KvFigures } from './kv.ts';
 import { loadNames } from './loads.ts';
 import type { ClusterFigures, LatencyFigures } from './measuring.ts';
@@ -14,11 +16,17 @@ import type { BalanceBench, TasksBench, TasksFigures } from './tasks.ts';
 import type { VoteBench, VoteFigures } from './vote.ts';
 
 type Flags<Bench> = Omit<Bench, 'env' | 'executable' | 'interrupt'>;
+type TasksFlags = Flags<TasksBench> & Parts & { readonly beside?: 'bullmq' };
 type RegistryFlags = Omit<Flags<RegistryBench>, 'outstanding'> & { readonly outstanding: readonly number[] };
 type BalanceFlags = Omit<Flags<BalanceBench>, 'workMs' | 'outstanding'> & {
   readonly work: number;
   readonly outstanding?: readonly (number | undefined)[];
 };
+
+/** The parts of a benchmark that are run. */
+interface Parts {
+  readonly parts: readonly string[];
+}
 
 interface ChaosFlags {
   readonly duration: number;
@@ -78,7 +86,10 @@ export function addBenchCommands(program: Command, context: Context): void {
       });
       await benchVote({ ...flags, ...context }, report);
     });
-  addTaskBenches(bench, context);
+  addTasksBench(bench, context);
+  addRegistryBench(bench, context);
+  addBalanceBench(bench, context);
+  addFailoverBench(bench, context);
   addChaosBench(bench, context);
   addGossipBench(bench, context);
 }
@@ -112,8 +123,20 @@ const failed = (figures: ClusterFigures): number => figures.failed;
 const latency = { 'p50 ms': ({ p50Ms }: LatencyFigures) => p50Ms, 'p99 ms': ({ p99Ms }: LatencyFigures) => p99Ms };
 const both = ({ p50Ms, p99Ms }: LatencyFigures): string => `${p50Ms}/${p99Ms}`;
 
-/** `bench tasks`, `bench registry`, `bench balance`: measure tasks and agents. */
-function addTaskBenches(bench: Command, context: Context): void {
+const partsOption = (...names: string[]): Option =>
+  new Option('--parts <list>', `comma-separated parts to run: ${names.join(', ')}`).argParser(someOf(names)).default(names, 'all');
+
+/** Returns the function that prints a figure on a line of its own. */
+const lines =
+  (command: Command, context: Context) =>
+  (figure: Figure): void => {
+    const { what, value, unit, target, note } = figure;
+    const remarks = [target && `target: ${target}`, note].filter((remark) => remark !== undefined).join('; ');
+    const text = `${what.padEnd(60)} ${value.toLocaleString('en-US').padStart(11)} ${unit.padEnd(14)} ${remarks}`;
+    print(command, context, { bench: command.name(), ...figure }, text.trimEnd());
+  };
+
+function addTasksBench(bench: Command, context: Context): void {
   const tasks = withLoad(bench.command('tasks'))
     .description('tasks per second that are submitted, claimed, started and completed; p50 and p99 of each step in ms')
     .option(
@@ -121,27 +144,42 @@ function addTaskBenches(bench: Command, context: Context): void {
       'comma-separated numbers of tasks in flight, each with an agent of its own',
       wholeNumbers(1, 4096),
       [1, 10, 50],
+    )
+    .addOption(partsOption('steps', 'workers'))
+    .addOption(
+      new Option('--beside <system>', 'also measure the workers of another system; needs redis-server and npm').choices(['bullmq']),
     );
-  formerly(tasks, { workers: 'outstanding' }).action(async (flags: Flags<TasksBench>, command: Command) => {
+  formerly(tasks, { workers: 'outstanding' }).action(async (flags: TasksFlags, command: Command) => {
     const { benchTasks } = await import('./tasks.ts');
-    const report = table<TasksFigures>(command, context, {
-      outstanding,
-      'tasks/s': perSecond,
-      whole: both,
-      submit: ({ submit }) => both(submit),
-      claim: ({ claim }) => both(claim),
-      start: ({ start }) => both(start),
-      complete: ({ complete }) => both(complete),
-    });
-    await benchTasks({ ...flags, ...context }, report);
+    const steps = () =>
+      table<TasksFigures>(command, context, {
+        outstanding,
+        'tasks/s': perSecond,
+        whole: both,
+        submit: ({ submit }) => both(submit),
+        claim: ({ claim }) => both(claim),
+        start: ({ start }) => both(start),
+        complete: ({ complete }) => both(complete),
+      });
+    if (flags.parts.includes('steps')) await benchTasks({ ...flags, ...context }, steps());
+    const { benchWorkers } = await import('./workers.ts');
+    if (flags.parts.includes('workers')) await benchWorkers({ ...flags, ...context }, flags.beside, lines(command, context));
   });
+}
 
+function addRegistryBench(bench: Command, context: Context): void {
   withLoad(bench.command('registry'))
-    .description('what registered agents cost that wait for work: writes per second with and without them, in turn')
+    .description('lookups and memory of 100,000 agents, broadcasts, and writes per second with and without idle agents')
     .option('--agents <n>', 'agents', wholeNumber(1, 30_000), 10_000)
     .option('--outstanding <list>', 'comma-separated numbers of calls in flight', wholeNumbers(1, 4096), [256])
     .option('--rounds <n>', 'how often both are measured', wholeNumber(1, 1000), 5)
-    .action(async (flags: RegistryFlags, command: Command) => {
+    .addOption(partsOption('lookups', 'broadcast', 'cost'))
+    .action(async (flags: RegistryFlags & Parts, command: Command) => {
+      const { benchLookups } = await import('./in-process.ts');
+      if (flags.parts.includes('lookups')) await benchLookups(context.interrupt, lines(command, context));
+      const { benchBroadcast } = await import('./broadcast.ts');
+      if (flags.parts.includes('broadcast')) await benchBroadcast({ ...flags, ...context }, lines(command, context));
+      if (!flags.parts.includes('cost')) return;
       const { benchRegistry } = await import('./registry.ts');
       const report = table<RegistryFigures>(command, context, {
         phase: ({ phase }) => phase,
@@ -155,14 +193,23 @@ function addTaskBenches(bench: Command, context: Context): void {
         print(command, context, cost, text);
       }
     });
+}
 
+function addBalanceBench(bench: Command, context: Context): void {
   withLoad(bench.command('balance'))
-    .description('how evenly tasks are spread over agents that take 1, 2, 4 or 8 at once')
+    .description(
+      'the speed of strategies and rules, what learning gains, and how evenly tasks are spread over agents that take 1, 2, 4 or 8 at once',
+    )
     .option('--agents <n>', 'agents', wholeNumber(1, 1000), 16)
     .option('--busy-percent <n>', 'share of their places that is in use', wholeNumber(1, 100), 50)
     .option('--outstanding <list>', 'comma-separated numbers of tasks in flight, instead of --busy-percent', wholeNumbers(1, 4096))
     .option('--work <duration>', 'how long an agent works on a task', duration, 20)
-    .action(async ({ work: workMs, outstanding: numbers = [undefined], ...flags }: BalanceFlags, command: Command) => {
+    .addOption(partsOption('choices', 'routes', 'learned', 'spread'))
+    .action(async ({ work: workMs, outstanding: numbers = [undefined], ...flags }: BalanceFlags & Parts, command: Command) => {
+      const { balanceParts } = await import('./in-process.ts');
+      for (const [part, measure] of Object.entries(balanceParts))
+        if (flags.parts.includes(part)) await measure(context.interrupt, lines(command, context));
+      if (!flags.parts.includes('spread')) return;
       const { benchBalance } = await import('./tasks.ts');
       for (const tasksInFlight of numbers) {
         const figures = await benchBalance({ ...flags, ...context, workMs, outstanding: tasksInFlight });
@@ -171,6 +218,18 @@ function addTaskBenches(bench: Command, context: Context): void {
         const text = `${opsPerSecond} tasks/s at ${agents} agents, ${p50Ms} ms at the median, ${p99Ms} ms at p99; ${spread}`;
         print(command, context, figures, text);
       }
+    });
+}
+
+function addFailoverBench(bench: Command, context: Context): void {
+  bench
+    .command('failover')
+    .description("time to elect a group's leader, and to requeue the tasks and refill the seat of a lost agent")
+    .option('--nodes <n>', 'daemons', wholeNumber(1, 99), 3)
+    .option('--trials <n>', 'elections, and lost agents', wholeNumber(1, 10_000), 200)
+    .action(async (flags: Flags<FailoverBench>, command: Command) => {
+      const { benchFailover } = await import('./failover.ts');
+      await benchFailover({ ...flags, ...context }, lines(command, context));
     });
 }
 

@@ -1,63 +1,30 @@
 import { createRequire } from 'node:module';
-import { connect } from 'node:net';
 import { join } from 'node:path';
-import { createClient, createWorker } from '../src/index.ts';
-import { callFrame, frameSender, kinds, readFrames } from './floor-frames.ts';
+import { createClient, createWorker } from '../../../src/index.ts';
 
 export type QueueAddress =
   | { readonly kind: 'quorate'; readonly endpoints: readonly string[] }
-  | { readonly kind: 'bullmq'; readonly port: number; readonly directory: string }
-  /** The bare processes of `floor.ts`. */
-  | { readonly kind: 'bare'; readonly port: number };
+  | { readonly kind: 'bullmq'; readonly port: number; readonly directory: string };
 
-/** A job queue as its users see it. Each process has its own. */
+/** One worker, with so many handlers. */
+export interface JobWorker {
+  readonly id: string;
+  readonly slots: number;
+}
+
+/** A job queue as its users see it. Each has its own connections. */
 export interface JobQueue {
   /** Resolves when all jobs are acknowledged. */
   add(payloads: readonly object[]): Promise<unknown>;
-  /** Works on jobs with a handler that does nothing. `onDone` is called when a job's completion is acknowledged. */
-  work(slots: number, onDone: (payload: unknown) => void): Promise<void>;
+  /** Starts a worker whose handler does nothing. `onDone` is called when a job's completion is acknowledged. */
+  work(worker: JobWorker, onDone: (payload: unknown) => void): Promise<void>;
   close(): Promise<void>;
 }
 
 /** Jobs of other names stay out of the way. */
 export function openQueue(address: QueueAddress, name: string): JobQueue {
   if (address.kind === 'quorate') return quorate(address.endpoints, name);
-  return address.kind === 'bullmq' ? bullMq(address.port, address.directory, name) : bare(address.port, name);
-}
-
-function bare(port: number, name: string): JobQueue {
-  const socket = connect({ port, host: '127.0.0.1', noDelay: true });
-  const send = frameSender(socket);
-  /** Answers of one kind come in the order of the calls. */
-  const waiting = new Map<number, (() => void)[]>([
-    [kinds.job, []],
-    [kinds.write, []],
-  ]);
-  let begin = (_job: Buffer): void => {};
-  readFrames(socket, (content) => {
-    const [kind = 0] = content;
-    if (kind === kinds.take) begin(content.subarray(1));
-    else waiting.get(kind)?.shift()?.();
-  });
-  const call = (kind: number, value: string): Promise<void> =>
-    new Promise((resolve) => {
-      waiting.get(kind)?.push(resolve);
-      send(callFrame(kind, name, value));
-    });
-  return {
-    add: (payloads) => Promise.all(payloads.map((payload) => call(kinds.job, JSON.stringify(payload)))),
-    work: (slots, onDone) => {
-      const take = (): void => send(callFrame(kinds.take, name));
-      begin = (job) => {
-        const payload: unknown = JSON.parse(job.toString('latin1', 2 + name.length));
-        void call(kinds.write, 'done').then(() => onDone(payload));
-        take();
-      };
-      for (let i = 0; i < slots; i++) take();
-      return Promise.resolve();
-    },
-    close: () => Promise.resolve(void socket.destroy()),
-  };
+  return bullMq(address.port, address.directory, name);
 }
 
 function quorate(endpoints: readonly string[], type: string): JobQueue {
@@ -69,7 +36,7 @@ function quorate(endpoints: readonly string[], type: string): JobQueue {
       if (payloads.length === 1) await client.tasks.submit({ type, payload: first });
       else await client.tasks.submitAll(payloads.map((payload) => ({ type, payload })));
     },
-    work: async (slots, onDone) => {
+    work: async ({ id: agent, slots }, onDone) => {
       const payloads = new Map<number, unknown>();
       const { complete } = client.tasks;
       client.tasks.complete = async (id, fence, ...rest) => {
@@ -78,7 +45,7 @@ function quorate(endpoints: readonly string[], type: string): JobQueue {
         payloads.delete(fence);
         return answer;
       };
-      const worker = createWorker({ client, agent: { id: type, capabilities: [], concurrency: slots } });
+      const worker = createWorker({ client, agent: { id: agent, capabilities: [], concurrency: slots } });
       worker.onTask(type, async ({ payload }, { fence }) => void payloads.set(fence, payload));
       stop = () => worker.drain();
       await worker.start();
@@ -118,7 +85,7 @@ function bullMq(port: number, directory: string, name: string): JobQueue {
       if (payloads.length === 1 && first !== undefined) await queue.add('job', first);
       else await queue.addBulk(payloads.map((data) => ({ name: 'job', data })));
     },
-    work: async (slots, onDone) => {
+    work: async ({ slots }, onDone) => {
       const worker = new Worker(name, async () => {}, { connection, concurrency: slots });
       worker.on('completed', ({ data }) => onDone(data));
       stop = () => worker.close();

@@ -1,0 +1,25 @@
+import type { ReportFigure } from './figure.ts';
+import type { QueueAddress } from './job-queues.ts';
+import { measureJobs, systemAt, withRedis } from './jobs.ts';
+import { type ClusterBench, withOwnCluster } from './measuring.ts';
+
+const acknowledged = {
+  quorate: 'acknowledged: on the disks of a majority',
+  bullmq: 'acknowledged: in the memory of one Redis server',
+};
+
+/** Measures tasks from submission to success, with 50 workers that have one slot and a connection each. */
+export async function benchWorkers(options: ClusterBench, beside: 'bullmq' | undefined, report: ReportFigure): Promise<void> {
+  const { executable, nodes, seconds, valueBytes, interrupt } = options;
+  const measure = async (address: QueueAddress): Promise<void> => {
+    const { kind } = address;
+    for (const load of ['singly', 'in bulk'] as const) {
+      const jobs = { load, workers: 50, slots: 1, jobs: 30_000, seconds, valueBytes };
+      const { jobsPerSecond: value } = await measureJobs(systemAt(address), jobs, interrupt);
+      const [what, target] = [`${kind}, 50 workers of one slot, submitted ${load}`, kind === 'quorate' ? '5,000' : undefined];
+      report({ what, value, unit: 'tasks/s', target, note: acknowledged[kind] });
+    }
+  };
+  await withOwnCluster(executable, nodes, (endpoints) => measure({ kind: 'quorate', endpoints }));
+  if (beside !== undefined) await withRedis(interrupt, measure);
+}
