@@ -198,7 +198,8 @@ export class Broadcasts {
     mailbox.length += length;
     this.#totalLength += length;
     this.#mailboxes.set(agent, mailbox);
-    this.call(agent);
+    // One heartbeat fetches all that waits by then. A call for each message would cost a heartbeat each.
+    if (mailbox.messages.length === 1) this.call(agent);
     return true;
   }
 
