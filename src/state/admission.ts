@@ -85,6 +85,8 @@ function planned(
 function lackInQueues(machine: Machine, added: readonly StoredTask[]): CommandOutcome | undefined {
   const { version, tasks, limits } = machine;
   if (version < 3) return undefined;
+  const [first] = added;
+  if (added.length === 1 && first !== undefined && first.extras === undefined) return lackInQueue(machine, machine.queues.of(first), 1);
   const counts = new Map<Queue, number>();
   let edges = 0;
   for (const task of added) {
@@ -131,13 +133,14 @@ export function newTask(
   { name: queue, settings }: Queue,
   place = 0,
 ): StoredTask {
-  const { options, own = [] } = submission;
+  const { type, options, own = [] } = submission;
   const sourceOf = (field: (typeof queuedFields)[number]) =>
-    own.includes(field) || !hasDefault(submission, field) ? submission : settings.task;
+    settings.task === defaultSettings.task || own.includes(field) || !hasDefault(submission, field) ? submission : settings.task;
   const asked = options?.approval === undefined ? undefined : { index, ts };
   const extras: TaskExtras | undefined = options === undefined && place === 0 ? undefined : { ...options, place, asked };
   const requires = settings.requires.length === 0 ? submission.requires : [...new Set([...submission.requires, ...settings.requires])];
-  const [{ type }, swarm, state] = [submission, submission.swarm ?? settings.swarm, asked === undefined ? 'pending' : 'blocked'] as const;
+  const swarm = submission.swarm ?? settings.swarm;
+  const state = asked === undefined ? 'pending' : 'blocked';
   return {
     id: submission.task,
     queue,

@@ -35,28 +35,16 @@ export function submissionOf(task: TaskId, body: TaskBody, sha256: (text: string
   const { type, requires = [], swarm, deadlineMs, delayMs = 0, queue } = body;
   const { priority = usual.priority, maxAttempts = usual.maxAttempts, leaseMs = usual.leaseMs, backoff = usual.backoff } = body;
   const options = optionsOf(body);
-  const sent = {
-    type,
-    requires,
-    swarm,
-    priority,
-    maxAttempts,
-    leaseMs,
-    deadlineMs,
-    delayMs,
-    backoff,
-    queue,
-    options,
-    payload: body.payload,
-  };
+  const { payload } = body;
+  // In the order of the digest, so that sorting them costs little.
+  const sent = { backoff, deadlineMs, delayMs, leaseMs, maxAttempts, options, payload, priority, queue, requires, swarm, type };
   const named = queuedFields.filter((field) => body[field] !== undefined && hasDefault(sent, field));
-  const [payload, digest, own] = [JSON.stringify(body.payload), sha256(canonical(sent)), named.length === 0 ? undefined : named];
   return {
     op: 'SubmitTask',
     task,
     type,
-    payload,
-    digest,
+    payload: JSON.stringify(payload),
+    digest: sha256(canonical(sent)),
     requires,
     swarm,
     priority,
@@ -66,7 +54,7 @@ export function submissionOf(task: TaskId, body: TaskBody, sha256: (text: string
     delayMs,
     backoff,
     queue,
-    own,
+    own: named.length === 0 ? undefined : named,
     options,
   };
 }

@@ -1,7 +1,7 @@
 import type { AgentId, NodeId } from '../core/ids.ts';
 import type { Agent } from '../registry/agent.ts';
 import { countFailure, countSuccess, countTrial } from './breakers.ts';
-import type { EndedAttempt } from './events.ts';
+import type { EndedAttempt, StateEvent } from './events.ts';
 import { queueGates } from './gates/all.ts';
 import { earlierExclusionMs, maxExcluded, maxReturns } from './limits.ts';
 import { deadDueTs, tooMany } from './retention.ts';
@@ -27,7 +27,8 @@ export function become(
   note?: string,
 ): void {
   const from = task.agent;
-  const [wasHeld, wasWaiting] = [isHeld(task.state), isWaiting(task.state)];
+  const wasHeld = isHeld(task.state);
+  const wasWaiting = isWaiting(task.state);
   const ran = wasHeld && !isHeld(state) ? endAttempt(machine, task, state, changes, reason) : undefined;
   const agent = 'agent' in changes ? changes.agent : task.agent;
   // A task that is cancelled on its way to the agent is still on its way.
@@ -177,9 +178,15 @@ const remembered = (excluded: readonly AgentId[], agent: AgentId): readonly Agen
 
 export function emitTask({ events, index, ts }: TaskMachine, task: StoredTask, reason: string | undefined, ran?: EndedAttempt): void {
   const { id, type, state, attempt, fence, agent, queue, extras } = task;
-  const event = { kind: 'task', index, ts, task: id, type, state, attempt, fence, agent, reason, queue } as const;
+  const kind = 'task';
+  // Whole literals, because fields that are added later need a second allocation.
+  const event: StateEvent =
+    ran !== undefined
+      ? { kind, index, ts, task: id, type, state, attempt, fence, agent, reason, queue, ran }
+      : state === 'assigned'
+        ? { kind, index, ts, task: id, type, state, attempt, fence, agent, reason, queue, waitedMs: ts - task.notBeforeTs }
+        : { kind, index, ts, task: id, type, state, attempt, fence, agent, reason, queue };
   if (extras?.correlation !== undefined || extras?.traceparent !== undefined)
     Object.assign(event, { correlation: extras.correlation, traceparent: extras.traceparent });
-  if (state === 'assigned') Object.assign(event, { waitedMs: ts - task.notBeforeTs });
-  events.push(ran === undefined ? event : Object.assign(event, { ran }));
+  events.push(event);
 }
