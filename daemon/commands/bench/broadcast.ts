@@ -1,8 +1,8 @@
-import { createClient, createWorker } from '../../../src/index.ts';
+import { createClient, createWorker, type QuorateClient } from '../../../src/index.ts';
+import { pause } from '../../cli/http.ts';
 import type { ReportFigure } from './figure.ts';
 import { HttpCalls } from './http-calls.ts';
 import { type ClusterBench, lanes, withOwnCluster } from './measuring.ts';
-import { pause } from '../../cli/http.ts';
 
 const agents = 1000;
 /** Limit of broadcasts that not all agents have yet. A node keeps 100 messages for each agent. */
@@ -27,16 +27,18 @@ export async function benchBroadcast(options: ClusterBench, report: ReportFigure
       return Math.round((1000 * (delivered - before)) / (performance.now() - beganMs));
     };
     try {
-      const workers = clients.flatMap((client, node) =>
-        Array.from({ length: Math.ceil((agents - node) / nodes) }, (_, i) =>
-          createWorker({
-            client,
-            agent: { id: `hearer-${node}-${i}`, capabilities: [], swarms: ['bench'], ttlMs: 60_000 },
-            onCommands: (commands) => void (delivered += commands.length),
-          }),
-        ),
+      const start = async (client: QuorateClient, id: string): Promise<void> => {
+        const agent = { id, capabilities: [], swarms: ['bench'], ttlMs: 60_000 };
+        const worker = createWorker({ client, agent, onCommands: (commands) => void (delivered += commands.length) });
+        await worker.start(interrupt);
+        // A stream calls an agent that claims nothing only after its first heartbeat.
+        await client.agents.heartbeat(id, worker.generation);
+      };
+      await Promise.all(
+        Array.from({ length: agents }, (_, i) => clients[i % nodes] ?? [])
+          .flat()
+          .map((client, i) => start(client, `bench-${i}`)),
       );
-      await Promise.all(workers.map((worker) => worker.start(interrupt)));
       await rateFor(1000);
       const value = await rateFor(1000 * seconds);
       report({ what: 'broadcasts to 1,000 workers', value, unit: 'deliveries/s', target: '100,000' });

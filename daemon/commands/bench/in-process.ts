@@ -11,7 +11,7 @@ import type { ReportFigure } from './figure.ts';
 const rounded = (value: number): number => Number(value.toPrecision(3));
 
 /** Lets a signal arrive between two measurements. */
-async function heed(interrupt: AbortSignal): Promise<void> {
+async function stopIfInterrupted(interrupt: AbortSignal): Promise<void> {
   await setImmediate();
   if (interrupt.aborted) throw interrupted();
 }
@@ -25,7 +25,7 @@ async function microsOf(step: Step, interrupt: AbortSignal): Promise<number> {
     const { user, system } = process.cpuUsage(before);
     return (user + system) / count;
   };
-  await heed(interrupt);
+  await stopIfInterrupted(interrupt);
   repeat(300);
   return repeat(600);
 }
@@ -62,7 +62,7 @@ async function learned(interrupt: AbortSignal, report: ReportFigure): Promise<vo
   for (const [fleet, target] of targets) {
     let worst = 0;
     for (const seed of [1, 2, 3]) {
-      await heed(interrupt);
+      await stopIfInterrupted(interrupt);
       worst = Math.max(worst, besideLeastUsed(fleet, 'learned', 20_000, seed));
     }
     report({ what: `learned, agents ${fleet}`, value: rounded(worst), unit: 'of least-used', target, note: 'the worst of 3 seeds' });
