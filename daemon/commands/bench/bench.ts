@@ -197,9 +197,7 @@ function addRegistryBench(bench: Command, context: Context): void {
 
 function addBalanceBench(bench: Command, context: Context): void {
   withLoad(bench.command('balance'))
-    .description(
-      'the speed of strategies and rules, what learning gains, and how evenly tasks are spread over agents that take 1, 2, 4 or 8 at once',
-    )
+    .description('the speed of strategies and rules, the gain of learning, and how evenly tasks spread over agents of 1 to 8 slots')
     .option('--agents <n>', 'agents', wholeNumber(1, 1000), 16)
     .option('--busy-percent <n>', 'share of their places that is in use', wholeNumber(1, 100), 50)
     .option('--outstanding <list>', 'comma-separated numbers of tasks in flight, instead of --busy-percent', wholeNumbers(1, 4096))
