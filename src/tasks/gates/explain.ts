@@ -54,6 +54,8 @@ function hindranceOf(tables: GateTables, task: Task, agent: Agent, ts: number): 
 }
 
 function lackText({ registry }: GateTables, { requires, swarm }: Task): string {
+  const [away] = registry.query({ all: requires, any: [], none: [], swarm }, undefined);
+  if (away !== undefined) return `no agent that can do it is up: ${away.id} is ${away.state}`;
   const needs = [...requires, ...(swarm === undefined ? [] : [`the swarm ${swarm}`])];
   let [closest, looked]: [{ id: string; lacks: readonly string[] } | undefined, number] = [undefined, 0];
   for (const id of registry.able([], undefined)) {

@@ -256,6 +256,17 @@ describe('work: commands', () => {
     expect(lines[0]).to.match(/seat +group=db +holder=db-2 .* former=db-1/);
   });
 
+  it('explains that the only able agent drains, and does not call a stranger the closest', async () => {
+    await ok('agent register smith --capabilities forge');
+    await ok('agent register baker --capabilities oven');
+    await ok('agent drain smith');
+    await ok('task submit t --id nail --requires forge');
+
+    expect(await ok('explain task nail'))
+      .to.contain('gate agent: no agent that can do it is up: smith is draining')
+      .and.not.contain('closest');
+  });
+
   it('explains an open breaker', async () => {
     await ok('queue set touchy --breaker-failures 1 --strategy learned');
     for (const agent of ['flaky', 'fine-1', 'fine-2']) await ok(`agent register ${agent} --capabilities ${agent}`);
