@@ -1,7 +1,7 @@
 import { type Failure, failure } from '../core/errors.ts';
 import { matches } from '../core/glob.ts';
 import { agentId, type TaskId } from '../core/ids.ts';
-import { defaultQueue, indexOfFence } from '../tasks/task.ts';
+import { indexOfFence } from '../tasks/task.ts';
 import type { Command } from './commands.ts';
 import { type Holding, isFenced } from './holding.ts';
 import type { Machine } from './machine.ts';
@@ -113,7 +113,7 @@ export function refusalBeyond(
     const named = (about.tasks ?? []).flatMap((task) => tasks.get(task) ?? []);
     if ([...(about.swarms ?? []), ...named.map((task) => task.swarm)].some((name) => name !== swarm))
       return refused('others, or none', `swarm ${swarm}`);
-    const queue = about.queues?.find((name = defaultQueue) => name !== defaultQueue && queues.get(name)?.settings.swarm !== swarm);
+    const queue = about.queues?.find((name) => name !== undefined && queues.get(name)?.settings.swarm !== swarm);
     if (queue !== undefined) return refused(`queue ${queue}, which is for another, or for none`, `swarm ${swarm}`);
   }
   const key = about.keys?.find((name) => keys !== undefined && !name.startsWith(keys));

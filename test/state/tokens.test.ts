@@ -161,6 +161,14 @@ describe('state: commands that tokens gave', () => {
     expect(log.applyBy('mine', registration({ agent: a2, swarms: ['one'] }))).to.include({ ok: true });
   });
 
+  it("can't get past the rules by naming the queue default, if they are for one swarm", () => {
+    const log = new Log();
+    log.must(tokenCreation({ swarm: 'one' }));
+
+    expect(log.applyBy('ci', submission({ swarm: 'one', queue: 'default' }))).to.have.nested.property('failure.code', 'forbidden');
+    expect(log.applyBy('ci', submission({ swarm: 'one' }))).to.include({ ok: true });
+  });
+
   it('have idempotency keys of their own', () => {
     const log = logWith('ci', 'other');
     const put = { op: 'PutKey', key: 'k', value: 'v', ifVersion: undefined } as const;
