@@ -89,10 +89,10 @@ export function refusalBeyond(
     // This node may not know of the newest assignment yet. No agent can do anything with the fence of another one.
     return task === undefined || isFenced(task, held.fence) ? undefined : task.agent;
   });
-  if (about.isPerson === true && version >= 3 && !scopes.includes('approve'))
-    return failure('forbidden', `the capability person needs the scope approve; token ${id} has ${scopes.join(', ')}`, {
-      scope: 'approve',
-    });
+  const mayAnswer = version < 3 || scopes.includes('approve');
+  const noPerson = (): Failure =>
+    failure('forbidden', `the capability person needs the scope approve; token ${id} has ${scopes.join(', ')}`, { scope: 'approve' });
+  if (about.isPerson === true && !mayAnswer) return noPerson();
   for (const name of [about.agent, about.group === undefined ? undefined : seats.get(about.group)?.holder, ...holders]) {
     if (name === undefined) continue;
     if (agents !== undefined && !matches(agents, name)) return refused(`agent ${name}`, `agents named ${agents}`);
@@ -102,6 +102,8 @@ export function refusalBeyond(
     const owner = about.isNew === true ? id : (agent?.by ?? id);
     if (owner !== id && tokens.get(owner) !== undefined)
       return failure('forbidden', `agent ${name} was registered with token ${owner}; register it again to take it over`);
+    // An agent outlasts the token that registered it.
+    if (!mayAnswer && about.isNew !== true && agent?.by !== id && agent?.capabilities.includes('person') === true) return noPerson();
     // The scheduler knows only the token that registered the agent, and would give it tasks of no swarm.
     if (swarm !== undefined && agent !== undefined && about.isNew !== true && agent.by !== id) {
       // Its node did not ask for tokens yet. With this code, a worker registers again by itself.

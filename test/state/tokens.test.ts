@@ -169,6 +169,19 @@ describe('state: commands that tokens gave', () => {
     expect(log.applyBy('ci', submission({ swarm: 'one' }))).to.include({ ok: true });
   });
 
+  it('need the scope approve to speak for a person whose token is gone', () => {
+    const log = new Log();
+    log.must(tokenCreation({ token: 'kim', scopes: ['work', 'approve'] }));
+    log.must(tokenCreation({ token: 'worker', scopes: ['work'] }));
+    log.must(submission({ requires: ['person'] }));
+    const { index: generation } = log.applyBy('kim', registration({ capabilities: ['person'] }));
+    log.must({ op: 'RevokeToken', token: 'kim' });
+
+    const taken = log.applyBy('worker', { op: 'TakeTask', task: t1, agent: a1, generation });
+
+    expect(taken).to.have.nested.property('failure.code', 'forbidden');
+  });
+
   it('have idempotency keys of their own', () => {
     const log = logWith('ci', 'other');
     const put = { op: 'PutKey', key: 'k', value: 'v', ifVersion: undefined } as const;
