@@ -78,7 +78,8 @@ const testOfGlob = (glob: string): Test => (glob.includes('*') ? (value) => matc
 function testOfExpression(text: string): Test | undefined {
   try {
     const expression = RE2JS.compile(text);
-    return expression.programSize() > maxProgramSize ? undefined : (value) => expression.testExact(value);
+    // Not `testExact`: it builds an automaton as it goes, and labels can make it build a state for each character.
+    return expression.programSize() > maxProgramSize ? undefined : (value) => expression.matcher(value).matches();
   } catch {
     return undefined;
   }

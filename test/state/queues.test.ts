@@ -174,6 +174,21 @@ describe('state: rules', () => {
     ]).to.deep.equal(['gpu', 'search', 'default', 'search']);
   });
 
+  it('take no longer for labels that are all different than for one that is repeated', () => {
+    const log = logWith('a');
+    log.must(routes({ id: 'r', when: { path: { re: '.*/.{1,100}[.]json' }, other: '*' }, to: 'a' }));
+    const pathOf = (seed: number): string => Array.from({ length: 256 }, (_, i) => (Math.sin(seed * 256 + i * i) < 0 ? '/' : 'b')).join('');
+    const costOf = (seedOf: (i: number) => number): number => {
+      const before = process.cpuUsage();
+      for (let i = 0; i < 300; i++) queueOf(log, { labels: { path: pathOf(seedOf(i)), other: String(i) } });
+      return process.cpuUsage(before).user;
+    };
+
+    const repeated = costOf(() => -1);
+
+    expect(costOf((i) => i)).to.be.below(5 * repeated);
+  });
+
   it('forget their cache with every new table, and keep the old one if the new one is not valid', () => {
     const log = logWith('a', 'b');
     log.must(routes({ id: 'r', when: { type: '*' }, to: 'a' }));
