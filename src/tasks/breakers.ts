@@ -51,6 +51,11 @@ export function countSuccess(machine: TaskMachine, task: Task): void {
   const queue = machine.queues.of(task);
   if (hasOutage(queue)) emitQueue(machine, queue.name, 'recovered');
   queue.failures = undefined;
+  closeBreaker(machine, agent);
+}
+
+/** Forgets the agent's failures. */
+export function closeBreaker(machine: TaskMachine, agent: Agent): void {
   const wasBroken = isBroken(agent);
   if (agent.breaker !== undefined) machine.registry.setBreaker(agent.id, undefined);
   if (wasBroken) onBreaker(machine, agent, 'closed');

@@ -1,11 +1,15 @@
 import type { AgentId } from '../../core/ids.ts';
+import { closeBreaker } from '../../tasks/breakers.ts';
 import { giveSeat, isBroken } from '../../tasks/seating.ts';
 import { maxNameLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, optional, text, whole } from '../field.ts';
 import { done, refused, staleSeat, unknownAgent, unknownGroup } from '../machine.ts';
 
-/** Gives a group's seat to a member by hand. With `fence`, only if the seat has not moved since. */
+/**
+ * Gives a group's seat to a member by hand. With `fence`, only if the seat has not moved since. The move closes a
+ * breaker whose `openMs` are over: a backup gets no trial, so it could never hold the seat again.
+ */
 export const moveSeat = command({
   op: 'MoveSeat',
   number: 48,
@@ -19,8 +23,9 @@ export const moveSeat = command({
     if (heir.group !== group) return refused('wrong_state', `agent ${to} is not a member of the group ${group}`);
     if (heir.state !== 'up') return refused('wrong_state', `agent ${to} is ${heir.state}`);
     if (seat.holder === to) return done;
-    if (isBroken(heir)) return refused('wrong_state', `agent ${to} has an open breaker`);
+    if (machine.ts < (heir.breaker?.trialTs ?? 0)) return refused('wrong_state', `agent ${to} has an open breaker`);
     giveSeat(machine, group, heir);
+    if (isBroken(heir)) closeBreaker(machine, heir);
     return done;
   },
 });
