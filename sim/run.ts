@@ -41,6 +41,10 @@ export interface RunResult {
   readonly wallMs?: number;
   /** Messages by the role that received them and the role after: `candidate AppendEntries follower`. */
   readonly transitions: readonly string[];
+  /**
+   * In a world with tenants: the kinds of events of tasks, queues, agents and seats that happened, like `queue outage`.
+   */
+  readonly work: readonly string[];
 }
 
 /** How much happened in a run. A run that passes without doing anything proves nothing. */
@@ -138,6 +142,7 @@ export function run(options: RunOptions): RunResult {
     invariant,
     counts: countsOf(world, court),
     transitions: world.observer.transitions.names(),
+    work: [...world.work.seen].toSorted(),
   };
 }
 

@@ -39,8 +39,9 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
   dropSteps(() => best, attempt);
   attempt({ ...best, network: calmNetwork });
   attempt({ ...best, disk: calmDisk });
-  for (const kind of ['people', 'agents', 'readers', 'writers'] as const) {
-    while (best.clients[kind] > 0 && attempt({ ...best, clients: { ...best.clients, [kind]: best.clients[kind] - 1 } }));
+  for (const kind of ['tenants', 'people', 'agents', 'readers', 'writers'] as const) {
+    const count = (): number => best.clients[kind] ?? 0;
+    while (count() > 0 && attempt({ ...best, clients: { ...best.clients, [kind]: count() - 1 } }));
   }
   while (
     best.nodes > 3 &&

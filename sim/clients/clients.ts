@@ -64,12 +64,15 @@ export class Connection {
    */
   anyReplica(before?: Replica): Replica | undefined {
     const { nodes } = this.#ports;
-    if (before !== undefined && this.below(2) === 0) {
-      for (let node = 0; node < nodes; node++) if (this.#ports.replica(node) === before) return before;
-    }
+    if (before !== undefined && this.below(2) === 0 && this.isUp(before)) return before;
     let chosen = this.#ports.replica(this.below(nodes));
     for (let tries = 0; tries < 3 && chosen?.raft.leader === undefined; tries++) chosen = this.#ports.replica(this.below(nodes));
     return chosen;
+  }
+
+  isUp(replica: Replica): boolean {
+    for (let node = 0; node < this.#ports.nodes; node++) if (this.#ports.replica(node) === replica) return true;
+    return false;
   }
 
   /** A new idempotency key. */

@@ -1,8 +1,10 @@
+import type { Random } from '../../src/core/random.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { type ClientPorts, Connection, type WorkloadCounts } from './clients.ts';
 import { KeyClients } from './key-clients.ts';
 import type { Clients } from '../plan/plan.ts';
 import { TaskClients } from './task-clients.ts';
+import { QueueClients } from './work/queue-clients.ts';
 
 /**
  * The basic clients of a world: some write and read keys, one submits tasks, agents claim and finish them. Reports
@@ -21,21 +23,25 @@ export class Workload {
   readonly #connection: Connection;
   readonly #keys: KeyClients;
   readonly #tasks: TaskClients;
+  readonly #makeQueueClients: () => QueueClients;
+  #queues: QueueClients | undefined;
 
-  constructor(ports: ClientPorts) {
+  constructor(ports: ClientPorts, tenantsRandom: Random) {
+    this.#makeQueueClients = () => new QueueClients(new Connection({ ...ports, random: tenantsRandom }), ports.observer);
     this.#connection = new Connection(ports);
     this.#keys = new KeyClients(this.#connection, ports.history, ports.observer, this.counts);
     this.#tasks = new TaskClients(this.#connection, ports.history, ports.observer, this.counts);
   }
 
-  start({ writers, readers, agents, people }: Clients): void {
+  start({ writers, readers, agents, people, tenants = 0 }: Clients): void {
     const soon = (withinUs: number, job: () => void): void => this.#connection.after(this.#connection.below(withinUs), job);
     for (let client = 0; client < writers; client++) soon(100_000, () => this.#keys.write(client));
     for (let client = 0; client < readers; client++) soon(100_000, () => this.#keys.read(writers + client));
+    if (tenants > 0) (this.#queues = this.#makeQueueClients()).start(tenants);
     if (agents === 0) return;
     // If all agents here have lost a task without requirements, it would wait for the workers of `People`, which never
-    // claim its type.
-    soon(200_000, () => this.#tasks.submit(people === 0 ? [] : ['a']));
+    // claim its type. The agents of tenants would take it, and not tell the history.
+    soon(200_000, () => this.#tasks.submit(people + tenants === 0 ? [] : ['a']));
     soon(200_000, () => this.#tasks.read());
     for (let i = 0; i < agents; i++) soon(100_000, () => this.#tasks.register(i));
   }
@@ -43,10 +49,11 @@ export class Workload {
   /** Stops submitting tasks; agents go on until the queue is empty. */
   drain(): void {
     this.#tasks.drain();
+    this.#queues?.drain();
   }
 
   /** Number of tasks that have not ended in this node's state. */
   open(replica: Replica): number {
-    return this.#tasks.open(replica);
+    return this.#tasks.open(replica) + (this.#queues?.open(replica) ?? 0);
   }
 }

@@ -142,6 +142,8 @@ export interface Invariant {
   onAsking?(agent: AgentId, isAsking: boolean): void;
   /** The agent's connection broke, and its claims with it. */
   onCutOff?(agent: AgentId): void;
+  /** The process of this registration has ended, perhaps without a word. */
+  onStopped?(agent: AgentId, generation: number): void;
   onClaimed?(agent: AgentId, task: TaskId, fence: number): void;
   onCompleted?(task: TaskId, result: string): void;
 

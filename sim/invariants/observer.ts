@@ -267,6 +267,11 @@ export class Observer {
     for (const each of this.#tell.onCutOff) each.onCutOff?.(agent);
   }
 
+  stopped(agent: AgentId, generation: number): void {
+    this.cutOff(agent);
+    for (const each of this.#tell.onStopped) each.onStopped?.(agent, generation);
+  }
+
   claimed(agent: AgentId, task: TaskId, fence: number): void {
     for (const each of this.#tell.onClaimed) each.onClaimed?.(agent, task, fence);
   }
@@ -321,6 +326,7 @@ function audiences(all: readonly Invariant[]) {
     onSubmitted: of('onSubmitted'),
     onAsking: of('onAsking'),
     onCutOff: of('onCutOff'),
+    onStopped: of('onStopped'),
     onClaimed: of('onClaimed'),
     onCompleted: of('onCompleted'),
     onWhole: of('onWhole'),

@@ -106,23 +106,37 @@ export class CompletedOnce implements Invariant {
   }
 }
 
-/** No submitted task is lost: once acknowledged, it is in the log and in the state (ARCHITECTURE.md, "Invariants"). */
+/**
+ * No submitted task is lost: once acknowledged, it is in the log and in the state (ARCHITECTURE.md, "Invariants"). Only
+ * a dead one may be purged, or dropped with an event.
+ */
 export class TaskNeverLost implements Invariant {
   readonly name = 'task-never-lost';
-  readonly #created = new Set<TaskId>();
+  readonly #states = new Map<string, TaskState>();
   readonly #submitted = new Set<TaskId>();
+  readonly #dropped = new Set<string>();
 
-  onCommand(_node: NodeView, { command: { command }, effects, isFirst }: Deed): void {
-    if (isFirst && command.op === 'SubmitTask' && effects.length > 0) this.#created.add(command.task);
+  onCommand(_node: NodeView, { command: { command }, result, effects, isFirst }: Deed): void {
+    if (!isFirst) return;
+    if (command.op === 'PurgeTask' && result.ok) this.#dropped.add(command.task);
+    for (const event of effects) {
+      if (event.kind === 'task') this.#states.set(event.task, event.state);
+      else if (event.kind === 'queue' && event.change === 'dropped' && this.#states.get(event.task ?? '') === 'dead')
+        this.#dropped.add(event.task ?? '');
+    }
   }
 
   onSubmitted(task: TaskId): void {
-    hold(this.#created.has(task), this.name, () => `${task} was acknowledged, but is not in the log`);
+    hold(this.#states.has(task), this.name, () => `${task} was acknowledged, but is not in the log`);
     this.#submitted.add(task);
   }
 
   onWhole(state: ClusterState): void {
     for (const task of this.#submitted)
-      hold(state.tasks.get(task) !== undefined, this.name, () => `${task} was acknowledged, but is not in the state`);
+      hold(
+        state.tasks.get(task) !== undefined || this.#dropped.has(task),
+        this.name,
+        () => `${task} was acknowledged, but is not in the state`,
+      );
   }
 }

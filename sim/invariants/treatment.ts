@@ -1,6 +1,8 @@
 import type { AgentId, NodeId, TaskId, Term } from '../../src/core/ids.ts';
 import { members } from '../../src/raft/configuration.ts';
 import type { ClusterState } from '../../src/state/state.ts';
+import { isBackup } from '../../src/tasks/gates/agent.ts';
+import { roomIn } from '../../src/tasks/gates/all.ts';
 import { mayAssign } from '../../src/tasks/scheduler.ts';
 import type { Agent } from '../../src/registry/agent.ts';
 import { hold } from '../violation.ts';
@@ -18,7 +20,7 @@ export interface TreatmentPorts {
   /** True if no fault is left that lasts until it is repaired: a wrong wall clock, or a damaged state. */
   readonly isMended: () => boolean;
   /** State of the leader, if there is one that serves. */
-  readonly leaderState: () => Pick<ClusterState, 'registry' | 'tasks' | 'queues' | 'seats' | 'ts'> | undefined;
+  readonly leaderState: () => Pick<ClusterState, 'version' | 'registry' | 'tasks' | 'queues' | 'seats' | 'ts'> | undefined;
 }
 
 const lookUs = 250_000;
@@ -106,6 +108,8 @@ export class StartsInTime implements Invariant {
   readonly #asking = new Set<AgentId>();
   /** When each agent last got a task. Where many tasks wait, an agent takes those in front first. */
   readonly #servedUs = new Map<AgentId, number>();
+  /** When each queue last started a task. Under a limit, its tasks wait for those in front. */
+  readonly #startedUs = new Map<string, number>();
   /** For each pending task, the time since when an agent could have taken it. */
   #idleSinceUs = new Map<TaskId, number>();
   #nextLookUs = 0;
@@ -121,9 +125,11 @@ export class StartsInTime implements Invariant {
 
   onCommand(_node: NodeView, { effects, isFirst }: Deed): void {
     if (!isFirst) return;
-    for (const event of effects)
-      if (event.kind === 'task' && event.state === 'assigned' && event.agent !== undefined)
-        this.#servedUs.set(event.agent, this.#ports.nowUs());
+    for (const event of effects) {
+      if (event.kind !== 'task' || event.state !== 'assigned' || event.agent === undefined) continue;
+      this.#servedUs.set(event.agent, this.#ports.nowUs());
+      this.#startedUs.set(event.queue, this.#ports.nowUs());
+    }
   }
 
   afterTurn(): void {
@@ -138,12 +144,22 @@ export class StartsInTime implements Invariant {
     // The rule of version 1 leaves out the agents that the task avoids.
     const rule = { version: 1, registry, tasks, queues, seats, ts };
     const servedUs = ({ id }: Agent): number => this.#servedUs.get(id) ?? 0;
-    const agents = [...this.#asking].flatMap((id) => registry.get(id) ?? []).toSorted((a, b) => servedUs(a) - servedUs(b));
-    for (const task of tasks) {
-      if (task.state !== 'pending') continue;
+    const pending = [...tasks].filter((task) => task.state === 'pending');
+    // An agent gets nothing ahead while a task waits for one of its slots.
+    const isKeptFree = (agent: Agent): boolean =>
+      agent.load >= agent.concurrency &&
+      pending.some(
+        (task) => !mayAssign(rule, task, agent, agent.generation) && mayAssign(rule, task, { ...agent, load: 0 }, agent.generation),
+      );
+    const agents = [...this.#asking]
+      .flatMap((id) => registry.get(id) ?? [])
+      .filter((agent) => !isBackup(state, agent) && !isKeptFree(agent))
+      .toSorted((a, b) => servedUs(a) - servedUs(b));
+    for (const task of pending) {
       const idle = agents.find((agent) => mayAssign(rule, task, agent, agent.generation));
       if (idle === undefined) continue;
-      const sinceUs = Math.max(before.get(task.id) ?? nowUs, servedUs(idle));
+      const startedUs = roomIn(state, queues.of(task), ts) < Infinity ? (this.#startedUs.get(task.queue) ?? 0) : 0;
+      const sinceUs = Math.max(before.get(task.id) ?? nowUs, servedUs(idle), startedUs);
       this.#idleSinceUs.set(task.id, sinceUs);
       const isLate = nowUs - sinceUs > patienceUs && this.#ports.isCalmSince(sinceUs);
       hold(!isLate, this.name, () => `${task.id} has been pending for ${(nowUs - sinceUs) / 1000} ms, although ${idle.id} asks for work`);
@@ -160,6 +176,8 @@ const ttlUs = 5_000_000;
  */
 export class NoWarningWithoutAFault implements Invariant {
   readonly name = 'no-warning-without-a-fault';
+  /** Registrations whose process has ended. */
+  readonly #stopped = new Set<number>();
   readonly #nowUs: () => number;
   readonly #isCalmSince: (sinceUs: number) => boolean;
 
@@ -169,6 +187,10 @@ export class NoWarningWithoutAFault implements Invariant {
     this.#isCalmSince = isCalmSince;
   }
 
+  onStopped(_agent: AgentId, generation: number): void {
+    this.#stopped.add(generation);
+  }
+
   onWarning(node: NodeId, message: string): void {
     hold(!this.#isCalmSince(this.#nowUs()), this.name, () => `${node} warns without a fault: ${message}`);
   }
@@ -176,7 +198,7 @@ export class NoWarningWithoutAFault implements Invariant {
   onCommand(_node: NodeView, { effects, isFirst }: Deed): void {
     if (!isFirst || !this.#isCalmSince(this.#nowUs() - ttlUs)) return;
     for (const event of effects) {
-      const isGivenUp = event.kind === 'agent' && event.state === 'down';
+      const isGivenUp = event.kind === 'agent' && event.state === 'down' && !this.#stopped.has(event.generation);
       hold(!isGivenUp, this.name, () => `${event.kind === 'agent' ? event.agent : ''} was marked down without a fault`);
     }
   }

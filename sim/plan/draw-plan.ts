@@ -48,7 +48,14 @@ export function drawPlan(seed: number, founders: number, faultyMs: number): Plan
     },
     disk: { minWriteUs: 50, maxWriteUs: 200 + below(sometimes(1000, 50_000)) },
     storage,
-    clients: { writers: 1 + below(5), readers: 1 + below(2), agents: 2 + below(3), deciders: 0, people: drawPeople(seed) },
+    clients: {
+      writers: 1 + below(5),
+      readers: 1 + below(2),
+      agents: 2 + below(3),
+      deciders: 0,
+      people: drawPeople(seed),
+      ...drawTenants(seed),
+    },
     snapshotBytes: 1000 * 2 ** below(5),
     appendBytes: sometimes(1_000_000, 1 + below(400)),
     mixed: below(4) === 0,
@@ -83,6 +90,12 @@ export function drawAttackedPlan(seed: number, founders: number, faultyMs: numbe
 function drawPeople(seed: number): number {
   const random = new SeededRandom(seed + 2 ** 48);
   return random.below(4) === 0 ? 1 + random.below(4) : 0;
+}
+
+/** Tenants take part in one plan of eight, also with a random stream of their own. */
+function drawTenants(seed: number): { readonly tenants?: number } {
+  const random = new SeededRandom(seed + 2 ** 51);
+  return random.below(8) === 0 ? { tenants: 1 + random.below(4) } : {};
 }
 
 /**

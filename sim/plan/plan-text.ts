@@ -70,7 +70,7 @@ export function formatPlan(plan: Plan): string {
     `network delay ${n.minDelayUs / 1000}..${n.maxDelayUs / 1000}ms loss ${n.lossChance / 100}% duplicate ${n.duplicateChance / 100}% tail ${n.tailChance / 100}%`,
     `disk ${disk.minWriteUs / 1000}..${disk.maxWriteUs / 1000}ms`,
     `storage ${plan.storage}`,
-    `clients writers ${clients.writers} readers ${clients.readers} agents ${clients.agents}${clients.deciders === 0 ? '' : ` deciders ${clients.deciders}`}${clients.people === 0 ? '' : ` people ${clients.people}`}`,
+    `clients writers ${clients.writers} readers ${clients.readers} agents ${clients.agents}${clients.deciders === 0 ? '' : ` deciders ${clients.deciders}`}${clients.people === 0 ? '' : ` people ${clients.people}`}${clients.tenants === undefined ? '' : ` tenants ${clients.tenants}`}`,
     `snapshot ${plan.snapshotBytes}`,
     `append ${plan.appendBytes}`,
     ...(plan.stateVersion === undefined ? [] : [`state ${plan.stateVersion}`]),
@@ -146,6 +146,7 @@ function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
           agents: count('agents'),
           deciders: count('deciders'),
           people: count('people'),
+          ...(r.maybe('tenants') ? { tenants: r.number('', 0, 100) } : {}),
         },
       };
     }

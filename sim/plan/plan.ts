@@ -128,6 +128,10 @@ export interface Clients {
   readonly deciders: number;
   /** Workers that use the unmodified client library, and clients that submit tasks to them. */
   readonly people: number;
+  /**
+   * Clients that use queues, gates, groups and schedules. With any, six agents and an operator of their own join them.
+   */
+  readonly tenants?: number;
 }
 
 /**

@@ -8,6 +8,7 @@ import { openGuard } from './open-guard.ts';
 import { members } from '../../src/raft/configuration.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { ClientHistory } from '../clients/client-history.ts';
+import type { ClientPorts } from '../clients/clients.ts';
 import { EventQueue } from '../event-queue.ts';
 import { Canary } from '../invariants/all.ts';
 import type { Invariant } from '../invariants/invariant.ts';
@@ -16,6 +17,7 @@ import { Observer } from '../invariants/observer.ts';
 import { majority } from '../../src/core/quorum.ts';
 import { isQuorum } from '../invariants/quorums.ts';
 import { treatment } from '../invariants/treatment.ts';
+import { WorkIsInOrder } from '../invariants/work/all.ts';
 import { noFaults } from './fault-counts.ts';
 import { Machine, type MachineWorld } from './machine.ts';
 import { startUnixMs } from './machine-clock.ts';
@@ -46,6 +48,7 @@ const streams = {
   rewrite: 11,
   people: 12,
   attackers: 13,
+  tenants: 14,
   nodes: 16,
   partitions: 4096,
   gossip: 8192,
@@ -85,6 +88,8 @@ export class World implements MachineWorld {
   readonly attackers: Attackers;
   readonly trace: Trace;
   readonly workload: Workload;
+  /** Takes part only in a world with tenants. */
+  readonly work = new WorkIsInOrder();
   /** Undefined in a world without users of the client library. */
   readonly people: People | undefined;
   /** Take turns in getting new wanted voters, and work side by side. */
@@ -140,6 +145,7 @@ export class World implements MachineWorld {
     const { canary, onTla, invariants = [] } = options;
     this.observer = new Observer(ids, ids.slice(0, founders), [
       this.history,
+      ...((options.plan.clients.tenants ?? 0) > 0 ? [this.work] : []),
       new LogTimeIsSound(() => startUnixMs + this.queue.nowUs / 1000),
       ...treatment({
         nowUs: () => this.queue.nowUs,
@@ -161,7 +167,11 @@ export class World implements MachineWorld {
       });
     this.#operators = [operator(streams.operator), operator(streams.secondOperator)];
     if (options.plan.clients.people > 0) this.people = this.#invitePeople();
-    this.workload = new Workload({
+    this.workload = new Workload(this.#clientPorts(), this.stream(streams.tenants));
+  }
+
+  #clientPorts(): ClientPorts {
+    return {
       queue: this.queue,
       random: this.stream(streams.clients),
       replica: (node) => {
@@ -171,11 +181,11 @@ export class World implements MachineWorld {
         const isRemoved = newest !== undefined && !members(newest).includes(id);
         return isPaused || isRewritten || isRemoved ? undefined : replica;
       },
-      nodes,
+      nodes: this.size,
       steadySinceUs: (replica) => this.machines.find((machine) => machine.replica === replica)?.steadySinceUs ?? Infinity,
       history: this.history,
       observer: this.observer,
-    });
+    };
   }
 
   #invitePeople(): People {

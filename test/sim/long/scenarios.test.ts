@@ -21,6 +21,13 @@ const marks: Partial<Record<Action['kind'], keyof RunCounts>> = {
   members: 'configurationChanges',
 };
 
+/** Events that a scenario with tenants must have. An invariant about something that never happens proves nothing. */
+const workMarks: Readonly<Record<string, readonly string[]>> = {
+  queues: ['queue outage', 'queue full', 'queue dropped', 'breaker open', 'task unblocked', 'task approved', 'task by FireSchedule'],
+  'queues-under-faults': ['queue paused', 'task retried', 'task agent_replaced', 'seat by RegisterAgent'],
+  'upgrade-to-queues': ['seat by SetStateVersion', 'task blocked'],
+};
+
 describe('simulated scenarios', () => {
   for (const [scenario, { plan: planOf }] of scenarios) {
     it(`${scenario} keeps every invariant, and all its faults happen`, () => {
@@ -31,6 +38,7 @@ describe('simulated scenarios', () => {
       expect(result.verdict, result.violation).to.equal('ok');
       const expected = new Set(plan.steps.flatMap(({ action }) => marks[action.kind] ?? []));
       for (const count of expected) expect(result.counts[count], count).to.be.greaterThan(0);
+      expect(result.work).to.include.members([...(workMarks[scenario] ?? [])]);
       expect(result.counts.faultsLeftOut).to.be.at.most(plan.steps.length / 2);
       expect(result.counts.writes + result.counts.completions + result.counts.errandsBegun).to.be.greaterThan(0);
     });

@@ -1,0 +1,204 @@
+import type { Answer } from '../../../src/core/errors.ts';
+import { type AgentId, agentId, type TaskId } from '../../../src/core/ids.ts';
+import type { Replica } from '../../../src/replica/replica.ts';
+import type { HandedTask } from '../../../src/replica/requests/claims.ts';
+import type { Command } from '../../../src/state/commands.ts';
+import { fenceOf } from '../../../src/tasks/task.ts';
+import type { Question, Reply } from '../../../src/wire/questions.ts';
+import { type Office, providerType } from './office.ts';
+
+/** The agents: what each can do, and its place in a group. */
+const staff = [
+  { capabilities: ['job'], group: 'peers', role: undefined, concurrency: 2, ahead: 3 },
+  { capabilities: ['job'], group: 'peers', role: undefined, concurrency: 1, ahead: 2 },
+  { capabilities: ['job', 'gpu'], group: undefined, role: undefined, concurrency: 4, ahead: 0 },
+  { capabilities: ['job', 'db'], group: 'db', role: 'primary', concurrency: 2, ahead: 0 },
+  { capabilities: ['job', 'db'], group: 'db', role: 'backup', concurrency: 2, ahead: 1 },
+  { capabilities: ['job', 'db'], group: 'db', role: 'backup', concurrency: 1, ahead: 0 },
+] as const;
+
+export const handOf = (number: number): AgentId => agentId(`hand-${number}`);
+export const hands = staff.length;
+
+type Held = Pick<HandedTask, 'taskId' | 'fence' | 'type'>;
+
+/** Starts the agents of the tenants. Each lives for some seconds, and then its process starts again. */
+export function startHands(office: Office): void {
+  for (const [number, post] of staff.entries()) office.within(300, () => new Hand(office, handOf(number), post).register());
+}
+
+/**
+ * One life of an agent. It works ahead, reports usage, fails, releases and forgets tasks, and at last leaves or dies.
+ * Some lives fail most of their tasks, which opens their breaker.
+ */
+class Hand {
+  readonly #office: Office;
+  readonly #agent: AgentId;
+  readonly #post: (typeof staff)[number];
+  readonly #isSick: boolean;
+  readonly #waiting: Held[] = [];
+  #generation = 0;
+  #home: Replica | undefined;
+  #running = 0;
+  #isClaiming = false;
+  #withdraw = (): void => {};
+  #isAlive = true;
+
+  constructor(office: Office, agent: AgentId, post: (typeof staff)[number]) {
+    this.#office = office;
+    this.#agent = agent;
+    this.#post = post;
+    this.#isSick = office.oneIn(4);
+  }
+
+  register(): void {
+    const [office, agent] = [this.#office, this.#agent];
+    const fields = { agent, swarms: [], weight: 1 + office.below(3), labels: {}, ttlMs: 2000, node: '' };
+    office.send({ op: 'RegisterAgent', ...this.#post, ...fields }, (result) => {
+      if (result?.ok !== true || result.value.kind !== 'agent') return office.within(400, () => this.register());
+      this.#generation = result.value.generation;
+      this.#beat();
+      this.#claim();
+      this.#after(2000 + office.below(8000), () => this.#end(office.isOpen ? office.pick(['dies', 'restarts', 'leaves']) : 'restarts'));
+      // Agents of a machine die together.
+      office.onBlackout(() => this.#end('dies'));
+      return undefined;
+    });
+  }
+
+  #end(how: 'dies' | 'restarts' | 'leaves'): void {
+    if (!this.#isAlive) return;
+    const [office, agent] = [this.#office, this.#agent];
+    this.#isAlive = false;
+    this.#withdraw();
+    office.observer.asking(agent, false);
+    office.observer.stopped(agent, this.#generation);
+    if (how === 'leaves') office.send({ op: 'DeregisterAgent', agent, generation: this.#generation });
+    office.after(how === 'dies' ? 2500 + office.below(1000) : 50 + office.below(300), () => new Hand(office, agent, this.#post).register());
+  }
+
+  #beat(): void {
+    const office = this.#office;
+    this.#after(500, () => this.#beat());
+    const report = { status: 'busy', load: this.#running, latencyMs: office.below(2000), successRate: office.below(11) / 10 } as const;
+    this.#ask({ kind: 'beat', agent: this.#agent, generation: this.#generation, report, seq: office.below(3) }, (answer) => {
+      if (!answer.ok && isReplaced(answer.failure.code)) this.#end('restarts');
+    });
+    if (office.oneIn(3) && this.#running === 0) this.#takeOne();
+  }
+
+  /** Asks for a task out of turn. The leader doesn't look at its gates, so only `apply` does. */
+  #takeOne(): void {
+    const task = this.#office.recent('pending');
+    if (task === undefined) return;
+    this.#office.send({ op: 'TakeTask', task: task.id, agent: this.#agent, generation: this.#generation }, (result) => {
+      if (result?.ok === true) this.#onTasks([{ taskId: task.id, fence: fenceOf(result.index, 0), type: task.type }]);
+    });
+  }
+
+  #claim(): void {
+    const [office, agent, { concurrency, ahead }] = [this.#office, this.#agent, this.#post];
+    const max = concurrency + ahead - this.#running - this.#waiting.length;
+    if (!this.#isAlive || this.#isClaiming || max < 1) return;
+    const replica = office.connection.anyReplica(this.#home);
+    if (replica === undefined) return this.#after(100, () => this.#claim());
+    this.#isClaiming = true;
+    office.observer.asking(agent, true);
+    const claim = (done: (answer: Answer<readonly HandedTask[]>) => void): void => {
+      const withdraw = replica.requests.claim({ agent, generation: this.#generation, max, waitMs: 1000, types: undefined }, done);
+      this.#withdraw = () => {
+        if (office.connection.isUp(replica)) withdraw();
+        done({ ok: true, value: [] });
+      };
+    };
+    return office.connection.ask(replica, claim, (answer) => {
+      this.#isClaiming = false;
+      if (this.#isAlive) office.observer.asking(agent, answer.ok && answer.value.length === 0);
+      this.#home = answer.ok ? replica : undefined;
+      if (answer.ok) this.#onTasks(answer.value);
+      this.#after(answer.ok ? 1 : 200, () => this.#claim());
+    });
+  }
+
+  #onTasks(tasks: readonly Held[]): void {
+    for (const { taskId, fence } of tasks) this.#office.observer.claimed(this.#agent, taskId, fence);
+    if (tasks.length === 0) return;
+    this.#waiting.push(...tasks);
+    this.#after(1, () => {
+      this.#beginNext();
+      const ahead = tasks.filter((task) => this.#waiting.includes(task)).map(({ taskId: task, fence }) => ({ task, fence }));
+      if (ahead.length > 0) this.#office.send({ op: 'ReceiveTasks', tasks: ahead });
+    });
+  }
+
+  #beginNext(): void {
+    const office = this.#office;
+    while (this.#running < this.#post.concurrency) {
+      const held = this.#waiting.shift();
+      if (held === undefined) return;
+      this.#running++;
+      if (held.type === providerType) this.#after(5, () => this.#finish(held, 0));
+      else if (office.oneIn(2)) this.#after(5 + office.below(100), () => this.#finish(held, 0));
+      else this.#renew(held, 1 + office.below(office.oneIn(8) ? 8 : 2), 0);
+    }
+  }
+
+  /** Works for so many renewals more. The usage rises with some of them, and is repeated with the others. */
+  #renew(held: Held, left: number, usd: number): void {
+    if (left === 0) return this.#finish(held, usd);
+    const [office, { taskId: task, fence }] = [this.#office, held];
+    if (office.hasQueues && office.oneIn(4)) office.send({ op: 'ReportUsage', task, fence, usage: { usd } });
+    return this.#ask({ kind: 'taskBeat', task, fence, progress: undefined, ...this.#usage(usd) }, (answer) => {
+      if (!answer.ok && answer.failure.code === 'stale_fence') return this.#finish(held, usd);
+      const isCancelled = answer.ok && answer.value.kind === 'taskBeat' && answer.value.cancelRequested;
+      if (isCancelled && office.oneIn(3)) return this.#report({ op: 'CancelAck', task, fence });
+      return this.#after(250, () => this.#renew(held, left - 1, usd + office.below(2) / 4));
+    });
+  }
+
+  #finish({ taskId: task, fence, type }: Held, usd: number): void {
+    const office = this.#office;
+    const end: { task: TaskId; fence: number } = { task, fence, ...(office.oneIn(4) ? {} : this.#usage(usd + office.below(4) / 4)) };
+    const fail = (retryable: boolean): void => this.#report({ op: 'FailTask', ...end, error: 'broken', retryable });
+    if (type === providerType && office.isProviderDown) fail(true);
+    else if (!office.isOpen || type === providerType || office.below(10) < (this.#isSick ? 2 : 7))
+      this.#report({ op: 'CompleteTask', ...end, result: '1' });
+    else if (office.oneIn(6)) this.#report({ op: 'ReleaseTask', ...end });
+    else if (office.oneIn(6)) this.#report(undefined);
+    else fail(!office.oneIn(4));
+  }
+
+  /** Ends the work on a task. Without a command the task is forgotten, and its lease expires. */
+  #report(command: Command | undefined): void {
+    const next = (): void =>
+      this.#after(1, () => {
+        this.#running--;
+        this.#beginNext();
+        this.#claim();
+      });
+    if (command === undefined) return next();
+    if (this.#office.oneIn(8)) this.#office.send(command);
+    return this.#office.send(command, next);
+  }
+
+  #usage(usd: number): { readonly usage?: { readonly usd: number } } {
+    return this.#office.hasQueues ? { usage: { usd } } : {};
+  }
+
+  #ask(question: Question & { readonly kind: 'beat' | 'taskBeat' }, done: (answer: Answer<Reply>) => void): void {
+    const { connection } = this.#office;
+    const replica = connection.anyReplica(this.#home);
+    if (replica === undefined) return this.#after(100, () => this.#ask(question, done));
+    const ask = (answered: (answer: Answer<Reply>) => void): void => replica.requests.ask(question, 1000, answered);
+    return connection.ask(replica, ask, (answer) => this.#after(1, () => done(answer)));
+  }
+
+  /** Runs a job later, unless this life has ended. */
+  #after(ms: number, job: () => void): void {
+    this.#office.after(ms, () => {
+      if (this.#isAlive) job();
+    });
+  }
+}
+
+const isReplaced = (code: string): boolean => code === 'stale_generation' || code === 'unknown_agent';

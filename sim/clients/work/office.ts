@@ -1,0 +1,92 @@
+import { defined } from '../../../src/core/assert.ts';
+import type { TaskId } from '../../../src/core/ids.ts';
+import type { Command } from '../../../src/state/commands.ts';
+import type { CommandResult } from '../../../src/state/results.ts';
+import type { ClusterState } from '../../../src/state/state.ts';
+import type { Task, TaskState } from '../../../src/tasks/task.ts';
+import type { Observer } from '../../invariants/observer.ts';
+import type { Connection } from '../clients.ts';
+
+/** The type of the tasks that call a provider. They all fail while it is down. */
+export const providerType = 'job-call';
+
+/** All that the tenants, their agents and their operator share. */
+export class Office {
+  readonly connection: Connection;
+  readonly observer: Observer;
+  /** Tasks whose submission was acknowledged. */
+  readonly tasks: TaskId[] = [];
+  /** False once the faults are over: nothing new is submitted, and no attempt fails. */
+  isOpen = true;
+  isProviderDown = false;
+  #mortals: (() => void)[] = [];
+
+  constructor(connection: Connection, observer: Observer) {
+    this.connection = connection;
+    this.observer = observer;
+  }
+
+  /** The state of some node. It may be stale. */
+  get state(): ClusterState | undefined {
+    return this.connection.anyReplica()?.state;
+  }
+
+  get hasQueues(): boolean {
+    return (this.state?.version ?? 0) >= 3;
+  }
+
+  below(bound: number): number {
+    return this.connection.below(bound);
+  }
+
+  oneIn(count: number): boolean {
+    return this.below(count) === 0;
+  }
+
+  pick<const T>(items: readonly T[]): T {
+    return defined(items[this.below(items.length)], 'there is something to pick');
+  }
+
+  after(ms: number, job: () => void): void {
+    this.connection.after(1000 * ms, job);
+  }
+
+  within(ms: number, job: () => void): void {
+    this.connection.after(1 + this.below(1000 * ms), job);
+  }
+
+  /** Repeats a job about so often while the office is open. */
+  every(ms: number, job: () => void): void {
+    this.within(2 * ms, () => {
+      if (!this.isOpen) return;
+      job();
+      this.every(ms, job);
+    });
+  }
+
+  /** Sends a command once, through any node. The result is undefined if it is not known. */
+  send(command: Command, done: (result: CommandResult | undefined) => void = () => {}): void {
+    const replica = this.connection.anyReplica();
+    if (replica === undefined) this.after(100, () => done(undefined));
+    else this.connection.submit(replica, command, done);
+  }
+
+  /** One of the newest tasks in one of these states. */
+  recent(...states: readonly TaskState[]): Task | undefined {
+    const { state } = this;
+    const found = this.tasks.slice(-60).flatMap((id) => state?.tasks.get(id) ?? []);
+    const fitting = found.filter((task) => states.includes(task.state));
+    return fitting.length === 0 ? undefined : this.pick(fitting);
+  }
+
+  onBlackout(die: () => void): void {
+    this.#mortals.push(die);
+  }
+
+  /** Kills two of three agents at the same moment. */
+  blackout(): void {
+    const all = this.#mortals;
+    this.#mortals = all.filter(() => this.oneIn(3));
+    for (const die of all) if (!this.#mortals.includes(die)) die();
+  }
+}

@@ -1,0 +1,104 @@
+import { type TaskId, taskId } from '../../../src/core/ids.ts';
+import type { CommandOf } from '../../../src/state/commands.ts';
+import { submissionOf, type TaskBody } from '../../../src/state/submission.ts';
+import { type Office, providerType } from './office.ts';
+
+export const queues = ['red', 'green', 'blue'] as const;
+export const providerQueue = 'calls';
+/** More successors than one command moves. */
+const fanOut = 110;
+
+export const job = (id: TaskId, body: Omit<TaskBody, 'payload'>): CommandOf<'SubmitTask'> =>
+  submissionOf(id, { payload: 0, ...body, requires: ['job', ...(body.requires ?? [])] }, () => id);
+
+/**
+ * Submits tasks with all options, one by one and as graphs. The third tenant also calls a provider that is down at
+ * times. The fourth also submits one task with very many successors.
+ */
+export class Tenant {
+  readonly #office: Office;
+  readonly #number: number;
+  #submitted = 0;
+
+  constructor(office: Office, number: number) {
+    this.#office = office;
+    this.#number = number;
+  }
+
+  start(): void {
+    const office = this.#office;
+    office.every(250, () => (office.hasQueues && office.oneIn(5) ? this.#submitGraph() : this.#submit([this.#draw(this.#earlier())])));
+    if (this.#number === 2) this.#callProvider();
+    if (this.#number === 3) office.after(3000, () => this.#submitFan());
+  }
+
+  #newId(): TaskId {
+    return taskId(`job-${this.#number}-${this.#submitted++}`);
+  }
+
+  #earlier(): readonly TaskId[] {
+    const office = this.#office;
+    return office.oneIn(5) && office.tasks.length > 0 ? [office.pick(office.tasks.slice(-10))] : [];
+  }
+
+  #draw(after: readonly TaskId[]): CommandOf<'SubmitTask'> {
+    const office = this.#office;
+    const oneIn = <T>(count: number, value: T): T | undefined => (office.oneIn(count) ? value : undefined);
+    const plain = {
+      type: office.pick(['job-a', 'job-b', 'job-c']),
+      requires: oneIn(4, [office.pick(['db', 'db', 'gpu'])]),
+      priority: oneIn(3, office.below(10)),
+      maxAttempts: oneIn(3, 1),
+      delayMs: oneIn(10, office.below(1000)),
+      deadlineMs: oneIn(10, 1 + office.below(2000)),
+    };
+    if (!office.hasQueues) return job(this.#newId(), { ...plain, leaseMs: 1000 });
+    const key = oneIn(3, office.pick(['k1', 'k2']));
+    return job(this.#newId(), {
+      ...plain,
+      queue: oneIn(2, office.pick(queues)),
+      labels: oneIn(2, { tenant: `t${this.#number}` }),
+      after: after.length === 0 ? undefined : after,
+      afterFailure: after.length === 0 ? undefined : oneIn(1 + office.below(2), office.pick(['wait', 'cancel', 'run'])),
+      approval: oneIn(8, 'person' as const),
+      key,
+      inOrder: key === undefined ? undefined : oneIn(2, true),
+    });
+  }
+
+  #submitGraph(): void {
+    const tasks = [this.#draw(this.#earlier())];
+    for (let left = 1 + this.#office.below(3); left > 0; left--)
+      tasks.push(this.#draw([this.#office.pick(tasks).task, this.#office.pick(tasks).task]));
+    this.#submit(tasks);
+  }
+
+  /** The first task expires before it is due, which cancels the others. */
+  #submitFan(): void {
+    const first = job(this.#newId(), { type: 'job-a', queue: 'default', delayMs: 2000, deadlineMs: 1000 });
+    const body = { type: 'job-a', queue: 'default', after: [first.task], afterFailure: 'cancel' } as const;
+    this.#submit([first, ...Array.from({ length: fanOut }, () => job(this.#newId(), body))]);
+    this.#office.after(500, () => this.#office.send({ op: 'CancelTask', task: first.task }));
+  }
+
+  #callProvider(): void {
+    const office = this.#office;
+    office.every(300, () => this.#submit([job(this.#newId(), { type: providerType, queue: providerQueue })]));
+    const setDown = (isDown: boolean): void => {
+      office.isProviderDown = isDown && office.isOpen;
+      if (office.isOpen) office.after(isDown ? 8000 : 2000, () => setDown(!isDown));
+    };
+    setDown(true);
+  }
+
+  #submit(tasks: readonly CommandOf<'SubmitTask'>[]): void {
+    const office = this.#office;
+    const [only] = tasks;
+    const items = tasks.map(({ op: _op, ...fields }) => fields);
+    office.send(only !== undefined && tasks.length === 1 ? only : { op: 'SubmitTasks', tasks: items }, (result) => {
+      if (result?.ok !== true) return;
+      for (const { task } of tasks) office.observer.submitted(task);
+      office.tasks.push(...tasks.map(({ task }) => task));
+    });
+  }
+}

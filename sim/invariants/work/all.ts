@@ -1,0 +1,97 @@
+import { defined } from '../../../src/core/assert.ts';
+import type { Command } from '../../../src/state/commands.ts';
+import { ClusterState } from '../../../src/state/state.ts';
+import type { StateEvent } from '../../../src/tasks/events.ts';
+import { Violation } from '../../violation.ts';
+import type { Deed, Invariant, NodeView } from '../invariant.ts';
+import { Book } from './book.ts';
+import * as gates from './gates.ts';
+import * as records from './records.ts';
+import type { WorkInvariant } from './work-invariant.ts';
+
+/** Causes come before their consequences. */
+export const workInvariants = (): readonly WorkInvariant[] => [
+  gates.predecessorsFirst,
+  gates.approvedFirst,
+  gates.oneTaskPerKey,
+  gates.withinRunning,
+  gates.withinRate,
+  gates.withinBudget,
+  gates.outagesAreWaitedOut,
+  gates.breakersHold,
+  gates.backupsRest,
+  gates.onlyPlainWorkAhead,
+  records.withinWaiting,
+  records.oneHolderPerSeat,
+  records.predecessorsStay,
+  records.blockedWhileClosed,
+  records.datesFireOnce(),
+  records.routedByTheRules,
+  records.onlyHoldersGiveBack,
+  records.onlyBegunAttemptsCount,
+  records.deadLettersStay,
+  records.countsMatch,
+  gates.closedForAReason,
+];
+
+/** Commands between two comparisons of the book with the state, and with a restored copy of it. */
+const [compareEvery, restoreEvery] = [32, 512];
+
+/** Keeps the book, and checks the invariants of queues, gates and groups against it (docs/simulator.md, "Queues"). */
+export class WorkIsInOrder implements Invariant {
+  readonly name = 'work-is-in-order';
+  /** The kinds of events that have happened, like `queue outage` or `task blocked`. */
+  readonly seen = new Set<string>();
+  readonly #book = new Book();
+  readonly #invariants: readonly WorkInvariant[];
+  #commands = 0;
+
+  constructor(invariants = workInvariants()) {
+    this.#invariants = invariants;
+  }
+
+  onCommand({ replica: { state } }: NodeView, { index, command: { command }, result, effects, isFirst }: Deed): void {
+    // A repeat gets the result of the first time.
+    if (isFirst && result.ok && result.index === index && state instanceof ClusterState) this.take(command, effects, state);
+  }
+
+  /** Books an accepted command. `state` is the one right after it. */
+  take(command: Command, effects: readonly StateEvent[], state: ClusterState): void {
+    const book = this.#book;
+    this.#check((each) => each.onCommand?.(book, command, effects));
+    book.onCommand(command, state);
+    for (const event of effects) {
+      this.#check((each) => each.onEvent?.(book, event, command));
+      if (event.kind === 'task' && event.state === 'assigned' && event.agent !== undefined) {
+        const start = { task: defined(book.tasks.get(event.task), 'an assigned task was submitted'), ts: event.ts };
+        const agent = defined(book.agents.get(event.agent), 'an agent with a task has registered');
+        this.#check((each) => each.onStart?.(book, start, agent), `${event.task} starts at ${event.agent}, but `);
+      }
+      book.onEvent(event, command);
+      for (const mark of marksOf(event, command)) this.seen.add(mark);
+    }
+    book.afterCommand();
+    this.#check((each) => each.afterCommand?.(book, state));
+    if (++this.#commands % compareEvery === 0) this.compare(state);
+    // Few snapshots are taken while an end is being passed on.
+    if (this.#commands % restoreEvery === 0 || state.tasks.graph.due !== undefined) this.compare(ClusterState.restore(state.snapshot()));
+  }
+
+  compare(state: ClusterState): void {
+    this.#check((each) => each.onState?.(this.#book, state));
+  }
+
+  #check(flawOf: (invariant: WorkInvariant) => string | undefined, prefix = ''): void {
+    for (const invariant of this.#invariants) {
+      const flaw = flawOf(invariant);
+      if (flaw !== undefined) throw new Violation(invariant.name, prefix + flaw);
+    }
+  }
+}
+
+function marksOf(event: StateEvent, { op }: Command): readonly string[] {
+  if (event.kind === 'task') return [`task by ${op}`, `task ${event.state}`, `task ${event.reason ?? event.state}`];
+  if (event.kind === 'queue') return [`queue ${event.change}`];
+  if (event.kind === 'agent' || event.kind === 'breaker') return [`${event.kind} ${event.state}`];
+  return event.kind === 'seat' ? [`seat by ${op}`] : [];
+}

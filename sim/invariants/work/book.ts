@@ -1,0 +1,259 @@
+import { defined } from '../../../src/core/assert.ts';
+import { type AgentId, type LogIndex, type TaskId, taskId } from '../../../src/core/ids.ts';
+import type { AgentState, Registration } from '../../../src/registry/agent.ts';
+import type { Command } from '../../../src/state/commands.ts';
+import type { ClusterState } from '../../../src/state/state.ts';
+import type { Submission } from '../../../src/state/work-fields.ts';
+import type { StateEvent } from '../../../src/tasks/events.ts';
+import { defaultSettings, type QueueSettings } from '../../../src/tasks/queues.ts';
+import type { Rule } from '../../../src/tasks/rule.ts';
+import { isHeld, isTerminal, type TaskOptions, type TaskState } from '../../../src/tasks/task.ts';
+
+export type EventOf<Kind extends StateEvent['kind']> = Extract<StateEvent, { readonly kind: Kind }>;
+
+export interface BookedTask {
+  readonly id: TaskId;
+  readonly queue: string;
+  /** Rises with every task. */
+  readonly number: number;
+  readonly options: TaskOptions;
+  readonly waitsFor: Set<TaskId>;
+  isApproved: boolean;
+  /** Its newest event. */
+  last: EventOf<'task'>;
+  /** Since its newest assignment: what its agent has said, and the usage in millionths. */
+  attempt: { isReceived: boolean; hasBegun: boolean; hasLastReport: boolean; readonly used: Map<string, number> };
+  /** Attempts that were taken back: before they began, and after. */
+  returns: { unbegun: number; begun: number };
+}
+
+export interface BookedQueue {
+  settings: QueueSettings;
+  isPaused: boolean;
+  /** When its rate was set, and the times of its starts since. */
+  rate: { readonly sinceTs: number; readonly starts: number[] };
+  /** Millionths by unit, in the period that contains `ts`. */
+  spent: { readonly ts: number; readonly amounts: Map<string, number> };
+  readonly streak: Streak;
+}
+
+export interface BookedAgent {
+  readonly registration: Registration;
+  readonly generation: number;
+  state: AgentState;
+  readonly streak: Streak;
+  /** The entry of its last counted failure. */
+  failedAt: LogIndex;
+}
+
+/** Failures in a row. `trialTs` is set once they are too many: nothing may start before it. */
+interface Streak {
+  count: number;
+  lastTask: TaskId | undefined;
+  trialTs: number | undefined;
+}
+
+const noStreak = (): Streak => ({ count: 0, lastTask: undefined, trialTs: undefined });
+const newAttempt = (): BookedTask['attempt'] => ({ isReceived: false, hasBegun: false, hasLastReport: false, used: new Map() });
+const millionths = (amount: number): number => Math.round(amount * 1e6);
+const losses: ReadonlySet<unknown> = new Set(['lease_expired', 'agent_down', 'agent_replaced']);
+
+/**
+ * The simulator's own account of tasks, queues, agents and seats, by the rules of docs/work.md. It is kept from
+ * commands and events, and uses no code of the gates. From the state it takes only the version and the settings of
+ * queues.
+ */
+export class Book {
+  version = 0;
+  rules: readonly Rule[] = [];
+  /** Without those that were dropped. */
+  readonly tasks = new Map<TaskId, BookedTask>();
+  readonly live = new Set<BookedTask>();
+  readonly agents = new Map<AgentId, BookedAgent>();
+  readonly seats = new Map<string, EventOf<'seat'> & { readonly generation: number | undefined }>();
+  readonly #queues = new Map<string, BookedQueue>();
+  readonly #scheduled = new Map<string, TaskOptions>();
+  #created = 0;
+
+  queue(name: string): BookedQueue {
+    const queue = this.#queues.get(name) ?? {
+      settings: defaultSettings,
+      isPaused: false,
+      rate: { sinceTs: 0, starts: [] },
+      spent: { ts: 0, amounts: new Map() },
+      streak: noStreak(),
+    };
+    this.#queues.set(name, queue);
+    return queue;
+  }
+
+  /** The unfinished tasks of a queue in such a state. */
+  liveIn(queue: string, is: (state: TaskState) => boolean): readonly BookedTask[] {
+    return [...this.live].filter((task) => task.queue === queue && is(task.last.state));
+  }
+
+  heldBy(agent: AgentId): number {
+    return [...this.live].filter(({ last }) => last.agent === agent && isHeld(last.state)).length;
+  }
+
+  /** Each unit of the queue's budget at `ts`, in millionths. */
+  accounts(name: string, ts: number): readonly { unit: string; limit: number; reserve: number; spent: number }[] {
+    const { settings, spent } = this.queue(name);
+    const { perMs = Infinity, units = {} } = settings.budget ?? {};
+    const isCurrent = Math.floor(ts / perMs) === Math.floor(spent.ts / perMs);
+    return Object.entries(units).map(([unit, { limit, reserve = limit / 20 }]) => ({
+      unit,
+      limit: millionths(limit),
+      reserve: millionths(Math.min(reserve, limit)),
+      spent: isCurrent ? (spent.amounts.get(unit) ?? 0) : 0,
+    }));
+  }
+
+  /** The time before which the agent's breaker lets nothing through; undefined if it is closed or ignored. */
+  trialTsOf({ streak }: BookedAgent): number | undefined {
+    if (streak.trialTs === undefined) return undefined;
+    const up = [...this.agents.values()].filter(({ state }) => state === 'up');
+    return 2 * up.filter((agent) => agent.streak.trialTs !== undefined).length > up.length ? undefined : streak.trialTs;
+  }
+
+  /** Books an accepted command, before its events. */
+  onCommand(command: Command, { version, queues, ts }: Pick<ClusterState, 'version' | 'queues' | 'ts'>): void {
+    this.version = version;
+    if (command.op === 'PutQueue') {
+      const queue = this.queue(command.queue);
+      const { settings } = queues.of(command);
+      if (JSON.stringify(settings.rate) !== JSON.stringify(queue.settings.rate)) queue.rate = { sinceTs: ts, starts: [] };
+      queue.settings = settings;
+      queue.isPaused = command.paused ?? queue.isPaused;
+    } else if (command.op === 'DeleteQueue') this.#queues.delete(command.queue);
+    // Before version 3, no event tells of it.
+    else if (command.op === 'PurgeTask' && version < 3) this.tasks.delete(command.task);
+    else if (command.op === 'PutRoutes') this.rules = command.rules;
+    else if (command.op === 'PutSchedule') {
+      const { name, overlap, tasks } = command;
+      const options = tasks[0]?.options ?? {};
+      this.#scheduled.set(name, overlap === 'queue' ? { key: `schedule:${name}`, ...options, inOrder: true } : options);
+    } else if (command.op === 'OpenGate' && command.open) {
+      const task = this.#task(command.task);
+      if (command.gate === 'after') task.waitsFor.clear();
+      else task.isApproved = true;
+    } else if (command.op === 'ReceiveTasks') for (const { task } of command.tasks) this.#task(task).attempt.isReceived = true;
+    else if ('usage' in command && command.usage !== undefined)
+      this.#onUsage(this.#task(command.task), command.usage, command.op !== 'ReportUsage', ts);
+  }
+
+  onEvent(event: StateEvent, command: Command): void {
+    if (event.kind === 'task') this.#onTask(event, command);
+    else if (event.kind === 'agent') this.#onAgent(event, command);
+    else if (event.kind === 'seat') {
+      const holder = event.holder === undefined ? undefined : this.agents.get(event.holder);
+      this.seats.set(event.group, { ...event, generation: holder?.generation });
+      // A person who moves the seat to an agent vouches for it.
+      if (command.op === 'MoveSeat' && holder?.streak.trialTs !== undefined) Object.assign(holder.streak, noStreak());
+    } else if (event.kind === 'queue' && event.change === 'dropped') this.tasks.delete(taskId(event.task ?? ''));
+  }
+
+  /** The ends of a command reach their successors after it. A gate that has opened stays open. */
+  afterCommand(): void {
+    for (const { waitsFor, options } of this.live) {
+      for (const id of waitsFor) {
+        const state = this.tasks.get(id)?.last.state ?? 'blocked';
+        if (state === 'succeeded' || (isTerminal(state) && options.afterFailure === 'run')) waitsFor.delete(id);
+      }
+    }
+  }
+
+  #task(id: TaskId): BookedTask {
+    return defined(this.tasks.get(id), 'a task that a command changes had an event');
+  }
+
+  #onAgent({ agent: id, state, generation }: EventOf<'agent'>, command: Command): void {
+    const known = this.agents.get(id);
+    if (state === 'gone') this.agents.delete(id);
+    else if (command.op === 'RegisterAgent')
+      this.agents.set(id, { registration: command, generation, state, streak: known?.streak ?? noStreak(), failedAt: 0 });
+    else if (known !== undefined) known.state = state;
+  }
+
+  #onTask(event: EventOf<'task'>, command: Command): void {
+    const task = this.tasks.get(event.task) ?? this.#add(event, command);
+    if (isHeld(task.last.state) && !isHeld(event.state)) this.#onLeft(task, event, command);
+    if (event.state === 'assigned') this.#onAssigned(task, event);
+    if (event.state === 'running') task.attempt.hasBegun = true;
+    if (command.op === 'RetryTask' && isTerminal(task.last.state)) [task.isApproved, task.returns] = [false, { unbegun: 0, begun: 0 }];
+    task.last = event;
+    this.live[isTerminal(event.state) ? 'delete' : 'add'](task);
+  }
+
+  #add(event: EventOf<'task'>, command: Command): BookedTask {
+    const options =
+      (command.op === 'FireSchedule'
+        ? this.#scheduled.get(command.schedule)
+        : submissionsIn(command).find(({ task }) => task === event.task)?.options) ?? {};
+    const task = {
+      id: event.task,
+      queue: event.queue,
+      number: this.#created++,
+      options,
+      waitsFor: new Set(options.after),
+      isApproved: false,
+      last: event,
+      attempt: newAttempt(),
+      returns: { unbegun: 0, begun: 0 },
+    };
+    this.tasks.set(task.id, task);
+    return task;
+  }
+
+  #onAssigned(task: BookedTask, { agent: id, ts }: EventOf<'task'>): void {
+    const { rate, streak, settings } = this.queue(task.queue);
+    const agent = id === undefined ? undefined : this.agents.get(id);
+    task.attempt = newAttempt();
+    if (settings.rate !== undefined) rate.starts.push(ts);
+    if (streak.trialTs !== undefined) streak.trialTs = ts + settings.breaker.trialMs;
+    if (agent !== undefined && this.trialTsOf(agent) !== undefined) agent.streak.trialTs = ts + settings.breaker.trialMs;
+  }
+
+  #onLeft(task: BookedTask, event: EventOf<'task'>, command: Command): void {
+    const { last, attempt } = task;
+    if (event.attempt < last.attempt) task.returns[attempt.hasBegun ? 'begun' : 'unbegun']++;
+    const agent = last.agent === undefined ? undefined : this.agents.get(last.agent);
+    if (this.version < 3 || agent === undefined) return;
+    if ((attempt.hasBegun || isAnswer(command)) && !attempt.hasLastReport)
+      this.#spend(task.queue, event.ts, (unit, reserve) => reserve - (attempt.used.get(unit) ?? 0));
+    const queue = this.queue(task.queue);
+    if (event.state === 'succeeded') for (const streak of [agent.streak, queue.streak]) Object.assign(streak, noStreak());
+    const hasFailed = last.state !== 'cancelling' && (command.op === 'FailTask' ? command.retryable : losses.has(event.reason));
+    if (!hasFailed || agent.failedAt === event.index) return;
+    agent.failedAt = event.index;
+    const { failures, openMs, trialMs } = queue.settings.breaker;
+    extend(agent.streak, task.id, failures, event.ts + openMs);
+    extend(queue.streak, task.id, 100, event.ts + trialMs);
+  }
+
+  #onUsage({ queue, last, attempt }: BookedTask, usage: Readonly<Record<string, number>>, isLast: boolean, ts: number): void {
+    if (!isHeld(last.state)) return;
+    const before = new Map(attempt.used);
+    for (const [unit, amount] of Object.entries(usage)) attempt.used.set(unit, Math.max(before.get(unit) ?? 0, millionths(amount)));
+    attempt.hasLastReport = isLast;
+    this.#spend(queue, ts, (unit) => (attempt.used.get(unit) ?? 0) - (before.get(unit) ?? 0));
+  }
+
+  #spend(name: string, ts: number, costOf: (unit: string, reserve: number) => number): void {
+    const sums = this.accounts(name, ts).map(({ unit, reserve, spent }) => [unit, spent + Math.max(0, costOf(unit, reserve))] as const);
+    if (sums.length > 0) this.queue(name).spent = { ts, amounts: new Map(sums) };
+  }
+}
+
+/** The same task counts once in a row. */
+function extend(streak: Streak, task: TaskId, limit: number, trialTs: number): void {
+  if (streak.lastTask !== task) streak.count++;
+  streak.lastTask = task;
+  if (streak.count >= limit) streak.trialTs ??= trialTs;
+}
+
+/** True for a command with which an agent reports the end of its work. */
+export const isAnswer = ({ op }: Command): boolean => op === 'CompleteTask' || op === 'FailTask';
+
+export const submissionsIn = (command: Command): readonly Submission[] =>
+  command.op === 'SubmitTask' ? [command] : command.op === 'SubmitTasks' ? command.tasks : [];

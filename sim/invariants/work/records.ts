@@ -1,0 +1,217 @@
+import type { Submission } from '../../../src/state/work-fields.ts';
+import type { Rule } from '../../../src/tasks/rule.ts';
+import { isHeld, isTerminal, isWaiting } from '../../../src/tasks/task.ts';
+import { type Book, type BookedTask, isAnswer, submissionsIn } from './book.ts';
+import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
+
+// The invariants of queues, graphs, seats, schedules and attempts, each from the section of docs/work.md that it names.
+
+/**
+ * A submission leaves at most `maxWaiting` waiting tasks in a queue. A rejected task exists nowhere ("A full queue").
+ */
+export const withinWaiting: WorkInvariant = {
+  name: 'within-waiting',
+  onEvent(book, event) {
+    if (event.kind !== 'task' || book.tasks.has(event.task)) return undefined;
+    const { maxWaiting } = book.queue(event.queue).settings;
+    return unless(book.liveIn(event.queue, isWaiting).length < maxWaiting, () => `${event.task} joins ${maxWaiting} in ${event.queue}`);
+  },
+  onState: (book, { tasks }) => firstFlaw(tasks, ({ id }) => unless(book.tasks.has(id), () => `${id} exists, but was not accepted`)),
+};
+
+/**
+ * A seat has one holder, a member that is up. Its fence rises with each change. It is vacant only if no member is up,
+ * and stays with an open breaker only if all have one ("Groups").
+ */
+export const oneHolderPerSeat: WorkInvariant = {
+  name: 'one-holder-per-seat',
+  onCommand(_book, _command, effects) {
+    const lost = new Set(effects.flatMap((event) => (event.kind === 'agent' && event.state === 'down' ? [event.agent] : [])));
+    return firstFlaw(effects, (event) =>
+      event.kind === 'seat' && event.holder !== undefined && lost.has(event.holder) ? `${event.holder} is heir and lost` : undefined,
+    );
+  },
+  onEvent({ seats }, event) {
+    if (event.kind !== 'seat') return undefined;
+    const before = seats.get(event.group)?.fence ?? 0;
+    return unless(event.fence > before, () => `the seat of ${event.group} has fence ${event.fence} after ${before}`);
+  },
+  afterCommand({ version, agents, seats }) {
+    if (version < 3) return undefined;
+    const up = [...agents.values()].filter(({ state }) => state === 'up');
+    const groups = new Set([...seats.keys(), ...up.flatMap(({ registration }) => registration.group ?? [])]);
+    return firstFlaw(groups, (group) => {
+      const seat = seats.get(group);
+      const members = up.filter(({ registration }) => registration.group === group);
+      if (seat?.holder === undefined) return unless(members.length === 0, () => `the seat of ${group} is vacant beside its members`);
+      const holder = members.find(({ registration, generation }) => registration.agent === seat.holder && generation === seat.generation);
+      if (holder === undefined) return `${seat.holder} holds the seat of ${group}, but is no member that is up`;
+      const isBest = holder.streak.trialTs === undefined || members.every(({ streak }) => streak.trialTs !== undefined);
+      return unless(isBest, () => `${seat.holder} keeps the seat of ${group} with an open breaker`);
+    });
+  },
+};
+
+/** Once all ends are passed on, a task is `blocked` exactly if `after` or `approval` is closed ("Gates"). */
+export const blockedWhileClosed: WorkInvariant = {
+  name: 'blocked-while-closed',
+  afterCommand: (book, state) => blockedWhileClosed.onState?.(book, state),
+  onState(book, { tasks }) {
+    if (tasks.graph.due !== undefined) return undefined;
+    return firstFlaw(book.live, ({ id, last: { state }, waitsFor, options, isApproved }) => {
+      const failed = [...waitsFor].find((before) => isTerminal(book.tasks.get(before)?.last.state ?? 'blocked'));
+      if (failed !== undefined && options.afterFailure === 'cancel') return `${id} is ${state}, although ${failed} has failed`;
+      const isClosed = waitsFor.size > 0 || (options.approval !== undefined && !isApproved);
+      return unless(isClosed === (state === 'blocked'), () => `${id} is ${state}, and its gates are ${isClosed ? 'closed' : 'open'}`);
+    });
+  },
+};
+
+/** Every predecessor of an unfinished task exists, and is older than the task ("Gates"). */
+export const predecessorsStay: WorkInvariant = {
+  name: 'predecessors-stay',
+  afterCommand: (book) =>
+    firstFlaw(book.live, ({ id, number, options: { after = [] } }) =>
+      firstFlaw(after, (before) =>
+        unless((book.tasks.get(before)?.number ?? number) < number, () => `${id} runs after the absent ${before}`),
+      ),
+    ),
+};
+
+/** A date of a schedule is fired at most once, and makes at most one task ("Schedules"). */
+export function datesFireOnce(): WorkInvariant {
+  const fired = new Set<string>();
+  return {
+    name: 'dates-fire-once',
+    onCommand(_book, command, effects) {
+      if (command.op === 'DeleteSchedule') fired.clear();
+      if (command.op !== 'FireSchedule') return undefined;
+      const date = `${command.schedule} at ${command.dateTs ?? command.atTs}`;
+      const isNew = !fired.has(date);
+      fired.add(date);
+      return unless(isNew && effects.filter(({ kind }) => kind === 'task').length <= 1, () => `${date} was fired twice`);
+    },
+  };
+}
+
+/**
+ * The states, counts and indexes of the tables equal a recount, also after a restore (ARCHITECTURE.md, "Invariants").
+ */
+export const countsMatch: WorkInvariant = {
+  name: 'counts-match',
+  onState(book, { tasks, queues, registry, seats }) {
+    const live = [...book.live];
+    const keyed = live.filter(({ options }) => options.key !== undefined).flatMap(({ id }) => tasks.get(id) ?? []);
+    const lineOf = (queue: string, key: string | undefined): readonly BookedTask[] =>
+      live.filter((each) => each.queue === queue && each.options.key === key).toSorted((a, b) => a.number - b.number);
+    const pairs: (readonly [what: string, counted: unknown, recounted: unknown])[] = [
+      ['unfinished tasks', tasks.live, live.length],
+      ['names in after', tasks.graph.size, live.flatMap(({ options }) => options.after ?? []).length],
+      ...live.map(({ id, last }) => [`the state of ${id}`, tasks.get(id)?.state, last.state] as const),
+      ...[...book.agents.keys()].map((id) => [`the load of ${id}`, registry.get(id)?.load, book.heldBy(id)] as const),
+      ...[...book.seats].map(([group, { fence }]) => [`the fence of ${group}`, seats.get(group)?.fence, fence] as const),
+      ...[...queues.values()].flatMap(({ name, failures }) => [
+        [`waiting in ${name}`, tasks.of(name).waiting, book.liveIn(name, isWaiting).length] as const,
+        [`held in ${name}`, tasks.of(name).held, book.liveIn(name, isHeld).length] as const,
+        [`dead letters of ${name}`, tasks.of(name).dead.size, lettersIn(book, name).length] as const,
+        [`failures of ${name}`, failures?.count ?? 0, book.queue(name).streak.count] as const,
+      ]),
+      ...keyed.flatMap((task) => {
+        const line = lineOf(task.queue, task.extras?.key);
+        return [
+          [`the holder of the key of ${task.id}`, tasks.keys.holderOf(task)?.id, line.find(({ last }) => isHeld(last.state))?.id] as const,
+          [`the oldest with the key of ${task.id}`, [...tasks.keys.lineOf(task)][0]?.id, line[0]?.id] as const,
+        ];
+      }),
+    ];
+    return firstFlaw(pairs, ([what, counted, recounted]) =>
+      unless(counted === recounted, () => `${what}: ${JSON.stringify(counted)}, but a recount gives ${JSON.stringify(recounted)}`),
+    );
+  },
+};
+
+/** A task goes to a target of the first rule that fits, and to an open one if it has no key ("Rules"). */
+export const routedByTheRules: WorkInvariant = {
+  name: 'routed-by-the-rules',
+  onCommand: (book, command, effects) =>
+    firstFlaw(submissionsIn(command), (submission) => {
+      const event = effects.find((each) => each.kind === 'task' && each.task === submission.task);
+      if (event?.kind !== 'task') return undefined;
+      const to = submission.queue ?? book.rules.find((rule) => fits(rule, submission))?.to ?? 'default';
+      const targets = typeof to === 'string' ? [to] : to.map(({ queue }) => queue);
+      const hasRoom = (queue: string): boolean => book.liveIn(queue, isWaiting).length < book.queue(queue).settings.maxWaiting;
+      const open = submission.options?.key === undefined ? targets.filter((queue) => !book.queue(queue).isPaused && hasRoom(queue)) : [];
+      const right = open.length > 0 ? open : targets;
+      return unless(right.includes(event.queue), () => `${event.task} went to ${event.queue}, and not to ${right.join(' or ')}`);
+    }),
+};
+
+/** The workload's conditions have no characters that a `RegExp` reads otherwise. */
+function fits({ when }: Rule, { type, swarm, options }: Submission): boolean {
+  const values: Readonly<Record<string, string | undefined>> = { ...options?.labels, type, swarm };
+  return Object.entries(when).every(([name, condition]) => {
+    const [value, pattern] = [values[name], typeof condition === 'string' ? condition.replaceAll('*', '.*') : condition.re];
+    return value !== undefined && new RegExp(`^(?:${pattern})$`).test(value);
+  });
+}
+
+/**
+ * An attempt counts only if its agent began the task or reported its end, or after 32 that didn't count. The return of
+ * a task that had begun counts as 10 of those (docs/decisions/0018-tasks-ahead.md).
+ */
+export const onlyBegunAttemptsCount: WorkInvariant = {
+  name: 'only-begun-attempts-count',
+  onEvent({ tasks, version }, event, command) {
+    const task = event.kind === 'task' ? tasks.get(event.task) : undefined;
+    if (event.kind !== 'task' || task?.last.state !== 'assigned' || (event.state !== 'pending' && event.state !== 'dead')) return undefined;
+    const mayCount = version < 2 || isAnswer(command) || task.returns.unbegun + 10 * task.returns.begun >= 32;
+    return unless(mayCount || event.attempt < task.last.attempt, () => `${task.id} lost an attempt that never began: ${event.reason}`);
+  },
+};
+
+/** The dead tasks of a queue that no unfinished task names. */
+function lettersIn({ tasks, live }: Book, queue: string): readonly BookedTask[] {
+  const named = new Set([...live].flatMap(({ options }) => options.after ?? []));
+  return [...tasks.values()].filter((task) => task.queue === queue && task.last.state === 'dead' && !named.has(task.id));
+}
+
+/**
+ * A dead task stays until it is purged, too old or the oldest of too many. Its removal is an event ("Dead letters").
+ */
+export const deadLettersStay: WorkInvariant = {
+  name: 'dead-letters-stay',
+  onEvent(book, event, command) {
+    if (event.kind !== 'queue' || event.change !== 'dropped' || command.op === 'PurgeTask') return undefined;
+    const letters = lettersIn(book, event.queue);
+    const diedTs = letters.find(({ id }) => id === event.task)?.last.ts;
+    // A task that others name is a matter for `predecessors-stay`.
+    if (diedTs === undefined) return undefined;
+    const { keep, forMs } = book.queue(event.queue).settings.dead;
+    const isDue = event.ts >= diedTs + forMs || (letters.length > keep && letters.every(({ last }) => last.ts >= diedTs));
+    return unless(isDue, () => `${event.task} was dropped after ${event.ts - diedTs} ms, as one of ${letters.length}`);
+  },
+  onState: (book, { tasks }) =>
+    firstFlaw(book.tasks.values(), ({ id, last }) =>
+      unless(last.state !== 'dead' || tasks.get(id) !== undefined, () => `the dead ${id} is gone without an event`),
+    ),
+};
+
+/**
+ * A task leaves its agent only by the agent's word, or because its lease or its agent is lost. Only a task that has not
+ * arrived is taken back (docs/decisions/0018-tasks-ahead.md).
+ */
+export const onlyHoldersGiveBack: WorkInvariant = {
+  name: 'only-holders-give-back',
+  onEvent({ tasks }, event, command) {
+    const task = event.kind === 'task' && !isHeld(event.state) ? tasks.get(event.task) : undefined;
+    if (task === undefined || !isHeld(task.last.state)) return undefined;
+    const { last, attempt } = task;
+    const isRight =
+      ('fence' in command && command.fence === last.fence) ||
+      (command.op === 'ExpireLeases' && command.leases.some(({ fence }) => fence === last.fence)) ||
+      (command.op === 'AgentsDown' && command.agents.some(({ agent }) => agent === last.agent)) ||
+      ((command.op === 'RegisterAgent' || command.op === 'DeregisterAgent') && command.agent === last.agent) ||
+      ((command.op === 'RequeueTasks' || command.op === 'SetStateVersion') && !attempt.isReceived && !attempt.hasBegun);
+    return unless(isRight, () => `${command.op} took ${task.id} from ${last.agent}`);
+  },
+};

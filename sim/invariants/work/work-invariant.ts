@@ -1,0 +1,36 @@
+import type { Command } from '../../../src/state/commands.ts';
+import type { ClusterState } from '../../../src/state/state.ts';
+import type { StateEvent } from '../../../src/tasks/events.ts';
+import type { Book, BookedAgent, BookedTask } from './book.ts';
+
+/** A task that starts, or could start, at the log's time `ts`. */
+export interface Start {
+  readonly task: BookedTask;
+  readonly ts: number;
+}
+
+/** A property of queues, gates or groups. Each hook returns what is wrong, or undefined. */
+export interface WorkInvariant {
+  readonly name: string;
+  /** An accepted command; the book doesn't have it yet. */
+  onCommand?(book: Book, command: Command, effects: readonly StateEvent[]): string | undefined;
+  /** An event; the book has all earlier ones. */
+  onEvent?(book: Book, event: StateEvent, command: Command): string | undefined;
+  /** An assignment; the book doesn't have it yet. */
+  onStart?(book: Book, start: Start, agent: BookedAgent): string | undefined;
+  /** The book has the command and all its events. */
+  afterCommand?(book: Book, state: ClusterState): string | undefined;
+  /** Compares a state with the book. Called from time to time, also with a copy that was restored from its snapshot. */
+  onState?(book: Book, state: ClusterState): string | undefined;
+}
+
+/** The first thing that is wrong with one of the items. */
+export function firstFlaw<T>(items: Iterable<T>, flawOf: (item: T) => string | undefined): string | undefined {
+  for (const item of items) {
+    const flaw = flawOf(item);
+    if (flaw !== undefined) return flaw;
+  }
+  return undefined;
+}
+
+export const unless = (holds: boolean, flaw: () => string): string | undefined => (holds ? undefined : flaw());

@@ -1,0 +1,161 @@
+import { expect } from 'chai';
+import { type AgentId, type TaskId, taskId } from '../../../src/core/ids.ts';
+import type { Command } from '../../../src/state/commands.ts';
+import type { StateEvent } from '../../../src/tasks/events.ts';
+import type { TaskOptions, TaskState } from '../../../src/tasks/task.ts';
+import { workInvariants, WorkIsInOrder } from '../../../sim/invariants/work/all.ts';
+import { Violation } from '../../../sim/violation.ts';
+import { a1, a2, Log, registration, submission, t1, t2 } from '../../state/support.ts';
+
+/** A real state machine with two agents, watched by one invariant. `forge` tells it what the machine never did. */
+class Story {
+  readonly log = new Log();
+  readonly work: WorkIsInOrder;
+
+  constructor(name: string) {
+    this.work = new WorkIsInOrder(workInvariants().filter((each) => each.name === name));
+    this.do(registration({ concurrency: 2, ahead: 2, group: 'db', role: 'primary' }));
+    this.do(registration({ agent: a2, group: 'db', role: 'backup' }));
+  }
+
+  do(command: Command): this {
+    const from = this.log.events.length;
+    this.log.must(command);
+    return this.forge(command, ...this.log.events.slice(from));
+  }
+
+  forge(command: Command, ...events: readonly StateEvent[]): this {
+    this.work.take(command, events, this.log.state);
+    return this;
+  }
+
+  set(settings: object, queue = 'default', paused?: boolean): this {
+    return this.do({ op: 'PutQueue', queue, patch: JSON.stringify(settings), paused, who: undefined, reason: undefined });
+  }
+
+  submit(task: TaskId, options?: TaskOptions): this {
+    return this.do(submission({ task, options }));
+  }
+
+  run(task: TaskId, options?: TaskOptions): this {
+    return this.submit(task, options).do({ op: 'TakeTask', task, agent: a1, generation: 1 });
+  }
+
+  fail(task: TaskId, retryable: boolean): this {
+    return this.do({ op: 'FailTask', task, fence: this.log.task(task).fence, error: 'broken', retryable });
+  }
+
+  event(task: TaskId, state: TaskState, agent: AgentId = a1): StateEvent {
+    const { index, ts } = this.log;
+    return { kind: 'task', index, ts, task, type: 'build', state, attempt: 1, fence: 1, agent, reason: undefined, queue: 'default' };
+  }
+
+  dropped(task: TaskId): StateEvent {
+    return { kind: 'queue', index: this.log.index, ts: this.log.ts, queue: 'default', change: 'dropped', task };
+  }
+}
+
+const tick = { op: 'Tick' } as const;
+const start = (story: Story, agent = a1): Story => story.forge(tick, story.event(t2, 'assigned', agent));
+const drop = (story: Story): Story => story.forge(tick, story.dropped(t1));
+const fire = { op: 'FireSchedule', schedule: 'nightly', atTs: 1, dateTs: 1, nextTs: 2 } as const;
+const rules = [{ id: 'all', when: { type: 'b*' }, to: 'other', by: undefined }];
+
+function failOften(story: Story): Story {
+  story.set({ breaker: { failures: 1000 } });
+  for (let i = 0; i < 100; i++) story.run(taskId(`call-${i}`)).fail(taskId(`call-${i}`), true);
+  return story;
+}
+
+/** For each invariant: what the real machine does, and then a step that breaks the invariant. */
+const stories: Record<string, readonly [good: (story: Story) => unknown, bad: (story: Story) => unknown]> = {
+  'predecessors-first': [(s) => s.run(t1).submit(t2, { after: [t1] }), start],
+  'approved-first': [(s) => s.run(t1).submit(t2, { approval: 'person' }), start],
+  'one-task-per-key': [(s) => s.run(t1, { key: 'k' }).submit(t2, { key: 'k' }), start],
+  'within-running': [(s) => s.set({ maxRunning: 1 }).run(t1).submit(t2), start],
+  'within-rate': [
+    (s) =>
+      s
+        .set({ rate: { count: 1, perMs: 1000 } })
+        .run(t1)
+        .submit(t2),
+    start,
+  ],
+  'within-budget': [
+    (s) =>
+      s
+        .set({ budget: { units: { usd: { limit: 3, reserve: 2 } } } })
+        .run(t1)
+        .fail(t1, false)
+        .submit(t2),
+    start,
+  ],
+  'outages-are-waited-out': [(s) => failOften(s).submit(t2), start],
+  'breakers-hold': [
+    (s) =>
+      s
+        .set({ breaker: { failures: 1 } })
+        .run(t1)
+        .fail(t1, true)
+        .submit(t2),
+    start,
+  ],
+  'backups-rest': [(s) => s.run(t1).submit(t2), (s) => start(s, a2)],
+  'only-plain-work-ahead': [(s) => s.run(t1).run(taskId('second')).run(taskId('ahead')).submit(t2, { key: 'k' }), start],
+  'within-waiting': [(s) => s.set({ maxWaiting: 1 }).submit(t1), (s) => s.forge(submission({ task: t2 }), s.event(t2, 'pending'))],
+  'one-holder-per-seat': [
+    (s) => s.do({ op: 'DrainAgent', agent: a1 }),
+    (s) => s.forge(tick, { kind: 'seat', index: 9, ts: 0, group: 'db', holder: a1, fence: 2 ** 40, former: a2 }),
+  ],
+  'predecessors-stay': [
+    (s) =>
+      s
+        .run(t1)
+        .submit(t2, { after: [t1] })
+        .fail(t1, false),
+    drop,
+  ],
+  'blocked-while-closed': [(s) => s.run(t1).submit(t2, { after: [t1] }), (s) => s.forge(tick, s.event(t1, 'succeeded'))],
+  'dates-fire-once': [(s) => s.forge(fire), (s) => s.forge(fire)],
+  'routed-by-the-rules': [
+    (s) => s.set({}, 'other').do({ op: 'PutRoutes', rules, ifVersion: undefined }).submit(t1),
+    (s) => s.forge(submission({ task: t2 }), s.event(t2, 'pending')),
+  ],
+  'only-holders-give-back': [(s) => s.run(t1).fail(t1, true).run(t2), (s) => s.forge(tick, s.event(t2, 'pending'))],
+  'only-begun-attempts-count': [(s) => s.run(t1).fail(t1, false).run(t2), (s) => s.forge(tick, s.event(t2, 'pending'))],
+  'dead-letters-stay': [
+    (s) =>
+      s
+        .set({ dead: { keep: 1 } })
+        .run(taskId('a'))
+        .fail(taskId('a'), false)
+        .run(t1)
+        .fail(t1, false),
+    drop,
+  ],
+  'counts-match': [(s) => s.run(t1, { key: 'k' }), (s) => s.log.state.tasks.of('default').held++],
+  'closed-for-a-reason': [
+    (s) => s.set({ maxRunning: 2 }).run(t1).submit(t2),
+    (s) => (s.log.state.queues.of({ queue: 'default' }).pause = { by: undefined, reason: undefined, ts: 0 }),
+  ],
+};
+
+describe('invariants of queues, gates and groups', () => {
+  for (const [name, [good, bad]] of Object.entries(stories)) {
+    it(`${name} accepts what the state machine does, and rejects a wrong step`, () => {
+      const story = new Story(name);
+      const tell = (part: (story: Story) => unknown) => (): void => {
+        part(story);
+        story.work.compare(story.log.state);
+      };
+
+      expect(tell(good)).not.to.throw();
+
+      expect(tell(bad)).to.throw(Violation).with.property('invariant', name);
+    });
+  }
+
+  it('are all told here', () => {
+    expect(Object.keys(stories)).to.have.members(workInvariants().map(({ name }) => name));
+  });
+});
