@@ -164,7 +164,7 @@ class Hand {
     else if (!office.isOpen || type === providerType || office.below(10) < (this.#isSick ? 2 : 7))
       this.#report({ op: 'CompleteTask', ...end, result: '1' });
     else if (office.oneIn(6)) this.#report({ op: 'ReleaseTask', ...end });
-    else if (office.oneIn(6)) this.#report(undefined);
+    else if (office.below(6) === 0) this.#report(undefined);
     else fail(!office.oneIn(4));
   }
 
