@@ -6,8 +6,11 @@ import { type Routed, type Rule, valueFor } from './rule.ts';
 
 /** Limits of the cache: its entries, and the length of the values that one may have. */
 const [maxCached, maxCachedLength] = [10_000, 512];
-/** Limit of the instructions of one regular expression. Matching takes at most so many steps for each character. */
-const maxProgramSize = 1000;
+/**
+ * Limits of the instructions of one regular expression, and of all together. Every node matches in `apply`, and a
+ * client's label can make that take a step for each instruction and character.
+ */
+const [maxProgramSize, maxTotalSize] = [100, 1024];
 
 type Test = (value: string) => boolean;
 
@@ -58,12 +61,20 @@ export class RuleTable {
   replace(rules: readonly Rule[], version: LogIndex): string | undefined {
     const names = [...new Set(rules.flatMap(({ when }) => Object.keys(when)))];
     const compiled: Compiled[] = [];
+    let totalSize = 0;
     for (const rule of rules) {
       const tests: [number, Test][] = [];
       for (const [name, condition] of Object.entries(rule.when)) {
-        const test = typeof condition === 'string' ? testOfGlob(condition) : testOfExpression(condition.re);
-        if (test === undefined) return `rule ${rule.id}: the condition on ${name} is not in the syntax of RE2, or is too large`;
-        tests.push([names.indexOf(name), test]);
+        if (typeof condition === 'string') {
+          tests.push([names.indexOf(name), testOfGlob(condition)]);
+          continue;
+        }
+        const expression = expressionOf(condition.re);
+        if (typeof expression === 'string') return `rule ${rule.id}: the condition on ${name} ${expression}`;
+        totalSize += expression.programSize();
+        if (totalSize > maxTotalSize) return `the regular expressions up to rule ${rule.id} have more than ${maxTotalSize} instructions`;
+        // Not `testExact`: it builds an automaton as it goes, and labels can make it build a state for each character.
+        tests.push([names.indexOf(name), (value) => expression.matcher(value).matches()]);
       }
       compiled.push({ rule, tests });
     }
@@ -75,12 +86,15 @@ export class RuleTable {
 
 const testOfGlob = (glob: string): Test => (glob.includes('*') ? (value) => matches(glob, value) : (value) => value === glob);
 
-function testOfExpression(text: string): Test | undefined {
+/** The compiled expression, or why it is rejected. */
+function expressionOf(text: string): RE2JS | string {
+  // To ignore the case in one wide range of characters takes a hundredth of a second.
+  if (/\(\?[msU]*i/.test(text) && /\P{ASCII}|\\[pP]|\\x\{/u.test(text)) return 'can ignore the case only of ASCII';
   try {
     const expression = RE2JS.compile(text);
-    // Not `testExact`: it builds an automaton as it goes, and labels can make it build a state for each character.
-    return expression.programSize() > maxProgramSize ? undefined : (value) => expression.matcher(value).matches();
+    const size = expression.programSize();
+    return size <= maxProgramSize ? expression : `has ${size} instructions; the limit is ${maxProgramSize}; use + or * in place of counts`;
   } catch {
-    return undefined;
+    return 'is not in the syntax of RE2';
   }
 }

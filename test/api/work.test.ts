@@ -210,7 +210,9 @@ describe('api: queues, gates and groups', () => {
     const id = await until('the first date', async () => (await client.schedules.get('often')).lastTask);
 
     expect(await client.tasks.get(id)).to.deep.include({ type: 'scheduled', payload: { n: 1 } });
-    expect((await call('GET', '/v1/schedules')).body.items).to.have.length(1);
+    expect((await call('GET', '/v1/schedules')).body.items[0].task)
+      .to.include({ type: 'scheduled' })
+      .and.not.have.property('maxAttempts');
     await client.schedules.delete('often');
   });
 });

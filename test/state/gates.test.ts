@@ -1,5 +1,7 @@
 import { expect } from 'chai';
 import { agentId, taskId } from '../../src/core/ids.ts';
+import { refusalOf } from '../../src/state/commands.ts';
+import { agentReasonOf } from '../../src/tasks/gates/explain.ts';
 import { approvalPayload } from '../../src/tasks/gates/approval.ts';
 import { accountsOf } from '../../src/tasks/gates/budget.ts';
 import { a1, a2 } from './support.ts';
@@ -31,6 +33,9 @@ describe('state: the gate after', () => {
 
     expect(log.refusal({ op: 'SubmitTasks', tasks: [work('a'), work('b', { after: ['c'] }), work('c')] })).to.equal('unknown_task');
     expect(log.refusal(work('a', { after: ['a'] }))).to.equal('unknown_task');
+    const after = Array.from({ length: 256 }, (_, i) => `t${i}`);
+    const dense = Array.from({ length: 340 }, (_, i) => work(`t${i}`, i < 256 ? {} : { after }));
+    expect(log.refusal({ op: 'SubmitTasks', tasks: dense })).to.equal('too_large');
     expect(log.state.tasks.size).to.equal(0);
   });
 
@@ -255,6 +260,8 @@ describe('state: the gates of a queue', () => {
     log.submit('limited', { queue: 'limited' });
 
     expect(['first', 'keyed', 'limited', 'plain'].map((id) => log.starts(id))).to.deep.equal([true, false, false, true]);
+    log.submit('next');
+    expect(agentReasonOf(log.state, log.task(taskId('next')), log.ts)[0]?.detail).to.equal('1 agent can do it: 1 full');
   });
 });
 
@@ -345,6 +352,10 @@ describe('state: the gate agent', () => {
     };
 
     expect([pass('a1', 'review'), pass('a2', 'agent:a1'), pass('a1', 'review')]).to.deep.equal([[a2], [a1], [a2]]);
+    log.must({ op: 'CancelTask', task: taskId('t') });
+    log.must({ op: 'RetryTask', task: taskId('t') });
+    expect(log.gatesOf('t', a1), 'a retry forgets it').to.deep.equal([]);
+    expect(refusalOf({ op: 'ReleaseTask', ...log.holding('t'), to: 'agent:' }, 3)?.code).to.equal('invalid_argument');
   });
 
   it('an agent takes one task out of turn, if its gates are open', () => {

@@ -25,7 +25,10 @@ describe('state: queues', () => {
   for (const [what, patch] of [
     ['an unknown setting', '{"colour":1}'],
     ['a rate without its time', '{"rate":{"count":1}}'],
-    ['a fifth unit', JSON.stringify({ budget: { units: Object.fromEntries([...'abcde'].map((unit) => [unit, { limit: 1 }])) } })],
+    [
+      'a fifth unit',
+      JSON.stringify({ budget: { units: Object.fromEntries(['a', 'b', 'c', 'd', 'e'].map((unit) => [unit, { limit: 1 }])) } }),
+    ],
     ['a list', '[]'],
     ['half a character', '{"swarm":"\\ud800"}'],
     ['deep nesting', `${'{"a":'.repeat(5000)}1${'}'.repeat(5000)}`],
@@ -118,6 +121,18 @@ describe('state: queues', () => {
     expect(log.changesOf('q')).to.deep.equal(['set', 'dropped', 'dropped', 'dropped']);
   });
 
+  it('drop no dead task from before state version 3', () => {
+    const log = new WorkLog();
+    log.state = new ClusterState({}, 2);
+    log.join('a1');
+    for (let i = 0; i < 1005; i++) log.failNew(`t${i}`);
+
+    log.must({ op: 'SetStateVersion', version: 3 });
+    log.tick();
+
+    expect(log.state.tasks.dead.size).to.equal(1005);
+  });
+
   it('are unknown to state version 2, whose submissions keep their bytes', () => {
     expect(refusalOf(work('t'), 2)).to.equal(undefined);
     for (const command of [work('t', { queue: 'q' }), work('t', { key: 'k' }), settings('q', {})])
@@ -174,19 +189,16 @@ describe('state: rules', () => {
     ]).to.deep.equal(['gpu', 'search', 'default', 'search']);
   });
 
-  it('take no longer for labels that are all different than for one that is repeated', () => {
+  it('reject regular expressions that a label, or compiling them, could make slow', () => {
     const log = logWith('a');
-    log.must(routes({ id: 'r', when: { path: { re: '.*/.{1,100}[.]json' }, other: '*' }, to: 'a' }));
-    const pathOf = (seed: number): string => Array.from({ length: 256 }, (_, i) => (Math.sin(seed * 256 + i * i) < 0 ? '/' : 'b')).join('');
-    const costOf = (seedOf: (i: number) => number): number => {
-      const before = process.cpuUsage();
-      for (let i = 0; i < 300; i++) queueOf(log, { labels: { path: pathOf(seedOf(i)), other: String(i) } });
-      return process.cpuUsage(before).user;
-    };
+    const detailOf = (re: string, rules = 1): unknown =>
+      Object(log.apply(routes(...Array.from({ length: rules }, (_, i) => ({ id: `r${i}`, when: { path: { re } }, to: 'a' }))))).failure
+        ?.detail;
 
-    const repeated = costOf(() => -1);
-
-    expect(costOf((i) => i)).to.be.below(5 * repeated);
+    expect(detailOf('.*/.{1,100}[.]json')).to.contain('the limit is 100');
+    expect(detailOf('[0-9a-f]{64}', 32)).to.contain('more than 1024 instructions');
+    expect(detailOf('(?i)[B-\u{1e942}]')).to.contain('only of ASCII');
+    expect([detailOf('(?i)[0-9a-f]{64}', 8), detailOf('/v[12]/(search|ask)/.*', 32)]).to.deep.equal([undefined, undefined]);
   });
 
   it('forget their cache with every new table, and keep the old one if the new one is not valid', () => {

@@ -20,11 +20,13 @@ import { linkVersions } from '../../src/core/link-versions.ts';
 import { decodeFrame, encodeFrame, type Frame, maxHeads, type SignedHead } from '../../src/wire/frames.ts';
 import { pack } from '../../src/wire/pack.ts';
 import { decodeSnapshot, encodeSnapshot } from '../../src/wire/snapshot.ts';
+import { submission } from '../state/support.ts';
 
 const task = taskId('t1');
 const agent = agentId('a1');
 const node = nodeId('n1');
 
+const { op: _op, ...submitted } = submission({ queue: 'q', own: ['priority'] });
 const commands: readonly Command[] = [
   { op: 'OpenSession', nonce: 'n' },
   { op: 'PutKey', key: 'k', value: 'v', ifVersion: undefined },
@@ -71,6 +73,18 @@ const commands: readonly Command[] = [
   { op: 'RevokeToken', token: 'ci' },
   { op: 'AskChange', type: 'remove', node: nodeId('n1') },
   { op: 'AskDecision', subject: 'secret:db' },
+  { op: 'SubmitTasks', tasks: [submitted] },
+  { op: 'PutQueue', queue: 'q', patch: '{"weight":2}', paused: true, who: 'kim', reason: undefined },
+  { op: 'DeleteQueue', queue: 'q' },
+  { op: 'PutRoutes', rules: [{ id: 'r', when: { type: { re: 'a.*' } }, to: [{ queue: 'q', weight: 2 }], by: 'user' }], ifVersion: 0 },
+  { op: 'OpenGate', task, gate: 'approval', open: true, who: 'kim', reason: 'fine' },
+  { op: 'TakeTask', task, agent, generation: 3 },
+  { op: 'ReportUsage', task, fence: 9, usage: { usd: 0.12 } },
+  { op: 'MoveSeat', group: 'g', to: agent, fence: undefined },
+  { op: 'CheckpointSeat', group: 'g', fence: 9, seq: 1, digest: 'd', ref: 'r' },
+  { op: 'PutSchedule', name: 's', cron: '* * * * *', tz: 'UTC', overlap: 'skip', missed: 'last', tasks: [submitted], nextTs: 60_000 },
+  { op: 'DeleteSchedule', schedule: 's' },
+  { op: 'FireSchedule', schedule: 's', atTs: 60_000, dateTs: undefined, nextTs: 120_000 },
   {
     op: 'RegisterAgent',
     agent,

@@ -1,6 +1,8 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
+import { hasDefault } from '../../state/admission.ts';
 import type { Schedule } from '../../state/schedules.ts';
+import { queuedFields } from '../../state/work-fields.ts';
 import { CronDates } from '../../tasks/cron.ts';
 import { indexAnswer } from '../answers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
@@ -94,10 +96,10 @@ function scheduleNamed(node: NodeService, name: string): Schedule {
 }
 
 function scheduleView({ tasks, nextTs, ...schedule }: Schedule): Record<string, unknown> {
-  const [task] = tasks.map(({ task: _id, digest: _digest, own: _own, options, payload, ...fields }) => ({
-    ...fields,
-    ...options,
-    payload: shownJson(payload),
-  }));
+  const [task] = tasks.map(({ task: _id, digest: _digest, own = [], options, payload, ...fields }) => {
+    // These get the values of their queue.
+    const leftOut = queuedFields.filter((field) => !own.includes(field) && hasDefault(fields, field)).map((field) => [field, undefined]);
+    return { ...fields, ...options, ...Object.fromEntries(leftOut), payload: shownJson(payload) };
+  });
   return { ...schedule, task, nextAt: dateOf(nextTs) ?? null };
 }

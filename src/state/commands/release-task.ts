@@ -1,10 +1,12 @@
+import { isName } from '../../core/ids.ts';
 import { maxReleases, maxReturns, releaseCharge } from '../../tasks/limits.ts';
-import { isHeld, signatureOf, type StoredTask } from '../../tasks/task.ts';
+import { agentNamedBy, passedOn } from '../../tasks/passing.ts';
+import { isHeld } from '../../tasks/task.ts';
 import { endCancelling, giveBack } from '../../tasks/transitions.ts';
 import { recordUsage } from '../../tasks/usage.ts';
 import { maxNameLength } from '../bounds.ts';
 import { command } from '../command.ts';
-import { flag, since, text } from '../field.ts';
+import { flag, since, text, where } from '../field.ts';
 import { heldTask, holding, isRefusal } from '../holding.ts';
 import { taskAccepted, wrongState } from '../machine.ts';
 import { usageField } from '../work-fields.ts';
@@ -23,7 +25,10 @@ export const releaseTask = command({
     /** The task's node says that no byte of it went to the agent. */
     unsent: since(3, flag),
     /** A capability that the next agent must have, or `agent:NAME` for one agent. */
-    to: since(3, text(1, maxNameLength)),
+    to: since(
+      3,
+      where(text(1, maxNameLength), (to) => isName(agentNamedBy(to) ?? 'any'), 'agent: must be followed by the name of an agent'),
+    ),
   },
   apply(machine, release) {
     const task = heldTask(machine, release);
@@ -44,14 +49,3 @@ export const releaseTask = command({
     return taskAccepted(task);
   },
 });
-
-const agentPrefix = 'agent:';
-
-/** The task's needs with `to` in place of what an earlier release has added. */
-function passedOn(task: StoredTask, to: string): Pick<StoredTask, 'requires' | 'extras' | 'signature'> {
-  const before = task.extras?.passedTo;
-  const own = task.requires.filter((name) => before === undefined || !('capability' in before) || name !== before.capability);
-  const passedTo = to.startsWith(agentPrefix) ? { agent: to.slice(agentPrefix.length) } : own.includes(to) ? undefined : { capability: to };
-  const changed = { requires: passedTo?.capability === undefined ? own : [...own, to], extras: { ...task.extras, passedTo } };
-  return { ...changed, signature: signatureOf({ ...task, ...changed }) };
-}

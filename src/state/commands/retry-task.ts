@@ -1,5 +1,6 @@
 import type { TaskId } from '../../core/ids.ts';
-import { byCreation, signatureOf, type StoredTask } from '../../tasks/task.ts';
+import { passedOn } from '../../tasks/passing.ts';
+import { byCreation, type StoredTask } from '../../tasks/task.ts';
 import { become } from '../../tasks/transitions.ts';
 import { isBlocked } from '../../tasks/unblocking.ts';
 import { command } from '../command.ts';
@@ -23,8 +24,7 @@ export const retryTask = command({
     if (refusal !== undefined) return refusal;
     const extras = task.extras && { ...task.extras, losses: undefined, asked: task.extras.approval && { index, ts } };
     const changes = {
-      extras,
-      signature: signatureOf({ ...task, extras }),
+      ...passedOn({ ...task, extras }, undefined),
       attempt: 0,
       releases: 0,
       agent: undefined,

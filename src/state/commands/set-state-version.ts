@@ -1,6 +1,8 @@
-import { done } from '../machine.ts';
+import { done, type Machine } from '../machine.ts';
 import { fillSeat } from '../../tasks/seating.ts';
+import { defaultQueue } from '../../tasks/task.ts';
 import { become } from '../../tasks/transitions.ts';
+import { queueBounds } from '../bounds.ts';
 import { command } from '../command.ts';
 import { type Field, Flaw, whole } from '../field.ts';
 import { newestVersion } from '../versions.ts';
@@ -36,7 +38,16 @@ export const setStateVersion = command({
       if (task !== undefined) become(machine, task, 'pending', { agent: undefined, attempt: task.attempt - 1 }, 'undelivered');
     }
     machine.raiseVersion(version);
-    if (machine.version < 3) for (const group of [...machine.registry.groups()].toSorted()) fillSeat({ ...machine, version }, group);
+    if (machine.version < 3 && version >= 3) beginQueues({ ...machine, version });
     return done;
   },
 });
+
+/** Gives each group its seat. The queue `default` keeps all dead tasks that there are, even if they are many. */
+function beginQueues(machine: Machine): void {
+  for (const group of [...machine.registry.groups()].toSorted()) fillSeat(machine, group);
+  const queue = machine.queues.of({ queue: defaultQueue });
+  const { dead } = queue.settings;
+  if (machine.tasks.dead.size > dead.keep)
+    queue.settings = { ...queue.settings, dead: { ...dead, keep: Math.min(machine.tasks.dead.size, queueBounds.keep) } };
+}

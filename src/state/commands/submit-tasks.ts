@@ -1,8 +1,9 @@
 import { maxTasksPerCommand } from '../../tasks/task.ts';
 import { admit } from '../admission.ts';
+import { maxAfterInCommand } from '../bounds.ts';
 import { command } from '../command.ts';
 import { list } from '../field.ts';
-import { done } from '../machine.ts';
+import { done, refused } from '../machine.ts';
 import { taskFields } from '../work-fields.ts';
 
 /** Adds tasks that are tied by `after`: all of them, or none. Later ones may name earlier ones. */
@@ -13,6 +14,9 @@ export const submitTasks = command({
   fields: { tasks: list(maxTasksPerCommand, taskFields) },
   essence: ({ tasks }) => tasks.map(({ task, digest }) => [task, digest]),
   apply(machine, { tasks }) {
+    const edges = tasks.reduce((sum, { options }) => sum + (options?.after?.length ?? 0), 0);
+    if (edges > maxAfterInCommand)
+      return refused('too_large', `the tied tasks have ${edges} names in after; the limit is ${maxAfterInCommand}; submit them in parts`);
     const added = admit(machine, tasks);
     return 'ok' in added ? added : done;
   },

@@ -1,7 +1,7 @@
 import type { Agent } from '../../registry/agent.ts';
 import type { Queue } from '../queues.ts';
 import { isSuspect, isWaiting, namedAgentOf, type Task } from '../task.ts';
-import { holdsSuspect, isBackup, trialTsOf } from './agent.ts';
+import { holdsSuspect, isAgentClosed, isBackup, trialTsOf } from './agent.ts';
 import { closedGates, type GateName, queueGates, taskGates } from './all.ts';
 import { type GateReason, type GateTables, spanText } from './gate.ts';
 
@@ -34,7 +34,8 @@ export function agentReasonOf(tables: GateTables, task: Task, ts: number): reado
   let able = 0;
   for (const id of tables.registry.able(task.requires, task.swarm)) {
     const agent = tables.registry.get(id);
-    if (agent === undefined || !closedGates(tables, task, agent, ts).includes('agent') || ++able > maxLooked) return [];
+    // A worker asks for work ahead only while its handlers are quick, so only a free slot counts.
+    if (agent === undefined || !isAgentClosed(tables, task, agent, ts, false) || ++able > maxLooked) return [];
     const why = hindranceOf(tables, task, agent, ts);
     counts.set(why, (counts.get(why) ?? 0) + 1);
   }
