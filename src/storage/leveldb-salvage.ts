@@ -47,6 +47,13 @@ export async function hasGapInLog(path: string): Promise<boolean> {
   return false;
 }
 
+/**
+ * True if `path` has several lists of files, as after older files were copied over it. LevelDB would follow the older
+ * list, and delete the tables that only the later one names.
+ */
+export const hasTwoLists = async (path: string): Promise<boolean> =>
+  (await readdir(path)).filter((name) => name.startsWith('MANIFEST-')).length > 1;
+
 const fragmentTypes = { full: 1, first: 2, middle: 3, last: 4 } as const;
 
 interface Fragment {

@@ -5,7 +5,7 @@ import type { Logger } from '../core/logger.ts';
 import { isCertainLoss } from '../raft/rejoin.ts';
 import { syncPath, writeDurably } from './files.ts';
 import { openingError, lockDirectory, openLevelStore } from './level-store.ts';
-import { hasGapInLog } from './leveldb-salvage.ts';
+import { hasGapInLog, hasTwoLists } from './leveldb-salvage.ts';
 import { lossOf, openIntactPart, type OpenedStore, type Opening, type OpenOptions } from './opening.ts';
 import type { StoreIdentity } from './records.ts';
 import { Damage, type Kept, mayBeginAnew, StorageError } from './storage-error.ts';
@@ -104,14 +104,16 @@ async function openLocked(
 }
 
 /**
- * If LevelDB's log has a gap, opens a copy first. Opening the store itself would destroy intact records after the gap.
+ * If LevelDB's log has a gap, or it has two lists of files, opens a copy first. Opening the store itself would destroy
+ * intact records.
  *
  * @throws StorageError, `damaged` if a record is lost.
  */
 async function tryOnCopy(options: OpenOptions, isAlone: boolean): Promise<void> {
   const database = join(options.directory, 'db');
   try {
-    if ((await isThere(database)) && (await hasGapInLog(database))) await (await openCopy(options, false)).store.close();
+    if (!(await isThere(database))) return;
+    if ((await hasTwoLists(database)) || (await hasGapInLog(database))) await (await openCopy(options, false)).store.close();
   } catch (error) {
     // The others can repair it without a copy.
     if (isAlone || !(error instanceof StorageError) || error.code !== 'full') throw openingError(options.directory, error);

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
@@ -99,6 +99,23 @@ describe('storage: the rescue of a damaged store', function () {
     await fill();
     await (await open()).store.close();
   }
+
+  it('loses no table when older files of the database are copied over it, and the only voter starts', async () => {
+    const [database, older] = [join(directory, 'db'), join(dataDir, 'older')];
+    await fill();
+    await cp(database, older, { recursive: true });
+    const { store } = await open();
+    await save(store, { entries: [entry(41)] });
+    await store.close();
+    // Moves that entry to a table.
+    await (await open()).store.close();
+    await cp(older, database, { recursive: true });
+
+    const opened = await open();
+    await opened.store.close();
+
+    expect(opened.state.entries.at(-1)?.index).to.equal(41);
+  });
 
   it('loses nothing with the footer of a table, and the only voter starts', async () => {
     await fillTable();
