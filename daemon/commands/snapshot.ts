@@ -7,6 +7,7 @@ import { CliError, exitCodes } from '../cli/errors.ts';
 import { alreadyExists, isThere } from '../cli/files.ts';
 import { ApiError } from '../cli/http.ts';
 import { openSession } from '../cli/session.ts';
+import { wayBack } from '../node/moved-aside.ts';
 import type { LogEnd, RestorePlan } from '../node/new-cluster.ts';
 
 // Imported on demand, because they load a whole node, which other commands don't need.
@@ -109,7 +110,7 @@ const endText = ({ term, index, isIncomplete, damage, isSnapshotOnly, aside = []
     ...(isIncomplete ? ['the node had lost its disk and had not received the rest yet'] : []),
     ...(damage === undefined ? [] : [`${damage.replace(/\.$/, '')}, and this is its intact part`]),
     ...(isSnapshotOnly === true ? ['only its snapshot can be used, whose term may be higher'] : []),
-    ...(aside.length === 0 ? [] : [`${aside.join(' or ')} may have more: move store elsewhere, rename it to store, and look again`]),
+    ...(aside.length === 0 ? [] : [`${aside.join(' or ')} may have more: ${wayBack(aside)}, and look again`]),
   ].join('; ');
 
 function addRecoverCommand(program: Command, context: Context): void {

@@ -21,6 +21,7 @@ import { advertisedAddresses } from './addresses.ts';
 import { type NodeSettings, nodeSettings } from './config.ts';
 import { createKey, member, privateMode, readGenesis } from './genesis.ts';
 import { nodeToml, withGenesis } from './keys.ts';
+import { damagedInVolume, wayBack } from './moved-aside.ts';
 import { readRoster, rosterFile } from './roster.ts';
 import { loadFile } from './snapshot-file.ts';
 
@@ -127,8 +128,10 @@ export const endOfLog = (dataDir: string): Promise<LogEnd> =>
     return aside.length === 0 ? end : { ...end, aside };
   });
 
-const movedAside = async (dataDir: string): Promise<readonly string[]> =>
-  (await readdir(dataDir)).filter((name) => name.startsWith('store.damaged-'));
+async function movedAside(dataDir: string): Promise<readonly string[]> {
+  if (await isThere(join(dataDir, damagedInVolume))) return [damagedInVolume];
+  return (await readdir(dataDir)).filter((name) => name.startsWith('store.damaged-'));
+}
 
 async function recover(dataDir: string): Promise<Recovery> {
   const { text, tomlPath, genesis, nodeId } = await readNode(dataDir);
@@ -138,7 +141,7 @@ async function recover(dataDir: string): Promise<Recovery> {
   const { state, ...end } = await readStoredLog({ dataDir, genesis, nodeId });
   if (end.index === 0) {
     const aside = await movedAside(dataDir);
-    const older = aside.length === 0 ? '' : `, or remove store, rename ${aside.join(' or ')} to store and run this again`;
+    const older = aside.length === 0 ? '' : `, or ${wayBack(aside)} and run this again`;
     throw new CliError(exitCodes.error, `the store in ${dataDir} is empty`, `recover another node, or restore a snapshot file${older}`);
   }
   // A founder may have moved since. The list of members may be lost.

@@ -312,6 +312,18 @@ describe('daemon: recover', () => {
     expect(looked.out, 'it compares nodes').to.contain('at index 1').and.contain('store.damaged-1 may have more');
   });
 
+  it('also says where the rest may be if the store is a volume, which holds the damaged one', async () => {
+    const node = await StoppedNode.in(directory, 3);
+    await node.write([], { currentTerm: 1, rejoining: 77 });
+    await mkdir(join(node.dataDir, 'store', 'damaged'));
+
+    const looked = await run('recover', '--data-dir', node.dataDir, '--dry-run');
+    const { err } = await run('recover', '--data-dir', node.dataDir, accepted);
+
+    expect(looked.out).to.contain('store/damaged may have more');
+    expect(err).to.contain('is empty').and.contain('move the files of store/damaged into store');
+  });
+
   it('refuses a node without a store, which must not pass for a new one afterwards', async () => {
     const node = await StoppedNode.in(directory, 3);
 
