@@ -3,7 +3,7 @@ import { trialTsOf } from './gates/agent.ts';
 import { hasOutage, outageFailures } from './gates/outage.ts';
 import { fillSeat, isBroken } from './seating.ts';
 import { emitQueue, type TaskMachine } from './task-machine.ts';
-import type { Task } from './task.ts';
+import { indexOfFence, type Task } from './task.ts';
 
 // Failed attempts in a row open the breaker of their agent, and many of them make an outage of their queue.
 
@@ -15,12 +15,14 @@ const holderOf = ({ version, registry }: TaskMachine, { agent }: Task): Agent | 
 
 /**
  * Counts a failed or lost attempt of a task that its agent still holds. The same task counts once in a row, so one bad
- * task can't close all agents. An agent that loses many tasks at once counts once.
+ * task can't close all agents. An agent that loses many tasks counts once, also if their leases end one by one: a loss
+ * counts only if the task was assigned after the last failure.
  */
-export function countFailure(machine: TaskMachine, task: Task, error: string): void {
+export function countFailure(machine: TaskMachine, task: Task, error: string, isLost: boolean): void {
   const { index, ts } = machine;
   const agent = holderOf(machine, task);
   if (agent === undefined || agent.breaker?.lastIndex === index) return;
+  if (isLost && indexOfFence(task.fence) < (agent.breaker?.lastIndex ?? 0)) return;
   const queue = machine.queues.of(task);
   const { failures: threshold, openMs, trialMs } = queue.settings.breaker;
   if (queue.failures?.lastTask !== task.id) {

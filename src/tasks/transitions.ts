@@ -72,7 +72,7 @@ function endAttempt(
   const hasBegun = isAnswered || task.history.at(task.state === 'cancelling' ? -2 : -1)?.state === 'running';
   if (hasBegun) settleUsage(machine, task);
   const hasFailed = task.state !== 'cancelling' && failures.has(reason);
-  if (hasFailed) countFailure(machine, task, changes.error ?? reason ?? '');
+  if (hasFailed) countFailure(machine, task, changes.error ?? reason ?? '', !isAnswered);
   else if (next === 'succeeded') countSuccess(machine, task);
   const outcome = next === 'succeeded' ? 'success' : hasFailed && hasBegun ? 'failure' : 'other';
   return { agent: task.agent, ms: machine.ts - (task.assignedTs ?? machine.ts), outcome };

@@ -305,6 +305,22 @@ describe('state: the gate agent', () => {
     expect(log.state.registry.get(a1)?.breaker).to.include({ failures: 2, trialTs: undefined });
   });
 
+  it('a breaker counts a lost agent once, also if its leases end one by one before it is down', () => {
+    const log = new WorkLog();
+    const ids = Array.from({ length: 9 }, (_, i) => `t${i}`);
+    for (const id of ids) log.submit(id);
+    for (const round of [1, 2]) {
+      for (const id of ids) if (log.starts(id)) log.begin(id);
+      for (const id of ids.slice(1)) log.must({ op: 'ExpireLeases', leases: [log.holding(id)] });
+      log.lose(['a1']);
+      log.join('a1', { concurrency: 1000 });
+
+      expect(log.state.registry.get(a1)?.breaker).to.include({ failures: round, trialTs: undefined });
+      // The same task would count once in a row.
+      ids.reverse();
+    }
+  });
+
   it('no agent holds two tasks that were each lost twice while they ran', () => {
     const log = new WorkLog();
     for (const id of ['x', 'y']) log.submit(id);

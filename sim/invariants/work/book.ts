@@ -7,7 +7,7 @@ import type { Submission } from '../../../src/state/work-fields.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
 import { defaultSettings, type QueueSettings } from '../../../src/tasks/queues.ts';
 import type { Rule } from '../../../src/tasks/rule.ts';
-import { isHeld, isTerminal, type TaskOptions, type TaskState } from '../../../src/tasks/task.ts';
+import { indexOfFence, isHeld, isTerminal, type TaskOptions, type TaskState } from '../../../src/tasks/task.ts';
 
 export type EventOf<Kind extends StateEvent['kind']> = Extract<StateEvent, { readonly kind: Kind }>;
 
@@ -225,6 +225,7 @@ export class Book {
     if (event.state === 'succeeded') for (const streak of [agent.streak, queue.streak]) Object.assign(streak, noStreak());
     const hasFailed = last.state !== 'cancelling' && (command.op === 'FailTask' ? command.retryable : losses.has(event.reason));
     if (!hasFailed || agent.failedAt === event.index) return;
+    if (command.op !== 'FailTask' && agent.streak.count > 0 && indexOfFence(last.fence) < agent.failedAt) return;
     agent.failedAt = event.index;
     const { failures, openMs, trialMs } = queue.settings.breaker;
     extend(agent.streak, task.id, failures, event.ts + openMs);
