@@ -14,6 +14,7 @@ import { Flaw } from '../state/field.ts';
 import { upgradeThis } from '../state/versions.ts';
 import { forNewCluster } from '../state/snapshot/snapshot.ts';
 import type { ClusterState } from '../state/state.ts';
+import { fenceOf } from '../tasks/task.ts';
 import { decodeEntry } from '../wire/commands.ts';
 import { snapshotChunkBytes } from '../wire/limits.ts';
 import { encodeSnapshot } from '../wire/snapshot.ts';
@@ -64,7 +65,7 @@ const firstTerm = 1;
 
 /**
  * Writes the store of a new cluster's first node, which is its only voter. Members, addresses and tokens of the old
- * cluster are left out, because its nodes don't belong to the new one.
+ * cluster are left out, because its nodes don't belong to the new one. The seats of `state` get new fences.
  *
  * @throws StorageError
  */
@@ -76,6 +77,8 @@ export async function foundStore({ dataDir, genesis, nodeId, logger }: StorePlac
     const chain = genesisChain(nodeHashes, genesis.clusterId);
     const snapshot = { index: index + skippedIndices, term: firstTerm, configuration: configurationOf([nodeId]), chain };
     const hardState = { currentTerm: firstTerm, votedFor: undefined, commitIndex: snapshot.index, rejoining: 0 };
+    // Workers and guarded systems ignore a fence below one that the old cluster gave after the state was saved.
+    for (const seat of state.seats.all()) state.seats.put({ ...seat, fence: fenceOf(snapshot.index, 0) });
     let chunk = 0;
     let data: Uint8Array | undefined;
     // Writes one chunk behind, because the last one, which makes the snapshot current, must be marked as the last.

@@ -1,0 +1,28 @@
+import { rmSync } from 'node:fs';
+import { expect } from 'chai';
+import { defined } from '../../src/core/assert.ts';
+import { agentId } from '../../src/core/ids.ts';
+import { foundStore, readStoredLog } from '../../src/node/new-cluster.ts';
+import { ClusterState } from '../../src/state/state.ts';
+import { fenceOf } from '../../src/tasks/task.ts';
+import { WorkLog } from '../state/work-log.ts';
+import { soleNode } from './sole-node.ts';
+
+describe('node: a new cluster from a saved state', () => {
+  it('gives a seat a fence above those that the old cluster went on to give', async () => {
+    const log = new WorkLog();
+    for (const id of ['a', 'b']) log.join(id, { group: 'g' });
+    const saved = { state: ClusterState.restore(log.state.snapshot()), index: log.state.index };
+    log.must({ op: 'MoveSeat', group: 'g', to: agentId('b'), fence: undefined });
+    const { dataDir, genesis } = await soleNode(1, () => {});
+    const place = { dataDir, genesis, nodeId: defined(genesis.members[0], 'it has a member').nodeId };
+
+    await foundStore(place, saved);
+    const { state, index } = await readStoredLog(place).finally(() => rmSync(dataDir, { recursive: true }));
+
+    expect(state.seats.get('g')?.holder).to.equal('a');
+    expect(state.seats.get('g')?.fence)
+      .to.be.above(log.state.seats.get('g')?.fence ?? Infinity)
+      .and.below(fenceOf(index + 1, 0));
+  });
+});
