@@ -25,6 +25,32 @@ describe('daemon: audit tail', () => {
     expect(out).to.contain('CreateToken  token=ci').and.to.contain('RevokeToken  token=ci');
   });
 
+  it('names the queue, schedule, group or gate that was changed', async () => {
+    const local = await localNode();
+    const on = (...words: string[]) => run(...words, '--endpoints', local.base);
+    await on('queue', 'set', 'q');
+    await on('queue', 'pause', 'q');
+    await on('queue', 'delete', 'q');
+    await on('schedule', 'set', 's', '0 2 * * *', '--type', 't');
+    await on('schedule', 'delete', 's');
+    for (const id of ['a', 'b']) await on('agent', 'register', id, '--capabilities', 'c', '--group', 'g');
+    await on('group', 'move', 'g', '--to', 'b');
+    await on('task', 'submit', 't', '--id', 'x', '--approval', 'person');
+    await on('approve', 'x');
+
+    const { out } = await on('audit', 'tail');
+    await local.stop();
+
+    for (const line of [
+      'PutQueue  queue=q  paused=true',
+      'DeleteQueue  queue=q',
+      'DeleteSchedule  schedule=s',
+      'MoveSeat  group=g  to=b',
+      'OpenGate  task=x  gate=approval  open=true',
+    ])
+      expect(out).to.contain(line);
+  });
+
   it('lets no key pass for another line or another token', async () => {
     const local = await localNode();
     await run('kv', 'put', 'a  by=ci\n-  9  DeleteKey  key=b', 'v', '--endpoints', local.base);
