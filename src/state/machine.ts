@@ -90,6 +90,13 @@ export function lackOfRoom(machine: Machine, added: readonly Task[]): CommandOut
 export const hasRoomFor = ({ tasks, limits, version }: Machine, length: number): boolean =>
   tasks.liveText + (version < 2 ? 0 : tasks.liveOtherText) + length <= limits.maxTaskText;
 
+/**
+ * Whether a task may end with so much text. One that an unfinished task names can't be removed to make room. It may use
+ * more room than submissions, so that the graphs of a full cluster go on.
+ */
+export const mayEndWith = (machine: Machine, task: Task, length: number): boolean =>
+  !machine.tasks.graph.isNamed(task) || hasRoomFor(machine, length - machine.limits.maxTerminalText);
+
 /** Reason why there is no room for this many more keys, or for so much more text in keys and values. */
 export function lackOfKeyRoom({ keys, limits }: Machine, added: number, growth: number): CommandOutcome | undefined {
   if (added > 0 && keys.size + added > limits.maxKeys)

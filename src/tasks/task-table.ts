@@ -216,7 +216,7 @@ export class TaskTable {
     return this.#liveText;
   }
 
-  /** Total length of the capabilities that unfinished tasks require, and of their errors. */
+  /** Total length of the requirements, options and errors of unfinished tasks, and of those that they name. */
   get liveOtherText(): number {
     return this.#liveOtherText;
   }
@@ -333,6 +333,7 @@ export class TaskTable {
     else
       for (const list of task.state === 'dead' ? [this.dead, this.of(task.queue).dead] : [this.ended])
         list[change > 0 ? 'add' : 'delete'](task);
+    if (this.graph.isNamed(task)) this.#liveOtherText += change * otherTextOf(task);
   }
 
   #link(task: StoredTask): void {

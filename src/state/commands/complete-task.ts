@@ -1,4 +1,4 @@
-import { type Machine, refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
+import { type Machine, mayEndWith, refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
 import type { StoredTask } from '../../tasks/task.ts';
 import { end } from '../../tasks/transitions.ts';
 import { recordUsage } from '../../tasks/usage.ts';
@@ -25,6 +25,8 @@ export const completeTask = command({
       case 'assigned':
       case 'running':
       case 'cancelling':
+        if (!mayEndWith(machine, task, result.length))
+          return refused('overloaded', 'the results that unfinished tasks wait for fill the room they have');
         recordUsage(machine, task, usage, true);
         end(machine, task, 'succeeded', { result, error: undefined }, undefined);
         return taskAccepted(task);

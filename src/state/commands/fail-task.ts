@@ -5,7 +5,7 @@ import { maxErrorLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { flag, since, text } from '../field.ts';
 import { heldTask, holding, isRefusal } from '../holding.ts';
-import { hasRoomFor, taskAccepted, wrongState } from '../machine.ts';
+import { hasRoomFor, mayEndWith, taskAccepted, wrongState } from '../machine.ts';
 import { usageField } from '../work-fields.ts';
 
 /** Records a failed attempt. If the failure is retryable and attempts are left, the task is requeued after a pause. */
@@ -19,8 +19,9 @@ export const failTask = command({
     if (!isHeld(task.state)) return wrongState(task);
     const { error, retryable, usage } = failure;
     recordUsage(machine, task, usage, true);
+    const last = { error: mayEndWith(machine, task, error.length) ? error : undefined };
     if (task.state === 'cancelling') {
-      machine.tasks.move(task, { error });
+      machine.tasks.move(task, last);
       endCancelling(machine, task, 'failed');
     } else if (retryable && task.attempt < task.maxAttempts) {
       const notBeforeTs = machine.ts + backoffMs(task.id, task.attempt, task.backoff);
@@ -28,7 +29,7 @@ export const failTask = command({
       const isKept = machine.version < 2 || hasRoomFor(machine, error.length);
       become(machine, task, 'retry_wait', { agent: undefined, error: isKept ? error : undefined, notBeforeTs }, 'failed');
     } else {
-      end(machine, task, 'dead', { error }, retryable ? 'attempts_exhausted' : 'not_retryable');
+      end(machine, task, 'dead', last, retryable ? 'attempts_exhausted' : 'not_retryable');
     }
     return taskAccepted(task);
   },
