@@ -122,7 +122,7 @@ export function streamRefusal(command: Command, caller: Caller): Failure | undef
   if (json === undefined) return undefined;
   try {
     const value = parseJson(json);
-    const isForged = command.op === 'SubmitTask' && isOfOneSwarm(caller) && command.digest !== digestOf(command, value);
+    const isForged = command.op === 'SubmitTask' && needsTrueDigest(command, caller) && command.digest !== digestOf(command, value);
     return isForged ? refuse("the digest is not the SHA-256 of the task's fields and payload") : undefined;
   } catch (error) {
     return refuse(`the ${command.op === 'SubmitTask' ? 'payload' : 'result'} is not JSON: ${String(error)}`);
@@ -130,10 +130,11 @@ export function streamRefusal(command: Command, caller: Caller): Failure | undef
 }
 
 /**
- * With the id and digest of another swarm's next task, such a client would have that task answered as a repeat, and
- * never run. Other clients may cancel any task anyway, so the node saves the time to check their digests.
+ * With the id and digest of another client's next task, a client would have its own task taken for that one. And a vote
+ * approves a task by its digest. Administrators may do anything, so the node saves the time to check their other tasks.
  */
-const isOfOneSwarm = (caller: Caller): boolean => caller.refusalOf('submit', () => ({ swarms: [undefined] })) !== undefined;
+const needsTrueDigest = ({ options }: CommandOf<'SubmitTask'>, caller: Caller): boolean =>
+  options?.approval !== undefined || caller.refusalOf('admin') !== undefined;
 
 const digestOf = ({ op: _op, task, digest: _digest, options, ...body }: CommandOf<'SubmitTask'>, payload: unknown): string =>
   submissionOf(task, { ...body, ...options, payload }, (text) => hash('sha256', text)).digest;

@@ -3,7 +3,7 @@ import { request } from 'node:http';
 import { expect } from 'chai';
 import * as z from 'zod';
 import { WebSocket } from 'ws';
-import { Access, type Caller } from '../../src/api/callers.ts';
+import { Access, anyone, type Caller } from '../../src/api/callers.ts';
 import { streamNeeds, writeNeeds } from '../../src/api/needs.ts';
 import { checkRequest, failureOf } from '../../src/api/stream-requests.ts';
 import { streamRefusal } from '../../src/api/text.ts';
@@ -177,6 +177,17 @@ describe('api: tokens', function () {
 
     expect(streamRefusal(own, caller)).to.equal(undefined);
     expect(streamRefusal({ ...own, digest }, caller)?.detail).to.contain('digest');
+  });
+
+  it("can't pass their task off as a question to a person, nor as another task to approve", async () => {
+    const access = new Access(node.node.service, { asksTokens: true, operatorToken: undefined });
+    const caller = await access.admit('token', await create({ scopes: ['submit', 'work'] }));
+    const { digest } = submission({ type: 'question', requires: ['person'] }, 'ask');
+    const toApprove = submission({ type: 'pay', approval: 'vote', payload: 1 }, 'pay');
+
+    expect(streamRefusal({ ...submission({ type: 'question' }, 'ask'), digest }, caller)?.detail).to.contain('digest');
+    expect(streamRefusal(toApprove, anyone)).to.equal(undefined);
+    expect(streamRefusal({ ...toApprove, payload: '1000' }, anyone)?.detail).to.contain('digest');
   });
 
   it('own the agents that they register, and are named in the history of tasks', async () => {
