@@ -187,8 +187,7 @@ export class Worker {
     const generation = this.#generation;
     this.#seat.lose();
     this.#isDrained = true;
-    if (generation > 0)
-      await this.#client.agents.drain(id, { generation, signal, timeoutMs: Math.min(drainMs, deadlineMs) }).catch(() => {});
+    if (generation > 0) await this.#client.agents.drain(id, { generation, timeoutMs: drainMs }).catch(() => {});
     this.#stopping.abort();
     this.#withdraw();
     this.#wake();
@@ -301,6 +300,8 @@ export class Worker {
     if (this.#isUnsure || !(error instanceof QuorateError) || error.code !== 'stale_generation') return undefined;
     const { data } = error.failure;
     if (data?.['state'] !== 'up' && data?.['state'] !== 'draining') return undefined;
+    // A cluster that was restored from a backup knows an earlier registration.
+    if (Number(data['generation']) < this.#generation) return undefined;
     const detail = `another process has registered the agent ${this.#agent.id}, so this one waits until that is gone; give each an id of its own`;
     return new QuorateError(failure('stale_generation', detail, data), { cause: error });
   }

@@ -279,7 +279,9 @@ export class MemoryCluster implements Surroundings {
     const registered = this.state.registry.get(agent);
     if (registered === undefined) throw new QuorateError(failure('unknown_agent', `no agent ${agent}`));
     if (registered.generation !== generation || registered.state === 'down')
-      throw new QuorateError(failure('stale_generation', 'it has registered again', { state: registered.state }));
+      throw new QuorateError(
+        failure('stale_generation', 'it has registered again', { state: registered.state, generation: registered.generation }),
+      );
     return registered;
   }
 
