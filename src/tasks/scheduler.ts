@@ -24,6 +24,8 @@ const agingMs = 30_000;
  * the next ones after all: otherwise it would be idle, whatever waits behind them.
  */
 const maxPassedOver = 64;
+/** Limit of the tasks with attempts in one lane that the search for a trial looks at. */
+const maxTried = 1000;
 /** A task that was returned so often no longer comes ahead of need. Otherwise it could be dead without having begun. */
 const maxReturnsAhead = maxReturns / 2;
 /**
@@ -113,7 +115,8 @@ class Round {
       if (line.room < 1) continue;
       line.groups.push(pending);
       const group = { pending };
-      for (const tasks of pending.lanes.values()) this.#advance(line, { rest: tasks[Symbol.iterator](), group, passedOver: 0 });
+      for (const tasks of pending.lanes.values())
+        this.#advance(line, { rest: hasOutage(line.queue) ? leastTriedFirst(tasks) : tasks[Symbol.iterator](), group, passedOver: 0 });
     }
   }
 
@@ -172,8 +175,7 @@ class Round {
     for (let next = lane.rest.next(); next.done !== true; next = lane.rest.next()) {
       const task = next.value;
       if (inFlight.has(task.id) || (task.deadlineTs !== undefined && task.deadlineTs <= ts)) continue;
-      // Trials go through the types in turn, so that one good task soon ends the outage.
-      heads.push({ task, urgency: hasOutage(queue) ? -(turns.trials.get(task.type) ?? 0) : urgencyOf(task, ts), lane });
+      heads.push({ task, urgency: hasOutage(queue) ? trialUrgencyOf(task, turns) : urgencyOf(task, ts), lane });
       return;
     }
   }
@@ -288,6 +290,19 @@ const urgencyOf = (task: StoredTask, nowTs: number): number =>
   Math.min(maxPriority, task.priority + Math.max(0, Math.floor((nowTs - task.notBeforeTs) / agingMs)));
 
 /** The order within a lane is the same: the task that has been due longest comes first. */
+/** Trials go through the types in turn, and then by the fewest attempts, so that one good task soon ends the outage. */
+const trialUrgencyOf = ({ type, attempt }: Task, { trials }: QueueTurns): number => -(trials.get(type) ?? 0) - attempt / (attempt + 1);
+
+/** A lane in the order of trials. It ends after `maxTried` tasks that have had an attempt. */
+function* leastTriedFirst(tasks: Iterable<StoredTask>): Generator<StoredTask, void> {
+  const tried: StoredTask[] = [];
+  for (const task of tasks) {
+    if (task.attempt === 0) yield task;
+    else if (tried.push(task) === maxTried) break;
+  }
+  yield* tried.sort((a, b) => a.attempt - b.attempt);
+}
+
 const hasTurnBefore = (a: Head, b: Head): boolean => (a.urgency === b.urgency ? byTurn(a.task, b.task) < 0 : a.urgency > b.urgency);
 
 /**

@@ -141,6 +141,26 @@ describe('tasks: shares of queues', () => {
     expect(trials).to.deep.equal(['x', 'y', 'z', 'x', 'y', 'z']);
   });
 
+  it('tries the task with the fewest attempts during an outage, so that a good one does not wait behind the bad', () => {
+    const leader = new BareLeader();
+    leader.setQueue('default', { breaker: { failures: 1000 } });
+    leader.register('w', { concurrency: 100 });
+    fill(leader, 100, { priority: 1 });
+    for (const { task } of leader.assign()) leader.fail(task);
+    leader.ts += 10_000;
+    leader.apply({ op: 'Tick' });
+
+    const good = [leader.submit({ priority: 1 }), leader.submit({ priority: 0 })];
+    const trials = good.map(() => {
+      leader.ts += 10_000;
+      const [trial] = leader.assign();
+      if (trial !== undefined) leader.fail(trial.task);
+      return trial?.task;
+    });
+
+    expect(trials).to.deep.equal(good);
+  });
+
   it('chooses only what apply accepts, also while earlier assignments are in flight', () => {
     const budget = { units: { usd: { limit: 3, reserve: 1 } } };
     const settings = { plain: {}, few: { maxRunning: 2 }, slow: { rate: { count: 1, perMs: 1000, burst: 2 } }, poor: { budget } };
