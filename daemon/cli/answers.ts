@@ -54,6 +54,7 @@ export const agentSchema = z.looseObject({
   lastSeenMs: z.number().nullish(),
   heardBy: z.string().nullish(),
   ttlMs: z.number().optional(),
+  soft: z.boolean().optional(),
   role: z.string().optional(),
   group: z.string().optional(),
   breaker: z.object({ state: z.string(), failures: z.number(), trialAt: z.string().optional() }).optional(),

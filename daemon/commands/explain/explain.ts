@@ -114,7 +114,12 @@ async function showTask(session: Session, id: string): Promise<void> {
   const isPending = task.state === 'pending';
   const able = isPending ? await agentsWith({ all: task.requires.join(',') || undefined, swarm: task.swarm ?? undefined }) : [];
   const others = isPending && able.length === 0 ? await agentsWith({}) : [];
-  show(session, explainTask(task, { able, others }, Date.now()), { task: answer, able });
+  const agentNamed = async (name: string): Promise<AgentAnswer> =>
+    agentSchema.parse(await http.request('GET', `/v1/agents/${encodeURIComponent(name)}`, { query: { consistency } }));
+  const isHeld = task.state === 'assigned' || task.state === 'running';
+  // The agent may be gone by now, or hidden from this token.
+  const holder = isHeld && typeof task.agent === 'string' ? await agentNamed(task.agent).catch(() => undefined) : undefined;
+  show(session, explainTask(task, { able, others, holder }, Date.now()), { task: answer, able });
 }
 
 async function showLeader(session: Session): Promise<void> {

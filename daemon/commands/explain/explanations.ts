@@ -13,7 +13,8 @@ export interface Explanation {
 export const explanationText = ({ verdict, reasons }: Explanation): string =>
   [verdict, ...reasons.map((reason) => `  ${reason}`)].join('\n');
 
-export const ms = (time: number): string => (time < 10_000 ? `${Math.round(time)} ms` : `${(time / 1000).toFixed(1)} s`);
+export const ms = (time: number): string =>
+  time < 10_000 ? `${Math.round(time)} ms` : time < 600_000 ? `${(time / 1000).toFixed(1)} s` : `${Math.round(time / 60_000)} min`;
 
 /** Returns for example `3 agents` or `1 agent`. */
 export const count = (n: number, what: string): string => `${n} ${what}${n === 1 ? '' : 's'}`;
@@ -102,6 +103,8 @@ function meaning({ status, drainEndsAt }: AgentAnswer): string {
 export interface Agents {
   readonly able: readonly AgentAnswer[];
   readonly others: readonly AgentAnswer[];
+  /** The agent that holds the task. */
+  readonly holder?: AgentAnswer | undefined;
 }
 
 /** Explains the state of a task: its agent and fence, or what it waits for. */
@@ -112,12 +115,19 @@ export function explainTask(task: TaskAnswer, agents: Agents, nowMs: number): Ex
     reasons: [
       ...gateLines(task.waitsFor),
       ...(task.waitsFor?.some(({ gate }) => gate !== 'agent') === true ? [] : because(task, agents, nowMs)),
+      ...silenceOf(agents.holder),
       ...placeInLine(task),
       ...successorsOf(task),
       `attempt ${attempt}${maxAttempts === undefined ? '' : ` of ${maxAttempts}`}, priority ${task.priority}${queue === 'default' ? '' : `, queue ${queue}`}`,
       ...historyOf(task),
     ],
   };
+}
+
+function silenceOf(holder: AgentAnswer | undefined): string[] {
+  if (holder?.soft !== true) return [];
+  const silence = typeof holder.lastSeenMs === 'number' ? ` and has been silent for ${ms(holder.lastSeenMs)}` : '';
+  return [`${holder.id} is soft${silence}: once its lease is over, the task goes to the next agent that asks`];
 }
 
 /** The node counts no further. */

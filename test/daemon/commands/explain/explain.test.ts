@@ -253,6 +253,14 @@ describe('daemon: explain task', () => {
     ]);
   });
 
+  it('says how long a soft agent has been silent, and that its task may go to another', () => {
+    const holder = agent({ id: 'a1', soft: true, lastSeenMs: 1_200_000 });
+
+    expect(explainTask(task({ state: 'running', agent: 'a1' }), { able: [], others: [], holder }, 0).reasons).to.include(
+      'a1 is soft and has been silent for 20 min: once its lease is over, the task goes to the next agent that asks',
+    );
+  });
+
   it('says so when none of the agents will take it', () => {
     const gone = [agent({ id: 'a', status: 'down' }), agent({ id: 'b', status: 'draining' })];
 
