@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { TaskHandler } from '../../src/client/handler.ts';
 import { createWorker, type WorkerOptions } from '../../src/client/worker.ts';
-import { taskId } from '../../src/core/ids.ts';
+import { agentId, taskId } from '../../src/core/ids.ts';
 import { MemoryCluster } from './memory-cluster.ts';
 
 describe('client: claims of a worker', () => {
@@ -50,6 +50,38 @@ describe('client: claims of a worker', () => {
     await cluster.run(9000);
 
     expect(sockets).to.have.length(2);
+    await cluster.outcome(running.drain());
+  });
+
+  it('has its drain logged also when it is told to go at once', async () => {
+    const running = worker({}).onTask('t', () => new Promise(() => {}));
+    await cluster.outcome(running.start());
+    await cluster.outcome(client.tasks.submit({ id: 'a', type: 't', payload: 10 }));
+    await cluster.run(500);
+
+    const drained = running.drain({ signal: AbortSignal.abort() });
+    await cluster.run(100);
+
+    expect(cluster.state.registry.get(agentId('w'))?.state).to.be.oneOf(['draining', undefined]);
+    await cluster.outcome(drained);
+  });
+
+  it('registers again at once in a cluster that was restored with an earlier registration of its name', async () => {
+    const errors: unknown[] = [];
+    const running = createWorker({ client, agent: { id: 'w', capabilities: [] }, onError: (error) => errors.push(error) }).onTask(
+      't',
+      timed,
+    );
+    await cluster.outcome(client.tasks.submit({ id: 'earlier', type: 't', payload: 10 }));
+    await cluster.outcome(running.start());
+    await cluster.run(500);
+
+    Object.assign(cluster.state.registry.get(agentId('w')) ?? {}, { generation: 1 });
+    await cluster.outcome(client.tasks.submit({ id: 'a', type: 't', payload: 10 }));
+    await cluster.run(35_000);
+
+    expect(errors).to.deep.equal([]);
+    expect(cluster.state.tasks.get(taskId('a'))).to.include({ state: 'succeeded' });
     await cluster.outcome(running.drain());
   });
 });

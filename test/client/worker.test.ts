@@ -232,19 +232,6 @@ describe('client: worker', () => {
     expect(cluster.state.registry.get(w)).to.equal(undefined);
   });
 
-  it('has its drain logged also when it is told to go at once', async () => {
-    const running = worker().onTask('t', () => new Promise(() => {}));
-    await cluster.outcome(running.start());
-    await submit('a');
-    await cluster.run(500);
-
-    const drained = running.drain({ signal: AbortSignal.abort() });
-    await cluster.run(100);
-
-    expect(cluster.state.registry.get(w)?.state).to.be.oneOf(['draining', undefined]);
-    await cluster.outcome(drained);
-  });
-
   it('gives back what has not ended when it must go, without a penalty', async () => {
     const running = worker().onTask('t', work(60_000));
     await cluster.outcome(running.start());
@@ -796,21 +783,6 @@ describe('client: worker', () => {
     expect(said).to.include('another process has registered the agent w, so this one waits until that is gone');
     expect(task('b')).to.include({ state: 'succeeded', attempt: 1 });
     await cluster.outcome(first.drain());
-  });
-
-  it('registers again at once in a cluster that was restored with an earlier registration of its name', async () => {
-    const running = worker().onTask('t', work(10));
-    await submit('earlier');
-    await cluster.outcome(running.start());
-    await cluster.run(500);
-
-    Object.assign(cluster.state.registry.get(w) ?? {}, { generation: 1 });
-    await submit('a');
-    await cluster.run(35_000);
-
-    expect(errors).to.deep.equal([]);
-    expect(task('a')).to.include({ state: 'succeeded' });
-    await cluster.outcome(running.drain());
   });
 
   it('says so when its claims are refused, ever less often', async () => {

@@ -14,7 +14,8 @@ export async function benchWorkers(options: ClusterBench, beside: 'bullmq' | und
   const measure = async (address: QueueAddress): Promise<void> => {
     const { kind } = address;
     for (const load of ['singly', 'in bulk'] as const) {
-      const jobs = { load, workers: 50, slots: 1, jobs: 30_000, seconds, valueBytes };
+      // As many tasks as the target allows in this time. A run that is cut short pays for submissions that don't count.
+      const jobs = { load, workers: 50, slots: 1, jobs: Math.ceil(5000 * seconds), seconds: 4 * seconds, valueBytes };
       const { jobsPerSecond: value } = await measureJobs(systemAt(address), jobs, interrupt);
       const [what, target] = [`${kind}, 50 workers of one slot, submitted ${load}`, kind === 'quorate' ? '5,000' : undefined];
       report({ what, value, unit: 'tasks/s', target, note: acknowledged[kind] });
