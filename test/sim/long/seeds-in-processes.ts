@@ -8,15 +8,20 @@ export const quorate = fileURLToPath(new URL('../../../../bin/quorate.js', impor
 
 /**
  * Runs `quorate sim …` on every core for this many seconds, and passes on each line of JSON that it prints. The limit
- * is a time and not a number of seeds, so a slow machine simulates less instead of failing.
+ * is a time and not a number of seeds, so a slow machine simulates less instead of failing. It never ends
+ * before the first line.
  */
 export async function simulateFor(seconds: number, args: readonly string[], onLine: (line: string) => void): Promise<void> {
+  const endMs = performance.now() + seconds * 1000;
   const jobs = ['--seeds', '1000000', '--jobs', `${availableParallelism()}`, '--output', 'json'];
   const child = spawn(process.execPath, [quorate, 'sim', ...args, ...jobs], { stdio: ['ignore', 'pipe', 'inherit'] });
   const ended = once(child, 'exit');
-  const timer = setTimeout(() => child.kill('SIGINT'), seconds * 1000);
+  let timer: NodeJS.Timeout | undefined;
   try {
-    for await (const line of createInterface(child.stdout)) onLine(line);
+    for await (const line of createInterface(child.stdout)) {
+      timer ??= setTimeout(() => child.kill('SIGINT'), Math.max(0, endMs - performance.now()));
+      onLine(line);
+    }
   } finally {
     clearTimeout(timer);
     child.kill('SIGINT');
