@@ -42,6 +42,15 @@ describe('api: claims over HTTP', () => {
     expect(task).to.include({ attempt: 1, agent: 'silent' });
   });
 
+  it('an agent that registers with `ahead` gets so many tasks beyond its concurrency', async () => {
+    const { generation } = await call('PUT', '/v1/agents/eager', { capabilities: ['early'], ahead: 2 });
+    for (let i = 0; i < 4; i++) await call('POST', '/v1/tasks', { type: 'early', requires: ['early'] });
+
+    const claim = await call('POST', '/v1/agents/eager/claims', { generation, max: 4, waitMs: 5000 });
+
+    expect(claim).to.have.property('items').with.lengthOf(3);
+  });
+
   it('tasks return to the queue without an attempt if the connection is lost before the whole answer is sent', async () => {
     const { generation } = await call('PUT', '/v1/agents/hasty', { capabilities: ['haste'], concurrency: 48 });
     // 12 MB of answer: more than the system takes for a client that doesn't read.
