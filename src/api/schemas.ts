@@ -256,6 +256,7 @@ export const releaseBody = z.strictObject({
   fence: index,
   usage,
   to: tag.optional().describe('a capability that the next agent must have, or agent:NAME for one agent'),
+  begun: z.boolean().default(true).describe('false if the agent has not touched the task: then it costs no reserve of a budget'),
 });
 export const taskHeartbeatBody = z
   .strictObject({

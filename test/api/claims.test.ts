@@ -42,6 +42,21 @@ describe('api: claims over HTTP', () => {
     expect(task).to.include({ attempt: 1, agent: 'silent' });
   });
 
+  it('a task that is released as not begun costs no reserve, and no attempt beyond the first few', async () => {
+    await call('PUT', '/v1/queues/untouched', { budget: { units: { usd: { limit: 2, reserve: 1 } } } });
+    const { generation } = await call('PUT', '/v1/agents/picky', { capabilities: ['picky'] });
+    await call('POST', '/v1/tasks', { id: 'untouched', type: 'picky', requires: ['picky'], queue: 'untouched', maxAttempts: 1 });
+
+    for (let round = 0; round < 6; round++) {
+      await call('POST', '/v1/agents/picky/claims', { generation, waitMs: 5000 });
+      const { fence } = await call('GET', '/v1/tasks/untouched', undefined);
+      await call('POST', '/v1/tasks/untouched/heartbeat', { fence });
+      await call('POST', '/v1/tasks/untouched/release', { fence, begun: false });
+    }
+
+    expect(await call('GET', '/v1/tasks/untouched', undefined)).to.include({ state: 'pending', attempt: 0 });
+  });
+
   it('an agent that registers with `ahead` gets so many tasks beyond its concurrency', async () => {
     const { generation } = await call('PUT', '/v1/agents/eager', { capabilities: ['early'], ahead: 2 });
     for (let i = 0; i < 4; i++) await call('POST', '/v1/tasks', { type: 'early', requires: ['early'] });

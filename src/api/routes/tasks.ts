@@ -138,8 +138,8 @@ export const taskRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: releaseBody,
     answers: { 200: taskChangeAnswer },
-    handle: async ({ params: { id }, body: { fence, usage, to }, idempotencyKey, submit }) => {
-      const command = { op: 'ReleaseTask', task: taskId(id), fence, usage, to } as const;
+    handle: async ({ params: { id }, body: { fence, usage, to, begun }, idempotencyKey, submit }) => {
+      const command = { op: 'ReleaseTask', task: taskId(id), fence, usage, to, begun: begun ? undefined : false } as const;
       return stateAnswer(id, await submit(command, idempotencyKey));
     },
   }),

@@ -29,11 +29,14 @@ export const releaseTask = command({
       3,
       where(text(1, maxNameLength), (to) => isName(agentNamedBy(to) ?? 'any'), 'agent: must be followed by the name of an agent'),
     ),
+    /** False if the agent says that it has not touched the task, which the log may have as running. */
+    begun: since(3, flag),
   },
   apply(machine, release) {
     const task = heldTask(machine, release);
     if (isRefusal(task)) return task;
-    if (isHeld(task.state)) recordUsage(machine, task, release.usage, true);
+    const isUntouched = release.begun === false;
+    if (isHeld(task.state)) recordUsage(machine, task, release.usage ?? (isUntouched ? {} : undefined), true);
     const isCounted = machine.version >= 2;
     if (task.state === 'cancelling' && isCounted) {
       endCancelling(machine, task, 'released');
@@ -43,7 +46,7 @@ export const releaseTask = command({
     // A draining agent gets no other task, so this can't repeat.
     const isDraining = machine.version >= 3 && task.agent !== undefined && machine.registry.get(task.agent)?.state === 'draining';
     const isFree = isDraining || (release.unsent === true && task.state === 'assigned');
-    const charge = isFree ? 0 : isCounted && task.state === 'running' ? releaseCharge : 1;
+    const charge = isFree ? 0 : isCounted && task.state === 'running' && !isUntouched ? releaseCharge : 1;
     const isSpared = task.releases + charge <= (isCounted ? maxReturns : maxReleases);
     giveBack(machine, task, { isSpared, charge, ...(release.to === undefined ? {} : passedOn(task, release.to)) }, 'released');
     return taskAccepted(task);
