@@ -32,7 +32,8 @@ export class TaskNews {
   setProgress(fraction: unknown, given: unknown): void {
     // A node would reject text, as from `toFixed`, and NaN, as from 0 / 0, and the lease would be lost.
     const progress = Number(fraction);
-    const note = typeof given === 'string' ? given.slice(0, maxProgressNoteLength) : undefined;
+    // So would half of a surrogate pair, as `slice` may leave of an emoji.
+    const note = typeof given === 'string' ? given.slice(0, maxProgressNoteLength).replaceAll(/\p{Cs}/gu, '\uFFFD') : undefined;
     if (!(Math.abs(progress) <= maxProgress) || (progress === this.#progress && note === this.#note)) return;
     [this.#progress, this.#note] = [progress, note];
     this.#changes++;

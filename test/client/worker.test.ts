@@ -52,6 +52,21 @@ describe('client: worker', () => {
       await cluster.outcome(running.drain());
     });
 
+  for (const [what, note] of Object.entries({ 'its handler': 'done 😀'.slice(0, 6), 'the limit': `x${'😀'.repeat(5000)}` }))
+    it(`keeps a task whose note ${what} cuts within a character`, async () => {
+      const running = worker().onTask('t', async (given, context) => {
+        context.progress(0.5, note);
+        return await work(8000)(given, context);
+      });
+      await cluster.outcome(running.start());
+
+      await submit('a');
+      await cluster.run(10_000);
+
+      expect(task('a')).to.include({ state: 'succeeded', attempt: 1 });
+      await cluster.outcome(running.drain());
+    });
+
   it('hands the deadline to its handlers, and their progress to the cluster', async () => {
     let deadlineMs: number | undefined;
     const running = worker().onTask('t', async (given, context) => {
