@@ -85,6 +85,20 @@ describe('api: claims over HTTP', () => {
     expect(tasksOf('lost')[0]?.history.at(-1)).to.include({ reason: 'released' });
   });
 
+  it('a task that a claim names returns to the queue if the connection is lost while the log takes the claim', async () => {
+    const { generation } = await call('PUT', '/v1/agents/picky', { capabilities: ['pick'], ttlMs: 300_000 });
+    await call('POST', '/v1/tasks', { id: 'picked', type: 'picked', requires: ['pick'], leaseMs: 3_600_000 });
+
+    const { port, hostname } = new URL(local.base);
+    const body = JSON.stringify({ generation, task: 'picked' });
+    connect(Number(port), hostname)
+      .end(`POST /v1/agents/picky/claims HTTP/1.1\r\nhost: ${hostname}\r\ncontent-length: ${body.length}\r\n\r\n${body}`)
+      .resume();
+
+    const task = await until('the task to return', () => tasksOf('picked').find(({ state, fence }) => state === 'pending' && fence > 0));
+    expect(task).to.include({ attempt: 0, releases: 0 });
+  });
+
   it('a repeat with the same key gives no task that the agent has lost since', async () => {
     const { generation } = await call('PUT', '/v1/agents/late', { capabilities: ['late'] });
     await call('POST', '/v1/tasks', { id: 'late', type: 'late', requires: ['late'] });

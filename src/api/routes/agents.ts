@@ -161,14 +161,24 @@ export const agentRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: claimBody,
     answers: { 200: claimAnswer },
-    handle: async ({ params: { id }, body: { generation, max, waitMs, types, task: wanted }, check, submit, turn, reserve, signal }) => {
+    handle: async ({
+      params: { id },
+      body: { generation, max, waitMs, types, task: wanted },
+      by,
+      check,
+      submit,
+      turn,
+      reserve,
+      signal,
+    }) => {
       const agent = agentId(id);
       await knowRegistration(node, generation);
       check({ agent, generation });
+      if (wanted !== undefined) check({ agent, tasks: [taskIdOf(wanted)] });
       const claim =
         wanted === undefined
           ? node.claim({ agent, generation, max, waitMs, types }, { signal })
-          : take(node, submit, { agent, generation, task: taskIdOf(wanted) });
+          : take(node, by, { agent, generation, task: taskIdOf(wanted) });
       const claimed = await claim.catch((error: unknown) => {
         if (signal.aborted) node.onConnectionLost(agent, generation);
         throw error;
@@ -279,9 +289,9 @@ export const agentRoutes = (node: NodeService): Route[] => [
   }),
 ];
 
-/** Assigns one task to the agent, out of turn. */
-async function take(node: NodeService, submit: Submit, wanted: Omit<CommandOf<'TakeTask'>, 'op'>): Promise<readonly HandedTask[]> {
-  const { index } = resultOf(await submit({ op: 'TakeTask', ...wanted }));
+/** Assigns one task to the agent, out of turn. Waits for the log also if the client has gone, to return the task. */
+async function take(node: NodeService, by: string | undefined, wanted: Omit<CommandOf<'TakeTask'>, 'op'>): Promise<readonly HandedTask[]> {
+  const { index } = resultOf(await node.submit({ op: 'TakeTask', ...wanted }, { by }));
   const { tasks } = node.state();
   const task = tasks.get(wanted.task);
   return task === undefined || indexOfFence(task.fence) !== index ? [] : [handedOf(task, node.logTs(), tasks)];
