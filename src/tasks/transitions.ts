@@ -127,6 +127,9 @@ export function lose(
 ): void {
   if (task.state === 'cancelling') return endCancelling(machine, task, reason);
   if (reason === 'lease_expired' && isDrainOver(machine, task)) return giveBack(machine, task, { isSpared: true, charge: 0 }, 'drained');
+  // It has not arrived. If it crashed its agent on the way, its node has said so (`RequeueTasks`).
+  if (machine.version >= 3 && task.via !== undefined && (reason === 'agent_replaced' || reason === 'agent_gone'))
+    return giveBack(machine, task, { isSpared: true, charge: 0 }, reason);
   if (machine.version >= 3 && task.state === 'running') {
     const extras = { ...task.extras, losses: (task.extras?.losses ?? 0) + 1 };
     machine.tasks.move(task, { extras, signature: signatureOf({ ...task, extras }) });

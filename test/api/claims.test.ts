@@ -5,6 +5,7 @@ import { failure, QuorateError } from '../../src/core/errors.ts';
 import { agentId, taskId } from '../../src/core/ids.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import type { HandedTask } from '../../src/replica/requests/claims.ts';
+import { maxReturns } from '../../src/tasks/limits.ts';
 import { until } from '../end-to-end/dev-cluster.ts';
 import { type LocalNode, localNode } from './local-node.ts';
 
@@ -220,6 +221,32 @@ describe('api: claims at a node that the leader gives up', () => {
     expect(await claimed('after'))
       .to.include({ state: 'assigned' })
       .and.have.nested.property('items[0].taskId', 't');
+  });
+});
+
+describe('api: claims of an agent that registers again and again', () => {
+  it('cost no attempt of a task that was never sent', async () => {
+    const call = async (method: string, path: string, body: unknown) =>
+      (await (await fetch(local.base + path, { method, body: JSON.stringify(body) })).json()) as Record<string, unknown>;
+    const register = () => call('PUT', '/v1/agents/a', { capabilities: [] });
+    const claim: NodeService['claim'] = async (request) => {
+      const handed = await local.node.service.claim(request);
+      await register();
+      return handed;
+    };
+    const local: LocalNode = await localNode({}, changedBy({ claim }));
+    await call('POST', '/v1/tasks', { id: 't', type: 't', maxAttempts: 1 });
+
+    const handed: unknown[] = [];
+    for (let round = 0; round <= maxReturns; round++) {
+      const { generation } = await register();
+      handed.push((await call('POST', '/v1/agents/a/claims', { generation, waitMs: 5000 }))['items']);
+    }
+    const task = local.node.service.state().tasks.get(taskId('t'));
+    await local.stop();
+
+    expect(handed.flat()).to.deep.equal([]);
+    expect(task).to.include({ state: 'pending', attempt: 0 });
   });
 });
 
