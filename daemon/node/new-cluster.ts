@@ -123,7 +123,9 @@ export const recoverCluster = (dataDir: string): Promise<Recovery> => onStopped(
  */
 export const endOfLog = (dataDir: string): Promise<LogEnd> =>
   onStopped(dataDir, async () => {
-    const { state: _state, ...end } = await readStoredLog({ dataDir, ...(await readNode(dataDir)) });
+    const node = await readNode(dataDir);
+    await checkRecovered(dataDir, node.genesis);
+    const { state: _state, ...end } = await readStoredLog({ dataDir, ...node });
     const aside = end.isIncomplete ? await movedAside(dataDir) : [];
     return aside.length === 0 ? end : { ...end, aside };
   });

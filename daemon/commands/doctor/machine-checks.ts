@@ -6,6 +6,7 @@ import type { Environment } from '../../cli/settings.ts';
 import { checkFree, hostPort } from '../../node/addresses.ts';
 import { type NodeSettings, nodeSettings } from '../../node/config.ts';
 import { readGenesis } from '../../node/genesis.ts';
+import { checkRecovered } from '../../node/new-cluster.ts';
 import { readKey } from '../../node/run-node.ts';
 import { readNodeToml } from '../../node/start-daemon.ts';
 import type { Check } from './cluster-checks.ts';
@@ -35,7 +36,7 @@ export async function nodeChecks(dataDir: string, env: Environment, session: Pic
     await look('configuration', 'correct it; docs/configuration.md has all keys', async () => {
       const file = await readNodeToml(dataDir);
       settings = nodeSettings({ file, env, flags: {} });
-      await readGenesis(resolve(dataDir, settings.genesis));
+      await checkRecovered(dataDir, await readGenesis(resolve(dataDir, settings.genesis)));
       return `${file?.path} and the genesis are valid`;
     }),
     await look('key', 'restore it from a copy', async () => {

@@ -349,6 +349,28 @@ describe('daemon: recover', () => {
     expect((await node.recovered()).state.tasks.get(t1)?.state).to.equal('pending');
   });
 
+  it('names no end of the log while an interrupted run has moved the old store away', async () => {
+    const node = await StoppedNode.in(directory, 3);
+    await node.write([commandAt(1, submission())]);
+    await interrupted(node, 'started');
+    await rename(join(node.dataDir, 'store', 'db'), join(directory, 'db'));
+
+    const { code, err } = await run('recover', '--data-dir', node.dataDir, '--dry-run');
+
+    expect(code).to.equal(1);
+    expect(err).to.contain('was interrupted');
+  });
+
+  it('is named by doctor when it was interrupted', async () => {
+    const node = await StoppedNode.in(directory, 3);
+    await node.write([commandAt(1, submission())]);
+    await interrupted(node, 'started');
+
+    const { err } = await run('doctor', '--data-dir', node.dataDir, '--endpoints', 'http://127.0.0.1:1');
+
+    expect(err).to.contain('was interrupted');
+  });
+
   it('leaves the stores alone while another process uses the data directory, also to complete an interrupted run', async () => {
     const node = await StoppedNode.in(directory, 3);
     await node.write([commandAt(1, submission())]);
