@@ -39,9 +39,15 @@ export function parseRoster(value: unknown, from: string): Roster {
   const parsed = rosterSchema.safeParse(value);
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;
-  const why = `the list of members ${from} is not valid: ${issue?.path.join('.') ?? ''} ${issue?.message ?? ''}`;
-  throw new CliError(exitCodes.error, why, 'remove it, and start the node with --join and the URL of a member');
+  throw notValid(from, `${issue?.path.join('.') ?? ''} ${issue?.message ?? ''}`);
 }
+
+const notValid = (from: string, why: string): CliError =>
+  new CliError(
+    exitCodes.error,
+    `the list of members ${from} is not valid: ${why}`,
+    'remove it, and start the node with --join and the URL of a member',
+  );
 
 /** @throws CliError if the file exists but can't be read or is invalid. */
 export async function readRoster(path: string): Promise<Roster | undefined> {
@@ -54,7 +60,7 @@ export async function readRoster(path: string): Promise<Roster | undefined> {
     return parseRoster(JSON.parse(text), path);
   } catch (error) {
     if (error instanceof CliError) throw error;
-    return parseRoster(messageOf(error), path);
+    throw notValid(path, messageOf(error));
   }
 }
 

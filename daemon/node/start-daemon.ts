@@ -93,5 +93,7 @@ async function checkJoined(dataDir: string): Promise<void> {
     );
   // With other advice, the owner of a damaged node might empty its directory.
   const traces = await Promise.all(['started', 'genesis.json', '../genesis.json'].map(has));
-  if (!traces.includes(true)) throw new CliError(exitCodes.error, `the node in ${dataDir} has not joined a cluster yet`, `run ${joining}`);
+  if (traces.includes(true)) return;
+  const restoring = (await has('store')) ? '; if a `snapshot restore` was interrupted, repeat it in an empty directory' : '';
+  throw new CliError(exitCodes.error, `the node in ${dataDir} has not joined a cluster yet`, `run ${joining}${restoring}`);
 }

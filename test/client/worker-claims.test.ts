@@ -8,15 +8,18 @@ import { MemoryCluster } from './memory-cluster.ts';
 describe('client: claims of a worker', () => {
   let cluster: MemoryCluster;
   let client: QuorateClient;
+  let errors: unknown[];
 
   beforeEach(() => {
     cluster = new MemoryCluster();
     client = cluster.client();
+    errors = [];
   });
 
   afterEach(() => client.close());
 
-  const worker = (agent: Partial<WorkerOptions['agent']>) => createWorker({ client, agent: { id: 'w', capabilities: [], ...agent } });
+  const worker = (agent: Partial<WorkerOptions['agent']>) =>
+    createWorker({ client, agent: { id: 'w', capabilities: [], ...agent }, onError: (error) => errors.push(error) });
   /** Takes as many milliseconds as the payload says. */
   const timed: TaskHandler = ({ payload }) => new Promise<void>((resolve) => cluster.after(Number(payload), resolve));
 
@@ -67,11 +70,7 @@ describe('client: claims of a worker', () => {
   });
 
   it('registers again at once in a cluster that was restored with an earlier registration of its name', async () => {
-    const errors: unknown[] = [];
-    const running = createWorker({ client, agent: { id: 'w', capabilities: [] }, onError: (error) => errors.push(error) }).onTask(
-      't',
-      timed,
-    );
+    const running = worker({}).onTask('t', timed);
     await cluster.outcome(client.tasks.submit({ id: 'earlier', type: 't', payload: 10 }));
     await cluster.outcome(running.start());
     await cluster.run(500);
@@ -82,6 +81,18 @@ describe('client: claims of a worker', () => {
 
     expect(errors).to.deep.equal([]);
     expect(cluster.state.tasks.get(taskId('a'))).to.include({ state: 'succeeded' });
+    await cluster.outcome(running.drain());
+  });
+
+  it('says so when its claims are refused, ever less often', async () => {
+    const running = worker({}).onTask('t', timed);
+    await cluster.outcome(running.start());
+    for (const node of cluster.nodes) node.refusal = 'invalid_argument';
+
+    await cluster.run(60_000);
+
+    expect(errors).to.have.length.within(5, 60);
+    for (const node of cluster.nodes) node.refusal = undefined;
     await cluster.outcome(running.drain());
   });
 });

@@ -37,25 +37,15 @@ describe('client: worker', () => {
         signal.addEventListener('abort', () => resolve(String(signal.reason)));
       });
 
-  for (const [what, progress] of Object.entries({ 'no number': 0 / 0, 'a number as text': (0.5).toFixed(2) }))
+  for (const [what, progress, note] of [
+    ['no number', 0 / 0],
+    ['a number as text', (0.5).toFixed(2)],
+    ['noted with half a character', 0.5, 'done 😀'.slice(0, 6)],
+    ['noted with a text that the limit cuts within a character', 0.5, `x${'😀'.repeat(5000)}`],
+  ] as const)
     it(`keeps a task whose handler says a progress that is ${what}`, async () => {
       const running = worker().onTask('t', async (given, context) => {
-        context.progress(progress as number);
-        return await work(8000)(given, context);
-      });
-      await cluster.outcome(running.start());
-
-      await submit('a');
-      await cluster.run(10_000);
-
-      expect(task('a')).to.include({ state: 'succeeded', attempt: 1 });
-      await cluster.outcome(running.drain());
-    });
-
-  for (const [what, note] of Object.entries({ 'its handler': 'done 😀'.slice(0, 6), 'the limit': `x${'😀'.repeat(5000)}` }))
-    it(`keeps a task whose note ${what} cuts within a character`, async () => {
-      const running = worker().onTask('t', async (given, context) => {
-        context.progress(0.5, note);
+        context.progress(progress as number, note);
         return await work(8000)(given, context);
       });
       await cluster.outcome(running.start());
@@ -798,17 +788,5 @@ describe('client: worker', () => {
     expect(said).to.include('another process has registered the agent w, so this one waits until that is gone');
     expect(task('b')).to.include({ state: 'succeeded', attempt: 1 });
     await cluster.outcome(first.drain());
-  });
-
-  it('says so when its claims are refused, ever less often', async () => {
-    const running = worker().onTask('t', work(10));
-    await cluster.outcome(running.start());
-    for (const node of cluster.nodes) node.refusal = 'invalid_argument';
-
-    await cluster.run(60_000);
-
-    expect(errors).to.have.length.within(5, 60);
-    for (const node of cluster.nodes) node.refusal = undefined;
-    await cluster.outcome(running.drain());
   });
 });

@@ -7,6 +7,7 @@ import { checkFree, hostPort } from '../../node/addresses.ts';
 import { type NodeSettings, nodeSettings } from '../../node/config.ts';
 import { readGenesis } from '../../node/genesis.ts';
 import { checkRecovered } from '../../node/new-cluster.ts';
+import { readRoster, rosterFile } from '../../node/roster.ts';
 import { readKey } from '../../node/run-node.ts';
 import { readNodeToml } from '../../node/start-daemon.ts';
 import type { Check } from './cluster-checks.ts';
@@ -37,7 +38,8 @@ export async function nodeChecks(dataDir: string, env: Environment, session: Pic
       const file = await readNodeToml(dataDir);
       settings = nodeSettings({ file, env, flags: {} });
       await checkRecovered(dataDir, await readGenesis(resolve(dataDir, settings.genesis)));
-      return `${file?.path} and the genesis are valid`;
+      await readRoster(join(dataDir, rosterFile));
+      return `${file?.path} and the genesis are valid; the store is read only at the start`;
     }),
     await look('key', 'restore it from a copy', async () => {
       await readKey(join(dataDir, 'key'));

@@ -46,6 +46,8 @@ describe('daemon: start, with something wrong', () => {
         .and.to.include('--join URL --token TOKEN')
         .and.not.to.include('restore the file');
     }
+    mkdirSync(join(alone, 'store'));
+    expect((await run('start', '--data-dir', alone)).err).to.include('if a `snapshot restore` was interrupted');
   });
 
   it('names the key that is damaged', async () => {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Status, statusSchema } from '../../../../daemon/cli/answers.ts';
@@ -357,6 +357,16 @@ describe('daemon: health of a node of this machine', () => {
 
   it('is good as the node was made', async () => {
     expect(failed(await check(join(folder, 'c', 'node-1')))).to.deep.equal([]);
+  });
+
+  it('names a list of members with which the node would not start', async () => {
+    const roster = join(folder, 'c', 'node-1', 'peers.json');
+    writeFileSync(roster, '');
+
+    const checks = await check(join(folder, 'c', 'node-1'));
+    rmSync(roster);
+
+    expect(checks.find(({ ok }) => !ok)?.detail).to.match(/peers\.json is not valid: .*JSON/);
   });
 
   it('names settings that are not valid, and files that others can read', async () => {
