@@ -300,7 +300,7 @@ function* leastTriedFirst(tasks: Iterable<StoredTask>): Generator<StoredTask, vo
     if (task.attempt === 0) yield task;
     else if (tried.push(task) === maxTried) break;
   }
-  yield* tried.sort((a, b) => a.attempt - b.attempt);
+  yield* tried.toSorted((a, b) => a.attempt - b.attempt);
 }
 
 const hasTurnBefore = (a: Head, b: Head): boolean => (a.urgency === b.urgency ? byTurn(a.task, b.task) < 0 : a.urgency > b.urgency);
