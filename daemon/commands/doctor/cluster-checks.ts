@@ -122,7 +122,7 @@ function memberChecks(asked: Status, views: readonly MemberView[]): readonly Che
       name: 'addresses',
       ok: misplaced.length === 0,
       detail: misplaced.length === 0 ? 'no other node answers for a member' : misplaced.join('; '),
-      next: 'if another node has replaced it, run `quorate member remove NAME`; if it has moved, see docs/operations.md, "Move a node"; if a copy of this cluster runs there, stop one of them; if it leads alone, see docs/backup.md, "Copy a data directory"',
+      next: 'if it has moved or was replaced, see docs/operations.md, "Move a node" or "Replace a node"; if a copy of this cluster runs there, stop one of them; if it leads alone, see docs/backup.md, "Copy a data directory"',
     },
     {
       name: 'members',
