@@ -16,6 +16,8 @@ export class WorkerSeat {
   readonly #surroundings: Pick<Surroundings, 'after' | 'now'>;
   readonly #onError: (error: unknown) => void;
   #seat: SeatState | undefined;
+  /** Fence of the holder that made the newest changes of this member. */
+  #stateFence: number | undefined;
   #endsMs = 0;
   #cancel = (): void => {};
 
@@ -33,6 +35,7 @@ export class WorkerSeat {
   /** Takes the answer to a heartbeat that was sent at `sentMs`. Answers may overtake each other. */
   hear(seat: SeatState, sentMs: number, ttlMs: number): void {
     if (seat.fence < (this.#seat?.fence ?? 0)) return;
+    if (seat.isHolder) this.#stateFence = seat.fence;
     this.#endsMs = Math.max(this.#endsMs, sentMs + 0.9 * ttlMs);
     const leftMs = this.#endsMs - this.#surroundings.now();
     this.#cancel();
@@ -51,7 +54,11 @@ export class WorkerSeat {
    * the member goes on reporting the state before the gap.
    */
   take(change: StateChange): void {
-    if (change.fence < (this.#seat?.fence ?? 0) || change.seq <= (this.seq ?? -1) || this.stateListeners.size === 0) return;
+    if (change.fence < Math.max(this.#seat?.fence ?? 0, this.#stateFence ?? 0) || this.stateListeners.size === 0) return;
+    // A new holder may have less than this member, and then uses numbers again.
+    const isOfNewHolder = change.fence > (this.#stateFence ?? Infinity);
+    this.#stateFence = change.fence;
+    if (!isOfNewHolder && change.seq <= (this.seq ?? -1)) return;
     if (change.seq <= (this.seq ?? 0) + 1) this.seq = change.seq;
     this.#tell(this.stateListeners, change);
   }

@@ -58,4 +58,22 @@ describe("client: a worker's seat", () => {
 
     expect([taken, seat.seq]).to.deep.equal([[1, 3], 1]);
   });
+
+  it('takes the changes of a new holder that goes on from an earlier state', () => {
+    const { seat } = seatAt();
+    const taken: number[] = [];
+    seat.stateListeners.add(({ seq }) => taken.push(seq));
+
+    for (const [fence, seq] of [
+      [5, 1],
+      [5, 2],
+      [5, 3],
+      [6, 2],
+      [6, 2],
+      [5, 4],
+    ] as const)
+      seat.take({ type: 'state', group: 'g', fence, seq, data: null });
+
+    expect([taken, seat.seq]).to.deep.equal([[1, 2, 3, 2], 2]);
+  });
 });
