@@ -63,6 +63,14 @@ export class WorkerSeat {
     this.#tell(this.stateListeners, change);
   }
 
+  /** Numbers a change that this member makes. Undefined unless it is the holder. */
+  nextChange(): Pick<StateChange, 'fence' | 'seq'> | undefined {
+    const seat = this.current;
+    if (seat?.isHolder !== true) return undefined;
+    this.seq = (this.seq ?? 0) + 1;
+    return { fence: seat.fence, seq: this.seq };
+  }
+
   #set(seat: SeatState): void {
     const before = this.#seat;
     this.#seat = seat;

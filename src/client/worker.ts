@@ -136,6 +136,16 @@ export class Worker {
     this.#seat.seq = seq;
   }
 
+  /**
+   * For the holder of the seat: sends the next change of the group's state to the other members, and counts it in
+   * `seq`. Await it before the next one, which could overtake it. @throws QuorateError if it is not the holder.
+   */
+  async sendState(data: unknown): Promise<void> {
+    const [{ id, group }, change] = [this.#agent, this.#seat.nextChange()];
+    if (group === undefined || change === undefined) throw new QuorateError(failure('stale_fence', `agent ${id} holds no seat`));
+    await this.#client.groups.sendState(group, change.fence, change.seq, data);
+  }
+
   get generation(): number {
     return this.#generation;
   }

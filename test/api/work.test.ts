@@ -186,7 +186,7 @@ describe('api: queues, gates and groups', () => {
     const fence = first.seat?.fence ?? 0;
     expect([first.seat?.isHolder, second.seat?.holder]).to.deep.equal([true, 'db-1']);
 
-    await client.groups.sendState('db', fence, 1, { row: 7 });
+    await first.sendState({ row: 7 });
     await client.groups.checkpoint('db', fence, { seq: 1, digest: 'd', ref: 's3://db/1' });
     await until('the change to arrive', () => changes[0]);
     await client.groups.move('db', 'db-2', { fence });
@@ -194,6 +194,7 @@ describe('api: queues, gates and groups', () => {
     await until('both to know', () => (seats.get('db-2')?.isHolder === true && seats.get('db-1')?.isHolder === false ? true : undefined));
     expect([changes, second.seq, second.seat?.checkpoint?.ref]).to.deep.equal([[{ row: 7 }], 1, 's3://db/1']);
     expect(await codeOf(client.groups.sendState('db', fence, 2, {}))).to.equal('stale_fence');
+    expect([await codeOf(first.sendState({})), first.seq]).to.deep.equal(['stale_fence', 1]);
     expect((await call('PUT', '/v1/agents/db-3', { capabilities: [], group: 'db' })).body.seat).to.include({
       holder: 'db-2',
       isHolder: false,

@@ -59,6 +59,18 @@ describe("client: a worker's seat", () => {
     expect([taken, seat.seq]).to.deep.equal([[1, 3], 1]);
   });
 
+  it('counts its own changes, and so follows the next holder without a gap', () => {
+    const { seat } = seatAt();
+    seat.stateListeners.add(() => {});
+    seat.hear(own, 0, 1000);
+    const numbers = [seat.nextChange()?.seq, seat.nextChange()?.seq];
+
+    seat.hear({ holder: 'other', fence: 6, isHolder: false }, 0, 1000);
+    seat.take({ type: 'state', group: 'g', fence: 6, seq: 3, data: null });
+
+    expect([numbers, seat.nextChange(), seat.seq]).to.deep.equal([[1, 2], undefined, 3]);
+  });
+
   it('takes the changes of a new holder that goes on from an earlier state', () => {
     const { seat } = seatAt();
     const taken: number[] = [];
