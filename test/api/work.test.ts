@@ -30,6 +30,29 @@ describe('api: queues, gates and groups', () => {
     createWorker({ client, agent: { id, capabilities: [], ...agent } });
   const codeOf = (promise: Promise<unknown>): Promise<unknown> => promise.catch(({ code }: QuorateError) => code);
 
+  for (const how of ['replaced', 'deregistered'] as const)
+    it(`a busy worker stops its handler at once when its agent is ${how}`, async () => {
+      const agent = { id: how, capabilities: [how], ttlMs: 300_000 };
+      let signal: AbortSignal | undefined;
+      const worker = createWorker({ client, agent, onError() {} }).onTask(how, (_task, context) => {
+        signal = context.signal;
+        return new Promise((resolve) => context.signal.addEventListener('abort', resolve));
+      });
+      await worker.start();
+      await client.tasks.submit({ id: how, type: how, requires: [how], leaseMs: 300_000, maxAttempts: 1 });
+      await until('the start of the task', async () => (await client.tasks.get(how)).state === 'running' || undefined);
+
+      await (how === 'replaced' ? client.agents.register(agent) : client.agents.deregister(how));
+
+      // Sooner than its next heartbeat or renewal.
+      const late = AbortSignal.timeout(2000);
+      const isStopped = await until('the end of the handler', () => (late.aborted ? false : signal?.aborted || undefined));
+      await worker.drain({ deadlineMs: 0 });
+      await client.agents.deregister(how).catch(() => {});
+      await call('DELETE', `/v1/tasks?state=dead&type=${how}`);
+      expect(isStopped).to.equal(true);
+    });
+
   it('a queue shows its settings, what it has spent and its closed gates', async () => {
     await client.queues.set('shown', { budget: { usd: { limit: 20 }, perMs: 86_400_000 }, rate: { count: 2, perMs: 1000 } });
     await client.queues.set('shown', { paused: { by: 'kim', reason: 'provider down' } });
