@@ -27,7 +27,9 @@ export function submission(task: TaskSubmission, made: string): CommandOf<'Submi
   if (body.backoff !== undefined) body.backoff = { baseMs: body.backoff.baseMs, factor: body.backoff.factor, maxMs: body.backoff.maxMs };
   if (body.after !== undefined && !Array.isArray(body.after))
     throw new QuorateError(failure('invalid_argument', 'after must be a list of ids'));
-  return submissionOf(taskNamed(task.id ?? made), body, sha256);
+  const id = taskNamed(task.id ?? made);
+  // The digest of a value that is nested thousands of levels deep overflows the stack.
+  return named(() => submissionOf(id, body, sha256));
 }
 
 /** @throws QuorateError if the amounts or their units are not valid. */

@@ -88,9 +88,9 @@ const reasons = { lost: 'the lease is lost', cancelled: 'the task was cancelled'
  * back without an attempt.
  *
  * No handler begins before the log says that the task has arrived here: until then, its node may give it to another
- * agent. Each lease is counted from when the last renewal was *sent*, less a tenth, so the handler stops before the
- * cluster gives the task to another agent. A result carries the task's fence, so it can safely be repeated until the
- * cluster answers.
+ * agent. Each lease is counted from when the last renewal was *sent*, less a tenth, so the handler stops before its
+ * lease ends in the cluster. An agent that is marked down or replaced loses its tasks earlier. A result carries the
+ * task's fence, so it can safely be repeated until the cluster answers.
  */
 export class TaskRunner {
   readonly #parts: TaskRunnerParts;

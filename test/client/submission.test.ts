@@ -43,6 +43,14 @@ describe('client: a submission that is repeated over HTTP', () => {
 });
 
 describe("client: a submission's digest", () => {
+  it('is refused like any bad argument if the payload is nested too deep for the stack', () => {
+    const payload: unknown = JSON.parse(`${'['.repeat(4000)}${']'.repeat(4000)}`);
+
+    expect(() => submission({ type: 't', payload }, 'one'))
+      .to.throw()
+      .with.property('code', 'invalid_argument');
+  });
+
   it('covers only what is sent, because a node may check it', () => {
     const backoff = { baseMs: 1, factor: 3, maxMs: 9 };
     const untyped = { type: 't', swarm: null, deadlineMs: null, backoff: { ...backoff, jitter: true } } as unknown as TaskSubmission;
