@@ -44,7 +44,7 @@ describe('api: claims over HTTP', () => {
   });
 
   it('a task that is released as not begun costs no reserve, and no attempt beyond the first few', async () => {
-    await call('PUT', '/v1/queues/untouched', { budget: { units: { usd: { limit: 2, reserve: 1 } } } });
+    await call('PUT', '/v1/queues/untouched', { budget: { usd: { limit: 2, reserve: 1 } } });
     const { generation } = await call('PUT', '/v1/agents/picky', { capabilities: ['picky'] });
     await call('POST', '/v1/tasks', { id: 'untouched', type: 'picky', requires: ['picky'], queue: 'untouched', maxAttempts: 1 });
 
