@@ -291,17 +291,26 @@ export class Worker {
     }
     this.#runner.giveUpAll('lost');
     this.#seat.lose();
-    const replaced = this.#replacedBy(error);
-    if (replaced !== undefined) {
-      this.#onError(replaced);
-      return false;
-    }
+    const { signal } = this.#stopping;
     try {
-      await this.#register(this.#stopping.signal);
+      const replaced = this.#replacedBy(error) ?? (await this.#replacedSince(signal));
+      if (replaced !== undefined) throw replaced;
+      await this.#register(signal);
       return true;
     } catch (again) {
       if (!isTemporary(again)) this.#onError(again);
       return false;
+    }
+  }
+
+  /** Asks anew: a refusal is old if this process was frozen, and another one may have been started in its place. */
+  async #replacedSince(signal: AbortSignal): Promise<QuorateError | undefined> {
+    try {
+      await this.#client.agents.heartbeat(this.#agent.id, this.#generation, {}, { signal, timeoutMs: this.#heartbeatMs });
+      return undefined;
+    } catch (error) {
+      if (!isForgotten(error)) throw error;
+      return this.#replacedBy(error);
     }
   }
 
