@@ -303,7 +303,7 @@ export class Worker {
     }
   }
 
-  /** Asks anew: a refusal is old if this process was frozen, and another one may have been started in its place. */
+  /** Asks again: a refusal is old if this process was frozen, and another one may have been started in its place. */
   async #replacedSince(signal: AbortSignal): Promise<QuorateError | undefined> {
     try {
       await this.#client.agents.heartbeat(this.#agent.id, this.#generation, {}, { signal, timeoutMs: this.#heartbeatMs });

@@ -95,4 +95,24 @@ describe('client: claims of a worker', () => {
     for (const node of cluster.nodes) node.refusal = undefined;
     await cluster.outcome(running.drain());
   });
+
+  it('leaves its name to a process that came after it was marked down, if it hears of that late', async () => {
+    // As in a frozen process, the refusal of its claim waits in the socket.
+    const { claim } = client.agents;
+    client.agents.claim = (...given) =>
+      claim(...given).catch((error: unknown) => new Promise((_, reject) => cluster.after(3000, () => reject(error))));
+    const [old, next] = [worker({}).onTask('t', timed), worker({}).onTask('t', timed)];
+    await cluster.outcome(old.start());
+    cluster.apply({ op: 'AgentsDown', agents: [{ agent: agentId('w'), generation: old.generation }] });
+    await cluster.run(1000);
+
+    await cluster.outcome(next.start());
+    const { generation } = next;
+    await cluster.outcome(client.tasks.submit({ id: 'a', type: 't', payload: 8000, maxAttempts: 1 }));
+    await cluster.run(20_000);
+
+    expect(cluster.state.tasks.get(taskId('a'))).to.include({ state: 'succeeded', attempt: 1 });
+    expect(cluster.state.registry.get(agentId('w'))).to.include({ state: 'up', generation });
+    await cluster.outcome(Promise.all([old.drain(), next.drain()]));
+  });
 });

@@ -789,24 +789,4 @@ describe('client: worker', () => {
     expect(task('b')).to.include({ state: 'succeeded', attempt: 1 });
     await cluster.outcome(first.drain());
   });
-
-  it('leaves its name to a process that came after it was marked down, if it hears of that late', async () => {
-    // As in a frozen process, the refusal of its claim waits in the socket.
-    const { claim } = client.agents;
-    client.agents.claim = (...given) =>
-      claim(...given).catch((error: unknown) => new Promise((_, reject) => cluster.after(3000, () => reject(error))));
-    const [old, next] = [worker().onTask('t', work(8000)), worker().onTask('t', work(8000))];
-    await cluster.outcome(old.start());
-    cluster.apply({ op: 'AgentsDown', agents: [{ agent: w, generation: old.generation }] });
-    await cluster.run(1000);
-
-    await cluster.outcome(next.start());
-    const { generation } = next;
-    await submit('a', { maxAttempts: 1 });
-    await cluster.run(20_000);
-
-    expect(task('a')).to.include({ state: 'succeeded', attempt: 1 });
-    expect(cluster.state.registry.get(w)).to.include({ state: 'up', generation });
-    await cluster.outcome(Promise.all([old.drain(), next.drain()]));
-  });
 });

@@ -1,10 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { expect } from 'chai';
-import { run, type RunResult } from '../../sim/run.ts';
-import { drawPlan } from '../../sim/plan/draw-plan.ts';
-import { calmPlan } from '../../sim/plan/plan.ts';
-import { World } from '../../sim/world/world.ts';
+import { run, type RunResult } from '../../../sim/run.ts';
+import { drawPlan } from '../../../sim/plan/draw-plan.ts';
+import { calmPlan } from '../../../sim/plan/plan.ts';
+import { World } from '../../../sim/world/world.ts';
 
 const random = (seed: number, nodes: number, faultyMs: number): RunResult =>
   run({ seed, scenario: 'random', plan: drawPlan(seed, nodes, faultyMs) });
@@ -14,7 +14,7 @@ describe('simulator', () => {
     // With people, who use promises.
     const here = random(12, 3, 5_000);
     expect(here.counts.errandsBegun).to.be.greaterThan(0);
-    const modules = [new URL('../../sim/run.js', import.meta.url), new URL('../../sim/plan/draw-plan.js', import.meta.url)];
+    const modules = [new URL('../../../sim/run.js', import.meta.url), new URL('../../../sim/plan/draw-plan.js', import.meta.url)];
     const [runner, plans] = modules.map(({ href }) => JSON.stringify(href));
     const program = [
       `const { run } = await import(${runner});`,
