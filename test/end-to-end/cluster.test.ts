@@ -65,8 +65,12 @@ describe('end to end: a cluster of real processes', function () {
       for (const [key, value] of acknowledged)
         expect(await until(`${key} of ${endpoint}`, async () => (await json(`${endpoint}/v1/kv/${key}`))?.['value']), key).to.equal(value);
       for (const [payload, id] of ids.entries()) {
-        const { result, history = [] } = (await json(`${endpoint}/v1/tasks/${id}`)) as { result?: number; history?: { state: string }[] };
-        expect(result, id).to.equal(payload * 2);
+        const answer = await until(`${id} of ${endpoint}`, async () => {
+          const body = await json(`${endpoint}/v1/tasks/${id}`);
+          return body?.['status'] === 503 ? undefined : body;
+        });
+        const { result, history = [] } = answer as { result?: number; history?: { state: string }[] };
+        expect(result, JSON.stringify(answer)).to.equal(payload * 2);
         const ends = history.filter(({ state }) => state === 'succeeded');
         expect(ends, `${id} was completed`).to.have.lengthOf(1);
       }
