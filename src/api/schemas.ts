@@ -133,6 +133,7 @@ export const agentBody = z.strictObject({
   role: z.enum(['primary', 'backup']).optional(),
   group: tag.optional(),
   soft: z.boolean().optional().describe('it keeps a task beyond its lease for as long as nothing else could use it'),
+  resumes: index.optional().describe('the last generation of this process: it then yields to a later process, and keeps its drain'),
 });
 /** With a generation, only that registration is drained or removed. */
 export const drainBody = z.strictObject({ generation: index.optional(), withinMs }).default({});

@@ -15,7 +15,20 @@ const sha256 = (text: string): string => hash('sha256', text);
 const taskFields = ['type', 'payload', 'id', 'requires', 'swarm', 'deadlineMs', 'delayMs', ...queuedFields, 'queue', ...optionNames];
 const writeFields = ['ifVersion', 'idempotencyKey', 'signal', 'timeoutMs'];
 const changeFields = ['key', 'value', 'delete', 'ifVersion'];
-const agentFields = ['id', 'capabilities', 'swarms', 'concurrency', 'ahead', 'weight', 'labels', 'ttlMs', 'role', 'group', 'soft'];
+const agentFields = [
+  'id',
+  'capabilities',
+  'swarms',
+  'concurrency',
+  'ahead',
+  'weight',
+  'labels',
+  'ttlMs',
+  'role',
+  'group',
+  'soft',
+  'resumes',
+];
 
 /** The command that submits a task. `made`: its id if it has none. */
 export function submission(task: TaskSubmission, made: string): CommandOf<'SubmitTask'> {

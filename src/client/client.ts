@@ -279,6 +279,7 @@ export class QuorateClient {
           node: name,
           ahead: agent.ahead,
           soft: agent.soft || undefined,
+          resumes: agent.resumes,
         },
         options,
       );

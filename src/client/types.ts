@@ -221,6 +221,11 @@ export interface AgentRegistration {
   readonly group?: string | undefined;
   /** The agent keeps a task beyond its lease for as long as nothing else could use it. Not for members of groups. */
   readonly soft?: boolean | undefined;
+  /**
+   * The last generation of a process that registers again. It then gets `stale_generation` while a later process has
+   * the name, and stays drained if it was. A `Worker` sets it itself.
+   */
+  readonly resumes?: number | undefined;
 }
 
 export type AgentStatus = 'available' | 'busy' | 'draining' | 'suspect' | 'down';

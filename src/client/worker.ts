@@ -230,13 +230,23 @@ export class Worker {
   }
 
   async #register(signal?: AbortSignal): Promise<void> {
+    // A refusal is old if this process was frozen, and another one may have been started in its place.
+    const wasUnsure = this.#isUnsure;
+    const resumes = wasUnsure || this.#generation === 0 ? undefined : this.#generation;
     this.#isUnsure = true;
-    const register = (ahead?: number) => this.#client.agents.register({ ...this.#agent, ahead }, { signal });
-    const { generation, heartbeatMs } = await register(maxAhead).catch((error: unknown) => {
-      // Tasks don't come ahead while a cluster is being upgraded, nor from release 0.1.0.
-      if (failedWith(error, 'upgrade_unfinished', 'invalid_argument')) return register();
-      throw error;
-    });
+    const register = (fields: Partial<AgentRegistration>) => this.#client.agents.register({ ...this.#agent, ...fields }, { signal });
+    // A cluster that is being upgraded, or runs an earlier release, doesn't know all fields.
+    const orElse = (fields: Partial<AgentRegistration>) => (refusal: unknown) => {
+      if (failedWith(refusal, 'upgrade_unfinished', 'invalid_argument')) return register(fields);
+      throw refusal;
+    };
+    const { generation, heartbeatMs } = await register({ ahead: maxAhead, resumes })
+      .catch(orElse({ ahead: maxAhead }))
+      .catch(orElse({ ahead: undefined }))
+      .catch((error: unknown) => {
+        if (error instanceof QuorateError && error.isDefinite) this.#isUnsure = wasUnsure;
+        throw this.#replacedBy(error) ?? error;
+      });
     this.#isUnsure = false;
     this.#generation = generation;
     this.#heartbeatMs = heartbeatMs;
@@ -291,26 +301,14 @@ export class Worker {
     }
     this.#runner.giveUpAll('lost');
     this.#seat.lose();
-    const { signal } = this.#stopping;
     try {
-      const replaced = this.#replacedBy(error) ?? (await this.#replacedSince(signal));
+      const replaced = this.#replacedBy(error);
       if (replaced !== undefined) throw replaced;
-      await this.#register(signal);
+      await this.#register(this.#stopping.signal);
       return true;
     } catch (again) {
       if (!isTemporary(again)) this.#onError(again);
       return false;
-    }
-  }
-
-  /** Asks again: a refusal is old if this process was frozen, and another one may have been started in its place. */
-  async #replacedSince(signal: AbortSignal): Promise<QuorateError | undefined> {
-    try {
-      await this.#client.agents.heartbeat(this.#agent.id, this.#generation, {}, { signal, timeoutMs: this.#heartbeatMs });
-      return undefined;
-    } catch (error) {
-      if (!isForgotten(error)) throw error;
-      return this.#replacedBy(error);
     }
   }
 

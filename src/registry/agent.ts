@@ -49,7 +49,7 @@ export interface Agent extends Omit<Registration, 'agent'> {
   readonly by?: string | undefined;
   /** It outlasts a new registration, because a worker that crashes in a loop registers each time. */
   readonly breaker?: Breaker | undefined;
-  /** While it drains: when it must return what it still holds. */
+  /** While it drains: when it must return what it still holds. If it was lost while it drained: when that was. */
   readonly drainEndsTs?: number | undefined;
 }
 

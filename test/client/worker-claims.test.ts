@@ -115,4 +115,20 @@ describe('client: claims of a worker', () => {
     expect(cluster.state.registry.get(agentId('w'))).to.include({ state: 'up', generation });
     await cluster.outcome(Promise.all([old.drain(), next.drain()]));
   });
+
+  it('stays drained if it was marked down before it heard of the drain', async () => {
+    const running = worker({}).onTask('t', timed);
+    await cluster.outcome(running.start());
+    const { generation } = running;
+
+    cluster.apply({ op: 'DrainAgent', agent: agentId('w') });
+    cluster.apply({ op: 'AgentsDown', agents: [{ agent: agentId('w'), generation }] });
+    await cluster.outcome(client.tasks.submit({ id: 'a', type: 't', payload: 10 }));
+    await cluster.run(20_000);
+
+    expect(running.generation).to.be.above(generation);
+    expect(cluster.state.registry.get(agentId('w'))).to.include({ state: 'draining' });
+    expect(cluster.state.tasks.get(taskId('a'))).to.include({ state: 'pending' });
+    await cluster.outcome(running.drain());
+  });
 });

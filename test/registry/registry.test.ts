@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { registrationOf } from '../../sim/balance/bare-leader.ts';
 import * as fc from 'fast-check';
 import { agentId } from '../../src/core/ids.ts';
 import type { Agent, Registration } from '../../src/registry/agent.ts';
@@ -6,19 +7,7 @@ import type { RegistryQuery } from '../../src/registry/capability-index.ts';
 import { Registry } from '../../src/registry/registry.ts';
 
 const everyAgent: RegistryQuery = { all: [], any: [], none: [], swarm: undefined };
-const registration = (fields: Partial<Registration> = {}): Registration => ({
-  agent: agentId('a'),
-  capabilities: [],
-  swarms: [],
-  concurrency: 1,
-  weight: 1,
-  labels: {},
-  ttlMs: 10_000,
-  role: undefined,
-  group: undefined,
-  node: 'n1',
-  ...fields,
-});
+const registration = (fields: Partial<Registration> = {}): Registration => ({ ...registrationOf(agentId('a')), ...fields });
 
 const idsOf = (agents: Iterable<Agent>): string[] => Array.from(agents, (agent) => agent.id);
 

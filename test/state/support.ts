@@ -1,3 +1,4 @@
+import { registrationOf } from '../../sim/balance/bare-leader.ts';
 import { assert } from '../../src/core/assert.ts';
 import { agentId, type LogIndex, taskId } from '../../src/core/ids.ts';
 import type { Command, CommandOf } from '../../src/state/commands.ts';
@@ -37,20 +38,7 @@ export const submission = (fields: Partial<SubmitTask> = {}): SubmitTask => ({
   ...fields,
 });
 
-export const registration = (fields: Partial<RegisterAgent> = {}): RegisterAgent => ({
-  op: 'RegisterAgent',
-  agent: a1,
-  capabilities: [],
-  swarms: [],
-  concurrency: 4,
-  weight: 1,
-  labels: {},
-  ttlMs: 10_000,
-  role: undefined,
-  group: undefined,
-  node: 'n1',
-  ...fields,
-});
+export const registration = (fields: Partial<RegisterAgent> = {}): RegisterAgent => ({ ...registrationOf(a1), concurrency: 4, ...fields });
 
 export const tokenCreation = (fields: Partial<CommandOf<'CreateToken'>> = {}): CommandOf<'CreateToken'> => ({
   op: 'CreateToken',

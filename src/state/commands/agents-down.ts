@@ -24,7 +24,8 @@ export const agentsDown = command({
     // All are marked first. Otherwise the heir of a seat could be the next one to go.
     const lost = agents.flatMap(({ agent: id, generation }) => {
       const agent = registry.get(id);
-      return agent?.generation !== generation || agent.state === 'down' ? [] : [registry.setState(id, 'down')];
+      if (agent?.generation !== generation || agent.state === 'down') return [];
+      return [registry.setState(id, 'down', machine.version >= 3 && agent.state === 'draining' ? machine.ts : undefined)];
     });
     const named = new Set(heirs.map(({ agent }) => agent));
     for (const agent of lost) {

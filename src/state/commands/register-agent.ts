@@ -30,6 +30,8 @@ export const registerAgent = command({
     node: text(0, maxNameLength),
     ahead: since(2, whole(0, maxAhead)),
     soft: since(3, flag),
+    /** The generation of a process that registers again. It yields to a later process, and keeps its drain. */
+    resumes: since(3, whole(0)),
   },
   // Without `node`, because a repeat may go through another node.
   essence: ({ agent, capabilities, swarms, concurrency, weight, labels: given, ttlMs: ttl, role, group }) => [
@@ -48,6 +50,11 @@ export const registerAgent = command({
     if (registration.soft === true && registration.group !== undefined)
       return refused('invalid_argument', "a soft agent can't join a group: its silence would keep the seat");
     const before = registry.get(registration.agent);
+    const { resumes } = registration;
+    if (before !== undefined && before.state !== 'down' && before.generation > (resumes ?? Infinity)) {
+      const { id, generation, state } = before;
+      return refused('stale_generation', `another process has registered agent ${id} since`, { generation, state });
+    }
     const maxText = version < 2 ? Infinity : limits.maxAgentText;
     if (textOfUp(registry, before) + registrationLength(registration) > maxText)
       return refused('overloaded', 'capabilities, swarms and labels of agents fill the room they have');
@@ -63,6 +70,8 @@ export const registerAgent = command({
     // The entry's index serves as the generation, so it rises even if the agent had been forgotten.
     const agent = registry.register(registration, index, by);
     emitAgent(machine, agent, 'up', before === undefined ? undefined : 'replaced');
+    if (before !== undefined && before.generation === resumes && (before.state === 'draining' || before.drainEndsTs !== undefined))
+      emitAgent(machine, registry.setState(agent.id, 'draining'), 'draining', undefined);
     for (const group of new Set([before?.group, agent.group])) fillSeat(machine, group);
     while (registry.text.all > maxText) forget(machine, defined(registry.oldestDown(), 'without the agents that are down, the text fits'));
     return accepted({ kind: 'agent', generation: agent.generation });
