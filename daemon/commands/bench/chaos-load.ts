@@ -88,7 +88,9 @@ export class ChaosLoad {
       return result;
     };
     let attempts = 0;
-    const worker = createWorker({ client, agent: { id: `worker-${i}`, capabilities: ['chaos'], concurrency: 4, ttlMs: 3000 } });
+    const agent = { id: `worker-${i}`, capabilities: ['chaos'], concurrency: 4, ttlMs: 3000 };
+    // Its errors come from the faults. The checks at the end say whether they did harm.
+    const worker = createWorker({ client, agent, onError: () => {} });
     worker.onTask('chaos', async (_task, { signal, fence }) => {
       await pause(10 + ((37 * ++attempts) % 200), signal);
       if (attempts % failEvery === 0) throw new Error('fails now and then');
