@@ -1,13 +1,13 @@
 import { crc32 } from 'node:zlib';
 import { unreachable } from '../core/assert.ts';
-import { failure, failureCode } from '../core/errors.ts';
+import { type Failure, failure, failureCode } from '../core/errors.ts';
 import { maxErrorLength, maxIdempotencyKeyLength, maxNameLength } from '../state/bounds.ts';
 import { isOfThisRelease, readCommand, type SessionCommand, writeCommand } from '../state/commands.ts';
 import type { CommandResult, ResultValue } from '../state/results.ts';
 import { Flaw, name, optional, text, whole } from '../state/field.ts';
 import { taskStates } from '../tasks/task.ts';
 import { maxCommandBytes, maxCommandsPerEntry, maxCommandValues } from './limits.ts';
-import { pack, unpack } from './pack.ts';
+import { countValues, pack, unpack } from './pack.ts';
 import { FieldReader, taskNameIn } from './reader.ts';
 
 // A command is a msgpack array [session, seq, acked, idempotencyKey | null, number, ...fields]. If a token gave it,
@@ -46,6 +46,15 @@ export function decodeSessionCommand(bytes: Uint8Array, start = 0, end = bytes.l
   return by === undefined
     ? { session, seq, acked, idempotencyKey, command, checksum }
     : { session, seq, acked, idempotencyKey, by, command, checksum };
+}
+
+/** Why an encoded command is too large for any node to read, although each of its fields is within its bounds. */
+export function refusalOfEncoded(bytes: Uint8Array): Failure | undefined {
+  const tooLarge = (size: string, limit: number): Failure =>
+    failure('too_large', `the request takes ${size} in the log; the limit is ${limit}; send it in parts`);
+  if (bytes.length > maxCommandBytes) return tooLarge(`${bytes.length} bytes`, maxCommandBytes);
+  const values = countValues(bytes, 0);
+  return values > maxCommandValues ? tooLarge(`${values} values`, maxCommandValues) : undefined;
 }
 
 // Data of a log entry: f64 timestamp | u32 count | count x (u32 length | command).

@@ -5,7 +5,7 @@ import type { Command, SessionCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { Flaw } from '../../state/field.ts';
 import { openingOf } from '../../state/sessions.ts';
-import { commandChecksum, decodeSessionCommand, encodeEntry, encodeSessionCommand } from '../../wire/commands.ts';
+import { commandChecksum, decodeSessionCommand, encodeEntry, encodeSessionCommand, refusalOfEncoded } from '../../wire/commands.ts';
 import { maxEntryBytes } from '../../wire/limits.ts';
 import { maxRelayedBytes } from '../../wire/partition.ts';
 import type { Context } from '../context.ts';
@@ -470,9 +470,14 @@ export class Pipeline {
   }
 
   #submitNumbered({ command, idempotencyKey, by, deadlineMs, done }: Omit<Draft, 'bytes'>): void {
-    const [session, acked, seq] = [this.#session, this.#lowest - 1, this.#nextSeq++];
+    const [session, acked, seq] = [this.#session, this.#lowest - 1, this.#nextSeq];
     const numbered: SessionCommand = { session, seq, acked, idempotencyKey, by, command };
-    this.submitEncoded(numbered, encodeSessionCommand(numbered), deadlineMs, (answer) => {
+    const bytes = encodeSessionCommand(numbered);
+    // Followers drop an entry that they can't read, and its leader would never commit another one.
+    const refusal = refusalOfEncoded(bytes);
+    if (refusal !== undefined) return done({ ok: false, failure: refusal });
+    this.#nextSeq++;
+    return this.submitEncoded(numbered, bytes, deadlineMs, (answer) => {
       // After a pause of the machine, for example. The command has had no effect, so it may have another session.
       const isExpired = answer.ok && !answer.value.ok && answer.value.failure.code === 'session_expired';
       return isExpired ? this.submit(command, idempotencyKey, deadlineMs, done, by) : done(answer);
