@@ -116,7 +116,7 @@ export async function startNode(config: NodeConfig): Promise<Node> {
       opened,
       state: await loadState(store, state, config.genesis),
       ...(await nextBoot(config.dataDir, systemClock.unixMs())),
-      sealKey: await openSealKey(config.dataDir),
+      sealKey: await openSealKey(config.dataDir, config.logger),
     });
   } catch (error) {
     await store.close();

@@ -1,8 +1,10 @@
+import { createPrivateKey, createPublicKey } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Sign } from '../byzantine/crypto.ts';
 import { faultTolerance } from '../byzantine/quorum.ts';
 import type { Timers } from '../core/clock.ts';
+import { equalBytes } from '../core/bytes.ts';
 import { codeOf } from '../core/errors.ts';
 import type { Logger } from '../core/logger.ts';
 import { commitOf } from '../crypto/sealed-records.ts';
@@ -19,13 +21,29 @@ import { nextMove } from './moving-share.ts';
 const keyBytes = 32;
 
 /** Reads the node's seal key from its data directory. Creates one on the first start, and if the file was lost. */
-export async function openSealKey(dataDir: string): Promise<SealKey> {
+export async function openSealKey(dataDir: string, logger: Logger): Promise<SealKey> {
   const path = join(dataDir, 'seal.key');
   const bytes = bytesOfText(await readFile(path, 'utf8').catch(onMissing));
-  if (bytes.length === 2 * keyBytes) return { privateKey: bytes.slice(0, keyBytes), publicKey: bytes.slice(keyBytes) };
+  if (bytes.length === 2 * keyBytes) {
+    const privateKey = bytes.slice(0, keyBytes);
+    // With the stored half of a damaged file, the node would seem to hold shares that it can't open. If the private
+    // half has changed, this is a new key, for which the node gets new shares.
+    const publicKey = publicHalfOf(privateKey);
+    if (!equalBytes(publicKey, bytes.slice(keyBytes)))
+      logger.warn({ path }, 'the seal key is damaged; if this node has lost its shares of secrets, the others give it new ones');
+    return { privateKey, publicKey };
+  }
   const key = await createSealKey();
   await writeDurably(path, `${textOfBytes(Buffer.concat([key.privateKey, key.publicKey]))}\n`);
   return key;
+}
+
+/** The bytes before an X25519 key in PKCS #8. */
+const pkcs8Front = Buffer.from('302e020100300506032b656e04220420', 'hex');
+
+function publicHalfOf(privateKey: Uint8Array): Uint8Array {
+  const key = createPrivateKey({ key: Buffer.concat([pkcs8Front, privateKey]), format: 'der', type: 'pkcs8' });
+  return new Uint8Array(createPublicKey(key).export({ format: 'der', type: 'spki' }).subarray(-keyBytes));
 }
 
 function onMissing(error: unknown): string {

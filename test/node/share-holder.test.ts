@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
@@ -9,7 +9,7 @@ import { silentLogger } from '../../src/core/logger.ts';
 import { signingKey } from '../../src/crypto/node.ts';
 import { commitOf, type SealedValue } from '../../src/crypto/sealed-records.ts';
 import { openValue, sealValue, textOfBytes } from '../../src/crypto/sealed-value.ts';
-import { createSealKey, type SealKey } from '../../src/crypto/sealing.ts';
+import { createSealKey, seal, type SealKey, unseal } from '../../src/crypto/sealing.ts';
 import { openSealKey, ShareHolder } from '../../src/node/share-holder.ts';
 import { EventLog } from '../../src/replica/event-log.ts';
 import type { Command } from '../../src/state/commands.ts';
@@ -165,13 +165,32 @@ describe('node: the seal key', () => {
   it('is made once, in a file that only its owner reads, and anew when that was lost', async () => {
     const path = join(directory, 'seal.key');
 
-    const [first, again] = [await openSealKey(directory), await openSealKey(directory)];
+    const [first, again] = [await openSealKey(directory, silentLogger), await openSealKey(directory, silentLogger)];
     const { mode } = statSync(path);
     writeFileSync(path, '');
-    const fresh = await openSealKey(directory);
+    const fresh = await openSealKey(directory, silentLogger);
 
     expect(again).to.deep.equal(first);
     expect(mode & 0o777).to.equal(0o600);
     expect(fresh.publicKey).to.not.deep.equal(first.publicKey);
   });
+
+  for (const [half, at, isSame] of [
+    ['private', 10, false],
+    ['public', 60, true],
+  ] as const) {
+    it(`opens what is sealed to it after a change in the ${half} half of its file`, async () => {
+      const path = join(directory, 'seal.key');
+      const first = await openSealKey(directory, silentLogger);
+      const text = readFileSync(path, 'utf8');
+      writeFileSync(path, `${text.slice(0, at)}${text[at] === 'B' ? 'C' : 'B'}${text.slice(at + 1)}`);
+      const [share, context] = [Uint8Array.of(1, 2, 3), Uint8Array.of(4)];
+
+      const key = await openSealKey(directory, silentLogger);
+      const sealed = (await seal(key.publicKey, share, context)) ?? new Uint8Array(0);
+
+      expect(await unseal(key, sealed, context)).to.deep.equal(share);
+      expect(textOfBytes(key.publicKey) === textOfBytes(first.publicKey)).to.equal(isSame);
+    });
+  }
 });
