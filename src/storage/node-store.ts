@@ -4,6 +4,7 @@ import { codeOf } from '../core/errors.ts';
 import type { Logger } from '../core/logger.ts';
 import { isCertainLoss } from '../raft/rejoin.ts';
 import { syncPath, writeDurably } from './files.ts';
+import { snapshotsDirectory } from './level-engine.ts';
 import { openingError, lockDirectory, openLevelStore } from './level-store.ts';
 import { hasGapInLog, hasTwoLists } from './leveldb-salvage.ts';
 import { lossOf, openIntactPart, type OpenedStore, type Opening, type OpenOptions } from './opening.ts';
@@ -282,7 +283,8 @@ function lost(dataDir: string): StorageError {
     'if its disk is not mounted, mount it and start the node again',
     'if the cluster has other voters, start this node with --join and a token of `quorate member token`',
     'if it has only learners, run `quorate recover` on one of them',
-    `if it has no other node, restore ${store} from a backup, or remove ${['store', ...traces].join(', ')} in ${dataDir} to start with an empty cluster`,
+    `if it has no other node and a file is left in ${join(store, snapshotsDirectory)}, \`quorate recover --data-dir ${dataDir}\` saves that snapshot`,
+    `otherwise restore ${store} from a backup, or remove ${['store', ...traces].join(', ')} in ${dataDir} to start with an empty cluster`,
   ];
   return new StorageError('damaged', `the store ${store} is lost, and ${alone}: ${steps.join('; ')}.`);
 }

@@ -281,6 +281,15 @@ describe('storage: the store of a node', function () {
     }
   });
 
+  it('names `recover` for the only voter whose database is gone, before it advises to remove the snapshot', async () => {
+    await live(true);
+    await rm(join(dataDir, 'store', 'db'), { recursive: true });
+
+    const refusal = await openOnce(true).catch(String);
+
+    expect(refusal).to.match(/quorate recover --data-dir .* remove store/);
+  });
+
   it('says that it was lost when it is gone', async () => {
     await live();
     await rm(join(dataDir, 'store'), { recursive: true });
