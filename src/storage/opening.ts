@@ -164,6 +164,8 @@ const get = (engine: StorageEngine, key: Uint8Array): Routine<Uint8Array | undef
 const write = (engine: StorageEngine, operations: readonly Operation[]): Routine<void> =>
   call((done) => engine.write(operations, { sync: true }, done));
 
+const listFiles = (engine: StorageEngine): Routine<readonly string[]> => call((done) => engine.listFiles(done));
+
 const guard = (engine: StorageEngine, slot: GuardSlot): Routine<void> =>
   call((done) => engine.writeSlot(slotOf(slot.sequence), encodeSlot(slot), done));
 
@@ -176,7 +178,11 @@ function* recover(engine: StorageEngine, options: OpenOptions): Routine<Found | 
   try {
     stored = readHead(yield* get(engine, headKey));
     const standing = compare(stored, slots);
-    if (standing.type === 'new') return undefined;
+    if (standing.type === 'new') {
+      // A new store would take such a file for a leftover and delete it, though it may be the last copy of the state.
+      if ((yield* listFiles(engine)).length > 0) throw new Damage('only its snapshot is left');
+      return undefined;
+    }
     if (standing.type === 'replay') {
       yield* write(engine, standing.operations);
       options.logger?.info(
@@ -298,7 +304,7 @@ function* resume(engine: StorageEngine, found: Found, { identity, last }: OpenOp
     );
   }
   const current = head.snapshot && snapshotFile(head.snapshot.id);
-  for (const name of yield* call((done: Parameters<StorageEngine['listFiles']>[0]) => engine.listFiles(done))) {
+  for (const name of yield* listFiles(engine)) {
     if (name !== current) yield* call<void>((done) => engine.removeFile(name, done));
   }
   return { ...found, head, snapshot, headChecksum };

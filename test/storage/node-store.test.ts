@@ -290,6 +290,19 @@ describe('storage: the store of a node', function () {
     expect(refusal).to.match(/quorate recover --data-dir .* remove store/);
   });
 
+  it('keeps a snapshot that is all that is left of the only voter, however often the start is refused', async () => {
+    await live(true);
+    const store = join(dataDir, 'store');
+    await writeFile(join(store, 'snapshots', '1-0'), 'the last copy');
+    for (const name of await readdir(store)) if (name.startsWith('guard-')) await rm(join(store, name));
+    for (const name of await readdir(join(store, 'db'))) await rm(join(store, 'db', name));
+
+    const refusals = [await openOnce(true).catch(String), await openOnce(true).catch(String)];
+
+    expect(await readdir(join(store, 'snapshots'))).to.deep.equal(['1-0']);
+    for (const refusal of refusals) expect(refusal).to.contain('quorate recover --data-dir');
+  });
+
   it('says that it was lost when it is gone', async () => {
     await live();
     await rm(join(dataDir, 'store'), { recursive: true });
