@@ -17,6 +17,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Add>
     agent: async () => (await import('./commands/agent/agent.ts')).addAgentCommands,
     swarm: async () => (await import('./commands/swarm.ts')).addSwarmCommands,
     group: async () => (await import('./commands/group.ts')).addGroupCommands,
+    reservation: async () => (await import('./commands/reservation.ts')).addReservationCommands,
     kv: async () => (await import('./commands/kv.ts')).addKvCommands,
   },
   'Decisions:': {
@@ -133,7 +134,7 @@ const ownVersion = (): string => {
 
 /** Commands that read the replicated state and take --consistency. */
 const reads =
-  /^(agent (get|list|query)|token list|swarm (list|members)|task (get|list|wait|submit|tree|output)|queue stats|(dlq|queue|group|schedule) (get|list)|route (list|test)|waiting|kv (get|list|watch)|explain (agent|task)|vote (decisions|epoch))$/;
+  /^(agent (get|list|query|messages)|(token|reservation) list|swarm (list|members)|task (get|list|wait|submit|tree|output)|queue stats|(dlq|queue|group|schedule) (get|list)|route (list|test)|waiting|kv (get|list|watch)|explain (agent|task)|vote (decisions|epoch))$/;
 
 /** Returns for example `kv get`. */
 function pathOf(command: Command): string {

@@ -5,7 +5,21 @@ import type { Context } from '../cli/context.ts';
 import { fieldText } from '../cli/output.ts';
 import { openSession, type Session } from '../cli/session.ts';
 
-const eventTypes = ['task', 'agent', 'queue', 'seat', 'breaker', 'key', 'member', 'partition', 'vote', 'decision', 'divergence'] as const;
+const eventTypes = [
+  'task',
+  'agent',
+  'queue',
+  'seat',
+  'breaker',
+  'message',
+  'reservation',
+  'key',
+  'member',
+  'partition',
+  'vote',
+  'decision',
+  'divergence',
+] as const;
 
 /** For commander: comma-separated event types. */
 function types(text: string): string {

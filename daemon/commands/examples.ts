@@ -40,12 +40,19 @@ export const examples: Readonly<Record<string, string>> = {
   'agent list': 'quorate agent list --status down',
   'agent query': 'quorate agent query --all gpu --none slow',
   'agent watch': 'quorate agent watch worker-1',
+  'agent message': "quorate agent message reviewer-1 'main is green again' --task fix-7",
+  'agent messages': 'quorate agent messages reviewer-1 --read',
   'agent run': `quorate agent run --id worker-1 --capabilities resize --exec './resize.sh'`,
 
   'swarm list': 'quorate swarm list',
   'swarm members': 'quorate swarm members crawlers --status available',
   'swarm broadcast': `quorate swarm broadcast crawlers '{"pause":true}'`,
+  'swarm message': "quorate swarm message crawlers 'the API has a new limit'",
   'swarm drain': 'quorate swarm drain crawlers --within 5m',
+
+  'reservation list': 'quorate reservation list --agent coder-1',
+  'reservation take': "quorate reservation take 'lib/auth/**' --agent coder-1 --ttl 30m --why 'new login'",
+  'reservation release': 'quorate reservation release r786432',
 
   'group list': 'quorate group list',
   'group get': 'quorate group get db',

@@ -7,12 +7,13 @@ import { jsonOrText, textOf } from '../cli/payload.ts';
 import { openSession } from '../cli/session.ts';
 import { type AgentFilter, listAgents, withAgentFilter } from './agent/agent.ts';
 import { drain, withinFlag } from './agent/drain.ts';
+import { addMessageCommand } from './agent/messages.ts';
 import { count } from './explain/explanations.ts';
 
 const swarmsSchema = pageOf(z.object({ name: z.string(), agents: z.number(), up: z.number() }));
 const deliverySchema = z.object({ delivered: z.number(), reachable: z.number() });
 
-/** `swarm list`, `members`, `broadcast`, `drain`. */
+/** `swarm list`, `members`, `broadcast`, `message`, `drain`. */
 export function addSwarmCommands(program: Command, context: Context): void {
   const swarm = program.command('swarm').description('named sets of agents');
   withPages(swarm.command('list'))
@@ -39,6 +40,7 @@ export function addSwarmCommands(program: Command, context: Context): void {
       const { delivered, reachable } = deliverySchema.parse(answer);
       printer.value(answer, () => `delivered to ${delivered} of ${reachable} reachable agents`);
     });
+  addMessageCommand(swarm, context, 'swarm');
   swarm
     .command('drain')
     .description('assign no more tasks to the agents of a swarm until they register again')

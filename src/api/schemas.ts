@@ -23,9 +23,11 @@ import {
   maxSealedLength,
   maxShareLength,
   maxShares,
+  maxSoftTtlMs,
   maxTags,
   maxValueLength,
   maxWeight,
+  softTtlRule,
   taskLabels,
   traceparentPattern,
   ttlMs,
@@ -122,19 +124,21 @@ const usage = recordOf(maxUnits, 'units', z.string().regex(unitPattern), z.numbe
 const withinMs = z.number().int().min(0).max(dayMs).optional().describe('after this time, the tasks that are still held go to others');
 
 export const idParams = z.strictObject({ id: name });
-export const agentBody = z.strictObject({
-  capabilities: tags,
-  swarms: tags.default([]),
-  concurrency: z.number().int().min(1).max(maxConcurrency).default(1),
-  ahead: z.number().int().min(0).max(maxAhead).optional().describe('tasks that it may claim beyond its concurrency'),
-  weight: z.number().int().min(1).max(maxWeight).default(1),
-  labels: labels.default({}),
-  ttlMs: z.number().int().min(ttlMs.min).max(ttlMs.max).default(10_000),
-  role: z.enum(['primary', 'backup']).optional(),
-  group: tag.optional(),
-  soft: z.boolean().optional().describe('it keeps a task beyond its lease for as long as nothing else could use it'),
-  resumes: index.optional().describe('the last generation of this process: it then yields to a later process, and keeps its drain'),
-});
+export const agentBody = z
+  .strictObject({
+    capabilities: tags,
+    swarms: tags.default([]),
+    concurrency: z.number().int().min(1).max(maxConcurrency).default(1),
+    ahead: z.number().int().min(0).max(maxAhead).optional().describe('tasks that it may claim beyond its concurrency'),
+    weight: z.number().int().min(1).max(maxWeight).default(1),
+    labels: labels.default({}),
+    ttlMs: z.number().int().min(ttlMs.min).max(maxSoftTtlMs).default(10_000).describe(softTtlRule),
+    role: z.enum(['primary', 'backup']).optional(),
+    group: tag.optional(),
+    soft: z.boolean().optional().describe('it keeps a task beyond its lease for as long as nothing else could use it'),
+    resumes: index.optional().describe('the last generation of this process: it then yields to a later process, and keeps its drain'),
+  })
+  .refine((agent) => agent.soft === true || agent.ttlMs <= ttlMs.max, { error: softTtlRule, path: ['ttlMs'] });
 /** With a generation, only that registration is drained or removed. */
 export const drainBody = z.strictObject({ generation: index.optional(), withinMs }).default({});
 export const swarmDrainBody = z.strictObject({ withinMs }).default({});
@@ -426,7 +430,25 @@ export const eventsQuery = z.strictObject({
   kinds: z
     .string()
     .transform((text) => text.split(',').filter((kind) => kind !== ''))
-    .pipe(z.array(z.enum(['task', 'agent', 'vote', 'partition', 'member', 'key', 'divergence', 'decision', 'queue', 'seat', 'breaker'])))
+    .pipe(
+      z.array(
+        z.enum([
+          'task',
+          'agent',
+          'vote',
+          'partition',
+          'member',
+          'key',
+          'divergence',
+          'decision',
+          'queue',
+          'seat',
+          'breaker',
+          'message',
+          'reservation',
+        ]),
+      ),
+    )
     .default([]),
 });
 

@@ -26,9 +26,11 @@ import { groupRoutes } from './routes/groups.ts';
 import { kvRoutes } from './routes/kv.ts';
 import { memberDrainRoute } from './routes/member-drain.ts';
 import { memberRoutes } from './routes/members.ts';
+import { messageRoutes } from './routes/messages.ts';
 import { nodeRoutes } from './routes/node.ts';
 import { queueStatsRoutes } from './routes/queue-stats.ts';
 import { queueRoutes } from './routes/queues.ts';
+import { reservationRoutes } from './routes/reservations.ts';
 import { scheduleRoutes } from './routes/schedules.ts';
 import { secretRoutes } from './routes/secrets.ts';
 import { taskRoutes } from './routes/tasks.ts';
@@ -86,6 +88,8 @@ function routesOf(
     memberDrainRoute(node, drain, () => onLeft('drained')),
     ...kvRoutes(node),
     ...agentRoutes(node),
+    ...messageRoutes(node),
+    ...reservationRoutes(node),
     ...taskRoutes(node),
     ...treeRoutes(node),
     ...queueRoutes(node),

@@ -29,6 +29,7 @@ import { mayPass } from './session.ts';
 import { ClientStream } from './stream.ts';
 import { realSurroundings, secureSurroundings, type Surroundings } from './surroundings.ts';
 import { laterBeatFields } from './task-news.ts';
+import { messageCalls, reservationCalls } from './teamwork-calls.ts';
 import { pause } from './timers.ts';
 import type {
   AgentQuery,
@@ -245,12 +246,15 @@ export class QuorateClient {
 
   readonly #calls: HttpCalls = {
     send: (method, path, body, options) => this.#send(method, path, body, options),
-    list: (path, options) => this.#list(path, {}, options),
+    get: (path, options, query) => this.#get(path, options, query),
+    list: (path, options, query = {}) => this.#list(path, query, options),
   };
   readonly queues = queueCalls(this.#calls);
   readonly routes = routeCalls(this.#calls);
   readonly groups = groupCalls(this.#calls);
   readonly schedules = scheduleCalls(this.#calls);
+  readonly messages = messageCalls(this.#calls);
+  readonly reservations = reservationCalls(this.#calls);
 
   /** Values that no node can read (docs/byzantine.md). */
   readonly secrets = secretCalls(() => ({ http: this.#http, nodes: this.#each }));

@@ -4,6 +4,14 @@
 export { createClient, QuorateClient } from './client.ts';
 export type { QueueStatsRecord } from './queue-stats.ts';
 export type { SecretRequest } from './secrets.ts';
+export type {
+  MailboxRecord,
+  MessageRecord,
+  NewMessage,
+  ReservationAnswer,
+  ReservationRecord,
+  ReservationRequest,
+} from './teamwork-calls.ts';
 export type * from './types.ts';
 export { FatalTaskError, type TaskContext, type TaskHandler, type WorkerTask } from './handler.ts';
 export type { GroupRecord, QueueChanges, QueueRecord, RouteRule, RouteTable, ScheduleRecord, ScheduleSettings } from './work-calls.ts';

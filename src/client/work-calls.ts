@@ -1,5 +1,5 @@
 import type { StrategyName } from '../tasks/strategies/all.ts';
-import type { Method } from './http.ts';
+import type { Method, RequestOptions } from './http.ts';
 import type { QueueStatsRecord } from './queue-stats.ts';
 import type { CallOptions, GroupCheckpoint, ReadOptions, TaskSubmission, WaitReason } from './types.ts';
 
@@ -91,7 +91,8 @@ export interface ScheduleRecord extends Required<ScheduleSettings> {
 /** The client's requests over HTTP. */
 export interface HttpCalls {
   readonly send: <T>(method: Method, path: string, body: unknown, options: ReadOptions) => Promise<T>;
-  readonly list: <T>(path: string, options: ReadOptions) => AsyncGenerator<T>;
+  readonly get: <T>(path: string, options: ReadOptions, query: RequestOptions['query']) => Promise<T>;
+  readonly list: <T>(path: string, options: ReadOptions, query?: RequestOptions['query']) => AsyncGenerator<T>;
 }
 
 const pathOf = (table: string, name: string, action = ''): string => `/v1/${table}/${encodeURIComponent(name)}${action}`;

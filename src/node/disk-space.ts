@@ -52,9 +52,9 @@ interface HeapStatus {
 }
 
 /** Approximate memory of a state: the text, and what each key, task and agent takes besides it. */
-function bytesOf({ keys, tasks, registry }: ClusterState): number {
+function bytesOf({ keys, tasks, registry, messages }: ClusterState): number {
   const ended = [tasks.ended, tasks.dead].reduce((sum, { text, otherText }) => sum + text + otherText, 0);
-  const text = keys.text + tasks.liveText + tasks.liveOtherText + ended + registry.text.all;
+  const text = keys.text + tasks.liveText + tasks.liveOtherText + ended + registry.text.all + messages.room;
   return text + 150 * (keys.size + tasks.graph.size) + 1000 * tasks.size + 500 * registry.size;
 }
 
@@ -88,11 +88,11 @@ export function heapWatch(state: () => ClusterState, measure = oldHeap, clock: P
 }
 
 /** Commands that add to the state and finish no work. */
-const growing: ReadonlySet<Command['op']> = new Set(['PutKey', 'PutSecret', 'SealSecret', 'SubmitTask', 'SubmitTasks']);
+const growing: ReadonlySet<Command['op']> = new Set(['PutKey', 'PutSecret', 'SealSecret', 'SubmitTask', 'SubmitTasks', 'SendMessage']);
 const grows = (command: Command): boolean =>
   growing.has(command.op) || (command.op === 'TransactKeys' && command.changes.some(({ value }) => value !== undefined));
 /** Commands that add to it, but are needed to finish work: they may use half of the space. All others need little. */
-const finishing: ReadonlySet<Command['op']> = new Set(['RegisterAgent', 'CompleteTask']);
+const finishing: ReadonlySet<Command['op']> = new Set(['RegisterAgent', 'CompleteTask', 'ReservePaths']);
 
 /**
  * Watches the free disk space and memory of a node. Without space for two more snapshots, or without memory for a

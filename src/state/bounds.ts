@@ -40,6 +40,14 @@ export const maxAhead = 1000;
 export const maxWeight = 1_000_000;
 /** Time without a heartbeat after which an agent is marked down. */
 export const ttlMs = { min: 1000, max: 300_000 };
+/** The longest time to live of a soft agent, which may be heard only when its model calls a tool. */
+export const maxSoftTtlMs = 900_000;
+export const softTtlRule = `more than ${ttlMs.max} needs a soft agent`;
+export const maxMessageLength = 8 * 1024;
+/** Agents of a swarm that gets a message. */
+export const maxRecipients = 1000;
+/** Limits of one request for reservations. */
+export const reservationBounds = { paths: 50, pathLength: 512, minMs: 1000, maxMs: 4 * 3_600_000 };
 export const maxAttempts = 1000;
 export const dayMs = 86_400_000;
 export const leaseMs = { min: 100, max: dayMs };

@@ -29,6 +29,7 @@ import { moveSeat } from './commands/move-seat.ts';
 import { openGate } from './commands/open-gate.ts';
 import { openSession } from './commands/open-session.ts';
 import { purgeTask } from './commands/purge-task.ts';
+import { putHandleKey } from './commands/put-handle-key.ts';
 import { putJoinToken } from './commands/put-join-token.ts';
 import { putKey } from './commands/put-key.ts';
 import { putMember } from './commands/put-member.ts';
@@ -37,14 +38,18 @@ import { putRoutes } from './commands/put-routes.ts';
 import { putSchedule } from './commands/put-schedule.ts';
 import { putSealKey } from './commands/put-seal-key.ts';
 import { putSecret } from './commands/put-secret.ts';
+import { readMessages } from './commands/read-messages.ts';
 import { receiveTasks } from './commands/receive-tasks.ts';
 import { registerAgent } from './commands/register-agent.ts';
+import { releaseReservation } from './commands/release-reservation.ts';
 import { releaseTask } from './commands/release-task.ts';
 import { reportUsage } from './commands/report-usage.ts';
 import { requeueTasks } from './commands/requeue-tasks.ts';
+import { reservePaths } from './commands/reserve-paths.ts';
 import { retryTask } from './commands/retry-task.ts';
 import { revokeToken } from './commands/revoke-token.ts';
 import { sealSecret } from './commands/seal-secret.ts';
+import { sendMessage } from './commands/send-message.ts';
 import { setStateVersion } from './commands/set-state-version.ts';
 import { splitShare } from './commands/split-share.ts';
 import { startTask } from './commands/start-task.ts';
@@ -111,6 +116,11 @@ const types = [
   putSchedule,
   deleteSchedule,
   fireSchedule,
+  sendMessage,
+  readMessages,
+  reservePaths,
+  releaseReservation,
+  putHandleKey,
 ] as const;
 
 type In<Type> = Type extends CommandType<string, infer One> ? One : never;

@@ -8,6 +8,8 @@ import type { Decisions } from './decisions.ts';
 import type { IdempotencyKeys } from './idempotency.ts';
 import type { KeyValue } from './key-value.ts';
 import type { MemberTable } from './members.ts';
+import type { Messages } from './messages.ts';
+import type { Reservations } from './reservations.ts';
 import type { ResultValue } from './results.ts';
 import type { Schedule } from './schedules.ts';
 import type { Secrets } from './secrets.ts';
@@ -27,6 +29,9 @@ export interface Machine extends TaskMachine {
   readonly secrets: Secrets;
   readonly decisions: Decisions;
   readonly tokens: Tokens;
+  readonly messages: Messages;
+  readonly reservations: Reservations;
+  readonly handles: { key: Uint8Array | undefined };
 }
 
 /** The result of a command. A rejected command has changed nothing. */

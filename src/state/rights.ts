@@ -1,6 +1,6 @@
 import { type Failure, failure } from '../core/errors.ts';
 import { matches } from '../core/glob.ts';
-import { agentId, type TaskId } from '../core/ids.ts';
+import { type AgentId, agentId, isName, type TaskId } from '../core/ids.ts';
 import { indexOfFence } from '../tasks/task.ts';
 import type { Command } from './commands.ts';
 import { type Holding, isFenced } from './holding.ts';
@@ -30,6 +30,12 @@ export interface Subject {
   readonly group?: string;
   /** The agent has the capability `person`, and so answers the questions to people. */
   readonly isPerson?: boolean;
+  /** The fence of a reservation, for whose agent the request speaks. */
+  readonly reservation?: number;
+  /** The agent in whose name a message is sent. */
+  readonly sender?: AgentId | undefined;
+  /** The agent that gets a message. */
+  readonly recipient?: string;
 }
 
 const swarmsOf = ({ swarms }: { readonly swarms: readonly string[] }): readonly (string | undefined)[] =>
@@ -54,9 +60,15 @@ export function subjectOf(command: Command): Subject {
   if (op === 'CancelTask' || op === 'RetryTask' || op === 'PurgeTask' || op === 'OpenGate') return { tasks: [command.task] };
   if (op === 'TakeTask') return { agent: command.agent, tasks: [command.task] };
   if (op === 'CheckpointSeat') return { group: command.group };
+  if (op === 'SendMessage')
+    return { sender: command.from, ...(command.kind === 'swarm' ? { swarms: [command.to] } : { recipient: command.to }) };
+  if (op === 'ReadMessages' || op === 'ReservePaths') return { agent: command.agent };
+  if (op === 'ReleaseReservation') return { reservation: command.fence };
   if (op === 'ReceiveTasks') return { held: command.tasks };
   return op === 'CompleteTask' || op === 'FailTask' || op === 'ReleaseTask' ? { held: [command] } : {};
 }
+
+type Tables = Pick<Machine, 'tasks' | 'registry' | 'tokens' | 'queues' | 'seats' | 'reservations' | 'index' | 'version'>;
 
 /**
  * Why a token is not for this, although it has the scope. Nodes ask before they pass a command on, and `apply` asks
@@ -65,15 +77,7 @@ export function subjectOf(command: Command): Subject {
 export function refusalBeyond(
   { id, scopes, agents, swarm, keys }: Pick<Token, 'id' | 'scopes'> & Partial<Token>,
   subject: () => Subject,
-  {
-    tasks,
-    registry,
-    tokens,
-    queues,
-    seats,
-    index,
-    version,
-  }: Pick<Machine, 'tasks' | 'registry' | 'tokens' | 'queues' | 'seats' | 'index' | 'version'>,
+  { tasks, registry, tokens, queues, seats, reservations, index, version }: Tables,
 ): Failure | undefined {
   if (scopes.includes('admin')) return undefined;
   const about = subject();
@@ -93,7 +97,10 @@ export function refusalBeyond(
   const noPerson = (): Failure =>
     failure('forbidden', `the capability person needs the scope approve; token ${id} has ${scopes.join(', ')}`, { scope: 'approve' });
   if (about.isPerson === true && !mayAnswer) return noPerson();
-  for (const name of [about.agent, about.group === undefined ? undefined : seats.get(about.group)?.holder, ...holders]) {
+  if (about.sender !== undefined && registry.get(about.sender)?.by !== id)
+    return failure('forbidden', `token ${id} has not registered agent ${about.sender}, so it can't send in that name; leave out from`);
+  const reserver = about.reservation === undefined ? undefined : reservations.get(about.reservation)?.agent;
+  for (const name of [about.agent, about.group === undefined ? undefined : seats.get(about.group)?.holder, reserver, ...holders]) {
     if (name === undefined) continue;
     if (agents !== undefined && !matches(agents, name)) return refused(`agent ${name}`, `agents named ${agents}`);
     const agent = registry.get(agentId(name));
@@ -115,6 +122,9 @@ export function refusalBeyond(
     const named = (about.tasks ?? []).flatMap((task) => tasks.get(task) ?? []);
     if ([...(about.swarms ?? []), ...named.map((task) => task.swarm)].some((name) => name !== swarm))
       return refused('others, or none', `swarm ${swarm}`);
+    const recipient = about.recipient !== undefined && isName(about.recipient) ? registry.get(agentId(about.recipient)) : undefined;
+    if (recipient?.swarms.includes(swarm) === false)
+      return refused(`agent ${recipient.id}, which is in others, or in none`, `swarm ${swarm}`);
     const queue = about.queues?.find((name) => name !== undefined && queues.get(name)?.settings.swarm !== swarm);
     if (queue !== undefined) return refused(`queue ${queue}, which is for another, or for none`, `swarm ${swarm}`);
   }

@@ -21,6 +21,8 @@ import { IdempotencyKeys } from './idempotency.ts';
 import { KeyValue } from './key-value.ts';
 import type { CommandOutcome, Machine } from './machine.ts';
 import { type EpochRecord, EpochTable, MemberTable } from './members.ts';
+import { Messages } from './messages.ts';
+import { Reservations } from './reservations.ts';
 import { refusalBeyond, subjectOf } from './rights.ts';
 import type { Schedule } from './schedules.ts';
 import { Secrets } from './secrets.ts';
@@ -64,6 +66,9 @@ export class ClusterState {
   readonly members = new MemberTable();
   readonly secrets = new Secrets();
   readonly tokens = new Tokens();
+  readonly messages = new Messages();
+  readonly reservations = new Reservations();
+  readonly handles: Machine['handles'] = { key: undefined };
   readonly epochs = new EpochTable();
   readonly decisions: Decisions;
   #version: number;
@@ -82,6 +87,11 @@ export class ClusterState {
   /** State version: see `versions.ts`. */
   get version(): number {
     return this.#version;
+  }
+
+  /** 32 random bytes for the MACs of handles, once the first leader at state version 4 has proposed them. */
+  get handleKey(): Uint8Array | undefined {
+    return this.handles.key;
   }
 
   /** Timestamp of the newest applied entry in Unix milliseconds; never goes back. */
@@ -136,7 +146,9 @@ export class ClusterState {
    */
   nextDueTs(): number | undefined {
     if (this.tasks.graph.due !== undefined) return 0;
+    const { oldest } = this.messages;
     const memory = earliest(
+      oldest && oldest.ts + this.limits.messageMs,
       nextDeadDueTs(this),
       nextForgotten(this)?.ts,
       this.tasks.nextForgottenTs(this.limits.purgedIdsMs),
@@ -144,7 +156,8 @@ export class ClusterState {
       this.idempotency.nextDueTs(),
     );
     const tidyTs = memory === undefined ? undefined : Math.ceil(memory / housekeepingMs) * housekeepingMs;
-    return earliest(this.tasks.nextTimerTs(), this.tasks.pending.nextDueTs(), this.secrets.nextDueTs(), this.tokens.nextDueTs(), tidyTs);
+    const endTs = earliest(this.secrets.nextDueTs(), this.tokens.nextDueTs(), this.reservations.next?.untilTs);
+    return earliest(this.tasks.nextTimerTs(), this.tasks.pending.nextDueTs(), endTs, tidyTs);
   }
 
   /**
@@ -264,6 +277,9 @@ export class ClusterState {
       rules: this.rules,
       seats: this.seats,
       schedules: this.schedules,
+      messages: this.messages,
+      reservations: this.reservations,
+      handles: this.handles,
       sessions,
       idempotency,
       members,

@@ -11,6 +11,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * | 1 | 0.1.0 | |
  * | 2 | 0.2.0 | attempts, results, dead tasks, members and assignments |
  * | 3 | 0.3.0 | queues, gates, strategies, groups and schedules |
+ * | 4 | 0.4.0 | messages, reservations and the handle key |
  *
  * Version 2 counts an attempt only once the agent has begun. It allows results of up to 256 KiB and keeps dead tasks
  * for 7 days. It adds `PurgeTask`, `RequeueTasks`, `ReceiveTasks`, `TransactKeys`, `AuditState`, and labels and roles
@@ -27,8 +28,11 @@ import { failure, type Failure } from '../core/errors.ts';
  *
  * Version 3 adds all that docs/work.md describes: queues with their rules, the gates and the state `blocked`, usage,
  * breakers, seats, schedules, and a time for drains. Dead tasks are kept by queue. `RetryTask` needs no room.
+ *
+ * Version 4 adds `SendMessage`, `ReadMessages`, `ReservePaths`, `ReleaseReservation` and `PutHandleKey`. A soft agent
+ * may have a time to live of 15 minutes.
  */
-export const newestVersion = 3;
+export const newestVersion = 4;
 
 /** Why a command is rejected while not all members know it. */
 export const upgradeNeeded = (op: string, needed: number, version: number): Failure =>

@@ -23,6 +23,9 @@ export type QueueChange =
   | 'dropped'
   | 'skipped';
 
+/** Changes of a reservation. `lost`: its agent is down, has left or has registered again. */
+export type ReservationChange = 'granted' | 'renewed' | 'released' | 'expired' | 'lost';
+
 /** An attempt that has ended. Its outcome is `other` if it says nothing about the agent. */
 export interface EndedAttempt {
   readonly agent: AgentId;
@@ -82,6 +85,27 @@ type Change =
       readonly former: AgentId | undefined;
     }
   | { readonly kind: 'breaker'; readonly index: LogIndex; readonly ts: number; readonly agent: AgentId; readonly state: 'open' | 'closed' }
+  /** A message waits for the agent. The event lacks its text, which only that agent may read. */
+  | {
+      readonly kind: 'message';
+      readonly index: LogIndex;
+      readonly ts: number;
+      readonly agent: AgentId;
+      readonly number: LogIndex;
+      readonly from: string;
+      /** Messages that were dropped since the agent last marked any as read. */
+      readonly dropped: number;
+    }
+  | {
+      readonly kind: 'reservation';
+      readonly index: LogIndex;
+      readonly ts: number;
+      readonly id: string;
+      readonly agent: AgentId;
+      readonly path: string;
+      readonly fence: number;
+      readonly change: ReservationChange;
+    }
   /** A decision of the members was carried out. */
   | {
       readonly kind: 'decision';

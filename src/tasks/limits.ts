@@ -74,6 +74,16 @@ export interface StateLimits {
   readonly maxQueues: number;
   readonly maxSchedules: number;
   readonly maxEdges: number;
+  /** Unread messages of one agent. Beyond this, its oldest is dropped. */
+  readonly maxUnread: number;
+  /** The room of all unread messages (`roomOf`), and of one sender's. More are rejected as `overloaded`. */
+  readonly maxMessageText: number;
+  readonly maxSenderText: number;
+  /** How long a message waits. Without an end, those for agents that never return would keep their room for good. */
+  readonly messageMs: number;
+  /** Reservations of all agents, and of one. More are rejected as `overloaded`. */
+  readonly maxReservations: number;
+  readonly maxOwnReservations: number;
   /** Limit of changes of each kind in one Tick, so that it doesn't hold up the log. */
   readonly maxMovesPerTick: number;
 }
@@ -111,6 +121,12 @@ export const defaultLimits: StateLimits = {
   maxQueues: 10_000,
   maxSchedules: 1_000,
   maxEdges: 1_000_000,
+  maxUnread: 100,
+  maxMessageText: 2 ** 26,
+  maxSenderText: 2 ** 22,
+  messageMs: 7 * 86_400_000,
+  maxReservations: 10_000,
+  maxOwnReservations: 500,
   maxMovesPerTick: 1_000,
 };
 

@@ -28,6 +28,9 @@ const limits: Partial<StateLimits> = {
   maxKeys: 3,
   maxIdempotencyKeys: 2,
   idempotencyMs: 30_000,
+  maxUnread: 2,
+  maxSenderText: 2000,
+  messageMs: 45_000,
   maxMovesPerTick: 2,
 };
 
@@ -92,6 +95,11 @@ const ops: readonly Step['op'][] = [
   'ExpireLeases',
   'RequeueTasks',
   'ReceiveTasks',
+  'SendMessage',
+  'ReadMessages',
+  'ReservePaths',
+  'ReleaseReservation',
+  'PutHandleKey',
   'AgentsDown',
   'Tick',
   'Tick',
@@ -250,6 +258,16 @@ function commandOf(step: Step, state: ClusterState): Command {
       const atTs = state.schedules.get('s')?.nextTs ?? 0;
       return { op: step.op, schedule: 's', atTs, dateTs: atTs, nextTs: atTs + 60_000 };
     }
+    case 'SendMessage':
+      return { op: step.op, kind: 'agent', to: agent, from: agentId(`a${step.task % 2}`), text: 'hello', task: undefined };
+    case 'ReadMessages':
+      return { op: step.op, agent, upTo: Math.max(0, state.index - 5 * step.small) };
+    case 'ReservePaths':
+      return { op: step.op, agent, generation, paths: [`d${step.task % 2}/*`, 'f'], ttlMs: 9000, isShared: step.bit, why: undefined };
+    case 'ReleaseReservation':
+      return { op: step.op, fence: state.reservations.next?.fence ?? 0 };
+    case 'PutHandleKey':
+      return { op: step.op, key: `${step.small}`.repeat(64) };
     case 'RegisterAgent':
       return registration({
         group: step.small > 1 ? 'g' : undefined,

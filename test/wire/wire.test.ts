@@ -41,6 +41,11 @@ const commands: readonly Command[] = [
   },
   { op: 'PutSecret', name: 's', value: 'v' },
   { op: 'DeleteSecret', name: 's' },
+  { op: 'SendMessage', kind: 'swarm', to: 's', from: agentId('a'), text: 'hello', task: 't' },
+  { op: 'ReadMessages', agent: agentId('a'), upTo: 7 },
+  { op: 'ReservePaths', agent: agentId('a'), generation: 2, paths: ['lib/**'], ttlMs: 1000, isShared: false, why: undefined },
+  { op: 'ReleaseReservation', fence: 65_536 },
+  { op: 'PutHandleKey', key: 'a'.repeat(64) },
   { op: 'PutSealKey', node, generation: 1, key: 'k'.repeat(43), signature: 's' },
   {
     op: 'SealSecret',

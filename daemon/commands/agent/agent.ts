@@ -6,6 +6,7 @@ import { forPeople, interrupted, usageError } from '../../cli/errors.ts';
 import { openOperatorSession, openSession, operatorFlag, type Session } from '../../cli/session.ts';
 import { addWatch } from '../events.ts';
 import { drain, withinFlag } from './drain.ts';
+import { addMailboxCommand, addMessageCommand } from './messages.ts';
 import { type ResultKind, resultKinds } from './subprocess.ts';
 import { Judge, runCommands } from './worker.ts';
 
@@ -37,11 +38,13 @@ export interface AgentFilter extends PageFlags {
   readonly status?: string;
 }
 
-/** `agent register`, `list`, `get`, `query`, `heartbeat`, `drain`, `deregister`, `watch`, `run`. */
+/** `agent register`, `list`, `get`, `query`, `heartbeat`, `drain`, `deregister`, `watch`, `run`, and messages. */
 export function addAgentCommands(program: Command, context: Context): void {
   const agent = program.command('agent').description('register, find and run agents');
   addRegistration(agent, context);
   addQueries(agent, context);
+  addMessageCommand(agent, context, 'agent');
+  addMailboxCommand(agent, context);
   addRun(agent, context);
 }
 

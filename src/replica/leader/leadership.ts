@@ -1,4 +1,5 @@
 import type { LogIndex, NodeId } from '../../core/ids.ts';
+import { nonceOf } from '../../core/random.ts';
 import { members } from '../../raft/configuration.ts';
 import { type Command, notYetKnown } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
@@ -49,6 +50,7 @@ export class Leader {
   readonly #enactments: Enactments;
   readonly #upgrade: Upgrade;
   readonly #propose: (command: Command) => LogIndex | undefined;
+  #hasProposedKey = false;
   /** Questions that wait, and the index that must be applied before each. */
   #early: { readonly from: NodeId; readonly id: number; readonly question: Question; readonly index: LogIndex }[] = [];
 
@@ -80,6 +82,7 @@ export class Leader {
 
   /** Stops serving. Clients retry with the next leader. */
   end(): void {
+    this.#hasProposedKey = false;
     this.#duties.end();
     this.#timetable.end();
     this.#membership.end();
@@ -159,7 +162,15 @@ export class Leader {
     this.#timetable.patrol(state.schedules.values(), pipeline.now(), this.#propose);
     this.#membership.patrol(state.members, nowMs);
     this.#upgrade.patrol(nowMs);
+    this.#makeHandleKey();
     if (divergence.audit.takeDue(pipeline.now()) && notYetKnown(auditCommand, state.version) === undefined) this.#propose(auditCommand);
+  }
+
+  /** Proposes the key once in a term, if the cluster has none. A daemon's random source is that of the system. */
+  #makeHandleKey(): void {
+    const { applier, random } = this.#context;
+    if (this.#hasProposedKey || applier.state.version < 4 || applier.state.handleKey !== undefined) return;
+    this.#hasProposedKey = this.#propose({ op: 'PutHandleKey', key: nonceOf(random) + nonceOf(random) }) !== undefined;
   }
 
   /** Notes that the link to a node is lost. */

@@ -1,7 +1,7 @@
 import type { AgentId } from '../../core/ids.ts';
 import { done, emitAgent } from '../machine.ts';
 import { fillSeat } from '../../tasks/seating.ts';
-import { loseAllOf } from '../../tasks/transitions.ts';
+import { loseAgent } from '../lapses.ts';
 import { maxItems } from '../bounds.ts';
 import { command } from '../command.ts';
 import { list, name, since, whole } from '../field.ts';
@@ -32,7 +32,7 @@ export const agentsDown = command({
     for (const agent of lost) {
       emitAgent(machine, agent, 'down', 'lost');
       fillSeat(machine, agent.group, named);
-      loseAllOf(machine, agent.id, 'agent_down');
+      loseAgent(machine, agent.id, 'agent_down');
     }
     return done;
   },

@@ -1,7 +1,7 @@
 import type { AgentId } from '../../core/ids.ts';
 import { accepted, emitAgent, staleGeneration, unknownAgent } from '../machine.ts';
 import { fillSeat } from '../../tasks/seating.ts';
-import { loseAllOf } from '../../tasks/transitions.ts';
+import { loseAgent } from '../lapses.ts';
 import { command } from '../command.ts';
 import { name, since, whole } from '../field.ts';
 
@@ -15,8 +15,9 @@ export const deregisterAgent = command({
     const agent = machine.registry.get(id);
     if (agent === undefined) return unknownAgent(id);
     if (generation !== undefined && generation !== agent.generation) return staleGeneration(agent);
-    loseAllOf(machine, agent.id, 'agent_gone');
+    loseAgent(machine, agent.id, 'agent_gone');
     machine.registry.remove(agent.id);
+    machine.messages.forgetIfEmpty(agent.id);
     emitAgent(machine, agent, 'gone', 'deregistered');
     fillSeat(machine, agent.group);
     return accepted({ kind: 'agent', generation: agent.generation });

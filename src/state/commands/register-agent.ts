@@ -4,10 +4,23 @@ import { type Agent, registrationLength } from '../../registry/agent.ts';
 import type { Registry } from '../../registry/registry.ts';
 import { accepted, emitAgent, type Machine, refused } from '../machine.ts';
 import { fillSeat } from '../../tasks/seating.ts';
-import { loseAllOf } from '../../tasks/transitions.ts';
-import { maxAhead, maxConcurrency, maxKeyLength, maxLabelLength, maxNameLength, maxTags, maxWeight, ttlMs } from '../bounds.ts';
+import { loseAgent } from '../lapses.ts';
+import {
+  maxAhead,
+  maxConcurrency,
+  maxKeyLength,
+  maxLabelLength,
+  maxNameLength,
+  maxSoftTtlMs,
+  maxTags,
+  maxWeight,
+  softTtlRule,
+  ttlMs,
+} from '../bounds.ts';
 import { command } from '../command.ts';
-import { flag, labels, name, oneOf, optional, since, text, texts, whole } from '../field.ts';
+import { type Field, flag, labels, name, oneOf, optional, since, text, texts, whole } from '../field.ts';
+
+const timeToLive: Field<number> = { ...whole(ttlMs.min, maxSoftTtlMs), versionOf: (ms) => (ms > ttlMs.max ? 4 : 1) };
 
 /**
  * Registers an agent, or replaces its registration. Then its generation rises, and the tasks of the old generation are
@@ -23,7 +36,7 @@ export const registerAgent = command({
     concurrency: whole(1, maxConcurrency),
     weight: whole(1, maxWeight),
     labels: labels(maxTags, maxLabelLength, maxKeyLength),
-    ttlMs: whole(ttlMs.min, ttlMs.max),
+    ttlMs: timeToLive,
     role: optional(oneOf(['primary', 'backup'])),
     group: optional(text(1, maxNameLength)),
     /** Name of the node that accepted the registration. */
@@ -49,6 +62,7 @@ export const registerAgent = command({
     const { registry, limits, index, by, version } = machine;
     if (registration.soft === true && registration.group !== undefined)
       return refused('invalid_argument', "a soft agent can't join a group: its silence would keep the seat");
+    if (registration.soft !== true && registration.ttlMs > ttlMs.max) return refused('invalid_argument', `ttlMs: ${softTtlRule}`);
     const before = registry.get(registration.agent);
     const { resumes } = registration;
     if (before !== undefined && before.state !== 'down' && before.generation > (resumes ?? Infinity)) {
@@ -60,7 +74,7 @@ export const registerAgent = command({
       return refused('overloaded', 'capabilities, swarms and labels of agents fill the room they have');
     if (before !== undefined) {
       // The old generation's work can't be trusted any more.
-      loseAllOf(machine, before.id, 'agent_replaced');
+      loseAgent(machine, before.id, 'agent_replaced');
     } else if (registry.size >= limits.maxAgents) {
       const oldest = registry.oldestDown();
       if (oldest === undefined)
@@ -80,6 +94,7 @@ export const registerAgent = command({
 
 function forget(machine: Machine, agent: Agent): void {
   machine.registry.remove(agent.id);
+  machine.messages.forgetIfEmpty(agent.id);
   emitAgent(machine, agent, 'gone', 'forgotten');
 }
 

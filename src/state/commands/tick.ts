@@ -4,6 +4,7 @@ import { done, type Machine } from '../machine.ts';
 import type { StoredTask } from '../../tasks/task.ts';
 import { become, end, purge } from '../../tasks/transitions.ts';
 import { passOnEnds } from '../../tasks/unblocking.ts';
+import { expireMessages, expireReservations } from '../lapses.ts';
 import { command } from '../command.ts';
 
 /**
@@ -41,6 +42,8 @@ export const tick = command({
     }
     secrets.lockDue(ts);
     tokens.expire(ts);
+    expireReservations(machine);
+    expireMessages(machine);
     sessions.expire(ts, limits.maxMovesPerTick);
     idempotency.expire(ts, limits.maxMovesPerTick);
     return done;

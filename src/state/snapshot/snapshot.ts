@@ -15,6 +15,7 @@ import { readToken, writeToken } from './token-record.ts';
 import { readDecision, writeDecision } from './decision-record.ts';
 import { readSecret, sealedKinds, writeSecrets } from './secret-records.ts';
 import { readWork, workKinds, workRecords, type WorkTables } from './work-records.ts';
+import { readTeamwork, teamworkKinds, teamworkRecords, type TeamworkTables } from './teamwork-records.ts';
 import { readAgent, writeAgent } from './agent-record.ts';
 import { readOrphan, readTask, writeTask } from './task-record.ts';
 import { asLabels, asText, RecordFields, readStoredResult, type SnapshotRecord, writeResult } from './snapshot-fields.ts';
@@ -40,6 +41,7 @@ const recordKinds = [
   'taken',
   'sealkey',
   ...workKinds,
+  ...teamworkKinds,
   'agent',
   'purged',
   'orphan',
@@ -51,7 +53,7 @@ const recordKinds = [
 ] as const;
 type PartKind = Exclude<(typeof recordKinds)[number], 'state' | 'end'>;
 
-interface Parts extends WorkTables {
+interface Parts extends WorkTables, TeamworkTables {
   readonly limits: StateLimits;
   readonly keys: KeyValue;
   readonly registry: Registry;
@@ -82,6 +84,7 @@ interface View {
   readonly retired: Iterable<string>;
   readonly sealKeys: Iterable<StoredSealKey>;
   readonly work: Iterable<SnapshotRecord>;
+  readonly teamwork: Iterable<SnapshotRecord>;
   readonly agents: Iterable<Agent>;
   readonly purged: Iterable<readonly [StoredTask['id'], PurgedTask]>;
   readonly orphans: Iterable<Orphan>;
@@ -113,7 +116,8 @@ export function writeRecords(parts: Parts, at: Moment): Iterable<SnapshotRecord>
 }
 
 /** Tables that are small enough to be copied. */
-const smallOf = ({ epochs, decisions, secrets, tokens, queues, rules, seats, schedules }: Parts) => ({
+const smallOf = ({ epochs, decisions, secrets, tokens, queues, rules, seats, schedules, handles, messages, reservations }: Parts) => ({
+  teamwork: teamworkRecords({ handles, messages, reservations }),
   work: workRecords({ queues, rules, seats, schedules }),
   epochs: [...epochs.all()],
   lost: epochs.lost,
@@ -182,6 +186,7 @@ function* body(view: View, at: Moment): Generator<SnapshotRecord, void, undefine
   for (const id of view.retired) yield ['retired', id];
   yield* writeSecrets(view.secrets, view.sealKeys);
   if (at.version > 2) yield* view.work;
+  yield* view.teamwork;
   for (const agent of view.agents) yield writeAgent(agent);
   for (const [id, { digest, state, ts }] of view.purged) yield ['purged', id, digest, state, ts];
   for (const { task, fence, index, ts, result } of view.orphans) yield ['orphan', task, fence, index, ts, result];
@@ -210,7 +215,7 @@ function readMember(fields: RecordFields): MemberRecord {
 
 /** Records about the old members and their clients, which a new cluster with other members must not use, or can't. */
 const kindsOfMembers = ['member', 'token', 'access', 'retired', 'epoch', 'loss', 'decision', 'forgotten', 'sealkey', ...sealedKinds];
-const ofMembers: ReadonlySet<unknown> = new Set(kindsOfMembers);
+const ofMembers: ReadonlySet<unknown> = new Set([...kindsOfMembers, 'handlekey']);
 
 /**
  * The same state for a new cluster with other members. It leaves out the old members' addresses, tokens and decisions,
@@ -234,6 +239,7 @@ export function* forNewCluster(records: Iterable<SnapshotRecord>): Generator<Sna
  */
 export const tellsSecret = ([kind, , fingerprint]: SnapshotRecord): boolean =>
   kind === 'secret' ||
+  kind === 'handlekey' ||
   sealedKinds.some((sealed) => sealed === kind) ||
   (kind === 'idempotent' && String(fingerprint).startsWith('PutSecret:'));
 
@@ -327,6 +333,12 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
     case 'schedule':
       readWork(parts, kind, fields);
       break;
+    case 'handlekey':
+    case 'message':
+    case 'mailbox':
+    case 'reservation':
+      readTeamwork(parts, kind, fields);
+      break;
     case 'agent':
       registry.restore(readAgent(fields));
       break;
@@ -340,15 +352,10 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
       restoreTask(parts, readTask(fields));
       break;
     case 'idempotent':
-      idempotency.restore(fields.text(), {
-        fingerprint: fields.text(),
-        ts: fields.number(),
-        result: readStoredResult(new RecordFields(fields.list())),
-      });
+      idempotency.restore(fields.text(), readFirstAnswer(fields));
       break;
     case 'session':
     case 'results':
-      break;
   }
 }
 
@@ -357,5 +364,11 @@ function restoreTask({ tasks, registry }: Parts, task: StoredTask): void {
   // An agent's load is not in its record: it follows from the tasks.
   if (isHeld(task.state) && task.agent !== undefined) registry.changeLoad(task.agent, 1);
 }
+
+const readFirstAnswer = (fields: RecordFields): FirstAnswer => ({
+  fingerprint: fields.text(),
+  ts: fields.number(),
+  result: readStoredResult(new RecordFields(fields.list())),
+});
 
 const readEpoch = (fields: RecordFields): EpochRecord => ({ configuration: fields.text(), certificate: fields.maybe(asText) });

@@ -281,6 +281,8 @@ describe('node: guarded commands', () => {
     const cluster = new Cluster(4, 4, { liars: [0] });
     cluster.leadBy(0);
     const lied = cluster.enact(0, deployment, new Uint8Array(9));
+    // The first election may end in a split vote.
+    cluster.pass(3);
 
     expect(lied?.ok).not.to.equal(true);
     expect(cluster.leader).not.to.equal(0);
@@ -310,6 +312,7 @@ describe('node: guarded commands', () => {
     cluster.leadBy(0);
 
     cluster.change(0, '', { type: 'remove', node: cluster.id(1) });
+    cluster.pass(3);
 
     expect(cluster.leader).not.to.equal(0);
     for (const node of [1, 2, 3]) expect(cluster.replica(node).raft.configuration.voters).to.have.length(4);

@@ -1,0 +1,58 @@
+import type { Command } from 'commander';
+import * as z from 'zod';
+import { wholeNumber } from '../../cli/arguments.ts';
+import type { Context } from '../../cli/context.ts';
+import { textOf } from '../../cli/payload.ts';
+import { openSession } from '../../cli/session.ts';
+
+const sentSchema = z.object({ number: z.number(), recipients: z.array(z.string()) });
+const mailboxSchema = z.object({
+  items: z.array(z.object({ number: z.number(), from: z.string(), text: z.string(), task: z.string().optional(), at: z.string() })),
+  unread: z.number(),
+  dropped: z.number(),
+});
+
+const pathOf = (kind: 'agent' | 'swarm', name: string): string => `/v1/${kind}s/${encodeURIComponent(name)}/messages`;
+
+/** `agent message`, `swarm message`. */
+export function addMessageCommand(parent: Command, context: Context, kind: 'agent' | 'swarm'): void {
+  parent
+    .command('message')
+    .description(`send a text to ${kind === 'agent' ? 'an agent' : 'the agents of a swarm'}; it waits until it is read`)
+    .argument(kind === 'agent' ? '<id>' : '<swarm>')
+    .argument('<text>', 'text, @file, or - for stdin')
+    .option('--from <agent>', 'the agent that speaks (default: the token)')
+    .option('--task <id>', 'the task that it is about')
+    .action(async (to: string, text: string, flags: { readonly from?: string; readonly task?: string }, command: Command) => {
+      const { http, printer } = openSession(command, context);
+      const answer = await http.request('POST', pathOf(kind, to), { body: { ...flags, text: await textOf(text, context) } });
+      const { number, recipients } = sentSchema.parse(answer);
+      printer.value(answer, () => `message ${number} waits for ${recipients.join(', ') || 'no other agent'}`);
+    });
+}
+
+/** `agent messages`. */
+export function addMailboxCommand(agent: Command, context: Context): void {
+  agent
+    .command('messages')
+    .description('list the unread messages of an agent, oldest first')
+    .argument('<id>')
+    .option('--limit <n>', 'at most so many (default: all)', wholeNumber(1, 1000))
+    .option('--read', 'mark the listed ones as read, which removes them')
+    .action(async (id: string, { limit, read }: { readonly limit?: number; readonly read?: boolean }, command: Command) => {
+      const { http, printer, settings } = openSession(command, context);
+      const answer = await http.request('GET', pathOf('agent', id), { query: { limit, consistency: settings.consistency } });
+      const { items, unread, dropped } = mailboxSchema.parse(answer);
+      printer.rows(answer, items, ['NUMBER', 'AT', 'FROM', 'TASK', 'TEXT'], ({ number, at, from, task = '-', text }) => [
+        String(number),
+        at,
+        from,
+        task,
+        text,
+      ]);
+      if (dropped > 0) printer.note(`older messages that were dropped unread: ${dropped}`);
+      if (unread > items.length) printer.note(`more unread messages: ${unread - items.length}`);
+      const body = { upTo: items.at(-1)?.number ?? 0 };
+      if (read === true) await http.request('POST', `${pathOf('agent', id)}/read`, { body, isRepeatable: true });
+    });
+}

@@ -1,0 +1,94 @@
+import * as z from 'zod';
+import { failure, QuorateError } from '../../core/errors.ts';
+import { type AgentId, agentId, type LogIndex } from '../../core/ids.ts';
+import type { NodeService } from '../../node/service.ts';
+import { maxMessageLength } from '../../state/bounds.ts';
+import type { CommandOf } from '../../state/commands.ts';
+import { answerParts, indexAnswer } from '../answers.ts';
+import { indexHeader, resultOf, route, type Route } from '../route.ts';
+import { idParams, noQuery, schemaParts, swarmParams } from '../schemas.ts';
+import { dateOf } from '../views.ts';
+
+const { name, index, consistency, limit } = schemaParts;
+
+const messageBody = z.strictObject({
+  text: z.string().min(1).max(maxMessageLength),
+  from: name.optional().describe('the agent that speaks; with a token, one that this token has registered'),
+  task: name.optional().describe('the task that it is about'),
+});
+
+const sentAnswer = answerParts.named('SentMessage', z.object({ number: index, recipients: z.array(z.string()) }));
+const message = answerParts.named(
+  'Message',
+  z.object({ number: index, from: z.string(), text: z.string(), task: z.string().optional(), at: z.iso.datetime() }),
+);
+const mailboxAnswer = z.object({
+  items: z.array(message),
+  unread: z.int(),
+  dropped: z.int().describe('messages that were dropped since the agent last marked any as read'),
+});
+
+/** Messages, which wait in the log until their agent has read them. */
+export const messageRoutes = (node: NodeService): Route[] => [
+  sendRoute(node, 'agent'),
+  sendRoute(node, 'swarm'),
+  route({
+    method: 'GET',
+    path: '/v1/agents/:id/messages',
+    needs: 'work',
+    summary: 'The unread messages of an agent, oldest first',
+    params: idParams,
+    query: z.strictObject({ consistency, limit }),
+    answers: { 200: mailboxAnswer },
+    handle: async ({ params: { id }, query, read, check }) => {
+      await read(query.consistency);
+      const [agent, { registry, messages }] = [agentId(id), node.state()];
+      check({ agent });
+      if (registry.get(agent) === undefined) throw new QuorateError(failure('unknown_agent', `agent ${id} is not registered`));
+      const unread = messages.unreadOf(agent);
+      const items = unread.slice(0, query.limit).map(({ number, from, text, task, ts }) => ({ number, from, text, task, at: dateOf(ts) }));
+      return { body: { items, unread: unread.length, dropped: messages.mailboxOf(agent).dropped } };
+    },
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/agents/:id/messages/read',
+    needs: 'work',
+    summary: 'Mark the messages of an agent as read, up to a number. That removes them',
+    params: idParams,
+    query: noQuery,
+    body: z.strictObject({ upTo: index }),
+    answers: { 200: indexAnswer },
+    handle: async ({ params: { id }, body: { upTo }, idempotencyKey, submit }) => {
+      const result = resultOf(await submit({ op: 'ReadMessages', agent: agentId(id), upTo }, idempotencyKey));
+      return { headers: indexHeader(result.index), body: { index: result.index } };
+    },
+  }),
+];
+
+const sendRoute = (node: NodeService, kind: 'agent' | 'swarm'): Route =>
+  route({
+    method: 'POST',
+    path: kind === 'agent' ? '/v1/agents/:id/messages' : '/v1/swarms/:name/messages',
+    needs: 'submit',
+    summary: `Send a message to ${kind === 'agent' ? 'an agent' : 'all other agents of a swarm'}; it waits until it is read`,
+    params: kind === 'agent' ? idParams : swarmParams,
+    query: noQuery,
+    body: messageBody,
+    answers: { 200: sentAnswer },
+    handle: async ({ params, body: { text, from, task }, by, idempotencyKey, submit, signal }) => {
+      // The token's rights depend on registrations, which another node may just have taken.
+      if (by !== undefined) await node.readPoint('linearizable', { signal });
+      const to = 'id' in params ? params.id : params.name;
+      const command = { op: 'SendMessage', kind, to, from: from === undefined ? undefined : agentId(from), text, task } as const;
+      const { index: number } = resultOf(await submit(command, idempotencyKey));
+      return { headers: indexHeader(number), body: { number, recipients: kind === 'agent' ? [to] : membersAt(node, command, number) } };
+    },
+  });
+
+/** The recipients of a swarm's message, also those that have read it since. A command's result must stay small. */
+function membersAt(node: NodeService, { to, from }: CommandOf<'SendMessage'>, number: LogIndex): readonly AgentId[] {
+  const { registry, messages } = node.state();
+  const earlier = [...registry.inSwarm(to)].filter((agent) => agent !== from && (registry.get(agent)?.generation ?? number) < number);
+  return [...new Set([...earlier, ...messages.readersOf(number)])].toSorted();
+}

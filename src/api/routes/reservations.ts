@@ -1,0 +1,115 @@
+import * as z from 'zod';
+import { failure, QuorateError } from '../../core/errors.ts';
+import { agentId } from '../../core/ids.ts';
+import type { NodeService } from '../../node/service.ts';
+import { maxNoteLength, reservationBounds } from '../../state/bounds.ts';
+import type { CommandOf } from '../../state/commands.ts';
+import { reservationId } from '../../state/lapses.ts';
+import { isPattern, patternRule, type Reservation } from '../../state/reservations.ts';
+import { answerParts, indexAnswer } from '../answers.ts';
+import { knowRegistration } from '../callers.ts';
+import { indexHeader, resultOf, route, type Route } from '../route.ts';
+import { noQuery, schemaParts } from '../schemas.ts';
+import { dateOf } from '../views.ts';
+
+const { name, index, consistency, limit } = schemaParts;
+const { paths: most, pathLength, minMs, maxMs } = reservationBounds;
+const [text, date] = [z.string(), z.iso.datetime()];
+
+const id = text.regex(/^r\d{1,16}$/, 'must be the id of a reservation, like r65536');
+const fenceIn = (given: string): number => Math.min(Number(given.slice(1)), Number.MAX_SAFE_INTEGER);
+
+const reserveBody = z.strictObject({
+  agent: name,
+  generation: index,
+  paths: z.array(text.min(1).max(pathLength).refine(isPattern, patternRule)).min(1).max(most),
+  ttlMs: z.number().int().min(minMs).max(maxMs).default(3_600_000),
+  shared: z.boolean().default(false).describe('other agents may have shared reservations of the same files'),
+  why: text.max(maxNoteLength).optional(),
+});
+
+const reservation = answerParts.named(
+  'Reservation',
+  z.object({ id: text, path: text, fence: z.int(), agent: text, shared: z.boolean(), until: date, why: text.optional() }),
+);
+const reservedAnswer = z.object({
+  granted: z.array(reservation),
+  held: z.array(z.object({ path: text, by: text, as: text.describe("the holder's pattern"), until: date, why: text.optional() })),
+});
+
+/** How often a request goes through the log, if what was in its way ends before it is answered. */
+const maxRounds = 3;
+
+/** Reservations, which keep agents off each other's files. */
+export const reservationRoutes = (node: NodeService): Route[] => [
+  route({
+    method: 'GET',
+    path: '/v1/reservations',
+    needs: 'read',
+    summary: 'Reservations of files, oldest first',
+    query: z.strictObject({ consistency, agent: name.optional(), limit, cursor: id.optional() }),
+    answers: { 200: answerParts.pageOf(reservation) },
+    handle: async ({ query, read }) => {
+      await read(query.consistency);
+      const { reservations } = node.state();
+      const all = query.agent === undefined ? reservations.all() : [...reservations.of(agentId(query.agent)).values()];
+      const after = fenceIn(query.cursor ?? 'r0');
+      const rest = all.filter(({ fence }) => fence > after);
+      const items = rest.slice(0, query.limit).map(reservationView);
+      return { body: { items, cursor: rest.length > items.length ? items.at(-1)?.id : undefined } };
+    },
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/reservations',
+    needs: 'work',
+    summary: 'Reserve path patterns for an agent, or renew them. Each is granted, or held by another agent',
+    query: noQuery,
+    body: reserveBody,
+    answers: { 200: reservedAnswer },
+    handle: async ({ body: { agent, generation, paths, ttlMs, shared, why }, idempotencyKey, submit }) => {
+      await knowRegistration(node, generation);
+      const command = { op: 'ReservePaths', agent: agentId(agent), generation, paths, ttlMs, isShared: shared, why } as const;
+      for (let round = 0; round < maxRounds; round++) {
+        const before = node.state().index;
+        const result = resultOf(await submit(command, round === 0 ? idempotencyKey : undefined));
+        const body = standingOf(node, command);
+        // A repeated request takes nothing that its agent has released since.
+        if (body.granted.length + body.held.length === new Set(paths).size || result.index <= before)
+          return { headers: indexHeader(result.index), body };
+      }
+      throw new QuorateError(failure('outcome_unknown', 'other agents take and release these files too quickly; repeat the request'));
+    },
+  }),
+  route({
+    method: 'DELETE',
+    path: '/v1/reservations/:id',
+    needs: 'work',
+    summary: 'End a reservation',
+    params: z.strictObject({ id }),
+    query: noQuery,
+    answers: { 200: indexAnswer },
+    handle: async ({ params, submit }) => {
+      const result = resultOf(await submit({ op: 'ReleaseReservation', fence: fenceIn(params.id) }));
+      return { headers: indexHeader(result.index), body: { index: result.index } };
+    },
+  }),
+];
+
+/** The wanted patterns that the agent has now, and those that others keep it from. */
+function standingOf(node: NodeService, { agent, generation, paths, isShared }: CommandOf<'ReservePaths'>) {
+  const { reservations, registry } = node.state();
+  const granted: object[] = [];
+  const held: object[] = [];
+  for (const path of new Set(paths)) {
+    const own = registry.get(agent)?.generation === generation ? reservations.of(agent).get(path) : undefined;
+    const other = own?.isShared === isShared ? undefined : reservations.conflictOf({ agent, path, isShared });
+    if (own?.isShared === isShared) granted.push(reservationView(own));
+    else if (other !== undefined) held.push({ path, by: other.agent, as: other.path, until: dateOf(other.untilTs), why: other.why });
+  }
+  return { granted, held };
+}
+
+function reservationView({ fence, path, agent, isShared, untilTs, why }: Reservation) {
+  return { id: reservationId(fence), path, fence, agent, shared: isShared, until: dateOf(untilTs), why };
+}

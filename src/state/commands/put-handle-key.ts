@@ -1,0 +1,17 @@
+import { hexToBytes } from '@noble/hashes/utils.js';
+import { command } from '../command.ts';
+import { text, where } from '../field.ts';
+import { done } from '../machine.ts';
+
+/** Sets the key for the MACs of handles. The first one stays, so that a handle is valid under every leader. */
+export const putHandleKey = command({
+  op: 'PutHandleKey',
+  number: 58,
+  since: 4,
+  leadersSince: 1,
+  fields: { key: where(text(64, 64), (key) => /^[\da-f]+$/.test(key), 'expected hexadecimal digits') },
+  apply({ handles }, { key }) {
+    handles.key ??= hexToBytes(key);
+    return done;
+  },
+});

@@ -1,0 +1,18 @@
+import { command } from '../command.ts';
+import { whole } from '../field.ts';
+import { endReservation, reservationId } from '../lapses.ts';
+import { done, refused } from '../machine.ts';
+
+/** Ends a reservation. A later one of the same pattern has another fence, so a late release can't end it. */
+export const releaseReservation = command({
+  op: 'ReleaseReservation',
+  number: 57,
+  since: 4,
+  fields: { fence: whole(0) },
+  apply(machine, { fence }) {
+    const reservation = machine.reservations.get(fence);
+    if (reservation === undefined) return refused('not_found', `there is no reservation ${reservationId(fence)}; it may have ended`);
+    endReservation(machine, reservation, 'released');
+    return done;
+  },
+});

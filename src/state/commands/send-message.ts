@@ -1,0 +1,49 @@
+import { type AgentId, agentId, isName } from '../../core/ids.ts';
+import { maxMessageLength, maxNameLength, maxRecipients } from '../bounds.ts';
+import { command } from '../command.ts';
+import { name, oneOf, optional, text } from '../field.ts';
+import { done, type Machine, refused, unknownAgent } from '../machine.ts';
+import { roomOf } from '../messages.ts';
+
+/** Puts a text into the mailbox of an agent, or of all members of a swarm but its sender. Its number is the index. */
+export const sendMessage = command({
+  op: 'SendMessage',
+  number: 54,
+  since: 4,
+  fields: {
+    kind: oneOf(['agent', 'swarm']),
+    to: text(1, maxNameLength),
+    /** The agent that speaks. Without one, the token does. */
+    from: optional(name<AgentId>()),
+    text: text(1, maxMessageLength),
+    task: optional(name()),
+  },
+  apply(machine, { kind, to, from, text: said, task }) {
+    const { messages, registry, limits, index, ts, by, events } = machine;
+    const members = kind === 'swarm' ? registry.inSwarm(to) : registered(machine, to);
+    if (members.size === 0) return kind === 'agent' ? unknownAgent(to) : refused('not_found', `no agent is in the swarm ${to}`);
+    if (members.size > maxRecipients)
+      return refused('too_large', `swarm ${to} has ${members.size} agents; the limit of a message is ${maxRecipients}: use a broadcast`);
+    const recipients = [...members].filter((agent) => kind === 'agent' || agent !== from).toSorted();
+    if (recipients.length === 0) return done;
+    // No agent's name has a slash, so none can pass for a token.
+    const sender = from ?? (by === undefined ? 'anonymous' : `token/${by}`);
+    const message = { number: index, from: sender, text: said, task, ts, by, copies: recipients.length };
+    if (messages.shareOf(message) + roomOf(message) > limits.maxSenderText)
+      return refused(
+        'overloaded',
+        `unread messages of ${by === undefined ? sender : `token ${by}`} fill its share; retry when some are read`,
+      );
+    if (messages.room + roomOf(message) > limits.maxMessageText)
+      return refused('overloaded', 'unread messages fill the room they have; retry when some are read');
+    messages.add(message);
+    for (const agent of recipients) {
+      messages.deliver(agent, index, limits.maxUnread);
+      events.push({ kind: 'message', index, ts, agent, number: index, from: sender, dropped: messages.mailboxOf(agent).dropped });
+    }
+    return done;
+  },
+});
+
+const registered = ({ registry }: Machine, id: string): ReadonlySet<AgentId> =>
+  new Set(isName(id) && registry.get(agentId(id)) !== undefined ? [agentId(id)] : []);

@@ -1,0 +1,44 @@
+import type { AgentId } from '../core/ids.ts';
+import type { ReservationChange } from '../tasks/events.ts';
+import { loseAllOf } from '../tasks/transitions.ts';
+import type { Machine } from './machine.ts';
+import type { Reservation } from './reservations.ts';
+
+// How reservations and messages end when their time is over, or their agent is lost.
+
+/** The name of a reservation for clients. */
+export const reservationId = (fence: number): string => `r${fence}`;
+
+export function emitReservation({ events, index, ts }: Machine, { fence, agent, path }: Reservation, change: ReservationChange): void {
+  events.push({ kind: 'reservation', index, ts, id: reservationId(fence), agent, path, fence, change });
+}
+
+export function endReservation(machine: Machine, reservation: Reservation, change: ReservationChange): void {
+  machine.reservations.delete(reservation);
+  emitReservation(machine, reservation, change);
+}
+
+export function expireReservations(machine: Machine): void {
+  const { reservations, ts } = machine;
+  for (let due = reservations.next; due !== undefined && due.untilTs <= ts; due = reservations.next)
+    endReservation(machine, due, 'expired');
+}
+
+/** Takes its tasks and its reservations from an agent. */
+export function loseAgent(machine: Machine, agent: AgentId, reason: Parameters<typeof loseAllOf>[2]): void {
+  loseAllOf(machine, agent, reason);
+  for (const reservation of machine.reservations.of(agent).values()) endReservation(machine, reservation, 'lost');
+}
+
+/** Drops messages that have waited for too long, about as many copies as a Tick may move. */
+export function expireMessages({ messages, registry, limits, ts }: Machine): void {
+  for (let moved = 0; moved < limits.maxMovesPerTick; ) {
+    const { oldest } = messages;
+    if (oldest === undefined || oldest.ts + limits.messageMs > ts) return;
+    for (const agent of messages.readersOf(oldest.number)) {
+      messages.dropOldest(agent);
+      if (registry.get(agent) === undefined) messages.forgetIfEmpty(agent);
+      moved++;
+    }
+  }
+}
