@@ -8,14 +8,15 @@ import { jsonOrText } from '../../cli/payload.ts';
 import type { Environment } from '../../cli/settings.ts';
 
 export interface SubprocessOptions {
-  /** Shell command. */
-  readonly command: string;
+  /** A shell command, or a program with its arguments, which no shell reads. */
+  readonly command: string | readonly string[];
   readonly stdin: string;
   readonly env: Environment;
   /** Bytes to keep of the end of stdout (default 64 KiB). */
   readonly maxStdoutBytes?: number;
-  /** Called with the text of stdout and stderr as it arrives. */
-  readonly onOutput?: (text: string) => void;
+  /** Called with the text as it arrives. */
+  readonly onStdout?: (text: string) => void;
+  readonly onStderr?: (text: string) => void;
 }
 
 export interface SubprocessResult {
@@ -79,15 +80,19 @@ export class Subprocess {
   readonly result: Promise<SubprocessResult>;
   #killer: NodeJS.Timeout | undefined;
 
-  constructor({ command, stdin, env, maxStdoutBytes = 65_536, onOutput }: SubprocessOptions) {
-    this.#child = spawn('sh', ['-c', command], { detached: true, stdio: ['pipe', 'pipe', 'pipe'], env: { ...env } });
+  constructor({ command, stdin, env, maxStdoutBytes = 65_536, onStdout, onStderr }: SubprocessOptions) {
+    const [program = '', ...args] = typeof command === 'string' ? ['sh', '-c', command] : command;
+    this.#child = spawn(program, args, { detached: true, stdio: ['pipe', 'pipe', 'pipe'], env: { ...env } });
     const { pid } = this.#child;
     watchdog.note('+', pid);
     this.#child.once('exit', () => watchdog.note('-', pid));
-    for (const stream of [this.#child.stdout, this.#child.stderr]) {
+    for (const [stream, onText] of [
+      [this.#child.stdout, onStdout],
+      [this.#child.stderr, onStderr],
+    ] as const) {
       // A chunk may end within a character.
       const decoder = new StringDecoder();
-      stream?.on('data', (chunk: Buffer) => onOutput?.(decoder.write(chunk)));
+      stream?.on('data', (chunk: Buffer) => onText?.(decoder.write(chunk)));
     }
     this.result = this.#run(stdin, maxStdoutBytes);
   }
@@ -177,7 +182,16 @@ export type ResultKind = (typeof resultKinds)[number];
 /** Limit of the output that is kept. Longer output can't fit, because a character has at most three bytes. */
 export const maxOutputBytes = 3 * maxResultLength;
 
-type Output = Pick<SubprocessResult, 'stdout' | 'stdoutBytes' | 'isText'>;
+export type Output = Pick<SubprocessResult, 'stdout' | 'stdoutBytes' | 'isText'>;
+
+/** The command of one attempt, and how its output is read. */
+export interface Job extends Pick<SubprocessOptions, 'command' | 'stdin'> {
+  /** Aborts if the command is to be killed. */
+  readonly stop?: AbortSignal;
+  onStdout(text: string): void;
+  /** The text that becomes the result. @throws Error if the attempt has failed. */
+  outputOf(ended: SubprocessResult): Output;
+}
 
 /**
  * Converts the output of a command to the result of a task: JSON if it is valid JSON, else text. A tail is always text.

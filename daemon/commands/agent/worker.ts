@@ -1,10 +1,19 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import * as z from 'zod';
-import { createClient, createWorker, QuorateError, type TaskContext, type Worker, type WorkerTask } from '../../../src/client/index.ts';
+import {
+  createClient,
+  createWorker,
+  type QuorateClient,
+  QuorateError,
+  type TaskContext,
+  type Worker,
+  type WorkerTask,
+} from '../../../src/client/index.ts';
 import { messageOf } from '../../cli/errors.ts';
 import type { Http } from '../../cli/http.ts';
 import type { ClientSettings, Environment } from '../../cli/settings.ts';
-import { maxOutputBytes, type ResultKind, resultOf, Subprocess } from './subprocess.ts';
+import { type PresetChoice, PresetRun, reservesOf } from './preset-run.ts';
+import { type Job, maxOutputBytes, type ResultKind, resultOf, Subprocess } from './subprocess.ts';
 import { TaskFiles } from './task-files.ts';
 
 export interface CommandWorkerOptions {
@@ -18,8 +27,8 @@ export interface CommandWorkerOptions {
     readonly role?: 'primary' | 'backup';
     readonly group?: string;
   };
-  /** Shell command for each task. Without it, the worker claims no tasks. */
-  readonly exec: string | undefined;
+  /** Shell command or coding agent for each task. Without it, the worker claims no tasks. */
+  readonly exec: string | PresetChoice | undefined;
   /** How to handle output that is too long for a result. */
   readonly result: ResultKind;
   /** Casts the node's ballots. */
@@ -61,7 +70,10 @@ export async function runCommands(options: CommandWorkerOptions, stop: AbortSign
     },
     onHeard: () => log(`agent ${agent.id}: the cluster answers again`),
   });
-  if (exec !== undefined) worker.onTask('*', (task, context) => runWithFiles(exec, options, task, context));
+  if (exec !== undefined) {
+    const jobOf = typeof exec === 'string' ? shellJobs(exec) : presetJobs(exec, client, log);
+    worker.onTask('*', async (task, context) => runWithFiles(await jobOf(task, context), options, task, context));
+  }
   worker.onSeat(({ isHolder, fence }) =>
     log(`agent ${agent.id} ${isHolder ? 'holds' : "doesn't hold"} the seat of group ${agent.group}${isHolder ? `, fence ${fence}` : ''}`),
   );
@@ -98,10 +110,36 @@ async function hasStarted(worker: Worker, stop: AbortSignal, log: (text: string)
   return false;
 }
 
-async function runWithFiles(exec: string, options: CommandWorkerOptions, task: WorkerTask, context: TaskContext): Promise<unknown> {
+type JobOf = (task: WorkerTask, context: TaskContext) => Promise<Job> | Job;
+
+const shellJobs =
+  (command: string): JobOf =>
+  ({ payload }, context) => ({
+    command,
+    stdin: JSON.stringify(payload),
+    onStdout: (text) => context.output(text),
+    outputOf({ exitCode, stderr, ...output }) {
+      if (exitCode !== 0) throw new Error(`exit ${exitCode ?? 'by signal'}${stderr === '' ? '' : `: ${stderr}`}`);
+      return output;
+    },
+  });
+
+function presetJobs(preset: PresetChoice, client: QuorateClient, log: (text: string) => void): JobOf {
+  let hasWarned = false;
+  return async (task, context) => {
+    const reserves = await reservesOf(client, task.queue).catch((error: unknown) => {
+      if (!hasWarned) log(`queue ${task.queue} can't be read, so only what ${preset.name} reports counts for budgets: ${messageOf(error)}`);
+      hasWarned = true;
+      return {};
+    });
+    return new PresetRun(preset, task, context, reserves);
+  };
+}
+
+async function runWithFiles(job: Job, options: CommandWorkerOptions, task: WorkerTask, context: TaskContext): Promise<unknown> {
   const files = new TaskFiles(task);
   try {
-    return await runCommand(exec, { ...options, env: { ...options.env, ...files.env } }, task, context);
+    return await runCommand(job, { ...options, env: { ...options.env, ...files.env } }, task, context);
   } finally {
     const flaw = files.close();
     if (flaw !== undefined) options.log(`task ${task.id}: its usage file is ignored: ${flaw}`);
@@ -109,34 +147,32 @@ async function runWithFiles(exec: string, options: CommandWorkerOptions, task: W
 }
 
 async function runCommand(
-  exec: string,
+  job: Job,
   { env, log, result }: CommandWorkerOptions,
-  { id, type, payload }: WorkerTask,
+  { id, type }: WorkerTask,
   context: TaskContext,
 ): Promise<unknown> {
   const { signal, attempt, fence } = context;
+  signal.throwIfAborted();
   const process = new Subprocess({
-    command: exec,
-    stdin: JSON.stringify(payload),
+    command: job.command,
+    stdin: job.stdin,
     env: { ...env, QUORATE_TASK_ID: id, QUORATE_TASK_TYPE: type, QUORATE_ATTEMPT: String(attempt), QUORATE_FENCE: String(fence) },
     maxStdoutBytes: maxOutputBytes,
-    onOutput: (text) => context.output(text),
+    onStdout: (text) => job.onStdout(text),
+    onStderr: (text) => context.output(text),
   });
-  signal.addEventListener('abort', () => process.kill(), { once: true });
-  const { exitCode, stderr, isCut, ...output } = await process.result;
+  for (const each of [signal, job.stop]) each?.addEventListener('abort', () => process.kill(), { once: true });
+  const ended = await process.result;
   await process.gone();
   const say = (outcome: string): void => log(`task ${id}  attempt ${attempt}  ${signal.aborted ? messageOf(signal.reason) : outcome}`);
-  if (exitCode !== 0) {
-    const failure = `exit ${exitCode ?? 'by signal'}`;
-    say(`failed with ${failure}`);
-    throw new Error(stderr === '' ? failure : `${failure}: ${stderr}`);
-  }
   try {
-    const value = resultOf(output, result);
-    say(isCut ? 'done; it left processes that still had its output open, and what they print is lost' : 'done');
+    const value = resultOf(job.outputOf(ended), result);
+    say(ended.isCut ? 'done; it left processes that still had its output open, and what they print is lost' : 'done');
     return value;
   } catch (error) {
-    say(`failed: ${messageOf(error)}`);
+    const isPlainExit = ended.exitCode !== 0 && typeof job.command === 'string';
+    say(isPlainExit ? `failed with exit ${ended.exitCode ?? 'by signal'}` : `failed: ${messageOf(error)}`);
     throw error;
   }
 }

@@ -6,7 +6,7 @@ import { backoff } from '../task/task-flags.ts';
 const factors: Readonly<Record<string, number>> = { '': 1, k: 1e3, M: 1e6, G: 1e9 };
 
 /** For commander: `0.5`, `20k` or `5M`. */
-function amount(text: string): number {
+export function amount(text: string): number {
   const [, digits, suffix = ''] = /^(\d+(?:\.\d+)?)([kMG]?)$/.exec(text) ?? [];
   if (digits === undefined) throw new InvalidArgumentError('Expected a number such as 0.5, 20k or 5M.');
   // Amounts are whole millionths.
