@@ -15,6 +15,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Add>
     schedule: async () => (await import('./commands/schedule.ts')).addScheduleCommands,
     dlq: async () => (await import('./commands/task/dlq.ts')).addDlqCommands,
     agent: async () => (await import('./commands/agent/agent.ts')).addAgentCommands,
+    mcp: async () => (await import('./commands/mcp/mcp.ts')).addMcpCommands,
     swarm: async () => (await import('./commands/swarm.ts')).addSwarmCommands,
     group: async () => (await import('./commands/group.ts')).addGroupCommands,
     reservation: async () => (await import('./commands/reservation.ts')).addReservationCommands,

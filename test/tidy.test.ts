@@ -17,7 +17,7 @@ const floors: readonly (readonly string[])[] = [
   ['src/state', 'src/voting', 'src/verify'],
   ['src/wire'],
   ['src/replica'],
-  ['src/node', 'src/client'],
+  ['src/node', 'src/client', 'src/mcp'],
   ['src/api'],
   ['src', 'sim'],
   ['daemon'],
@@ -28,7 +28,8 @@ const floors: readonly (readonly string[])[] = [
 const narrow: Readonly<Record<string, readonly string[]>> = {
   'src/verify': ['src/byzantine', 'src/crypto'],
   'src/client': ['src/byzantine', 'src/core', 'src/crypto', 'src/state', 'src/tasks', 'src/verify', 'src/wire'],
-  daemon: ['src', 'src/api', 'src/client', 'src/core', 'src/state', 'src/verify', 'sim'],
+  'src/mcp': ['src/core'],
+  daemon: ['src', 'src/api', 'src/client', 'src/core', 'src/mcp', 'src/state', 'src/verify', 'sim'],
 };
 
 /** Packages that only some folders may import. */
@@ -43,7 +44,7 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   '@noble/curves': ['src/crypto'],
   fastify: ['src/api'],
   '@fastify/': ['src/api'],
-  zod: ['src/api', 'daemon', 'tools'],
+  zod: ['src/api', 'src/mcp', 'daemon', 'tools'],
   ws: ['src/api', 'src/client'],
   'prom-client': ['src/node'],
   commander: ['daemon', 'tools'],
@@ -51,9 +52,9 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   'smol-toml': ['daemon'],
   yaml: ['daemon'],
   'node:fs': ['src/storage', 'src/transport', 'src/api', 'src/client', 'src/node', 'daemon', 'sim', 'tools'],
-  'node:crypto': ['src/crypto', 'src/api', 'src/client', 'src/node', 'daemon'],
+  'node:crypto': ['src/mcp', 'src/crypto', 'src/api', 'src/client', 'src/node', 'daemon'],
   'node:zlib': ['src/storage', 'src/wire'],
-  'node:': ['src/storage', 'src/transport', 'src/api', 'src/client', 'src/node', 'daemon', 'sim/clients', 'tools'],
+  'node:': ['src/mcp', 'src/storage', 'src/transport', 'src/api', 'src/client', 'src/node', 'daemon', 'sim/clients', 'tools'],
 };
 
 interface Import {

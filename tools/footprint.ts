@@ -132,7 +132,7 @@ async function measure(subject: Subject, endpoints: readonly string[], { interru
   }
 }
 
-async function useOf(url: string): Promise<{ readonly cpuMs: number; readonly bytes: number }> {
+export async function useOf(url: string): Promise<{ readonly cpuMs: number; readonly bytes: number }> {
   const text = await (await fetch(`${url}/metrics`)).text();
   const valueOf = (name: string): number => Number(new RegExp(`^${name}(?:\\{.*\\})? (.*)$`, 'm').exec(text)?.[1]);
   return { cpuMs: 1000 * valueOf('process_cpu_seconds_total'), bytes: valueOf('process_resident_memory_bytes') };

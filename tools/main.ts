@@ -8,6 +8,7 @@ import { addPartitionBench } from './partition-command.ts';
 import type { CompareFlags } from './compare.ts';
 import type { FloorFlags } from './floor.ts';
 import type { JobsFlags } from './jobs.ts';
+import type { McpBenchFlags } from './mcp.ts';
 import type { RestartBenchFlags } from './restart.ts';
 import type { SnapshotBenchFlags } from './snapshot.ts';
 import { CliError, exitCodes } from '../daemon/cli/errors.ts';
@@ -82,6 +83,7 @@ function createTools(main: Context): Command {
     });
   addFootprintBench(bench, context, isJson);
   addComparisons(bench, context, isJson);
+  addMcpBench(bench, context, isJson);
   return bench;
 }
 
@@ -100,6 +102,20 @@ function addFootprintBench(bench: Command, context: Context, isJson: () => boole
         ];
         context.out(`${isJson() ? JSON.stringify({ bench: 'footprint', subject, ...figures }) : lines.join('\n')}\n`);
       }
+    });
+}
+
+function addMcpBench(bench: Command, context: Context, isJson: () => boolean): void {
+  bench
+    .command('mcp')
+    .description("the bridge's start, and the processor time of three nodes without and with sessions that do nothing")
+    .option('--sessions <n>', 'number of sessions, all at the first node', wholeNumber(1, 1000), 100)
+    .option('--seconds <n>', 'seconds for each measurement', wholeNumber(1, 3600), 30)
+    .action(async (flags: McpBenchFlags) => {
+      const figures = await (await import('./mcp.ts')).benchMcp(flags, context);
+      const lines = (['alone', 'idle', 'waiting'] as const).map((phase) => `${phase.padEnd(8)} ${figures[phase].join(', ')} % of a core`);
+      const text = [`a bridge answers after ${figures.startMs} ms`, ...lines].join('\n');
+      context.out(`${isJson() ? JSON.stringify({ bench: 'mcp', ...figures }) : text}\n`);
     });
 }
 

@@ -20,6 +20,8 @@ export interface Context {
   readonly readStdin: () => Promise<string>;
   /** Reads one line of stdin; empty at its end. */
   readonly readLine: () => Promise<string>;
+  /** Calls back with each piece of stdin. */
+  readonly onStdinText: (callback: (text: string) => void) => void;
   /** Calls back when stdin ends. */
   readonly onStdinEnd: (callback: () => void) => void;
 }

@@ -77,6 +77,7 @@ const context: Context = {
   err: (text) => void process.stderr.write(text),
   readStdin: () => Promise.race([stopped, readAll()]),
   readLine: () => Promise.race([stopped, readLine()]),
+  onStdinText: (callback) => void process.stdin.setEncoding('utf8').on('data', callback),
   onStdinEnd: (callback) => {
     if (process.stdin.readableEnded) callback();
     else process.stdin.once('end', callback).once('error', callback).resume();

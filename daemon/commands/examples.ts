@@ -13,6 +13,9 @@ export const examples: Readonly<Record<string, string>> = {
   'task open': `quorate task open publish-7 --gate after --reason 'read by hand'`,
   'flow submit': 'quorate flow submit plan.yaml',
 
+  'mcp install': 'quorate mcp install claude --project',
+  'mcp wake': 'quorate mcp wake --timeout 1h',
+
   'queue list': 'quorate queue list',
   'queue get': 'quorate queue get research',
   'queue set': 'quorate queue set research --rate 2/s --budget usd=20,tokens=5M --reserve usd=0.5 --per 1d',

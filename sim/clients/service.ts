@@ -32,7 +32,7 @@ export function serviceOf({ replica, clock, timers, urlOf }: SimulatedNode): Nod
       memoryDetail: '',
       refusalOf: () => undefined,
     },
-    metrics: { text: () => Promise.resolve(''), onRequest: () => {} },
+    metrics: { text: () => Promise.resolve(''), onRequest: () => {}, onToolCall: () => {} },
     broadcasts: { take: () => [], listen: () => () => {}, call: () => {}, broadcast: absent },
     send: absent,
     votes: () => undefined,

@@ -174,28 +174,27 @@ export const heartbeatAnswer = z.object({
   seat: seat.optional(),
   drain: z.object({ withinMs: ms.optional() }).optional(),
 });
-export const claimAnswer = listOf(
-  named(
-    'ClaimedTask',
-    z.object({
-      taskId: text,
-      type: text,
-      payload: z.unknown(),
-      attempt: z.int(),
-      fence: z.int(),
-      leaseMs: ms,
-      deadlineMs: ms.optional(),
-      mustBegin: z.boolean(),
-      queue: text.optional().describe('absent for the queue default'),
-      correlation: text.optional(),
-      traceparent: text.optional(),
-      after: z
-        .array(z.object({ id: text, state: z.enum(taskStates), result: z.unknown().optional() }))
-        .optional()
-        .describe('its predecessors; a result that would make all of them longer than 64 KiB is left out'),
-    }),
-  ),
+export const claimedAnswer = named(
+  'ClaimedTask',
+  z.object({
+    taskId: text,
+    type: text,
+    payload: z.unknown(),
+    attempt: z.int(),
+    fence: z.int(),
+    leaseMs: ms,
+    deadlineMs: ms.optional(),
+    mustBegin: z.boolean(),
+    queue: text.optional().describe('absent for the queue default'),
+    correlation: text.optional(),
+    traceparent: text.optional(),
+    after: z
+      .array(z.object({ id: text, state: z.enum(taskStates), result: z.unknown().optional() }))
+      .optional()
+      .describe('its predecessors; a result that would make all of them longer than 64 KiB is left out'),
+  }),
 );
+export const claimAnswer = listOf(claimedAnswer);
 
 const state = z.enum(taskStates);
 const closedGate = named('ClosedGate', z.object({ gate: text, detail: text, next: text.optional().describe('the command that opens it') }));

@@ -43,8 +43,8 @@ function isLearner(node: NodeService): boolean {
   return members.some((member) => member.nodeId === nodeId && !member.voter);
 }
 
-async function askVoters(node: NodeService, { header, reply, signal }: Parameters<Route['handle']>[1]): Promise<RouteAnswer> {
-  const { method, url, body } = reply().request;
+async function askVoters(node: NodeService, { header, reply, target, signal }: Parameters<Route['handle']>[1]): Promise<RouteAnswer> {
+  const { method, url, body } = target?.() ?? reply().request;
   const { members, leader } = node.status();
   const isHeard = (name: string): boolean => node.status().partition.reachable.includes(name);
   const voters = members

@@ -4,8 +4,9 @@ import { systemClock } from '../core/system-time.ts';
 import { type Failure, failure, QuorateError } from '../core/errors.ts';
 import { Budgets } from '../intake/budgets.ts';
 import { hashOf, tokenIdIn } from '../node/client-token.ts';
-import type { NodeService } from '../node/service.ts';
-import { refusalBeyond, type Subject } from '../state/rights.ts';
+import type { Interruption, NodeService } from '../node/service.ts';
+import type { Command } from '../state/commands.ts';
+import { refusalBeyond, type Subject, subjectOf } from '../state/rights.ts';
 import { operatorId, type Scope, type Token } from '../state/tokens.ts';
 import { indexOfFence } from '../tasks/task.ts';
 import type { Need } from './needs.ts';
@@ -127,6 +128,32 @@ const tokenNeeded = (need: Need): Failure =>
   failure('unauthorized', `this needs a token${need === 'token' ? '' : ` with the scope ${need}`}: send it as bearer token`);
 const lacking = (scope: Scope, { id, scopes }: Rights): Failure =>
   failure('forbidden', `this needs the scope ${scope}; token ${id} has ${scopes.join(', ')}`, { scope });
+
+/** The parts of a request that depend on the client's token. */
+export function rightsOf(
+  { needs }: { readonly needs: Need },
+  { id, refusalOf }: Caller,
+  key: string | undefined,
+  node: NodeService,
+  signal: Interruption,
+) {
+  const idempotencyKey = id === undefined || key === undefined ? key : `${id}/${key}`;
+  const refusal = (subject?: () => Subject): Failure | undefined =>
+    needs === 'operator' || needs === 'nothing' ? undefined : refusalOf(needs, subject);
+  const check = (subject: () => Subject): void => {
+    const refused = refusal(subject);
+    if (refused !== undefined) throw new QuorateError(refused);
+  };
+  return {
+    idempotencyKey,
+    refusal,
+    check: (subject: Subject = {}) => check(() => subject),
+    submit: async (command: Command, own?: string) => {
+      check(() => subjectOf(command));
+      return await node.submit(command, { signal, idempotencyKey: own, by: id });
+    },
+  };
+}
 
 /** Waits until this node knows a registration. Until then, it can't tell whose agent it is. */
 export async function knowRegistration(node: Pick<NodeService, 'state' | 'readPoint'>, generation: number): Promise<void> {

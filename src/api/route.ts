@@ -36,7 +36,11 @@ interface Request<Params, Query, Body> {
   readonly signal: Interruption;
   /** The reply object, for handlers that write the response themselves. */
   readonly reply: () => FastifyReply;
+  /** Set if the request was made from within another one, to which the reply belongs. */
+  readonly target?: (() => { readonly method: string; readonly url: string; readonly body: unknown }) | undefined;
 }
+
+export type RouteContext = Omit<Request<unknown, unknown, unknown>, 'params' | 'query' | 'body'>;
 
 export type Submit = (command: Command, idempotencyKey?: string) => Promise<CommandResult>;
 
@@ -72,10 +76,7 @@ export interface Route {
   readonly body: z.ZodType | undefined;
   /** Keyed by status: the schema of the JSON, or the media type of another format. */
   readonly answers: Readonly<Record<number, z.ZodType | string>>;
-  handle(
-    parts: { params: unknown; query: unknown; body: unknown },
-    rest: Omit<Request<unknown, unknown, unknown>, 'params' | 'query' | 'body'>,
-  ): Promise<RouteAnswer> | RouteAnswer;
+  handle(parts: { params: unknown; query: unknown; body: unknown }, rest: RouteContext): Promise<RouteAnswer> | RouteAnswer;
 }
 
 /** Defines a route: its handler, and the schemas that validate requests and describe them in the OpenAPI document. */
@@ -107,7 +108,7 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
     body,
     answers,
     // A literal, because a spread of so many fields takes microseconds.
-    handle(parts, { header, idempotencyKey, by, submit, check, read, turn, reserve, signal, reply }) {
+    handle(parts, { header, idempotencyKey, by, submit, check, read, turn, reserve, signal, reply, target }) {
       // A condition in the body of a DELETE would be ignored otherwise, and the request carried out without it.
       if (body === undefined && parts.body !== undefined) parse(emptyBody, parts.body, 'body');
       return definition.handle({
@@ -121,6 +122,7 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
         reserve,
         signal,
         reply,
+        target,
         params: parse(params, parts.params, 'path'),
         query: hasFields(parts.query) ? parse(query, parts.query, 'query') : (emptyQuery ??= parse(query, {}, 'query')),
         body: parse(body, parts.body, 'body'),

@@ -1,15 +1,13 @@
 import type { Server, ServerResponse } from 'node:http';
 import { finished } from 'node:stream/promises';
 import fastify, { type FastifyError, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
-import { codeOf, type Failure, QuorateError } from '../core/errors.ts';
+import { codeOf, QuorateError } from '../core/errors.ts';
 import type { Logger } from '../core/logger.ts';
-import type { Interruption, NodeService } from '../node/service.ts';
+import type { NodeService } from '../node/service.ts';
 import type { ReadConsistency } from '../replica/requests/reads.ts';
-import type { Command } from '../state/commands.ts';
-import { type Subject, subjectOf } from '../state/rights.ts';
 import { anyAnswer } from './answers.ts';
 import { type BrowserGuard, browserGuard, type BrowserRules } from './access.ts';
-import { Access, type AccessRules, anyone, bearerOf, type Caller } from './callers.ts';
+import { Access, type AccessRules, anyone, bearerOf, type Caller, rightsOf } from './callers.ts';
 import { byVoter } from './by-voter.ts';
 import { backlog, clientServer, closeServer, refuseBroken, renewTls, sourceOf, type Tls } from './client-port.ts';
 import { FirstAnswers } from './first-answers.ts';
@@ -23,7 +21,9 @@ import { auditRoutes } from './routes/audit.ts';
 import { decisionRoutes } from './routes/decisions.ts';
 import { eventRoutes } from './routes/events.ts';
 import { groupRoutes } from './routes/groups.ts';
+import { holdingsRoute } from './routes/holdings.ts';
 import { kvRoutes } from './routes/kv.ts';
+import { mcpRoute } from './routes/mcp.ts';
 import { memberDrainRoute } from './routes/member-drain.ts';
 import { memberRoutes } from './routes/members.ts';
 import { messageRoutes } from './routes/messages.ts';
@@ -78,6 +78,7 @@ const noSchemas = (): never => {
 function routesOf(
   node: NodeService,
   drain: NodeDrain,
+  access: Access,
   { host, diagnostics, onLeft, hasOpenMetrics }: Pick<ApiOptions, 'host' | 'diagnostics' | 'onLeft' | 'hasOpenMetrics'>,
 ): readonly Route[] {
   // The leader takes such changes from voters only.
@@ -91,6 +92,7 @@ function routesOf(
     ...messageRoutes(node),
     ...reservationRoutes(node),
     ...taskRoutes(node),
+    holdingsRoute(node),
     ...treeRoutes(node),
     ...queueRoutes(node),
     ...queueStatsRoutes(node),
@@ -105,6 +107,7 @@ function routesOf(
   ];
   let document: Record<string, unknown> | undefined;
   routes.push(
+    mcpRoute(node, routes, access),
     route({
       method: 'GET',
       path: '/openapi.json',
@@ -121,7 +124,8 @@ function routesOf(
 /** Opens the client port: the HTTP API and the stream. @throws Error with a one-line message if the port is in use. */
 export async function startApi(node: NodeService, { host, port, tls, starting, logger, ...rules }: ApiOptions): Promise<Api> {
   const drain = new NodeDrain(node);
-  const routes = routesOf(node, drain, { ...rules, host });
+  const access = new Access(node, rules);
+  const routes = routesOf(node, drain, access, { ...rules, host });
   const app = fastify({
     bodyLimit: maxBodyBytes,
     routerOptions: { maxParamLength },
@@ -134,7 +138,6 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
   });
   const open = new OpenRequests();
   const firstAnswers = new FirstAnswers();
-  const access = new Access(node, rules);
   const callers = new WeakMap<FastifyRequest, Caller>();
   const guard = browserGuard(() => node.status().members, rules);
   const clientOf = (request: FastifyRequest): string => callers.get(request)?.id ?? sourceOf(request.ip);
@@ -324,7 +327,8 @@ async function serve(
   if (each.isStream === true || (each.path !== '/livez' && !open.hasTime())) await turn();
   // The token was admitted with the headers, and the body may have come much later.
   check();
-  const answer = each.method === 'POST' && key !== undefined ? await firstAnswers.give(asked, handle) : await handle();
+  const isKept = each.method === 'POST' && key !== undefined && each.isStream !== true;
+  const answer = isKept ? await firstAnswers.give(asked, handle) : await handle();
   const { onEnded } = answer;
   // The token may have been revoked while the request waited. An answer to a write says what has happened.
   const refused = each.isWait && answer.body !== undefined ? refusal() : undefined;
@@ -343,26 +347,6 @@ async function serve(
     .headers({ 'cache-control': 'no-store', ...answer.headers })
     .type(answer.contentType ?? 'application/json; charset=utf-8')
     .send(answer.body);
-}
-
-/** The parts of a request that depend on the client's token. */
-function rightsOf({ needs }: Route, { id, refusalOf }: Caller, key: string | undefined, node: NodeService, signal: Interruption) {
-  const idempotencyKey = id === undefined || key === undefined ? key : `${id}/${key}`;
-  const refusal = (subject?: () => Subject): Failure | undefined =>
-    needs === 'operator' || needs === 'nothing' ? undefined : refusalOf(needs, subject);
-  const check = (subject: () => Subject): void => {
-    const refused = refusal(subject);
-    if (refused !== undefined) throw new QuorateError(refused);
-  };
-  return {
-    idempotencyKey,
-    refusal,
-    check: (subject: Subject = {}) => check(() => subject),
-    submit: async (command: Command, own?: string) => {
-      check(() => subjectOf(command));
-      return await node.submit(command, { signal, idempotencyKey: own, by: id });
-    },
-  };
 }
 
 /** Responses that are being sent, by what they share: a repeated request gets the first answer. */

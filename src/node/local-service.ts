@@ -68,7 +68,7 @@ interface ServiceParts extends StatusParts {
   readonly genesis: Genesis;
   readonly peers: Pick<Peers, 'infoOf' | 'nameOf' | 'members' | 'answer' | 'isRemoved' | 'onRemoved'>;
   readonly partition: Pick<NodePartition, 'state' | 'status' | 'history'>;
-  readonly metrics: Pick<Metrics, 'text' | 'onRequest'>;
+  readonly metrics: Pick<Metrics, 'text' | 'onRequest' | 'onToolCall'>;
   readonly broadcasts: Pick<Broadcasts, 'broadcast' | 'take' | 'listen' | 'call'>;
   /** Sends a frame to a peer. */
   readonly send: (to: NodeId, frame: Uint8Array) => void;
@@ -145,6 +145,10 @@ export class LocalService implements NodeService {
 
   onRequest(request: AnsweredRequest): void {
     this.#parts.metrics.onRequest(request);
+  }
+
+  onToolCall(tool: string, outcome: string): void {
+    this.#parts.metrics.onToolCall(tool, outcome);
   }
 
   async metrics(): Promise<string> {

@@ -17,6 +17,12 @@ export class Metrics {
   readonly #registry = new Registry();
   readonly #fsync: Histogram;
   readonly #requests: Histogram;
+  readonly #toolCalls = new Counter({
+    name: 'quorate_mcp_calls_total',
+    help: 'Calls of MCP tools at /mcp, by tool and outcome: ok, error, or task if the call went on as an MCP task',
+    labelNames: ['tool', 'outcome'],
+    registers: [this.#registry],
+  });
   #longestPauseMs = 0;
 
   constructor(version: string) {
@@ -50,6 +56,10 @@ export class Metrics {
   /** An HTTP request was answered. */
   onRequest({ method, route, code, seconds }: AnsweredRequest): void {
     this.#requests.observe({ method, route, code }, seconds);
+  }
+
+  onToolCall(tool: string, outcome: string): void {
+    this.#toolCalls.inc({ tool, outcome });
   }
 
   /** Wraps the store so that its writes are timed. */

@@ -237,6 +237,8 @@ export interface NodeService {
   metrics(): Promise<string>;
   /** Counts and times a request. */
   onRequest(request: AnsweredRequest): void;
+  /** Counts a call of an MCP tool. */
+  onToolCall(tool: string, outcome: string): void;
 
   /** Proposes in this node's own session: applied exactly once, despite leader changes. */
   submit(command: Command, options?: SubmitOptions): Promise<CommandResult>;

@@ -1,10 +1,21 @@
 import type { AgentId } from '../core/ids.ts';
+import type { Agent } from '../registry/agent.ts';
 import { isAgentClosed, roomAt } from './gates/agent.ts';
 import { budgetGate } from './gates/budget.ts';
 import type { GateTables } from './gates/gate.ts';
 import { runningGate } from './gates/running.ts';
+import { defaultSettings } from './queues.ts';
 import type { Task } from './task.ts';
 import type { Demand } from './workers.ts';
+
+/**
+ * The lease of a task at this agent. The default is made for programs, so a soft agent may ask for its time to live
+ * instead, by a label. Any other lease was chosen for the task, and stays.
+ */
+export const leaseMsAt = (agent: Agent | undefined, leaseMs: number): number =>
+  agent?.soft === true && agent.labels['quorate.lease'] === 'ttl' && leaseMs === defaultSettings.task.leaseMs
+    ? Math.max(leaseMs, agent.ttlMs)
+    : leaseMs;
 
 /** Limit of the agents that one call looks at, over all tasks. */
 const maxLookups = 10_000;

@@ -13,6 +13,7 @@ export const testContext = (parts: Pick<Context, 'out' | 'err'> & Partial<Contex
   stderrIsTerminal: false,
   readStdin: () => Promise.resolve(''),
   readLine: () => Promise.resolve(''),
+  onStdinText: () => {},
   onStdinEnd: () => {},
   ...parts,
 });

@@ -10,7 +10,7 @@ import { PendingTasks } from '../../tasks/pending-tasks.ts';
 import { roomIn } from '../../tasks/gates/all.ts';
 import type { SchedulerMemory } from '../../tasks/scheduler-memory.ts';
 import { hasWork, schedule } from '../../tasks/scheduler.ts';
-import { wantedOf } from '../../tasks/soft-leases.ts';
+import { leaseMsAt, wantedOf } from '../../tasks/soft-leases.ts';
 import { isDrainOver } from '../../tasks/transitions.ts';
 import type { UsageReport } from '../../tasks/usage.ts';
 import type { ClusterState } from '../../state/state.ts';
@@ -36,6 +36,7 @@ interface Lease {
   readonly sinceMs: number;
   /** It ends only once something could use the task. */
   readonly isSoft: boolean;
+  readonly leaseMs: number;
   expiresMs: number;
   /** Its expiry is proposed, so it can't be renewed any more. */
   isEnding: boolean;
@@ -243,9 +244,9 @@ export class LeaderDuties {
    */
   #onReceived({ tasks }: CommandOf<'ReceiveTasks'>, state: ClusterState, nowMs: number): void {
     for (const { task, fence } of tasks) {
-      const [lease, leaseMs] = [this.#leases.get(task), state.tasks.get(task)?.leaseMs];
-      if (lease?.fence !== fence || leaseMs === undefined) continue;
-      lease.expiresMs = nowMs + leaderLeaseMs(leaseMs);
+      const lease = this.#leases.get(task);
+      if (lease?.fence !== fence || state.tasks.get(task) === undefined) continue;
+      lease.expiresMs = nowMs + leaderLeaseMs(lease.leaseMs);
       lease.via = undefined;
     }
   }
@@ -413,13 +414,13 @@ export class LeaderDuties {
       const detail = `task ${id} is no longer held under fence ${fence}`;
       return respond({ kind: 'failure', failure: failure('stale_fence', detail, { fence: task.fence }) });
     }
-    lease.expiresMs = nowMs + leaderLeaseMs(task.leaseMs);
+    lease.expiresMs = nowMs + leaderLeaseMs(lease.leaseMs);
     lease.via = undefined;
     if (task.agent !== undefined) this.#liveness.beat(task.agent, task.generation, { atMs: nowMs, by: from });
     if (task.state === 'running' && progress !== undefined) this.#progress.hear({ task: id, fence, progress, note });
     if (usage !== undefined && state.version >= 3) this.#logUsage(id, lease, usage, nowMs);
     if (task.state !== 'assigned')
-      return respond({ kind: 'taskBeat', leaseMs: task.leaseMs, cancelRequested: task.state === 'cancelling' });
+      return respond({ kind: 'taskBeat', leaseMs: lease.leaseMs, cancelRequested: task.state === 'cancelling' });
     this.#pipeline.add({ op: 'StartTask', task: id, fence });
     lease.waiting.push((then, thenMs) => this.#taskBeat(question, from, then, thenMs, respond));
     return undefined;
@@ -432,10 +433,20 @@ export class LeaderDuties {
     this.#pipeline.add({ op: 'ReportUsage', task, fence: lease.fence, usage });
   }
 
-  #startLease({ id, fence, via, leaseMs, agent }: Task, { registry }: ClusterState, nowMs: number): void {
-    const isSoft = agent !== undefined && registry.get(agent)?.soft === true;
+  #startLease({ id, fence, via, leaseMs: ownMs, agent }: Task, { registry }: ClusterState, nowMs: number): void {
+    const holder = agent === undefined ? undefined : registry.get(agent);
+    const [isSoft, leaseMs] = [holder?.soft === true, leaseMsAt(holder, ownMs)];
     this.#hasSoft ||= isSoft;
-    this.#leases.set(id, { fence, via, isSoft, sinceMs: nowMs, expiresMs: nowMs + leaderLeaseMs(leaseMs), isEnding: false, waiting: [] });
+    this.#leases.set(id, {
+      fence,
+      via,
+      isSoft,
+      leaseMs,
+      sinceMs: nowMs,
+      expiresMs: nowMs + leaderLeaseMs(leaseMs),
+      isEnding: false,
+      waiting: [],
+    });
   }
 }
 

@@ -1,0 +1,100 @@
+import { readFile, realpath, rename, stat, writeFile } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { parse, stringify } from 'smol-toml';
+import * as z from 'zod';
+import { codeOf } from '../../../src/core/errors.ts';
+import { toolsNamed } from '../../../src/mcp/tools.ts';
+import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
+import { makeDirectory } from '../../cli/files.ts';
+import type { Session } from '../../cli/session.ts';
+import type { Environment } from '../../cli/settings.ts';
+
+type Client = 'claude' | 'codex' | 'cursor' | 'vscode';
+type Entry = Readonly<Record<string, unknown>>;
+
+interface InstallFlags {
+  readonly project?: boolean;
+  readonly http?: boolean;
+  readonly local?: boolean;
+  readonly name?: string;
+  readonly tools?: string;
+  readonly context?: string;
+  readonly ca?: string;
+}
+
+const projectFiles = { claude: '.mcp.json', codex: '.codex/config.toml', cursor: '.cursor/mcp.json', vscode: '.vscode/mcp.json' };
+
+function userFile(client: Client, env: Environment): string {
+  const home = env['HOME'] || env['USERPROFILE'] || '';
+  if (home === '') throw new CliError(exitCodes.error, 'the home directory is not known', 'set HOME, or use --project');
+  const settings = process.platform === 'darwin' ? join(home, 'Library/Application Support') : join(home, '.config');
+  return {
+    claude: join(env['CLAUDE_CONFIG_DIR'] || home, '.claude.json'),
+    codex: join(env['CODEX_HOME'] || join(home, '.codex'), 'config.toml'),
+    cursor: join(home, '.cursor/mcp.json'),
+    vscode: join(env['APPDATA'] || env['XDG_CONFIG_HOME'] || settings, 'Code/User/mcp.json'),
+  }[client];
+}
+
+/** The server's entry. It names the variable with the token, and never has the token: such files get committed. */
+function entryOf(client: Client, flags: InstallFlags, { settings, context }: Session): Entry {
+  const { endpoints, token, origins } = settings;
+  if (flags.http === true) {
+    if (flags.name !== undefined) throw usageError('--name is for the bridge', 'over HTTP, tell the agent its name for `join`');
+    const url = `${endpoints[0]}/mcp${flags.tools === undefined ? '' : `?tools=${flags.tools.replaceAll(' ', '')}`}`;
+    if (client === 'codex') return { url, ...(token === undefined ? {} : { bearer_token_env_var: 'QUORATE_TOKEN' }) };
+    const headers = { Authorization: `Bearer \${${client === 'claude' ? '' : 'env:'}QUORATE_TOKEN}` };
+    return { ...(client === 'cursor' ? {} : { type: 'http' }), url, ...(token === undefined ? {} : { headers }) };
+  }
+  const isChosen = ['--endpoints', 'QUORATE_ENDPOINTS'].includes(origins['endpoints'] ?? '');
+  const { name, tools, ca } = flags;
+  const options = { name, tools, endpoints: isChosen ? endpoints.join() : undefined, context: flags.context, ca: ca && resolve(ca) };
+  const given = Object.entries(options).flatMap(([flag, value]) => (value === undefined ? [] : [`--${flag}`, value]));
+  const [command, ...start] = flags.local === true ? [process.execPath, resolve(context.executable)] : ['npx', '-y', 'quorate'];
+  // Codex passes on only the variables that are named.
+  const passed = client === 'codex' && token !== undefined ? { env_vars: ['QUORATE_TOKEN', 'QUORATE_TOKEN_FILE'] } : {};
+  return { ...(client === 'vscode' ? { type: 'stdio' } : {}), command, args: [...start, 'mcp', ...given], ...passed };
+}
+
+const fields = z.record(z.string(), z.unknown());
+
+function withJson(text: string, list: string, entry: Entry): string {
+  const all = fields.parse(text.trim() === '' ? {} : JSON.parse(text));
+  return `${JSON.stringify({ ...all, [list]: { ...fields.parse(all[list] ?? {}), quorate: entry } }, undefined, 2)}\n`;
+}
+
+/** Replaces only Quorate's tables, so that the comments of the file stay. */
+function withToml(text: string, entry: Entry): string {
+  const others = text.split(/^(?=[ \t]*\[)/m).filter((table) => !/^\s*\[mcp_servers\.("?)quorate\1[.\]]/.test(table));
+  const changed = `${others.join('').trimEnd()}\n\n${stringify({ mcp_servers: { quorate: entry } }).trim()}\n`.trimStart();
+  parse(changed);
+  return changed;
+}
+
+/** `mcp install`. */
+export async function install(client: Client, flags: InstallFlags, session: Session): Promise<void> {
+  const { printer, context, settings } = session;
+  toolsNamed(flags.tools);
+  const entry = entryOf(client, flags, session);
+  const named = flags.project === true ? projectFiles[client] : userFile(client, context.env);
+  const merged = (text: string): string =>
+    client === 'codex' ? withToml(text, entry) : withJson(text, client === 'vscode' ? 'servers' : 'mcpServers', entry);
+  printer.value({ client, file: named, entry }, () => merged('').trimEnd());
+  // A link into a repository of settings stays a link.
+  const path = await realpath(named).catch(() => named);
+  await makeDirectory(dirname(path), 0o755);
+  try {
+    const text = await readFile(path, 'utf8').catch((error: unknown) => {
+      if (codeOf(error) !== 'ENOENT') throw error;
+      return undefined;
+    });
+    const mode = text === undefined ? (flags.project === true ? 0o644 : 0o600) : (await stat(path)).mode;
+    await writeFile(`${path}.new`, merged(text ?? ''), { mode });
+    await rename(`${path}.new`, path);
+  } catch (error) {
+    const why = error instanceof z.ZodError ? 'it has another form' : messageOf(error).split('\n')[0];
+    throw new CliError(exitCodes.error, `${named} is unchanged: ${why}`, 'add the entry above to it by hand', { cause: error });
+  }
+  const token = settings.token === undefined ? '' : ' with QUORATE_TOKEN set';
+  printer.note(`Written to ${named}. Next: start ${client}${token}, and tell it to join the swarm and take work`);
+}

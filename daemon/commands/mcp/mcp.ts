@@ -1,0 +1,112 @@
+import { setMaxListeners } from 'node:events';
+import { Argument, type Command } from 'commander';
+import { Http } from '../../../src/client/http.ts';
+import { secureFetch } from '../../../src/client/secure-fetch.ts';
+import { isName, namePattern } from '../../../src/core/ids.ts';
+import { systemTimers } from '../../../src/core/system-time.ts';
+import type { McpCluster } from '../../../src/mcp/cluster.ts';
+import type { Context } from '../../cli/context.ts';
+import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
+import { openSession } from '../../cli/session.ts';
+import type { ClientSettings } from '../../cli/settings.ts';
+
+interface McpFlags {
+  readonly name?: string;
+  readonly tools?: string;
+}
+
+/** Time for the requests that are open when stdin ends, as after `echo REQUEST | quorate mcp`. */
+const graceMs = 1500;
+/** A hook ends after a day, if nothing else is said. */
+const wakeMs = 24 * 3_600_000;
+
+/** `mcp`, `mcp install` and `mcp wake`. Their code is loaded on use, because `quorate --help` needs none of it. */
+export function addMcpCommands(program: Command, context: Context): void {
+  const mcp = program
+    .command('mcp')
+    .description('let an AI agent share work: serve the Model Context Protocol on stdin and stdout')
+    .option('--name <name>', 'name of the agent (env QUORATE_AGENT; default: client and folder, kept in .quorate/agent)')
+    .option('--tools <list>', 'comma-separated: all, core, or names of tools (env QUORATE_MCP_TOOLS, default all)')
+    .action((_flags: unknown, command: Command) => serve(command, context));
+  mcp
+    .command('install')
+    .description("add Quorate to a client's MCP servers: print the entry, and write it; --name, --tools and --endpoints go into it")
+    .addArgument(new Argument('<client>').choices(['claude', 'codex', 'cursor', 'vscode']))
+    .option('--project', 'for this folder only (default: for this user)')
+    .option('--http', "use a node's /mcp instead of the bridge")
+    .option('--local', 'start this very executable instead of `npx -y quorate`')
+    .action(async (client: 'claude' | 'codex' | 'cursor' | 'vscode', _flags: unknown, command: Command) =>
+      (await import('./install.ts')).install(client, command.optsWithGlobals(), openSession(command, context)),
+    );
+  mcp
+    .command('wake')
+    .description('for a Stop hook of Claude Code: wait for a message or work for its agent, tell it on stderr and exit with 2')
+    .action((_flags: unknown, command: Command) => wake(command, context));
+}
+
+export function clusterOf({
+  endpoints,
+  token,
+  tls,
+  timeoutMs,
+}: Pick<ClientSettings, 'endpoints' | 'token' | 'tls' | 'timeoutMs'>): McpCluster {
+  const surroundings = { ...systemTimers, fetch: secureFetch(tls), now: () => performance.now() };
+  const options = { endpoints, token, timeoutMs, surroundings };
+  const http = new Http(options);
+  return {
+    request: (method, path, request) => http.request(method, path, request),
+    async follow(from, kinds, signal, tell) {
+      setMaxListeners(0, signal);
+      try {
+        for await (const { data } of new Http({ ...options, signal }).events('/v1/events', { from, kinds: kinds.join() })) tell(data);
+      } catch (error) {
+        if (!signal.aborted) throw error;
+      }
+    },
+  };
+}
+
+function givenName(command: Command, { env }: Context): string | undefined {
+  const name = command.optsWithGlobals<McpFlags>().name ?? (env['QUORATE_AGENT'] || undefined);
+  if (name !== undefined && !isName(name))
+    throw usageError(`${name} is no name for an agent`, `choose one that matches ${namePattern.source}`);
+  return name;
+}
+
+async function serve(command: Command, context: Context): Promise<void> {
+  const [{ Bridge }, { toolsNamed }, { namesOf, rememberJoined }] = await Promise.all([
+    import('../../../src/mcp/bridge.ts'),
+    import('../../../src/mcp/tools.ts'),
+    import('./names.ts'),
+  ]);
+  const name = givenName(command, context);
+  const bridge = new Bridge({
+    cluster: clusterOf(openSession(command, context).settings),
+    tools: toolsNamed(command.opts<McpFlags>().tools ?? (context.env['QUORATE_MCP_TOOLS'] || undefined)),
+    version: command.parent?.version() ?? '',
+    names: { nameFor: namesOf(name), onName: rememberJoined },
+    write: context.out,
+    warn: (text) => context.err(`quorate mcp: ${text}\n`),
+  });
+  if (context.stdinIsTerminal) context.err('This waits for an MCP client on stdin. Next: quorate mcp install claude|codex|cursor|vscode\n');
+  context.onStdinText((text) => bridge.onText(text));
+  await new Promise<void>((resolve) => {
+    context.onStdinEnd(resolve);
+    context.interrupt.addEventListener('abort', () => resolve());
+  });
+  await bridge.end(context.interrupt.aborted ? 0 : graceMs);
+}
+
+async function wake(command: Command, context: Context): Promise<void> {
+  const [{ awaitNews }, { joinedName, keptName }] = await Promise.all([import('../../../src/mcp/wake.ts'), import('./names.ts')]);
+  const { settings } = openSession(command, context);
+  const name = givenName(command, context) ?? joinedName('claude-code') ?? keptName('claude-code');
+  if (name === undefined) return context.err('No agent has joined from this folder, so there is nothing to wait for.\n');
+  const timer = new AbortController();
+  const cancel = systemTimers.after(settings.givenTimeoutMs ?? wakeMs, () => timer.abort());
+  const signal = AbortSignal.any([context.interrupt, timer.signal]);
+  const hasNews = await awaitNews(clusterOf(settings), name, signal, (line) => context.err(`${line}\n`)).finally(cancel);
+  // Claude Code wakes the session at this exit code, and shows it stderr.
+  if (hasNews) throw new CliError(exitCodes.usage, `there is news for ${name}`, 'act on it with the tools of quorate');
+  return signal.aborted ? undefined : context.err(`Agent ${name} has no session, so there is nothing to wait for.\n`);
+}

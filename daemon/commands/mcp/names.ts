@@ -1,0 +1,58 @@
+import { appendFileSync, mkdirSync, readFileSync } from 'node:fs';
+import { basename, dirname } from 'node:path';
+import type { McpIdentity } from '../../../src/mcp/tool.ts';
+import { nameFrom } from '../../../src/mcp/tools/agents.ts';
+
+/** The names of the agents of this folder, one for each client on a line. */
+const file = '.quorate/agent';
+
+function keptNames(): readonly string[] {
+  try {
+    return readFileSync(file, 'utf8').split(/\s+/).filter(Boolean);
+  } catch {
+    return [];
+  }
+}
+
+const folder = (): string => basename(process.cwd());
+
+/** The name that this client had here before, or one that a person has written into the file. */
+export function keptName(client: string): string | undefined {
+  const names = keptNames();
+  return (
+    names.find((name) => name.startsWith(`${nameFrom([client])}-`)) ?? names.find((name) => !name.includes(`-${nameFrom([folder()])}`))
+  );
+}
+
+/** The names that a model has chosen in `join`, so that `mcp wake` finds its session: one file for each client. */
+const chosenFile = (client: string): string => `.quorate/joined/${nameFrom([client])}`;
+
+export function joinedName(client: string): string | undefined {
+  try {
+    return readFileSync(chosenFile(client), 'utf8').trim();
+  } catch {
+    return undefined;
+  }
+}
+
+export const rememberJoined = (name: string, client: string): void => save(chosenFile(client), name, 'w');
+
+/** The given name, the kept one, or client and folder. That gets a suffix if an agent of another machine has it. */
+export const namesOf =
+  (given: string | undefined): McpIdentity['nameFor'] =>
+  async (client, isTaken) => {
+    const known = given ?? keptName(client);
+    if (known !== undefined) return known;
+    const name = nameFrom([client, folder()], await isTaken(nameFrom([client, folder()])));
+    save(file, name, 'a');
+    return name;
+  };
+
+function save(path: string, name: string, flag: 'a' | 'w'): void {
+  try {
+    mkdirSync(dirname(path), { recursive: true });
+    appendFileSync(path, `${name}\n`, { flag });
+  } catch {
+    // Some clients start their servers in a folder that can't be written. The name then lasts for the session.
+  }
+}

@@ -1,0 +1,74 @@
+import * as z from 'zod';
+import { failure, QuorateError } from '../../core/errors.ts';
+import { agentId, taskId } from '../../core/ids.ts';
+import type { NodeService } from '../../node/service.ts';
+import { claimed } from '../../replica/requests/claims.ts';
+import { claimedAnswer } from '../answers.ts';
+import { route, type Route } from '../route.ts';
+import { idParams, schemaParts } from '../schemas.ts';
+import { fitting, handedView } from '../views.ts';
+
+const { name, index, consistency } = schemaParts;
+
+/** Limit of the tasks in an answer. */
+const maxItems = 256;
+
+const query = z.strictObject({
+  consistency,
+  task: name.optional().describe('asks for `fence`'),
+  after: z
+    .string()
+    .regex(/^\d{1,15}$/, 'must be a log index')
+    .transform(Number)
+    .optional()
+    .describe('a log index; asks for `began`'),
+});
+
+const answer = z.object({
+  generation: index,
+  state: z.enum(['up', 'draining', 'down']),
+  capabilities: z.array(z.string()),
+  swarms: z.array(z.string()),
+  index,
+  items: z.array(claimedAnswer.extend({ title: z.string().optional(), error: z.string().optional(), progress: z.number().optional() })),
+  fence: index.optional().describe('of `task`, if its last assignment was to this registration'),
+  began: z.string().optional().describe('the first task that the agent began after that index, if this node still has the event'),
+});
+
+/** For an agent that keeps no state, or has lost the answer to a claim. It needs no right to read other tasks. */
+export const holdingsRoute = (node: NodeService): Route =>
+  route({
+    method: 'GET',
+    path: '/v1/agents/:id/tasks',
+    needs: 'work',
+    summary: `The registration of an agent, and up to ${maxItems} tasks that it holds, as its claims returned them`,
+    params: idParams,
+    query,
+    answers: { 200: answer },
+    handle: async ({ params: { id }, query: { task: asked, after, ...given }, read, check }) => {
+      await read(given.consistency);
+      check({ agent: id });
+      const { registry, tasks, index: now } = node.state();
+      const agent = registry.get(agentId(id));
+      if (agent === undefined) throw new QuorateError(failure('unknown_agent', `agent ${id} is not registered`));
+      const { generation, state, capabilities, swarms } = agent;
+      // A task that its node has yet to deliver may still go back to the queue.
+      const held = [...tasks.assignedTo(agent.id)].filter(({ via }) => via === undefined).slice(0, maxItems);
+      const items = fitting(held, ({ payload, extras }) => payload.length + (extras?.after === undefined ? 0 : 65_536)).map((task) => ({
+        ...handedView(claimed(task, node.logTs(), tasks)),
+        title: task.extras?.title,
+        error: task.error,
+        progress: node.progressOf(task.id)?.progress,
+      }));
+      const task = asked === undefined ? undefined : tasks.get(taskId(asked));
+      const last = task?.history.findLast((step) => step.state === 'assigned');
+      const fence = last?.agent === id && last.index > generation ? task?.fence : undefined;
+      const events = after === undefined ? [] : node.eventsAfter(after);
+      const first = events.find(
+        (event) => event.kind === 'task' && event.agent === id && event.state === 'running' && event.progress === undefined,
+      );
+      return {
+        body: { generation, state, capabilities, swarms, index: now, items, fence, began: first?.kind === 'task' ? first.task : undefined },
+      };
+    },
+  });

@@ -1,0 +1,238 @@
+import * as z from 'zod';
+import { type Failure, failure, type FailureCode, QuorateError } from '../core/errors.ts';
+import { Asker, hasCode, isPassing, type McpCluster } from './cluster.ts';
+import { handleOf, textInHandle } from './handles.ts';
+import type { Inboxes } from './inbox.ts';
+import type { AgentStanding, Me } from './standing.ts';
+import { counted, type McpIdentity, type McpTool, type ToolCall, type ToolOutcome } from './tool.ts';
+import { joinTool } from './tools/agents.ts';
+import { mcpTools } from './tools.ts';
+
+export type McpResult = Readonly<Record<string, unknown>>;
+
+/** A way in: the bridge's session, or one request to a node. */
+export interface McpDoor {
+  readonly cluster: McpCluster;
+  readonly identity: McpIdentity;
+  readonly inboxes: Inboxes;
+  readonly tools: readonly McpTool[];
+  /** Quorate's version. */
+  readonly version: string;
+  readonly onCall?: (tool: string, outcome: 'ok' | 'error' | 'task') => void;
+}
+
+/** One request of a client, and its way back. */
+export interface McpExchange {
+  /** Aborted when the client cancels the request or leaves. */
+  readonly signal: AbortSignal;
+  /** Sends a notification before the response. */
+  notify(method: string, params: McpResult): void;
+  /** Calls back if the whole response was sent. */
+  onSent(callback: () => void): void;
+}
+
+/** The parts of a request that say who asks, and how it can wait. */
+export interface McpCaller extends McpExchange {
+  readonly client: string;
+  readonly hasTasks: boolean;
+  readonly progressToken: string | number | undefined;
+  readonly traceparent: string | undefined;
+}
+
+/** Clients cut calls after 60 s, and some silent ones after 30 s. */
+const [maxSilentSeconds, maxHeldSeconds] = [25, 50];
+/** Interval of progress notifications, and the longest look: after each one, the agent is renewed. */
+const sliceMs = 10_000;
+const [pollIntervalMs, taskTtlMs] = [5000, 24 * 3_600_000];
+
+const advice: Partial<Record<FailureCode, string>> = {
+  invalid_argument: 'correct the arguments, and call again',
+  too_large: 'send less, and call again',
+  unknown_agent: 'join',
+  stale_generation: 'join',
+  stale_fence: 'stop working on it, then take_work',
+  already_completed: 'take_work',
+  wrong_state: 'work, to see its state',
+  unknown_task: 'work, to list what there is',
+  not_found: 'check the name, and call again',
+  version_mismatch: 'merge your change into this text, and write_note with this version',
+  unauthorized: 'tell your person: the token is missing or no longer valid',
+  forbidden: 'tell your person: the token does not permit this',
+  byzantine_unavailable: 'ask_vote with by: person',
+  upgrade_unfinished: 'tell your person: `quorate upgrade status` says what is missing',
+  unavailable: 'call again later; if it stays so, tell your person to run `quorate status`',
+};
+
+class Call implements ToolCall {
+  readonly ask: Asker;
+  readonly identity: McpIdentity;
+  readonly client: string;
+  readonly traceparent: string | undefined;
+  readonly #door: McpDoor;
+  readonly #caller: McpCaller;
+  agent: AgentStanding | undefined;
+
+  constructor(door: McpDoor, caller: McpCaller) {
+    this.#door = door;
+    this.#caller = caller;
+    this.ask = new Asker(door.cluster, caller.signal);
+    this.identity = door.identity;
+    this.client = caller.client;
+    this.traceparent = caller.traceparent;
+  }
+
+  /** Finds the caller and renews its leases, so that every call is a sign of life. */
+  async begin(handle: unknown): Promise<void> {
+    if (handle !== undefined && typeof handle !== 'string')
+      throw new QuorateError(failure('invalid_argument', 'me: must be the text from join'));
+    const me = await this.identity.find(handle);
+    if (me !== undefined) await this.renew(me);
+  }
+
+  joined(): AgentStanding {
+    if (this.agent !== undefined) return this.agent;
+    throw new QuorateError(
+      failure('unknown_agent', this.identity.usesHandles ? 'this tool needs `me` from join' : 'you have not joined yet'),
+    );
+  }
+
+  async renew(me: Me = this.joined()): Promise<AgentStanding> {
+    // The inbox of a name that another session has taken is no longer the caller's.
+    this.agent = undefined;
+    this.agent = await this.identity.renew(this.ask, me);
+    await this.#door.inboxes.onRenewed(this.agent);
+    return this.agent;
+  }
+
+  async result({ text, data, next, traceparent }: ToolOutcome, isError = false): Promise<McpResult> {
+    const { agent } = this;
+    const { inbox = [], unread = 0, dropped, onSent } = agent === undefined ? {} : await this.#door.inboxes.open(this.ask, agent.name);
+    if (onSent !== undefined) this.#caller.onSent(onSent);
+    const usual = agent === undefined ? 'join, to take work' : agent.held === undefined ? 'take_work' : `finish work ${agent.held.taskId}`;
+    const structuredContent = { ...data, inbox, moreUnread: unread || undefined, dropped: dropped || undefined, next: next ?? usual };
+    const mail = inbox.length === 0 ? '' : ` You have ${counted(inbox.length, 'new message')} in inbox.`;
+    // Some clients show the model only the text.
+    const content = [`${text}${mail}`, JSON.stringify(structuredContent)].map((each) => ({ type: 'text', text: each }));
+    return {
+      content,
+      structuredContent,
+      ...(isError ? { isError } : {}),
+      ...(traceparent === undefined ? {} : { _meta: { traceparent } }),
+    };
+  }
+
+  /** A failure as an ordinary result, which the model can read. */
+  failed({ code, detail, data }: Failure): Promise<McpResult> {
+    const { type: _type, title: _title, status: _status, isReplaced, ...facts } = data ?? {};
+    const next = isReplaced === true ? 'stop, or join under another name' : (advice[code] ?? 'call again in a few seconds');
+    return this.result({ text: `${code}: ${detail}. Next: ${next}.`, data: { ...facts, code, cause: detail }, next }, true);
+  }
+}
+
+/** `tools/call`. */
+export async function callTool(door: McpDoor, caller: McpCaller, tool: McpTool, { me, ...input }: McpResult): Promise<McpResult> {
+  const call = new Call(door, caller);
+  const count = (outcome: 'ok' | 'error' | 'task'): void => door.onCall?.(tool.name, outcome);
+  try {
+    if (tool !== joinTool) await call.begin(me);
+    const first = await tool.run(input, call);
+    let outcome = 'text' in first ? first : await tool.waiter?.look(first.ticket, call, 0);
+    if (outcome === undefined && 'ticket' in first && caller.hasTasks && first.seconds !== 0) {
+      const createdMs = Date.now();
+      const state = Buffer.from(JSON.stringify([createdMs, first.ticket, me])).toString('base64url');
+      const taskId = handleOf(await door.identity.key(), 'task', `w1.${tool.name}.${state}`);
+      count('task');
+      return { resultType: 'task', ...taskView(taskId, createdMs, 'working') };
+    }
+    if ('ticket' in first) outcome ??= await hold(tool, first.ticket, first.seconds ?? Infinity, call, caller);
+    const result = await call.result(outcome ?? { text: '', data: {} });
+    count('ok');
+    return result;
+  } catch (error) {
+    count('error');
+    if (!(error instanceof QuorateError)) throw error;
+    return call.failed(error.failure);
+  }
+}
+
+/** Keeps the call open, for a client without tasks. */
+async function hold(
+  { name, waiter }: McpTool,
+  ticket: unknown,
+  wanted: number,
+  call: Call,
+  caller: McpCaller,
+): Promise<ToolOutcome | undefined> {
+  const { progressToken, signal } = caller;
+  const total = Math.min(wanted, progressToken === undefined ? maxSilentSeconds : maxHeldSeconds);
+  const startMs = performance.now();
+  const passedMs = (): number => performance.now() - startMs;
+  const tell = (): void => {
+    const progress = Math.round(passedMs() / 1000);
+    if (progressToken !== undefined && progress < total)
+      caller.notify('notifications/progress', { progressToken, progress, total, message: `${name} waits` });
+  };
+  tell();
+  const timer = setInterval(tell, sliceMs);
+  try {
+    while (passedMs() < 1000 * total && !signal.aborted) {
+      if (call.agent !== undefined) await call.renew();
+      const outcome = await waiter?.look(ticket, call, Math.max(1, Math.min(sliceMs, 1000 * total - passedMs())));
+      if (outcome !== undefined) return outcome;
+    }
+  } finally {
+    clearInterval(timer);
+  }
+  return waiter?.nothing(ticket, call);
+}
+
+const taskView = (taskId: string, createdMs: number, status: 'working' | 'completed' | 'cancelled') => ({
+  taskId,
+  status,
+  createdAt: new Date(createdMs).toISOString(),
+  lastUpdatedAt: new Date(status === 'working' ? createdMs : Date.now()).toISOString(),
+  ttlMs: taskTtlMs,
+  pollIntervalMs,
+});
+
+const stateSchema = z.tuple([z.number(), z.unknown(), z.string().nullable()]);
+
+/** The wait that the id of an MCP task describes; undefined if the id is not valid or has expired. */
+export async function waitIn({ identity }: McpDoor, taskId: string) {
+  const [version, name, state = ''] = textInHandle(await identity.key(), 'task', taskId)?.split('.') ?? [];
+  const tool = mcpTools.find((each) => each.name === name);
+  if (version !== 'w1' || tool === undefined) return undefined;
+  const [createdMs, ticket, me] = stateSchema.parse(JSON.parse(Buffer.from(state, 'base64url').toString()));
+  return Date.now() > createdMs + taskTtlMs ? undefined : { taskId, tool, createdMs, ticket, me: me ?? undefined };
+}
+
+type McpWait = NonNullable<Awaited<ReturnType<typeof waitIn>>>;
+
+/** Only a poll takes work, so a task ends when its client stops polling. This process also remembers the newest. */
+const cancelled = new Set<string>();
+const maxCancelled = 1000;
+
+/** `tasks/cancel`. */
+export function cancelWait({ taskId }: McpWait): McpResult {
+  const [oldest = ''] = cancelled.add(taskId);
+  if (cancelled.size > maxCancelled) cancelled.delete(oldest);
+  return {};
+}
+
+/** `tasks/get`. */
+export async function pollWait(door: McpDoor, caller: McpCaller, { taskId, tool, createdMs, ticket, me }: McpWait): Promise<McpResult> {
+  if (cancelled.has(taskId)) return taskView(taskId, createdMs, 'cancelled');
+  const call = new Call(door, caller);
+  let result: McpResult | undefined;
+  try {
+    await call.begin(me);
+    const outcome = await tool.waiter?.look(ticket, call, 0);
+    result = outcome && (await call.result(outcome));
+  } catch (error) {
+    if (!(error instanceof QuorateError)) throw error;
+    // The wait outlasts trouble of the cluster.
+    if (!isPassing(error) && !hasCode(error, 'unavailable', 'overloaded', 'aborted')) result = await call.failed(error.failure);
+  }
+  if (result === undefined) return taskView(taskId, createdMs, 'working');
+  return { ...taskView(taskId, createdMs, 'completed'), result: { resultType: 'complete', ...result } };
+}

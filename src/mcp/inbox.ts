@@ -1,0 +1,88 @@
+import * as z from 'zod';
+import { QuorateError } from '../core/errors.ts';
+import { Asker } from './cluster.ts';
+import { agentPath, type AgentStanding } from './standing.ts';
+
+/** Limit of the messages on one result. */
+const maxShown = 3;
+/** Limits of the broadcasts that wait: for one agent, and in characters for all. The oldest are dropped. */
+const [maxHeard, maxHeardText] = [100, 4 * 1024 * 1024];
+const readTimeoutMs = 10_000;
+
+const mailboxSchema = z.object({
+  items: z.array(z.object({ number: z.number(), from: z.string(), text: z.string(), task: z.string().optional(), at: z.string() })),
+  unread: z.number(),
+  dropped: z.number(),
+});
+
+export const unreadOf = (ask: Asker, name: string): Promise<z.infer<typeof mailboxSchema>> =>
+  ask.get(mailboxSchema, `${agentPath(name)}/messages`, { limit: maxShown });
+
+export const markRead = (ask: Asker, name: string, upTo: number): Promise<unknown> =>
+  ask.send(z.unknown(), 'POST', `${agentPath(name)}/messages/read`, { upTo });
+
+interface OpenedInbox {
+  readonly inbox?: readonly object[];
+  /** The unread messages beyond these. */
+  readonly unread?: number;
+  readonly dropped?: number;
+  readonly onSent?: () => void;
+}
+
+/**
+ * Puts unread messages on results. They are marked as read only once the result was sent. So a lost answer loses no
+ * message, and one that comes twice has the same number.
+ */
+export class Inboxes {
+  /** The marks that are on their way into the log, by agent. */
+  readonly #marking = new Map<string, Promise<unknown>>();
+  /** Broadcasts are not in the log: they come with heartbeats, once. */
+  #heard: { readonly agent: string; readonly from: string; readonly text: string }[] = [];
+
+  /** Keeps the agent's broadcasts. Resolves when a list of its messages has none that were shown already. */
+  async onRenewed({ name, broadcasts }: AgentStanding): Promise<void> {
+    for (const { swarm, message } of broadcasts) {
+      const text = typeof message === 'string' ? message : JSON.stringify(message);
+      this.#heard.push({ agent: name, from: `broadcast to ${String(swarm)}`, text });
+    }
+    if (broadcasts.length > 0) {
+      let [own, length] = [0, 0];
+      const fits = ({ agent, text }: { agent: string; text: string }): boolean =>
+        (agent !== name || ++own <= maxHeard) && (length += text.length + 1024) <= maxHeardText;
+      this.#heard = this.#heard.toReversed().filter(fits).toReversed();
+    }
+    await this.#marking.get(name);
+  }
+
+  async open(ask: Asker, name: string): Promise<OpenedInbox> {
+    // The tool has had its effect, so its result must not turn into an error.
+    const { items = [], unread = 0, dropped = 0 } = (await unreadOf(ask, name).catch(ignoreFailure)) ?? {};
+    const waiting = this.#heard.filter(({ agent }) => agent === name);
+    const heard = waiting.slice(0, maxShown - items.length);
+    const inbox = [
+      ...items.map(({ task, ...message }) => ({ ...message, work: task })),
+      ...heard.map(({ from, text }) => ({ from, text })),
+    ];
+    const onSent = (): void => {
+      if (heard.length > 0) this.#heard = this.#heard.filter((each) => !heard.includes(each));
+      const last = items.at(-1);
+      if (last === undefined) return;
+      // If this fails, the next result has the messages again.
+      const marking = markRead(new Asker(ask.cluster, AbortSignal.timeout(readTimeoutMs)), name, last.number)
+        .catch(() => {})
+        .finally(() => this.#marking.get(name) === marking && this.#marking.delete(name));
+      this.#marking.set(name, marking);
+    };
+    return { inbox, unread: unread + waiting.length - inbox.length, dropped, onSent };
+  }
+
+  /** Resolves when no mark is on its way. */
+  async settled(): Promise<void> {
+    await Promise.all(this.#marking.values());
+  }
+}
+
+function ignoreFailure(error: unknown): undefined {
+  if (!(error instanceof QuorateError)) throw error;
+  return undefined;
+}

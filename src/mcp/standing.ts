@@ -1,0 +1,83 @@
+import * as z from 'zod';
+import { failure, QuorateError } from '../core/errors.ts';
+import { type Asker, segment, unless } from './cluster.ts';
+
+/** One registration of an agent. */
+export interface Me {
+  readonly name: string;
+  readonly generation: number;
+}
+
+const heldSchema = z.object({
+  taskId: z.string(),
+  type: z.string(),
+  title: z.string().optional(),
+  payload: z.unknown(),
+  attempt: z.number(),
+  fence: z.number(),
+  queue: z.string().default('default'),
+  traceparent: z.string().optional(),
+  after: z.array(z.unknown()).default([]),
+  error: z.string().optional(),
+  progress: z.number().optional(),
+});
+
+const holdingsSchema = z.object({
+  generation: z.number(),
+  state: z.string(),
+  capabilities: z.array(z.string()),
+  swarms: z.array(z.string()),
+  index: z.number(),
+  items: z.array(heldSchema),
+  fence: z.number().optional(),
+  began: z.string().optional(),
+});
+type Holdings = z.infer<typeof holdingsSchema>;
+
+export const leaseSchema = z.object({ leaseMs: z.number(), cancelRequested: z.boolean() });
+const beatSchema = z.object({ commands: z.array(z.looseObject({ type: z.string() })) });
+
+export type HeldWork = z.infer<typeof heldSchema> & z.infer<typeof leaseSchema>;
+
+/** An agent, just after its registration and its lease were renewed. */
+export interface AgentStanding extends Me, Omit<Holdings, 'items' | 'generation'> {
+  /** An agent holds one piece of work at a time. So a repeated `take_work` can never take a second one. */
+  readonly held: HeldWork | undefined;
+  /** Messages to its swarm that were waiting at the node. */
+  readonly broadcasts: readonly Readonly<Record<string, unknown>>[];
+}
+
+export const agentPath = (name: string): string => `/v1/agents/${segment(name)}`;
+export const workPath = (id: string): string => `/v1/tasks/${segment(id)}`;
+
+export const holdingsOf = (
+  ask: Asker,
+  name: string,
+  query: { task?: string; after?: number; consistency?: 'local' } = {},
+): Promise<Holdings> => ask.get(holdingsSchema, `${agentPath(name)}/tasks`, query);
+
+/** Renews the agent's registration and its lease. @throws QuorateError if this registration has ended. */
+export async function renew(ask: Asker, { name, generation }: Me): Promise<AgentStanding> {
+  const { items, ...agent } = await holdingsOf(ask, name);
+  const { state } = agent;
+  if (agent.generation !== generation)
+    throw new QuorateError(failure('stale_generation', `another session joined as ${name}`, { state, isReplaced: true }));
+  if (state === 'down') throw new QuorateError(failure('stale_generation', `${name} was silent for too long, and is down`, { state }));
+  const [task] = items;
+  const [{ commands }, lease] = await Promise.all([
+    ask.send(beatSchema, 'POST', `${agentPath(name)}/heartbeat`, { generation }),
+    task &&
+      ask
+        .send(leaseSchema, 'POST', `${workPath(task.taskId)}/heartbeat`, { fence: task.fence })
+        .catch(unless('stale_fence', 'unknown_task')),
+  ]);
+  return { ...agent, name, held: task && lease && { ...task, ...lease }, broadcasts: commands.filter(({ type }) => type === 'message') };
+}
+
+export const dateAfter = (ms: number): string => new Date(Date.now() + ms).toISOString();
+
+/** Work as the tools show it to its holder. */
+export function heldView({ taskId: id, type, title, payload, attempt, fence, leaseMs, after, traceparent, cancelRequested }: HeldWork) {
+  const leaseUntil = dateAfter(leaseMs);
+  return { id, type, title, payload, attempt, fence, leaseUntil, after, traceparent, cancelRequested: cancelRequested || undefined };
+}

@@ -1,0 +1,129 @@
+import { randomBytes } from 'node:crypto';
+import * as z from 'zod';
+import { failure, QuorateError } from '../../core/errors.ts';
+import { isName, namePattern } from '../../core/ids.ts';
+import { type Asker, unless } from '../cluster.ts';
+import { agentPath, heldView, holdingsOf, type Me, workPath } from '../standing.ts';
+import { counted, type McpRegistration, mcpTool, type ToolCall, toolFields } from '../tool.ts';
+import { noteAt } from './notes.ts';
+
+const { id, ids, limit } = toolFields;
+
+const agentsSchema = z.object({
+  items: z.array(
+    z.object({
+      id: z.string(),
+      status: z.string(),
+      capabilities: z.array(z.string()),
+      load: z.number(),
+      labels: z.object({ note: z.string().optional() }),
+      lastSeenMs: z.number().nullable(),
+    }),
+  ),
+  cursor: z.string().optional(),
+});
+const progressSchema = z.object({ id: z.string(), title: z.string().optional(), progress: z.number().optional() });
+export const generationSchema = z.object({ generation: z.number() });
+
+/** A valid name of an agent, made of any words. */
+export function nameFrom(words: readonly string[], isUnique = false): string {
+  const parts = words.map((word) => (word.toLowerCase().match(/[a-z\d]+/g) ?? ['agent']).join('-').slice(0, 48));
+  return [...parts, ...(isUnique ? [randomBytes(3).toString('hex')] : [])].join('-');
+}
+
+export const joinTool = mcpTool({
+  name: 'join',
+  description: 'Join the swarm, before taking work. Says what you can do, and returns work that you still hold.',
+  effect: 'idempotent',
+  input: z.strictObject({
+    name: id.optional(),
+    capabilities: ids,
+    swarm: id.optional(),
+    note: z.string().max(1024).optional().describe('about you, for colleagues'),
+  }),
+  async run({ name: given, capabilities, swarm, note }, call) {
+    const { ask, identity } = call;
+    const before = (other: string) => holdingsOf(ask, other).catch(unless('unknown_agent', 'forbidden'));
+    const isTaken = async (other: string): Promise<boolean> => ((await before(other))?.state ?? 'down') !== 'down';
+    const own = await identity.find(undefined);
+    const name = given ?? own?.name ?? (await identity.nameFor(call.client, isTaken));
+    if (!isName(name)) throw new QuorateError(failure('invalid_argument', `name: must match ${namePattern.source}`));
+    const labels = { 'quorate.lease': 'ttl', ...(note === undefined ? {} : { note }) };
+    const registration = { capabilities, swarms: swarm === undefined ? [] : [swarm], labels, soft: true, ttlMs: identity.ttlMs };
+    const known = await before(name);
+    const isSame =
+      own?.name === name &&
+      own.generation === known?.generation &&
+      known.state === 'up' &&
+      JSON.stringify(identity.registration) === JSON.stringify(registration);
+    const me = isSame ? own : await register(ask, name, registration, known?.items ?? []);
+    return welcome(call, me, await identity.onJoined(me, registration, call.client), swarm);
+  },
+});
+
+/** A new registration loses all tasks, at the cost of an attempt. So they are released before it, and taken again. */
+async function register(
+  ask: Asker,
+  name: string,
+  registration: McpRegistration,
+  held: readonly { readonly taskId: string; readonly fence: number }[],
+): Promise<Me> {
+  const lost = unless('stale_fence', 'wrong_state', 'unknown_task', 'forbidden');
+  const [task] = held;
+  if (task !== undefined) await ask.write(z.unknown(), 'POST', `${workPath(task.taskId)}/release`, { fence: task.fence }).catch(lost);
+  const { generation } = await ask.write(generationSchema, 'PUT', agentPath(name), registration);
+  if (task !== undefined) await ask.send(z.unknown(), 'POST', `${agentPath(name)}/claims`, { generation, task: task.taskId }).catch(lost);
+  return { name, generation };
+}
+
+async function welcome(call: ToolCall, me: Me, handle: string, swarm: string | undefined) {
+  const { name } = me;
+  const [{ held }, rules, agents] = await Promise.all([
+    call.renew(me),
+    noteAt(call.ask, `rules/${swarm ?? 'default'}`).catch(unless('forbidden')),
+    call.ask.get(agentsSchema, '/v1/agents', { swarm, limit: 1000 }).catch(unless('forbidden')),
+  ]);
+  const colleagues = agents?.items.filter((agent) => agent.id !== name && agent.status !== 'down').length;
+  const company = colleagues === undefined ? '' : `, with ${counted(colleagues, 'colleague')}`;
+  return {
+    text: `You joined as ${name}${company}.${call.identity.usesHandles ? ' Pass `me` to every other tool.' : ''}`,
+    data: { name, me: handle, holding: held === undefined ? [] : [heldView(held)], rules: rules?.text, colleagues },
+  };
+}
+
+/** Limit of the tasks that are shown of one colleague. */
+const maxHolds = 3;
+
+export const colleaguesTool = mcpTool({
+  name: 'colleagues',
+  description: 'List the other agents, and what each works on.',
+  effect: 'read',
+  input: z.strictObject({
+    capabilities: ids.optional().describe('has all of these'),
+    swarm: id.optional(),
+    status: z.enum(['available', 'busy', 'draining', 'suspect', 'down']).optional(),
+    limit,
+  }),
+  async run({ capabilities, swarm, status, limit: most = 20 }, { ask, agent }) {
+    const page = await ask.get(agentsSchema, '/v1/agents', { all: capabilities?.join(), swarm, status, limit: most + 1 });
+    const others = page.items.filter((each) => each.id !== agent?.name);
+    const items = [];
+    for (const each of others.slice(0, most))
+      items.push({
+        name: each.id,
+        status: each.status,
+        capabilities: each.capabilities,
+        holds: each.load === 0 ? [] : await holdsOf(ask, each.id),
+        note: each.labels.note,
+        heardSecondsAgo: each.lastSeenMs === null ? undefined : Math.round(each.lastSeenMs / 1000),
+      });
+    const more = others.length > most || page.cursor !== undefined ? ' There are more: narrow the query.' : '';
+    return { text: `${counted(items.length, 'colleague')}.${more}`, data: { items } };
+  },
+});
+
+async function holdsOf(ask: Asker, agent: string): Promise<readonly z.infer<typeof progressSchema>[]> {
+  const { items } = await ask.get(z.object({ items: z.array(progressSchema) }), '/v1/tasks', { agent, state: 'running', limit: maxHolds });
+  // A list has no progress.
+  return Promise.all(items.map(async (task) => (await ask.get(progressSchema, workPath(task.id)).catch(unless('unknown_task'))) ?? task));
+}

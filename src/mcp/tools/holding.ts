@@ -1,0 +1,184 @@
+import * as z from 'zod';
+import { failure, QuorateError } from '../../core/errors.ts';
+import { type Asker, hasCode, isPassing, rest, segment, unless } from '../cluster.ts';
+import { agentPath, type AgentStanding, dateAfter, heldView, type HeldWork, holdingsOf, leaseSchema, workPath } from '../standing.ts';
+import { mcpTool, type ToolCall, toolFields, type ToolOutcome, waitingTool } from '../tool.ts';
+import { noteAt, notePath } from './notes.ts';
+import { recordOfWork, whyNoWork } from './work.ts';
+
+const { id, seconds, usage } = toolFields;
+const types = z.array(id).min(1).max(16).optional();
+const emptyClaim = z.object({ items: z.tuple([]) });
+const stateSchema = z.object({ state: z.string() });
+
+/** The leader takes work from a silent holder only while a claim is open, so every claim lasts for some ticks. */
+const minClaimMs = 300;
+/** Limit of the successors that `finish` looks at. */
+const maxSuccessors = 100;
+
+/** The note in which `finish` leaves the reason of a hand-over for the next holder. */
+const handOverKey = (work: string): string => `hand-over/${work}`;
+
+export const takeWorkTool = waitingTool({
+  name: 'take_work',
+  description: 'Take the next piece of work that you can do; no other agent gets it. Waits if there is none. You hold one at a time.',
+  effect: 'write',
+  needsAgent: true,
+  input: z.strictObject({ types, work: id.optional().describe('this very one'), waitSeconds: seconds }),
+  ticket: z.object({ types, after: z.number() }),
+  async run({ types: wanted, work, waitSeconds }, call) {
+    const { held, index } = call.joined();
+    if (work !== undefined) return takeThis(work, call);
+    if (held !== undefined) return taken(held, call, 'You still hold');
+    return { ticket: { types: wanted, after: index }, seconds: waitSeconds };
+  },
+  async look({ types: wanted, after }, call, waitMs) {
+    const { ask } = call;
+    const { name, generation, held, state } = call.joined();
+    if (held !== undefined) return taken(held, call);
+    if (state === 'draining') return { text: 'You were drained, and get no more work.', data: { why: 'drained' }, next: 'stop' };
+    // A client may poll a task again that has completed. That must not take more work. The renewal has just
+    // brought this node up to date.
+    const { began } = await holdingsOf(ask, name, { after, consistency: 'local' });
+    if (began !== undefined) return { text: `This wait brought work ${began}, which you no longer hold.`, data: { why: 'ended' } };
+    const body = { generation, types: wanted, waitMs: Math.ceil(Math.max(minClaimMs, waitMs)) };
+    // It is not repeated here: after a lost answer the agent may hold the work, and the renewal finds it.
+    const claim = ask.cluster.request('POST', `${agentPath(name)}/claims`, { body, timeoutMs: body.waitMs + 10_000, signal: ask.signal });
+    const answer = await claim.catch(async (error: unknown) => {
+      if (!isPassing(error) && !hasCode(error, 'stale_generation')) throw error;
+      await rest(minClaimMs, ask.signal);
+    });
+    if (emptyClaim.safeParse(answer).success) return undefined;
+    const now = await call.renew();
+    return now.held && taken(now.held, call);
+  },
+  async nothing({ types: wanted }, call) {
+    const why = (await whyNoWork(call.ask, call.joined(), wanted).catch(unless('forbidden'))) ?? 'none is ready for you';
+    return { text: `No work: ${why}.`, data: { why }, next: 'take_work again, or end your turn' };
+  },
+});
+
+async function takeThis(work: string, call: ToolCall): Promise<ToolOutcome> {
+  const { name, generation, held } = call.joined();
+  if (held?.taskId === work) return taken(held, call, 'You still hold');
+  if (held !== undefined) throw new QuorateError(failure('wrong_state', `you hold work ${held.taskId}; finish that first`));
+  // A repeat of a claim that has succeeded is refused too, so the renewal decides.
+  await call.ask.send(z.unknown(), 'POST', `${agentPath(name)}/claims`, { generation, task: work }).catch(unless('wrong_state'));
+  const now = await call.renew();
+  if (now.held?.taskId === work) return taken(now.held, call);
+  const { why, holder } = await whereIs(work, call.ask);
+  return { text: `You can't take it: ${why}.`, data: { why, holder }, next: 'take_work without `work`' };
+}
+
+async function whereIs(work: string, ask: Asker): Promise<{ readonly why: string; readonly holder?: string | undefined }> {
+  const task = await recordOfWork(ask, work).catch(unless('forbidden'));
+  if (task === undefined) return { why: `work ${work} is not open to you` };
+  const { state, agent, requires, waitsFor = [] } = task;
+  if (['assigned', 'running', 'cancelling'].includes(state)) return { why: `${agent} holds work ${work}`, holder: agent };
+  const needs = state === 'pending' && requires.length > 0 ? [`needs ${requires.join(' and ')}`] : [];
+  return { why: [`work ${work} is ${state}`, ...needs, ...waitsFor.map(({ detail }) => detail)].join('; ') };
+}
+
+async function taken(held: HeldWork, { ask }: ToolCall, lead = 'You hold'): Promise<ToolOutcome> {
+  const { taskId, type, title, error, traceparent } = held;
+  const left = await noteAt(ask, handOverKey(taskId)).catch(unless('forbidden'));
+  const notes = [...(error === undefined ? [] : [`an earlier attempt failed: ${error}`]), ...(left === undefined ? [] : [left.text])];
+  return {
+    text: `${lead} work ${taskId} (${type})${title === undefined ? '' : `: ${title}`}.`,
+    data: { work: { ...heldView(held), notes: notes.length === 0 ? undefined : notes } },
+    next: 'do it, then finish',
+    traceparent,
+  };
+}
+
+async function notYours(work: string, ask: Asker): Promise<QuorateError> {
+  const { why, holder } = await whereIs(work, ask);
+  return new QuorateError(failure('stale_fence', `you don't hold it: ${why}`, { holder }));
+}
+
+const budgetSchema = z.object({
+  budget: z.record(z.string(), z.unknown()).optional(),
+  spent: z.record(z.string(), z.number()).default({}),
+});
+
+export const reportTool = mcpTool({
+  name: 'report',
+  description: 'Report progress on work that you hold. Tells you if it was cancelled.',
+  effect: 'idempotent',
+  needsAgent: true,
+  input: z.strictObject({ work: id, progress: z.number().min(0).max(1).optional(), note: z.string().max(4096).optional(), usage }),
+  async run({ work, progress: given, ...report }, call) {
+    const { ask } = call;
+    const { held } = call.joined();
+    if (held?.taskId !== work) throw await notYours(work, ask);
+    // A note counts only with a fraction.
+    const progress = given ?? (report.note === undefined ? undefined : (held.progress ?? 0));
+    const body = { fence: held.fence, progress, ...report };
+    const { leaseMs, cancelRequested } = await ask.send(leaseSchema, 'POST', `${workPath(work)}/heartbeat`, body);
+    const { budget, spent } = (await ask.get(budgetSchema, `/v1/queues/${segment(held.queue)}`).catch(unless('forbidden'))) ?? {};
+    const left = Object.entries(budget ?? {}).flatMap(([unit, amounts]) => {
+      const { data } = z.object({ limit: z.number() }).safeParse(amounts);
+      return data === undefined ? [] : [[unit, Math.max(0, data.limit - (spent?.[unit] ?? 0))]];
+    });
+    return {
+      text: cancelRequested ? `Work ${work} was cancelled. Stop working on it.` : `Noted. Work ${work} is still yours.`,
+      data: { leaseUntil: dateAfter(leaseMs), cancelRequested, budgetLeft: budget && Object.fromEntries(left) },
+      next: cancelRequested ? 'finish with outcome failed' : 'go on, then finish',
+    };
+  },
+});
+
+const finishInput = z.strictObject({
+  work: id,
+  outcome: z.enum(['done', 'failed', 'hand_over']),
+  result: z.unknown().optional(),
+  reason: z.string().max(4096).optional(),
+  to: id.optional().describe('hand_over: an agent or capability; absent: anyone'),
+  usage,
+});
+
+export const finishTool = mcpTool({
+  name: 'finish',
+  description: 'Finish work that you hold: with a result, as failed, or handed to another.',
+  effect: 'idempotent',
+  needsAgent: true,
+  input: finishInput,
+  async run(input, call) {
+    const { ask } = call;
+    const { work, outcome } = input;
+    const agent = call.joined();
+    // The fence of an attempt that has ended, so that a repeat gets the first answer.
+    const { fence } = agent.held?.taskId === work ? agent.held : await holdingsOf(ask, agent.name, { task: work });
+    if (fence === undefined) throw await notYours(work, ask);
+    const { blocks = [] } = (outcome === 'done' ? await recordOfWork(ask, work).catch(unless('forbidden')) : undefined) ?? {};
+    const { state } = await endAttempt(input, fence, agent, ask).catch(async (error: unknown) => {
+      throw hasCode(error, 'stale_fence') ? await notYours(work, ask) : error;
+    });
+    const unblocked = [];
+    for (const next of blocks.slice(0, maxSuccessors))
+      if (((await recordOfWork(ask, next).catch(unless('unknown_task')))?.state ?? 'blocked') !== 'blocked') unblocked.push(next);
+    const opened = unblocked.length === 0 ? '' : ` That unblocked ${unblocked.join(', ')}.`;
+    return { text: `Work ${work} is now ${state}.${opened}`, data: { state, unblocked }, next: 'take_work' };
+  },
+});
+
+async function endAttempt(input: z.infer<typeof finishInput>, fence: number, { name, held }: AgentStanding, ask: Asker) {
+  const { work, outcome, result, reason, to } = input;
+  const [path, key, report] = [workPath(work), `mcp ${outcome} ${work} ${fence}`, { fence, usage: input.usage }];
+  if (outcome === 'done') return ask.send(stateSchema, 'POST', `${path}/complete`, { ...report, result });
+  if (outcome === 'failed') return ask.write(stateSchema, 'POST', `${path}/fail`, { ...report, error: reason ?? 'failed' }, key);
+  const target = to === undefined ? undefined : await targetOf(to, ask);
+  // Before the release, because the next holder may have the work a moment after it.
+  if (reason !== undefined && held?.taskId === work)
+    await ask
+      .write(z.unknown(), 'PUT', notePath(handOverKey(work)), { value: `${name} handed it over: ${reason}` })
+      .catch(unless('forbidden'));
+  return ask.write(stateSchema, 'POST', `${path}/release`, { ...report, to: target }, key);
+}
+
+/** The `to` of a release: the agent of this name if there is one, and else the capability. */
+async function targetOf(to: string, ask: Asker): Promise<string> {
+  if (to.startsWith('agent:')) return to;
+  const found = await ask.get(z.object({}), agentPath(to)).catch(unless('unknown_agent', 'invalid_argument'));
+  return found === undefined ? to : `agent:${to}`;
+}

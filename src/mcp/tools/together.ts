@@ -1,0 +1,66 @@
+import * as z from 'zod';
+import { failure, QuorateError } from '../../core/errors.ts';
+import { segment, unless } from '../cluster.ts';
+import { agentPath } from '../standing.ts';
+import { counted, mcpTool, toolFields } from '../tool.ts';
+
+const { id } = toolFields;
+const sentSchema = z.object({ number: z.number(), recipients: z.array(z.string()) });
+
+export const sayTool = mcpTool({
+  name: 'say',
+  description: "Send a message to a colleague or a swarm. It waits until it is read. Inform, don't ask.",
+  effect: 'write',
+  needsAgent: true,
+  input: z.strictObject({ to: id.describe('an agent or a swarm'), text: z.string().min(1).max(8192), work: id.optional() }),
+  async run({ to, text, work }, call) {
+    const { name, swarms } = call.joined();
+    const send = (path: string) => call.ask.write(sentSchema, 'POST', `${path}/messages`, { text, from: name, task: work });
+    const sent =
+      (swarms.includes(to) ? undefined : await send(agentPath(to)).catch(unless('unknown_agent'))) ??
+      (await send(`/v1/swarms/${segment(to)}`).catch(unless('not_found')));
+    if (sent === undefined || (sent.recipients.length === 0 && !swarms.includes(to)))
+      throw new QuorateError(failure('not_found', `no agent has the name ${to}, and no colleague is in such a swarm`));
+    const { number, recipients } = sent;
+    return { text: `Message ${number} waits for ${counted(recipients.length, 'colleague')}.`, data: { number, willBeReadBy: recipients } };
+  },
+});
+
+const grantedSchema = z.array(z.object({ id: z.string(), path: z.string(), fence: z.number(), until: z.string() }));
+const reservedSchema = z.object({ granted: grantedSchema, held: z.array(z.looseObject({ path: z.string(), by: z.string() })) });
+
+export const reserveTool = mcpTool({
+  name: 'reserve',
+  description: 'Reserve files before you edit them, so that colleagues keep off. Again: renews. Tells you who has them.',
+  effect: 'idempotent',
+  needsAgent: true,
+  input: z.strictObject({
+    paths: z.array(z.string().min(1).max(1024)).min(1).max(50).describe('globs, like src/api/**'),
+    minutes: z.number().positive().max(240).optional().describe('default 60'),
+    shared: z.boolean().optional(),
+    release: z.boolean().optional(),
+    why: z.string().max(256).optional(),
+  }),
+  async run({ paths, minutes = 60, shared, release, why }, call) {
+    const { ask } = call;
+    const { name: agent, generation } = call.joined();
+    const body = { agent, generation, paths, ttlMs: Math.ceil(minutes * 60_000), shared, why };
+    const take = () => ask.write(reservedSchema, 'POST', '/v1/reservations', body);
+    if (release === true) {
+      const listed = await ask
+        .get(z.object({ items: grantedSchema }), '/v1/reservations', { agent, limit: 1000 })
+        .catch(unless('forbidden'));
+      // A token that may not read learns the ids by a renewal.
+      const own = (listed?.items ?? (await take()).granted).filter(({ path }) => paths.includes(path));
+      await Promise.all(own.map((each) => ask.send(z.unknown(), 'DELETE', `/v1/reservations/${each.id}`).catch(unless('not_found'))));
+      return { text: `Released ${counted(own.length, 'path')}.`, data: { granted: [], held: [], released: own.map(({ path }) => path) } };
+    }
+    const { granted, held } = await take();
+    const taken = held.map(({ path, by }) => `${path} (${by} has it)`).join(', ');
+    return {
+      text: `Reserved ${counted(granted.length, 'path')}.${held.length === 0 ? '' : ` Don't edit ${taken}.`}`,
+      data: { granted: granted.map(({ path, fence, until }) => ({ path, fence, until })), held },
+      next: held.length === 0 ? 'edit, then reserve with release' : 'edit other files, or wait for a reservation',
+    };
+  },
+});

@@ -1,0 +1,154 @@
+import * as z from 'zod';
+import { hasCode, rest, unless } from '../cluster.ts';
+import { unreadOf } from '../inbox.ts';
+import { counted, type ToolCall, toolFields, waitingTool } from '../tool.ts';
+import { hasEnded, readyFor, recordOfWork } from './work.ts';
+
+const reasons = z
+  .array(z.enum(['message', 'work', 'result', 'note', 'decision', 'reservation']))
+  .min(1)
+  .max(6);
+const ticketSchema = z.object({ for: reasons, work: z.string().optional(), index: z.number(), ts: z.number(), isDefault: z.boolean() });
+type Ticket = z.infer<typeof ticketSchema>;
+
+const eventSchema = z.looseObject({
+  kind: z.string(),
+  index: z.number(),
+  ts: z.number().optional(),
+  state: z.string().optional(),
+  task: z.string().optional(),
+  agent: z.string().optional(),
+});
+type LogEvent = z.infer<typeof eventSchema>;
+type Found = Readonly<Record<string, unknown>>;
+
+const kindsOf = {
+  message: ['message'],
+  work: ['task'],
+  result: ['task'],
+  note: ['key'],
+  decision: ['vote', 'decision'],
+  reservation: ['reservation'],
+} as const;
+
+/** Limit of the events in one answer, but for the rest of the last index. */
+const maxEvents = 50;
+/** Time for the events that came together with the first one. It is also the least time that a look takes. */
+const gatherMs = 100;
+/** Least interval of the looks. A token that may not read events has nothing else. */
+const pollMs = 1000;
+
+export const waitTool = waitingTool({
+  name: 'wait',
+  description: 'Wait until something happens, instead of asking again and again.',
+  effect: 'read',
+  needsAgent: true,
+  input: z.strictObject({
+    for: reasons.optional().describe('default: message, and work or the result of `work`'),
+    work: toolFields.id.optional().describe('whose result'),
+    seconds: toolFields.seconds,
+    cursor: z
+      .string()
+      .regex(/^\d{1,15}\.\d{1,15}$/)
+      .optional()
+      .describe('of the last wait, to miss nothing'),
+  }),
+  ticket: ticketSchema,
+  async run({ for: given, work, seconds, cursor }, call) {
+    const [index = call.joined().index, ts = Date.now()] = cursor?.split('.').map(Number) ?? [];
+    const wanted: Ticket['for'] = given ?? ['message', work === undefined ? 'work' : 'result'];
+    return { ticket: { for: wanted, work, index, ts, isDefault: given === undefined && work === undefined }, seconds };
+  },
+  async look(ticket, call, waitMs) {
+    const endMs = performance.now() + Math.min(waitMs, pollMs);
+    const present = await presentFor(ticket, call);
+    const { events, cursor } = await eventsFor(ticket, call, present.length > 0 ? 0 : waitMs);
+    const all = [...(present.length > 0 || waitMs === 0 ? present : await presentFor(ticket, call)), ...events];
+    // A busy cluster has a hint at every moment.
+    if (all.length === 0) return rest(endMs - performance.now(), call.ask.signal).then(() => undefined);
+    const kinds = [...new Set(all.map(({ kind }) => String(kind)))];
+    const text = `${counted(all.length, 'event')}: ${kinds.join(', ')}.`;
+    return { text, data: { events: all, cursor }, next: kinds.includes('work') ? 'take_work' : undefined };
+  },
+  nothing: ({ index, ts }) => ({
+    text: 'Nothing has happened.',
+    data: { events: [], cursor: `${index}.${ts}` },
+    next: 'wait again with this cursor, or end your turn',
+  }),
+});
+
+/** The conditions that hold now, however long ago they began: unread messages, ready work, and the named result. */
+async function presentFor({ for: wanted, work, isDefault }: Ticket, call: ToolCall): Promise<readonly Found[]> {
+  const [{ ask }, agent] = [call, call.joined()];
+  const found: Found[] = [];
+  if (wanted.includes('message'))
+    for (const { number, from } of (await unreadOf(ask, agent.name)).items) found.push({ kind: 'message', number, from });
+  if (wanted.includes('work') && agent.held === undefined) {
+    const [ready] = (await readyFor(ask, agent).catch(isDefault ? unless('forbidden') : unless())) ?? [];
+    if (ready !== undefined) found.push({ kind: 'work', work: ready });
+  }
+  if (wanted.includes('result') && work !== undefined) {
+    const { state, result, error } = await recordOfWork(ask, work);
+    if (hasEnded({ state })) found.push({ kind: 'result', work, state, result, error });
+  }
+  return found;
+}
+
+const isFromLog = ({ for: wanted, work }: Ticket): boolean =>
+  wanted.some((each) => each !== 'message' && each !== 'work' && (each !== 'result' || work === undefined));
+
+/** An event as the answer has it; undefined unless the ticket asks for it. */
+function shown(event: LogEvent, ticket: Ticket): Found | undefined {
+  const { kind, state, task } = event;
+  if (kind === 'task')
+    return ticket.for.includes('result') && ticket.work === undefined && hasEnded(event)
+      ? { kind: 'result', work: task, state }
+      : undefined;
+  if (kind === 'key') return { kind: 'note', key: event['key'], version: event['version'] };
+  // Votes are not in the log, so only their time tells the new ones.
+  if (kind === 'vote')
+    return state !== 'open' && (event.ts ?? 0) > ticket.ts ? { ...event, kind: 'decision', id: event['vote'] } : undefined;
+  return kind === 'message' ? undefined : event;
+}
+
+/** Whether the event may have changed what `presentFor` finds. */
+const isHint = (
+  { kind, state, task, agent, index }: LogEvent,
+  ticket: Ticket,
+  { name, index: seen }: { name: string; index: number },
+): boolean =>
+  index > seen &&
+  (kind === 'message' ? agent === name : kind === 'task' && (task === ticket.work || (state === 'pending' && ticket.for.includes('work'))));
+
+/** Follows the events after the ticket's cursor until one is wanted or a hint, or the time is up. */
+async function eventsFor(ticket: Ticket, call: ToolCall, waitMs: number): Promise<{ events: readonly Found[]; cursor: string }> {
+  const [{ ask }, agent] = [call, call.joined()];
+  const events: Found[] = [];
+  let { index, ts } = ticket;
+  if (waitMs === 0 && !isFromLog(ticket)) return { events, cursor: `${index}.${ts}` };
+  const [woken, done] = [new AbortController(), new AbortController()];
+  const wake = (): void => woken.abort();
+  const kinds = [...new Set(ticket.for.flatMap((each) => kindsOf[each]))];
+  const following = ask.cluster.follow(isFromLog(ticket) ? index : agent.index, kinds, done.signal, (told) => {
+    const { data: event } = eventSchema.safeParse(told);
+    if (event === undefined || (events.length >= maxEvents && event.index > index)) return;
+    const found = shown(event, ticket);
+    if (found !== undefined) {
+      events.push(found);
+      [index, ts] = [Math.max(index, event.index), event.kind === 'vote' ? Math.max(ts, event.ts ?? 0) : ts];
+    }
+    if (found !== undefined || isHint(event, ticket, agent)) wake();
+  });
+  ask.signal.addEventListener('abort', wake);
+  const timing = rest(waitMs - gatherMs, woken.signal).then(() => rest(gatherMs, ask.signal));
+  try {
+    await Promise.race([following, timing]);
+  } catch (error) {
+    if (!hasCode(error, 'forbidden') || isFromLog(ticket)) throw error;
+  } finally {
+    ask.signal.removeEventListener('abort', wake);
+    wake();
+    done.abort();
+  }
+  return { events, cursor: `${index}.${ts}` };
+}

@@ -1,0 +1,123 @@
+import * as z from 'zod';
+import { type Asker, hasCode } from '../cluster.ts';
+import { type AgentStanding, workPath } from '../standing.ts';
+import { counted, mcpTool, type ToolCall, toolFields } from '../tool.ts';
+
+const { id, ids, limit } = toolFields;
+
+const summarySchema = z.object({
+  id: z.string(),
+  type: z.string(),
+  title: z.string().optional(),
+  state: z.string(),
+  agent: z.string().optional(),
+  requires: z.array(z.string()),
+  swarm: z.string().optional(),
+  waitsFor: z.array(z.object({ gate: z.string(), detail: z.string(), next: z.string().optional() })).optional(),
+});
+const listSchema = z.object({ items: z.array(summarySchema), cursor: z.string().optional() });
+const recordSchema = summarySchema.extend({ result: z.unknown().optional(), blocks: z.array(z.string()).optional() }).loose();
+
+export const recordOfWork = (ask: Asker, work: string): Promise<z.infer<typeof recordSchema>> => ask.get(recordSchema, workPath(work));
+
+export const hasEnded = ({ state }: { readonly state?: string | undefined }): boolean =>
+  ['succeeded', 'dead', 'cancelled', 'expired'].includes(state ?? '');
+
+/** Limit of the waiting tasks of one state that an explanation looks at. */
+const maxLooked = 100;
+
+const waitingIn = async (ask: Asker, state: string) => (await ask.get(listSchema, '/v1/tasks', { state, limit: maxLooked })).items;
+
+/** The reason why the agent can't take a waiting task; undefined if none is known. */
+function hindranceOf(task: z.infer<typeof summarySchema>, agent: AgentStanding, types?: readonly string[]): string | undefined {
+  const lacks = task.requires.filter((name) => !agent.capabilities.includes(name));
+  if (lacks.length > 0) return `needs ${lacks.join(' and ')}`;
+  if (task.swarm !== undefined && !agent.swarms.includes(task.swarm)) return `is for the swarm ${task.swarm}`;
+  return types?.includes(task.type) === false ? `has the type ${task.type}` : task.waitsFor?.[0]?.detail;
+}
+
+/** The ids of the oldest tasks that the agent could take now. */
+export const readyFor = async (ask: Asker, agent: AgentStanding): Promise<readonly string[]> =>
+  (await waitingIn(ask, 'pending')).filter((task) => hindranceOf(task, agent) === undefined).map((task) => task.id);
+
+export async function whyNoWork(ask: Asker, agent: AgentStanding, types: readonly string[] | undefined): Promise<string> {
+  const lists = await Promise.all(['pending', 'blocked', 'retry_wait'].map((state) => waitingIn(ask, state)));
+  const counts = new Map<string, number>();
+  for (const task of lists.flat()) {
+    const why = hindranceOf(task, agent, types) ?? 'is not open to you now';
+    counts.set(why, (counts.get(why) ?? 0) + 1);
+  }
+  const commonest = [...counts].toSorted((a, b) => b[1] - a[1]).slice(0, 5);
+  return commonest.map(([why, count]) => `${count} × ${why}`).join('; ') || 'nothing waits';
+}
+
+const submittedSchema = z.object({
+  items: z.array(z.object({ id: z.string(), state: z.string().optional(), code: z.string().optional(), detail: z.string().optional() })),
+});
+
+/** Submits tasks for any agent, or for the caller's swarm if its token is only for that. */
+export async function submitAll(tasks: readonly object[], { ask, agent, traceparent }: ToolCall) {
+  const submit = async (swarm?: string) => {
+    const body = tasks.map((task) => ({ swarm, traceparent, ...task }));
+    return (await ask.write(submittedSchema, 'POST', '/v1/tasks', body)).items;
+  };
+  const [own] = agent?.swarms ?? [];
+  return submit().catch((error: unknown) => {
+    if (own === undefined || !hasCode(error, 'forbidden')) throw error;
+    return submit(own);
+  });
+}
+
+const item = z.strictObject({
+  id: id.optional(),
+  type: id,
+  title: z.string().max(256).optional(),
+  payload: z.unknown().optional(),
+  requires: ids.optional().describe('capabilities'),
+  swarm: id.optional(),
+  after: z.array(id).max(256).optional().describe('work that must succeed first: existing, or earlier items'),
+  key: id.optional().describe('of the work with one key, one piece runs at a time'),
+  priority: z.int().min(0).max(9).optional(),
+  approval: z.enum(['person', 'vote']).optional(),
+});
+
+export const submitWorkTool = mcpTool({
+  name: 'submit_work',
+  description: 'Add work for any agent of the swarm. Give ids, so that a repeat adds nothing.',
+  effect: 'idempotent',
+  input: z.strictObject({ items: z.array(item).min(1).max(100) }),
+  async run({ items: tasks }, call) {
+    const items = await submitAll(tasks, call);
+    const refused = items.filter(({ state }) => state === undefined);
+    const flaw = refused.length === 0 ? '' : ` ${refused.length} refused, such as ${refused[0]?.id}: ${refused[0]?.detail}.`;
+    const text = `Submitted ${counted(items.length - refused.length, 'piece')} of work.${flaw}`;
+    return { text, data: { items }, next: 'wait for a result, or take_work' };
+  },
+});
+
+export const workTool = mcpTool({
+  name: 'work',
+  description: 'Show one piece of work with its result, its history and what it waits for; or list work.',
+  effect: 'read',
+  input: z.strictObject({
+    work: id.optional(),
+    state: z
+      .enum(['blocked', 'pending', 'assigned', 'running', 'retry_wait', 'cancelling', 'succeeded', 'dead', 'cancelled', 'expired'])
+      .optional(),
+    mine: z.boolean().optional(),
+    limit,
+  }),
+  async run({ work, state, mine, limit: most = 20 }, call) {
+    if (work !== undefined) {
+      const task = await recordOfWork(call.ask, work);
+      return {
+        text: `${[`Work ${work} is ${task.state}`, ...(task.waitsFor ?? []).map(({ detail }) => detail)].join('; ')}.`,
+        data: { work: task },
+      };
+    }
+    const agent = mine === true ? call.joined().name : undefined;
+    const { items, cursor } = await call.ask.get(listSchema, '/v1/tasks', { state, agent, limit: most });
+    const more = cursor === undefined ? '' : ' There may be more: narrow the query.';
+    return { text: `${counted(items.length, 'piece')} of work, the oldest first.${more}`, data: { items } };
+  },
+});

@@ -1,0 +1,362 @@
+import { execFile } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import type { Client } from '@modelcontextprotocol/client';
+import { expect } from 'chai';
+import { json, post, until } from '../end-to-end/dev-cluster.ts';
+import { dataOf, joinAs, modernAt, poll, taskOf, tasksAt, type Use, useOf } from '../mcp/clients.ts';
+import { type LocalNode, localNode } from './local-node.ts';
+
+let local: LocalNode;
+let client: Client;
+let anyone: Use;
+
+/** Each test has a capability of its own, so that no agent gets the work of another test. */
+const submit = (capability: string, ...items: Record<string, unknown>[]) =>
+  anyone('submit_work', { items: items.map((item) => ({ type: 'job', requires: [capability], ...item })) });
+const able = (name: string, capability: string, more = {}) => joinAs(client, name, { capabilities: [capability], ...more });
+const rpc = (body: unknown, query = '', headers = {}) =>
+  fetch(`${local.base}/mcp${query}`, { method: 'POST', headers, body: JSON.stringify(body) });
+
+describe('api: MCP', () => {
+  before(async () => {
+    local = await localNode();
+    await until('the key of handles', () => local.node.service.state().handleKey);
+    client = await modernAt(local.base);
+    anyone = useOf(client);
+  });
+  after(async () => {
+    await client.close();
+    await local.stop();
+  });
+
+  describe('the list', () => {
+    it('has the 14 tools in a fixed order, in less than 9 KB', async () => {
+      const { tools } = await client.listTools();
+
+      expect(tools.map(({ name }) => name).join(' ')).to.equal(
+        'join colleagues take_work report finish submit_work work wait say notes write_note reserve ask_vote vote',
+      );
+      expect(JSON.stringify(tools).length).to.be.below(9000);
+    });
+
+    it('has a prompt that starts the work', async () => {
+      expect(JSON.stringify(await client.getPrompt({ name: 'work', arguments: { capabilities: 'rust' } }))).to.contain(
+        'capabilities: rust',
+      );
+    });
+
+    it('has five with ?tools=core, and names an unknown one', async () => {
+      const list = { jsonrpc: '2.0', id: 1, method: 'tools/list' };
+      const { result } = (await (await rpc(list, '?tools=core')).json()) as { result: { tools: { name: string }[] } };
+
+      expect(result.tools.map(({ name }) => name)).to.deep.equal(['join', 'take_work', 'report', 'finish', 'wait']);
+      expect(await (await rpc(list, '?tools=jion')).text()).to.contain('there is no tool');
+    });
+  });
+
+  describe('work', () => {
+    it('goes to one agent with the results that it waited for, and a repeat of take_work or finish changes nothing', async () => {
+      const [ada, bob] = [await able('ada', 'a'), await able('bob', 'a')];
+      await submit('a', { id: 'a1', title: 'First', payload: { n: 1 } }, { id: 'a2', after: ['a1'] });
+
+      const { work } = await ada('take_work');
+      expect(work).to.deep.include({ id: 'a1', title: 'First', payload: { n: 1 }, attempt: 1 });
+      expect((await ada('take_work')).work).to.include({ id: 'a1', fence: work?.fence });
+      expect(await bob('take_work', { work: 'a1' })).to.include({ holder: 'ada' });
+      expect(await bob('finish', { work: 'a1', outcome: 'done' })).to.include({ code: 'stale_fence', holder: 'ada' });
+      expect((await bob('take_work', { waitSeconds: 0 }))['why']).to.contain('a1');
+
+      const done = { work: 'a1', outcome: 'done', result: 'one' };
+      expect(await ada('finish', done)).to.deep.include({ state: 'succeeded', unblocked: ['a2'] });
+      expect(await ada('finish', done)).to.include({ state: 'succeeded' });
+      expect((await bob('take_work')).work).to.deep.include({ id: 'a2', after: [{ id: 'a1', state: 'succeeded', result: 'one' }] });
+    });
+
+    it('has a lease of 15 minutes, shows its progress to colleagues, and tells of its budget and its cancellation', async () => {
+      const [cy, other] = [await able('cy', 'b', { note: 'careful' }), await able('cy-2', 'other')];
+      await json(`${local.base}/v1/queues/paid`, { method: 'PUT', body: JSON.stringify({ budget: { usd: { limit: 10 } } }) });
+      await post(`${local.base}/v1/tasks`, { id: 'b1', type: 'job', title: 'B', requires: ['b'], queue: 'paid' });
+
+      const { work } = await cy('take_work');
+      const report = await cy('report', { work: 'b1', progress: 0.5, note: 'half' });
+
+      expect(Date.parse(work?.leaseUntil ?? '') - Date.now()).to.be.within(14 * 60_000, 15 * 60_000);
+      expect(report).to.deep.include({ cancelRequested: false, budgetLeft: { usd: 10 } });
+      expect(await other('colleagues', { capabilities: ['b'] }))
+        .to.have.nested.property('items[0]')
+        .that.deep.includes({ name: 'cy', note: 'careful', holds: [{ id: 'b1', title: 'B', progress: 0.5 }] });
+      await json(`${local.base}/v1/tasks/b1`, { method: 'DELETE' });
+      expect(await cy('report', { work: 'b1' })).to.include({ cancelRequested: true });
+    });
+
+    it('goes from a silent agent to one that asks, and the silent one cannot overwrite it', async () => {
+      const [silent, next] = [await able('silent', 'c'), await able('next', 'c')];
+      await post(`${local.base}/v1/tasks`, {
+        id: 'c1',
+        type: 'job',
+        requires: ['c'],
+        leaseMs: 200,
+        backoff: { baseMs: 0, factor: 1, maxMs: 0 },
+      });
+      await silent('take_work');
+
+      expect((await next('take_work')).work).to.include({ id: 'c1', attempt: 2 });
+      expect(await silent('finish', { work: 'c1', outcome: 'done' })).to.include({ code: 'stale_fence', holder: 'next' });
+    });
+
+    it('is handed over to a named agent with the reason, and a failure counts once', async () => {
+      const [giver, heir] = [await able('giver', 'd'), await able('heir', 'd')];
+      await submit('d', { id: 'd1' });
+      await giver('take_work');
+
+      await giver('finish', { work: 'd1', outcome: 'hand_over', to: 'heir', reason: 'your field' });
+
+      expect((await giver('take_work', { waitSeconds: 0 })).work).to.equal(undefined);
+      expect((await heir('take_work')).work).to.deep.include({ id: 'd1', notes: ['giver handed it over: your field'] });
+      const failed = { work: 'd1', outcome: 'failed', reason: 'no' };
+      expect([(await heir('finish', failed))['state'], (await heir('finish', failed))['state']]).to.deep.equal([
+        'retry_wait',
+        'retry_wait',
+      ]);
+    });
+
+    it('stays with a name that joins again, and the first session is told', async () => {
+      const first = await able('twice', 'e');
+      await anyone('write_note', { key: 'rules/team', text: 'be brief' });
+      await submit('e', { id: 'e1' });
+      await first('take_work');
+
+      const second = await anyone('join', { name: 'twice', capabilities: ['e'], swarm: 'team' });
+
+      expect(second).to.include({ rules: 'be brief' }).and.to.have.nested.property('holding[0].id', 'e1');
+      expect(await first('finish', { work: 'e1', outcome: 'done' })).to.include({ cause: 'another session joined as twice' });
+      expect((await useOf(client, second.me)('work', { mine: true }))['items']).to.have.length(1);
+    });
+  });
+
+  describe('messages, notes and reservations', () => {
+    it('puts three messages on each result, once and in order', async () => {
+      const [speaker, listener] = [await able('speaker', 'f', { swarm: 'f' }), await able('listener', 'f', { swarm: 'f' })];
+      for (const text of ['1', '2', '3']) await speaker('say', { to: 'listener', text });
+      expect(await speaker('say', { to: 'f', text: '4' })).to.deep.include({ willBeReadBy: ['listener'] });
+      await post(`${local.base}/v1/swarms/f/broadcast`, { message: '5' });
+
+      const texts = async () => (await listener('notes', { key: 'none' })).inbox.map(({ text }) => text);
+
+      expect([await texts(), await texts(), await texts()]).to.deep.equal([['1', '2', '3'], ['4', '5'], []]);
+      expect(await speaker('say', { to: 'no-one', text: 'hello' })).to.include({ code: 'not_found' });
+    });
+
+    it('tells the writer of a note what it has become', async () => {
+      const { version } = await anyone('write_note', { key: 'plan/a b?', text: 'one', ifVersion: 0 });
+
+      expect(await anyone('write_note', { key: 'plan/a b?', text: 'two', ifVersion: 0 })).to.include({
+        code: 'version_mismatch',
+        text: 'one',
+        version,
+      });
+      expect((await anyone('notes', { prefix: 'plan/' }))['items']).to.deep.equal([{ key: 'plan/a b?', text: 'one', version }]);
+    });
+
+    it('names the holder of files, and wakes the agent that waits for them', async () => {
+      const [owner, late] = [await able('owner', 'g'), await able('late', 'g')];
+      await owner('reserve', { paths: ['src/**'], why: 'renaming' });
+
+      const refused = await late('reserve', { paths: ['src/a.ts', 'docs/a.md'] });
+      const { cursor } = await late('wait', { for: ['reservation'], seconds: 0 });
+      const waiting = late('wait', { for: ['reservation'], cursor });
+      await owner('reserve', { paths: ['src/**'], release: true });
+
+      expect(refused).to.nested.include({ 'granted[0].path': 'docs/a.md', 'held[0].by': 'owner', 'held[0].why': 'renaming' });
+      expect(await waiting).to.have.nested.property('events[0].kind', 'reservation');
+      expect((await late('reserve', { paths: ['src/a.ts'] }))['held']).to.deep.equal([]);
+    });
+  });
+
+  describe('waiting', () => {
+    it('holds a call with a progress token, and reports progress', async () => {
+      const { me } = await able('patient', 'h');
+
+      const result = await client.callTool({ name: 'take_work', arguments: { me } }, { onprogress: () => void submit('h', { id: 'h1' }) });
+
+      expect(dataOf(result).work?.id).to.equal('h1');
+    });
+
+    it('ends for a message, and misses no note after its cursor', async () => {
+      const [waiter, other] = [await able('waiter', 'i'), await able('waker', 'i')];
+      const { cursor } = await waiter('wait', { for: ['note'], seconds: 0 });
+      await anyone('write_note', { key: 'between', text: '' });
+
+      const noted = await waiter('wait', { for: ['note'], cursor });
+      const told = client.callTool(
+        { name: 'wait', arguments: { me: waiter.me } },
+        { onprogress: () => void other('say', { to: 'waiter', text: 'up' }) },
+      );
+
+      expect(noted).to.have.nested.property('events[0].key', 'between');
+      expect((await waiter('wait', { for: ['note'], cursor: noted['cursor'], seconds: 0 }))['events']).to.deep.equal([]);
+      expect(dataOf(await told)).to.nested.include({ 'events[0].kind': 'message', 'inbox[0].text': 'up' });
+    });
+
+    it('goes on as an MCP task, whose polls take one piece of work and never a second', async () => {
+      const [tasks, agent] = [await tasksAt(local.base), await able('poller', 'j')];
+      const id = await taskOf(tasks, 'take_work', { me: agent.me });
+      expect(id).to.match(/^w1\.take_work\./);
+      expect(await poll(tasks, id)).to.equal(undefined);
+      await submit('j', { id: 'j1' }, { id: 'j2' });
+
+      expect([(await poll(tasks, id))?.work?.id, (await poll(tasks, id))?.work?.id]).to.deep.equal(['j1', 'j1']);
+      await agent('finish', { work: 'j1', outcome: 'done' });
+      expect(await poll(tasks, id)).to.not.have.property('work');
+      expect((await anyone('work', { work: 'j2' })).work).to.include({ state: 'pending' });
+      expect(await tasks.get(id.replace('take_work', 'wait')).catch(String)).to.contain('no such task');
+    });
+
+    it("completes a question with the person's answer, and can be cancelled", async () => {
+      const [tasks, person] = [await tasksAt(local.base), await able('person-1', 'person')];
+      const id = await taskOf(tasks, 'ask_vote', { subject: 'Ship it?', by: 'person' });
+
+      const { work } = await person('take_work', { types: ['question'] });
+      await person('finish', { work: work?.id, outcome: 'done', result: 'approve' });
+
+      expect(await poll(tasks, id)).to.include({ state: 'decided', outcome: 'approve' });
+      expect(await anyone('vote', { id: work?.id })).to.include({ outcome: 'approve' });
+      await tasks.cancel(id);
+      expect((await tasks.get(id)).status).to.equal('cancelled');
+    });
+  });
+
+  describe('resources', () => {
+    it('can be read, and tell of their changes', async () => {
+      const uri = 'quorate://notes/watched/key';
+      const changed = new Promise((resolve) =>
+        client.setNotificationHandler('notifications/resources/updated', ({ params }) => resolve(params.uri)),
+      );
+      const subscription = await client.listen({ resourceSubscriptions: [uri] });
+
+      await anyone('write_note', { key: 'watched/key', text: 'new' });
+
+      expect(await changed).to.equal(uri);
+      expect((await client.readResource({ uri })).contents).to.deep.equal([{ uri, mimeType: 'text/plain', text: 'new' }]);
+      expect(JSON.stringify(await client.readResource({ uri: 'quorate://status' }))).to.contain('leader');
+      await subscription.close();
+    });
+  });
+
+  describe('wrong input', () => {
+    it('is a result that says what to do, and is counted', async () => {
+      const { me } = await able('wrong', 'k');
+
+      expect(await anyone('take_work')).to.include({ code: 'unknown_agent', next: 'join' });
+      expect(await anyone('take_work', { me: me.replace('wrong', 'ada') })).to.include({ code: 'unknown_agent' });
+      expect((await anyone('finish', { me, work: 'x', outcome: 'maybe' })).cause).to.contain('outcome');
+      for (const work of ['..', '../kv/x']) expect(await anyone('work', { work })).to.include({ code: 'invalid_argument' });
+      expect(await anyone('ask_vote', { subject: 'one node' })).to.include({ code: 'byzantine_unavailable' });
+      expect(await local.node.service.metrics()).to.contain('quorate_mcp_calls_total{tool="ask_vote",outcome="error"} 1');
+    });
+
+    it('is refused if it is no JSON-RPC, or comes from a foreign page', async () => {
+      const ping = { jsonrpc: '2.0', id: 1, method: 'ping' };
+
+      for (const body of [[ping], null, 7, { ...ping, id: {} }, undefined]) expect((await rpc(body)).status).to.equal(400);
+      expect((await rpc(ping, '', { origin: 'http://some-site.example' })).status).to.equal(403);
+      expect((await rpc(ping, '', { 'idempotency-key': 'k' })).status).to.equal(200);
+    });
+  });
+
+  describe('the official conformance runner', () => {
+    const pathOf = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
+    const runner = pathOf('../../../node_modules/@modelcontextprotocol/conformance/dist/index.js');
+
+    for (const revision of ['2025-11-25', '2026-07-28'])
+      it(`passes for ${revision}, but for the listed checks`, async () => {
+        const flags = [
+          '--url',
+          `${local.base}/mcp`,
+          '--requirements',
+          revision,
+          '--expected-failures',
+          pathOf('../../../test/mcp/expected-failures.yaml'),
+        ];
+
+        const { error, output } = await new Promise<{ error: unknown; output: string }>((resolve) => {
+          execFile(process.execPath, ['--import', pathOf('../mcp/glob-sync.js'), runner, 'server', ...flags], (failed, stdout, stderr) =>
+            resolve({ error: failed?.code, output: stdout.slice(stdout.indexOf('SUMMARY')) + stderr }),
+          );
+        });
+
+        expect(error, output).to.equal(undefined);
+        expect(output).to.contain('✓ dns-rebinding-protection').and.to.contain('✓ tools-list');
+      });
+  });
+
+  describe('with tokens', () => {
+    let port: Awaited<ReturnType<LocalNode['serve']>>;
+    const withToken = async (rights: Record<string, unknown>) =>
+      modernAt(`http://127.0.0.1:${port.port}`, { token: String((await post(`${local.base}/v1/tokens`, rights))?.['token']) });
+
+    before(async () => {
+      port = await local.serve({ asksTokens: true });
+    });
+    after(() => port.stop());
+
+    it('needs one', async () => {
+      const answer = await fetch(`http://127.0.0.1:${port.port}/mcp`, {
+        method: 'POST',
+        body: '{"jsonrpc":"2.0","id":1,"method":"tools/list"}',
+      });
+
+      expect(answer.status).to.equal(401);
+    });
+
+    it('lets the scope work do work under its names, and nothing else', async () => {
+      const worker = await withToken({ scopes: ['work'], agents: 'rev-*' });
+      const agent = await joinAs(worker, 'rev-1', { capabilities: ['l'] });
+      await submit('l', { id: 'l1' });
+
+      expect((await agent('take_work')).work?.id).to.equal('l1');
+      expect(await agent('report', { work: 'l1', note: 'soon' })).to.include({ cancelRequested: false });
+      expect(await agent('finish', { work: 'l1', outcome: 'done' })).to.include({ state: 'succeeded' });
+      await agent('reserve', { paths: ['l/**'] });
+      expect(await agent('reserve', { paths: ['l/**'], release: true })).to.deep.include({ released: ['l/**'] });
+      for (const [tool, input] of Object.entries({
+        join: { name: 'boss', capabilities: [] },
+        colleagues: {},
+        submit_work: { items: [{ type: 'x' }] },
+        work: { work: 'a1' },
+        wait: { for: ['note'] },
+        say: { to: 'ada', text: 'x' },
+        notes: {},
+        write_note: { key: 'k', text: '' },
+        ask_vote: { subject: 'x', by: 'person' },
+        vote: { id: 'a1' },
+      }))
+        expect((await agent(tool, input)).code, tool).to.equal('forbidden');
+      expect((await agent('join', { name: 'rev-2', capabilities: ['person'] })).code).to.equal('forbidden');
+      expect(await worker.readResource({ uri: 'quorate://work/a1' }).catch(String)).to.contain('forbidden');
+      expect(await worker.listen({ resourceSubscriptions: ['quorate://status'] }).catch(String)).to.contain('forbidden');
+    });
+
+    it("gives no right by another token's handle, and keeps to the token's swarm and keys", async () => {
+      const all = ['read', 'submit', 'work', 'keys'];
+      const mine = await joinAs(await withToken({ scopes: all, swarm: 'm', keys: 'm/' }), 'm-1', { swarm: 'm' });
+      const thief = useOf(await withToken({ scopes: all }), mine.me);
+
+      expect((await thief('take_work', { waitSeconds: 0 })).code).to.equal('forbidden');
+      expect((await mine('write_note', { key: 'other', text: '' })).code).to.equal('forbidden');
+      expect((await mine('notes', { key: 'between' })).code).to.equal('forbidden');
+      await mine('submit_work', { items: [{ id: 'm1', type: 'job' }] });
+      expect((await anyone('work', { work: 'm1' })).work).to.include({ swarm: 'm' });
+    });
+
+    it('gives no work to a call whose token was revoked while it waited', async () => {
+      const worker = await withToken({ id: 'short', scopes: ['work'] });
+      const { me } = await joinAs(worker, 'revoked', { capabilities: ['n'] });
+      const revoke = () => json(`${local.base}/v1/tokens/short`, { method: 'DELETE' }).then(() => submit('n', { id: 'n1' }));
+
+      const result = await worker.callTool({ name: 'take_work', arguments: { me, waitSeconds: 2 } }, { onprogress: () => void revoke() });
+
+      expect(dataOf(result).code).to.equal('unauthorized');
+    });
+  });
+});

@@ -1,0 +1,65 @@
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect } from 'chai';
+import { parse } from 'smol-toml';
+import { createProgram } from '../../daemon/program.ts';
+import { testContext } from './run.ts';
+
+describe('daemon: mcp install', () => {
+  let home: string;
+  const read = (file: string): string => readFileSync(join(home, file), 'utf8');
+  const write = (file: string, text: string): void => {
+    mkdirSync(dirname(join(home, file)), { recursive: true });
+    writeFileSync(join(home, file), text);
+  };
+  async function install(...flags: string[]): Promise<string> {
+    let out = '';
+    const args = ['mcp', 'install', ...flags];
+    const context = testContext({ err: () => {}, env: { HOME: home, XDG_CONFIG_HOME: home }, out: (text: string) => void (out += text) });
+    await (await createProgram(context, args)).parseAsync(args, { from: 'user' });
+    return out;
+  }
+
+  beforeEach(() => {
+    home = mkdtempSync(join(tmpdir(), 'quorate-home-'));
+  });
+  afterEach(() => rmSync(home, { recursive: true }));
+
+  const bridge = { command: 'npx', args: ['-y', 'quorate', 'mcp'] };
+  for (const [client, file, written] of [
+    ['claude', '.claude.json', { mcpServers: { quorate: bridge } }],
+    ['cursor', '.cursor/mcp.json', { mcpServers: { quorate: bridge } }],
+    ['vscode', 'Code/User/mcp.json', { servers: { quorate: { type: 'stdio', ...bridge } } }],
+  ] as const)
+    it(`prints and writes the entry for ${client}`, async () => {
+      expect(JSON.parse(await install(client))).to.deep.equal(written);
+      expect(JSON.parse(read(file))).to.deep.equal(written);
+    });
+
+  it('keeps other settings, and writes the name of the token but never the token', async () => {
+    write('.claude.json', '{"theme": "dark", "mcpServers": {"other": {}}}');
+
+    await install('claude', '--http', '--token', 'qt_a_secret', '--endpoints', 'http://10.0.0.1:7401');
+
+    const quorate = { type: 'http', url: 'http://10.0.0.1:7401/mcp', headers: { Authorization: `Bearer \${QUORATE_TOKEN}` } };
+    expect(JSON.parse(read('.claude.json'))).to.deep.equal({ theme: 'dark', mcpServers: { other: {}, quorate } });
+  });
+
+  it("replaces only its own table in Codex's file", async () => {
+    write('.codex/config.toml', '# mine\nmodel = "m"\n[mcp_servers.quorate]\nurl = "old"\n[mcp_servers.quorate2]\nurl = "other"\n');
+
+    await install('codex', '--name', 'ada');
+
+    const servers = { quorate2: { url: 'other' }, quorate: { ...bridge, args: [...bridge.args, '--name', 'ada'] } };
+    expect(parse(read('.codex/config.toml'))).to.deep.equal({ model: 'm', mcp_servers: servers });
+    expect(read('.codex/config.toml')).to.contain('# mine');
+  });
+
+  it('leaves a file alone that it cannot read', async () => {
+    write('.cursor/mcp.json', '{ // comment\n}');
+
+    expect(await install('cursor').catch(String)).to.contain('is unchanged');
+    expect([read('.cursor/mcp.json'), existsSync(join(home, '.cursor/mcp.json.new'))]).to.deep.equal(['{ // comment\n}', false]);
+  });
+});
