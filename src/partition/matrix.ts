@@ -1,6 +1,6 @@
 import type { NodeId } from '../core/ids.ts';
 import { ReachGraph } from './reach-graph.ts';
-import { directPace, type Row, type RowPace } from './row.ts';
+import { directPace, isSameList, type Row, type RowPace } from './row.ts';
 
 interface Kept {
   row: Row;
@@ -18,6 +18,13 @@ export interface OneWay {
   readonly hearing: NodeId;
 }
 
+/** What the fresh rows of some members say about their links. */
+interface Links {
+  readonly fresh: readonly NodeId[];
+  readonly graph: ReachGraph;
+  readonly uneven: readonly OneWay[];
+}
+
 /** An edge flaps if it is lost three times in ten seconds. The detector then holds it down for ten more. */
 const flapWindowMs = 10_000;
 const flapLosses = 3;
@@ -33,6 +40,8 @@ export class Matrix {
   readonly #rows = new Map<NodeId, Kept>();
   /** Times of the latest losses of each edge, by its two nodes. */
   readonly #losses = new Map<string, number[]>();
+  /** The result of the last look. Most looks find the same, and comparing all pairs takes long in a large cluster. */
+  #links: Links | undefined;
 
   isNews({ node, boot, seq }: Row, nowMs: number): boolean {
     const kept = this.#rows.get(node)?.row;
@@ -54,9 +63,11 @@ export class Matrix {
     const isRestart = kept.row.boot !== row.boot;
     // Losses caused by a restart don't count as flapping.
     if (isRestart) this.#forgetLosses((edge) => edge.includes(row.node));
-    Object.assign(kept, { row, receivedMs: nowMs });
     // Most rows repeat the last one.
-    if (row.heard.length === kept.heard.size && row.heard.every((peer) => kept.heard.has(peer))) return true;
+    const isRepeat = isSameList(row.heard, kept.row.heard);
+    kept.row = row;
+    kept.receivedMs = nowMs;
+    if (isRepeat) return true;
     const heard = new Set(row.heard);
     for (const peer of new Set([...kept.heard, ...heard])) {
       if (kept.heard.has(peer) === heard.has(peer)) continue;
@@ -64,12 +75,14 @@ export class Matrix {
       kept.changedMs.set(peer, nowMs);
     }
     kept.heard = heard;
+    this.#links = undefined;
     return true;
   }
 
   /** Forgets nodes that are no longer members. */
   keepOnly(members: readonly NodeId[]): void {
     for (const node of this.#rows.keys()) if (!members.includes(node)) this.#rows.delete(node);
+    this.#links = undefined;
     this.#forgetLosses((edge) => !edge.every((node) => members.some((member) => member === node)));
   }
 
@@ -90,9 +103,7 @@ export class Matrix {
 
   /** Connects the pairs whose fresh rows name each other. */
   graph(members: readonly NodeId[], nowMs: number, patience = 1): ReachGraph {
-    const fresh = members.filter((node) => this.isFresh(node, nowMs, patience));
-    const heard = new Map(fresh.map((node) => [node, this.#rows.get(node)?.heard]));
-    return new ReachGraph(members, (a, b) => heard.get(a)?.has(b) === true && heard.get(b)?.has(a) === true);
+    return this.#linksOf(members, nowMs, patience).graph;
   }
 
   /** Nodes whose fresh rows report that they don't hear `node`. */
@@ -105,7 +116,7 @@ export class Matrix {
   /** The graph by the last known rows, however old: it shows which nodes were connected when they vanished. */
   formerGraph(nodes: readonly NodeId[]): ReachGraph {
     const lastMs = (node: NodeId): number => this.#rows.get(node)?.receivedMs ?? -Infinity;
-    return new ReachGraph(nodes, (a, b) => this.#names(a, b) && this.#names(b, a) && Math.abs(lastMs(a) - lastMs(b)) <= this.pace.staleMs);
+    return new ReachGraph(nodes, (a, b) => this.names(a, b) && this.names(b, a) && Math.abs(lastMs(a) - lastMs(b)) <= this.pace.staleMs);
   }
 
   /**
@@ -113,16 +124,10 @@ export class Matrix {
    * other's loss could be known.
    */
   oneWay(members: readonly NodeId[], nowMs: number, patience = 1): OneWay[] {
-    const fresh = members.filter((node) => this.isFresh(node, nowMs, patience));
-    return fresh.flatMap((hearing) =>
-      fresh
-        .filter((heard) => heard !== hearing && this.#names(hearing, heard) && !this.#names(heard, hearing))
-        .filter((heard) => {
-          const lostMs = this.#rows.get(heard)?.changedMs.get(hearing) ?? -Infinity;
-          return (this.#rows.get(hearing)?.receivedMs ?? 0) >= lostMs + 2 * this.pace.hastyMs;
-        })
-        .map((heard) => ({ heard, hearing })),
-    );
+    return this.#linksOf(members, nowMs, patience).uneven.filter(({ heard, hearing }) => {
+      const lostMs = this.#rows.get(heard)?.changedMs.get(hearing) ?? -Infinity;
+      return (this.#rows.get(hearing)?.receivedMs ?? 0) >= lostMs + 2 * this.pace.hastyMs;
+    });
   }
 
   hasFlapping(nowMs: number): boolean {
@@ -134,14 +139,28 @@ export class Matrix {
    * that is slow under heavy load flap, and still work.
    */
   misses(node: NodeId, peer: NodeId, nowMs: number): boolean {
-    if (!this.isFresh(node, nowMs) || this.#names(node, peer)) return false;
+    if (!this.isFresh(node, nowMs) || this.names(node, peer)) return false;
     const [first = 0, , last] = this.#losses.get(edgeOf(node, peer)) ?? [];
     // The row that says that the link is back may take a while.
     return last === undefined || last - first > flapWindowMs || nowMs - last > heldMs + this.pace.staleMs;
   }
 
-  #names(node: NodeId, peer: NodeId): boolean {
+  /** True if the newest row of `node` names `peer`. */
+  names(node: NodeId, peer: NodeId): boolean {
     return this.#rows.get(node)?.heard.has(peer) === true;
+  }
+
+  #linksOf(members: readonly NodeId[], nowMs: number, patience: number): Links {
+    const fresh = members.filter((node) => this.isFresh(node, nowMs, patience));
+    if (this.#links !== undefined && isSameList(this.#links.fresh, fresh) && isSameList(this.#links.graph.nodes, members))
+      return this.#links;
+    const rows = new Map(fresh.map((node) => [node, this.#rows.get(node)?.heard]));
+    const graph = new ReachGraph(members, (a, b) => rows.get(a)?.has(b) === true && rows.get(b)?.has(a) === true);
+    const uneven = fresh.flatMap((hearing) =>
+      fresh.filter((heard) => !graph.isUp(hearing, heard) && this.names(hearing, heard)).map((heard) => ({ heard, hearing })),
+    );
+    this.#links = { fresh, graph, uneven };
+    return this.#links;
   }
 
   #noteLoss(node: NodeId, peer: NodeId, nowMs: number): void {

@@ -9,6 +9,8 @@ const maxExact = 32;
 /** The pairs of members that hear each other both ways, as an undirected graph. */
 export class ReachGraph {
   readonly nodes: readonly NodeId[];
+  /** True if every pair hears each other. */
+  readonly isComplete: boolean;
   readonly #index: ReadonlyMap<NodeId, number>;
   /** Row by row; 1 if both hear each other. */
   readonly #up: Uint8Array;
@@ -21,16 +23,12 @@ export class ReachGraph {
       for (const [j, b] of nodes.slice(0, i + 1).entries())
         if (i === j || isUp(a, b)) this.#up[i * nodes.length + j] = this.#up[j * nodes.length + i] = 1;
     }
+    this.isComplete = !this.#up.includes(0);
   }
 
   isUp(a: NodeId, b: NodeId): boolean {
     const [i, j] = [this.#index.get(a), this.#index.get(b)];
     return i !== undefined && j !== undefined && this.#isUp(i, j);
-  }
-
-  /** True if every pair hears each other. */
-  get isComplete(): boolean {
-    return !this.#up.includes(0);
   }
 
   neighbours(node: NodeId): NodeId[] {
@@ -57,10 +55,11 @@ export class ReachGraph {
   }
 
   componentOf(node: NodeId): NodeId[] {
-    const seen = new Set<NodeId>([node]);
+    const first = this.#index.get(node);
+    const seen = new Set(first === undefined ? [] : [first]);
     // A set may grow during its iteration, which then covers the new members too.
-    for (const reached of seen) for (const next of this.neighbours(reached)) seen.add(next);
-    return this.nodes.filter((member) => seen.has(member));
+    for (const i of seen) for (let j = 0; j < this.nodes.length && seen.size < this.nodes.length; j++) if (this.#isUp(i, j)) seen.add(j);
+    return this.nodes.filter((_, i) => seen.has(i));
   }
 
   /**

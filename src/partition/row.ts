@@ -41,3 +41,6 @@ export const directPace: RowPace = { periodMs: 250, hastyMs: 50, staleMs: 1000 }
  * than the row itself (docs/decisions/0017).
  */
 export const gossipPace: RowPace = { periodMs: 1000, hastyMs: 1000, staleMs: 4000 };
+
+export const isSameList = (a: readonly NodeId[], b: readonly NodeId[]): boolean =>
+  a.length === b.length && a.every((node, i) => node === b[i]);

@@ -49,8 +49,11 @@ function unsignedFields(
   { members }: Places,
 ): readonly unknown[] {
   const bits = new Uint8Array(Math.ceil(members.length / 8));
+  let next = 0;
   for (const peer of heard) {
-    const place = members.indexOf(peer);
+    // Rows name the members in their order.
+    const place = members[next] === peer ? next : members.indexOf(peer);
+    next = place + 1;
     if (place >= 0) bits[place >> 3] = (bits[place >> 3] ?? 0) | (1 << (place & 7));
   }
   const led = leader === undefined ? -1 : members.indexOf(leader);

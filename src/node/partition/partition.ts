@@ -11,7 +11,7 @@ import type { Summary } from '../../partition/heal/summary.ts';
 import { isStableSplit, PartitionWatch, type Standing } from '../../partition/partition-state.ts';
 import { campaignDelay, LeaderPlace, mayLead } from '../../partition/placement.ts';
 import { relayFor } from '../../partition/relay.ts';
-import { directPace, gossipPace, hastyForMs, type Row, type RowPace } from '../../partition/row.ts';
+import { directPace, gossipPace, hastyForMs, isSameList, type Row, type RowPace } from '../../partition/row.ts';
 import { SplitHistory } from '../../partition/split-history.ts';
 import { decodePartitionFrame, encodePartitionFrame, type PartitionFrame, type Relayed } from '../../wire/partition.ts';
 import type { EventGap, NodeEvent } from '../../replica/event-log.ts';
@@ -269,7 +269,7 @@ export class Partition {
 
   #noteEdges(row: Row, before: readonly NodeId[]): void {
     // Most rows repeat the last one.
-    if (this.history.open === undefined || row.heard.join() === before.join()) return;
+    if (this.history.open === undefined || isSameList(row.heard, before)) return;
     const atMs = this.#ports.clock.unixMs();
     for (const peer of before) if (!row.heard.includes(peer)) this.history.note({ kind: 'edge', node: row.node, peer, heard: false }, atMs);
     for (const peer of row.heard) if (!before.includes(peer)) this.history.note({ kind: 'edge', node: row.node, peer, heard: true }, atMs);

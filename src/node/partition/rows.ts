@@ -113,10 +113,9 @@ export class Rows {
 
   /** Fresh rows of nodes that the peer doesn't hear, so that it can't have them directly. */
   hearsay(peer: NodeId, { graph }: View, nowMs: number): readonly Row[] {
-    const theirs = this.matrix.row(peer);
-    if (graph.isComplete || theirs === undefined) return [];
+    if (graph.isComplete || this.matrix.row(peer) === undefined) return [];
     return this.#places.members
-      .filter((node) => node !== peer && node !== this.#self && !theirs.heard.includes(node) && this.matrix.isFresh(node, nowMs))
+      .filter((node) => node !== peer && node !== this.#self && !this.matrix.names(peer, node) && this.matrix.isFresh(node, nowMs))
       .flatMap((node) => this.matrix.row(node) ?? []);
   }
 
