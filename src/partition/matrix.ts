@@ -18,7 +18,7 @@ export interface OneWay {
   readonly hearing: NodeId;
 }
 
-/** What the fresh rows of some members say about their links. */
+/** The links between some members, by their fresh rows. */
 interface Links {
   readonly fresh: readonly NodeId[];
   readonly graph: ReachGraph;
