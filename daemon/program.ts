@@ -53,6 +53,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Add>
   },
   'Other:': {
     context: async () => (await import('./commands/context.ts')).addContextCommands,
+    sdk: async () => (await import('./commands/sdk.ts')).addSdkCommand,
     'version completion': async () => (await import('./commands/completion.ts')).addToolCommands,
   },
 };

@@ -50,6 +50,21 @@ export const joinedAnswer = z.object({ genesis: z.looseObject({ version: z.liter
 export const leftAnswer = z.object({ name: text, removed: z.boolean().describe('false if it stops although it is still a member') });
 export const transferAnswer = z.object({ leader: node });
 
+export const partitionState = z.enum(['healthy', 'suspect', 'majority', 'minority', 'no_quorum', 'healing']);
+const logChain = z.object({
+  index,
+  chain: text,
+  divergence: z
+    .object({
+      odd: z.enum(['self', 'peers', 'unclear']),
+      detail: text,
+      isDiverged: z.boolean(),
+      agreeing: z.array(text),
+      differing: z.array(z.object({ nodeId: text, index, own: text.nullable(), theirs: text })),
+    })
+    .nullable(),
+  equivocations: z.array(z.object({ nodeId: text, index, heads: z.array(z.object({ chain: text, signature: text })) })),
+});
 export const statusAnswer = named(
   'Status',
   z.object({
@@ -65,7 +80,7 @@ export const statusAnswer = named(
     members: z.array(member),
     removed: z.boolean(),
     partition: z.object({
-      state: z.enum(['healthy', 'suspect', 'majority', 'minority', 'no_quorum', 'healing']),
+      state: partitionState,
       reachable: z.array(text),
     }),
     durability: z.literal('sync'),
@@ -83,7 +98,7 @@ export const statusAnswer = named(
       damage: text.nullable().describe('damage that a check found in the store, until the node starts again'),
       damagedStores: z.int().describe('damaged stores that were replaced and are kept beside the store'),
     }),
-    logChain: z.looseObject({ index, chain: text }),
+    logChain,
     stateVersion: z.int(),
     audit: z
       .object({ index, hash: text, knows: z.int(), equal: z.array(text), differing: z.array(text), silent: z.array(text) })
@@ -95,11 +110,6 @@ export const upgradeAnswer = named(
   'Upgrade',
   z.object({ version: z.int(), members: z.array(z.object({ nodeId: text, name: text, knows: z.int(), holds: z.boolean() })) }),
 );
-export const partitionAnswer = named(
-  'Partition',
-  z.looseObject({ node: text, state: text, class: text, rows: z.array(z.looseObject({ node: text })) }),
-);
-export const splitsAnswer = listOf(named('Split', z.looseObject({ id: text, startMs: ms, class: text, sides: z.array(z.array(text)) })));
 
 export const indexAnswer = z.object({ index });
 const key = named('Key', z.object({ key: text, value: text, version: index }));
@@ -168,9 +178,18 @@ export const agentAnswer = agent;
 export const agentsAnswer = pageOf(agent);
 export const swarmsAnswer = pageOf(named('Swarm', z.object({ name: text, agents: z.int(), up: z.int() })));
 export const broadcastAnswer = z.object({ delivered: z.int(), reachable: z.int() });
+const agentCommand = named(
+  'AgentCommand',
+  z.union([
+    z.object({ type: z.literal('cancel'), taskId: text }),
+    z.object({ type: z.literal('vote'), id: text, kind: text, subject: text, payloadDigest: text, options: z.array(text) }),
+    z.object({ type: z.literal('message'), swarm: text, message: z.unknown() }),
+    z.object({ type: z.literal('state'), group: text, fence: z.int(), seq: z.int(), data: z.unknown() }),
+  ]),
+);
 export const heartbeatAnswer = z.object({
   ttlMs: ms,
-  commands: z.array(z.looseObject({ type: text })),
+  commands: z.array(agentCommand),
   seat: seat.optional(),
   drain: z.object({ withinMs: ms.optional() }).optional(),
 });
@@ -248,6 +267,12 @@ const taskFields = {
   ),
 };
 const task = named('Task', z.object(taskFields));
+/** The fields that a schedule gives its tasks. */
+export const scheduledTask = z
+  .object({ ...taskFields, delayMs: ms, deadlineMs: ms })
+  .omit({ id: true, state: true, attempt: true, history: true })
+  .partial()
+  .required({ type: true });
 export const taskAnswer = task;
 export const tasksAnswer = pageOf(task);
 export const taskChangeAnswer = named('TaskChange', z.object({ id: text, state, index }));
@@ -259,42 +284,6 @@ export const submittedAnswer = z.union([
 ]);
 export const purgedAnswer = z.object({ purged: z.int() });
 export const taskHeartbeatAnswer = z.object({ leaseMs: ms, cancelRequested: z.boolean() });
-
-const certificate = named(
-  'Certificate',
-  z.looseObject({
-    format: z.literal('quorate-certificate/1'),
-    id: text,
-    cluster: text,
-    epoch: z.int(),
-    kind: text,
-    certificate: text.describe('the proof in base64; all other fields are derived from it'),
-  }),
-);
-const vote = named(
-  'Vote',
-  z.looseObject({
-    id: text,
-    proposal: text,
-    item: z.int(),
-    state: z.enum(['open', 'decided', 'no_consensus']),
-    outcome: text.optional(),
-    kind: text,
-    subject: text,
-    options: z.array(text),
-    n: z.int(),
-    f: z.int(),
-    quorum: z.int(),
-    ballots: z.array(z.object({ node: text, choice: text.nullable() })),
-    certificate: certificate.optional(),
-  }),
-);
-export const voteAnswer = vote;
-export const votesAnswer = pageOf(vote);
-export const openedVotesAnswer = z.object({ items: z.array(z.looseObject({})), certificates: z.array(certificate) });
-export const evidenceAnswer = listOf(
-  named('Evidence', z.looseObject({ format: z.literal('quorate-evidence/1'), node: text, kind: text, detail: text, evidence: text })),
-);
 
 export const decisionsAnswer = pageOf(
   named(

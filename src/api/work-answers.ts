@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { fillLevels } from '../tasks/queues.ts';
 import { strategyNames } from '../tasks/strategies/all.ts';
-import { answerParts, seatCheckpoint } from './answers.ts';
+import { answerParts, scheduledTask, seatCheckpoint } from './answers.ts';
 
 // Responses about queues, rules, groups and schedules.
 
@@ -92,7 +92,7 @@ const schedule = named(
     tz: text,
     overlap: z.enum(['skip', 'queue']),
     missed: z.enum(['last', 'all', 'none']),
-    task: z.looseObject({ type: text }),
+    task: scheduledTask,
     nextAt: date.nullable(),
     lastTask: text.optional(),
   }),

@@ -1,10 +1,12 @@
 import { Readable } from 'node:stream';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
-import { anyAnswer, healthAnswer, partitionAnswer, splitsAnswer, statusAnswer } from '../answers.ts';
+import { anyAnswer, healthAnswer, statusAnswer } from '../answers.ts';
+import { partitionAnswer, splitsAnswer } from '../partition-answers.ts';
 import { problem } from '../problem.ts';
 import { route, type Route } from '../route.ts';
 import { historyQuery, noQuery, readyQuery, viewQuery } from '../schemas.ts';
+import { pythonSdk } from '../sdk.ts';
 
 /** @param diagnostics facts about the process for bug reports. */
 export const nodeRoutes = (
@@ -94,7 +96,18 @@ export const nodeRoutes = (
     },
   }),
   snapshotRoute(node),
+  sdkRoute,
 ];
+
+const sdkRoute = route({
+  method: 'GET',
+  path: '/sdk/quorate.py',
+  needs: 'read',
+  summary: 'A client and a worker for Python, in one file without dependencies',
+  query: noQuery,
+  answers: { 200: 'text/x-python' },
+  handle: async () => ({ body: await pythonSdk(), contentType: 'text/x-python; charset=utf-8' }),
+});
 
 /** Most downloads at a time. Each holds up to a megabyte of the snapshot until its client has read it. */
 const maxDownloads = 32;

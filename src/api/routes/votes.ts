@@ -2,11 +2,11 @@ import { failure, QuorateError } from '../../core/errors.ts';
 import type { Interruption, NodeService, VoteService } from '../../node/service.ts';
 import { certificateDocument, type CertificateDocument, type DecidedItem, evidenceDocument } from '../../verify/document.ts';
 import type { OpenedVote, VoteState, VoteView } from '../../voting/vote-views.ts';
-import { evidenceAnswer, openedVotesAnswer, voteAnswer, votesAnswer } from '../answers.ts';
 import { byVoter } from '../by-voter.ts';
 import { route, type Route } from '../route.ts';
 import { ballotBody, noQuery, viewQuery, type VoteBody, voteParams, voteQuery, votesBody, votesQuery } from '../schemas.ts';
 import { fitting } from '../views.ts';
+import { evidenceAnswer, openedVotesAnswer, voteAnswer, votesAnswer } from '../vote-answers.ts';
 
 /** How long to wait for other nodes to report a vote that this node doesn't know. */
 const seekMs = 500;

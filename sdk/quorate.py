@@ -1,0 +1,791 @@
+"""A client and a worker for Quorate. Needs Python 3.9 and nothing else.
+
+    from quorate import Client, Worker
+
+    worker = Worker("http://127.0.0.1:7401", name="reviewer-1", capabilities=["python", "review"])
+
+    @worker.on("review")
+    def review(task, ctx):
+        ctx.progress(0.5, "reading")
+        return {"verdict": "fine"}
+
+    worker.run()
+
+Another program submits the work:
+
+    client = Client("http://127.0.0.1:7401")
+    print(client.wait(client.submit("review", {"file": "a.py"}).id).result)
+
+AsyncClient and AsyncWorker are the same for asyncio. Times are in seconds, unless a name ends in _ms.
+"""
+
+# SPDX-License-Identifier: Apache-2.0
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import http.client
+import inspect
+import json
+import logging
+import math
+import os
+import random
+import re
+import signal
+import socket
+import ssl
+import threading
+import time
+import uuid
+from collections.abc import Awaitable, Iterable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from typing import Any, Callable
+from urllib.parse import quote, urlencode, urlsplit
+
+__all__ = ["AsyncClient", "AsyncWorker", "Client", "Context", "Fatal", "QuorateError", "Record", "Retry", "Worker"]
+
+_log = logging.getLogger("quorate")
+_now = time.monotonic
+
+_FINAL = ("succeeded", "dead", "cancelled", "expired")
+_MAX_BODY_BYTES = 1024 * 1024
+_MAX_OUTPUT_BYTES = 64 * 1024
+_MAX_IDLE_CONNECTIONS = 32
+# One long poll. A frozen node holds it, so a longer one would delay the move to another node.
+_POLL = 5.0
+# Time for a node to answer, beyond what it was asked to wait.
+_ANSWER = 3.0
+# Time for which a result is offered to a cluster that doesn't answer, unless the lease is longer.
+_REPORT = 60.0
+# Time for a handler to end after it was told to. Then its task is reported without it.
+_PATIENCE = 10.0
+# Time between two looks at a flag that a signal handler or the clock changes.
+_LOOK = 0.05
+
+
+class QuorateError(Exception):
+    """A refused or unanswered request. `status` is 0 without an answer, and `data` is the whole answer.
+
+    The code `outcome_unknown` says that a write may have taken effect.
+    """
+
+    def __init__(self, code: str, detail: str, status: int = 0, data: dict[str, Any] | None = None) -> None:
+        super().__init__(code, detail)
+        self.code, self.detail, self.status, self.data = code, detail, status, data or {}
+
+    def __str__(self) -> str:
+        return f"{self.code}: {self.detail}"
+
+    @property
+    def is_temporary(self) -> bool:
+        """True if the error says nothing about the request itself."""
+        return self.status >= 500 or self.status in (0, 408, 429) or self.code == "session_expired"
+
+
+class Fatal(Exception):
+    """Raised by a handler if another attempt would not help. The task is dead."""
+
+
+class Retry(Exception):
+    """Raised by a handler to fail this attempt. Any other exception does the same, and is logged with its traceback."""
+
+
+class Record(dict):
+    """An answer of a node: a dict whose fields are also attributes, such as `task.state` and `task.max_attempts`."""
+
+    def __getattr__(self, name: str) -> Any:
+        try:
+            return self[_camel(name)]
+        except KeyError:
+            raise AttributeError(f"there is no field {name}, only {', '.join(self)}") from None
+
+
+def _camel(name: str) -> str:
+    return re.sub(r"(?<=[a-z])_([a-z])", lambda found: found[1].upper(), name)
+
+
+def _fields(**given: Any) -> dict[str, Any]:
+    return {_camel(name): value for name, value in given.items() if value is not None}
+
+
+def _path(kind: str, name: str, rest: str = "") -> str:
+    return f"/v1/{kind}/{quote(name, safe='')}{rest}"
+
+
+def _text(value: object, most: int) -> str:
+    """A node refuses lone surrogates, and counts some characters twice."""
+    return str(value)[: most // 2].encode(errors="replace").decode()
+
+
+def _pause(failures: int) -> float:
+    return min(0.05 * 2 ** min(failures, 5), 1.0) * random.uniform(0.5, 1.5)
+
+
+def _token_of_environment() -> str | None:
+    if os.environ.get("QUORATE_TOKEN") or not os.environ.get("QUORATE_TOKEN_FILE"):
+        return os.environ.get("QUORATE_TOKEN")
+    with open(os.environ["QUORATE_TOKEN_FILE"], encoding="utf-8") as file:
+        return file.read()
+
+
+class _Nodes:
+    """Kept connections to the nodes, for any number of threads. It stays with one node as long as that answers."""
+
+    def __init__(self, endpoints: str | Sequence[str] | None, token: str | None, tls: ssl.SSLContext | None) -> None:
+        endpoints = endpoints or os.environ.get("QUORATE_ENDPOINTS") or "http://127.0.0.1:7401"
+        urls = [url.strip() for url in (endpoints.split(",") if isinstance(endpoints, str) else endpoints)]
+        self._urls = [urlsplit(url if "://" in url else f"http://{url}") for url in urls]
+        for url in self._urls:
+            if url.scheme not in ("http", "https") or not url.hostname or url.port == 0:
+                raise ValueError(f"{url.geturl()} is not a URL of a node; write it like http://127.0.0.1:7401")
+        token = (token or _token_of_environment() or "").strip()
+        self._headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {token}"} if token else {})}
+        if tls is None and any(url.scheme == "https" for url in self._urls):
+            tls = ssl.create_default_context(cafile=os.environ.get("QUORATE_CA") or None)
+        self._tls = tls
+        self._lock = threading.Lock()
+        self._at = 0
+        self._idle: list[http.client.HTTPConnection] = []
+
+    def ask(self, method: str, path: str, body: Any = None, timeout: float = _ANSWER, key: str | None = None) -> Record:
+        """Asks one node. After a temporary error, the next request goes to another."""
+        data = None if body is None else json.dumps(body, ensure_ascii=False, allow_nan=False).encode()
+        if data is not None and len(data) > _MAX_BODY_BYTES:
+            raise QuorateError("too_large", f"the request is {len(data) // 1024} KiB; the limit is 1024 KiB", 413)
+        at = self._at
+        send = partial(
+            self._send, at, method, path, data, {**self._headers, **({"Idempotency-Key": key} if key else {})}
+        )
+        try:
+            try:
+                # A DELETE has no key and can't be repeated, so it doesn't risk a connection that the node has closed.
+                return send(timeout, is_new=method == "DELETE")
+            except QuorateError as error:
+                # Only this node remembers its answer to a claim.
+                if method == "DELETE" or not isinstance(error.__cause__, ConnectionError):
+                    raise
+                try:
+                    return send(timeout, is_new=True)
+                except QuorateError as again:
+                    raise error if again.is_temporary else again from error.__cause__
+        except QuorateError as error:
+            with self._lock:
+                is_leaving = error.is_temporary and error.status != 429 and self._at == at
+                if is_leaving:
+                    self._at = (at + 1) % len(self._urls)
+            if is_leaving:
+                self.close()
+            raise
+
+    def close(self) -> None:
+        with self._lock:
+            idle, self._idle = self._idle, []
+        for connection in idle:
+            connection.close()
+
+    def _send(
+        self, at: int, method: str, path: str, data: bytes | None, headers: dict[str, str], timeout: float, is_new: bool
+    ) -> Record:
+        url = self._urls[at]
+        with self._lock:
+            connection = self._idle.pop() if self._idle and self._at == at and not is_new else None
+        code = "unavailable"
+        try:
+            if connection is None:
+                if url.scheme == "https":
+                    connection = http.client.HTTPSConnection(url.netloc, context=self._tls)
+                else:
+                    connection = http.client.HTTPConnection(url.netloc)
+                connection.timeout = min(timeout, _ANSWER)
+                connection.connect()
+            code = "unavailable" if method == "GET" else "outcome_unknown"
+            connection.sock.settimeout(timeout)
+            connection.request(method, url.path.rstrip("/") + path, data, headers)
+            response = connection.getresponse()
+            text = response.read()
+        except (OSError, http.client.HTTPException) as error:
+            if connection is not None:
+                connection.close()
+            raise QuorateError(code, f"no answer from {url.geturl()}: {error}") from error
+        with self._lock:
+            if self._at == at and not response.will_close and len(self._idle) < _MAX_IDLE_CONNECTIONS:
+                self._idle.append(connection)
+            else:
+                connection.close()
+        return _answer_of(response, text, code)
+
+
+def _answer_of(response: http.client.HTTPResponse, text: bytes, unknown: str) -> Record:
+    try:
+        answer = json.loads(text)
+    except ValueError:
+        answer = None
+    if not isinstance(answer, dict) or (response.status >= 300 and "code" not in answer):
+        raise QuorateError(unknown, f"the answer is not a node's: {response.status} {text[:80]!r}", response.status)
+    if response.status < 300:
+        return Record(answer)
+    after = response.getheader("Retry-After", "")
+    data = {**answer, "retryAfter": int(after)} if after.isdecimal() else answer
+    raise QuorateError(answer["code"], answer.get("detail", ""), response.status, data)
+
+
+class Client:
+    """Submits tasks, and reads and writes keys. Threads may share it.
+
+    A request that fails for now is repeated, at the other nodes too, for `timeout` seconds. A write takes effect once.
+    The defaults are those of the command line: QUORATE_ENDPOINTS, QUORATE_TOKEN, QUORATE_TOKEN_FILE and QUORATE_CA.
+    """
+
+    def __init__(
+        self,
+        endpoints: str | Sequence[str] | None = None,
+        *,
+        token: str | None = None,
+        timeout: float = 15.0,
+        tls: ssl.SSLContext | None = None,
+    ) -> None:
+        self._nodes = _Nodes(endpoints, token, tls)
+        self._timeout = timeout
+
+    def request(self, method: str, path: str, body: Any = None, *, wait: float = 0, **query: Any) -> Record:
+        """Any request of /openapi.json that answers with JSON. `wait` is the parameter of that name."""
+        query = _fields(**query, wait=f"{math.ceil(1000 * wait)}ms" if wait > 0 else None)
+        target = f"{path}?{urlencode(query, quote_via=quote)}" if query else path
+        key = uuid.uuid4().hex if method in ("POST", "PUT") else None
+        end, failures, is_unsure = _now() + wait + self._timeout, 0, False
+        while True:
+            try:
+                return self._nodes.ask(method, target, body, wait + max(min(_ANSWER, end - _now()), 0.1), key)
+            except QuorateError as error:
+                if not error.is_temporary:
+                    raise
+                is_unsure |= method != "GET" and (error.code == "outcome_unknown" or error.status in (500, 504))
+                pause = error.data.get("retryAfter", 1) if error.status == 429 else _pause(failures)
+                if _now() + pause >= end or (is_unsure and key is None):
+                    if is_unsure:
+                        raise QuorateError("outcome_unknown", error.detail, error.status, error.data) from error
+                    raise
+            failures += 1
+            time.sleep(pause)
+
+    def submit(self, type: str, payload: Any = None, **fields: Any) -> Record:
+        """Returns `id` and `state`. Takes the fields of POST /v1/tasks, such as requires, after and max_attempts."""
+        return self.request("POST", "/v1/tasks", _fields(type=type, payload=payload, **fields))
+
+    def submit_all(self, tasks: Iterable[dict[str, Any]]) -> list[Record]:
+        """Submits up to 1000 tasks at once. A refused one has a `code` in the answer, and no `state`."""
+        return [
+            Record(item) for item in self.request("POST", "/v1/tasks", [_fields(**task) for task in tasks])["items"]
+        ]
+
+    def task(self, id: str, *, wait: float = 0) -> Record:
+        return self.request("GET", _path("tasks", id), wait=wait)
+
+    def wait(self, id: str, timeout: float = math.inf) -> Record:
+        """Returns the task when it has ended, in whatever state. Raises TimeoutError after `timeout` seconds."""
+        end = _now() + timeout
+        while not _has_ended(task := self.task(id, wait=min(_POLL, end - _now())), end):
+            pass
+        return task
+
+    def cancel(self, id: str) -> Record:
+        return self.request("DELETE", _path("tasks", id))
+
+    def get(self, key: str) -> Record | None:
+        """Returns `value` and `version`, or None if there is no such key."""
+        try:
+            return self.request("GET", _path("kv", key))
+        except QuorateError as error:
+            if error.code == "not_found":
+                return None
+            raise
+
+    def put(self, key: str, value: str, *, if_version: int | None = None) -> Record:
+        """Returns `version`. With `if_version=0`, writes only if there is no such key."""
+        return self.request("PUT", _path("kv", key), {"value": value, **_fields(if_version=if_version)})
+
+    def delete(self, key: str, *, if_version: int | None = None) -> Record:
+        return self.request("DELETE", _path("kv", key), if_version=if_version)
+
+    def close(self) -> None:
+        self._nodes.close()
+
+    def __enter__(self) -> Client:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def _has_ended(task: Record, end: float) -> bool:
+    if task.state not in _FINAL and _now() >= end:
+        raise TimeoutError(f"task {task.id} is still {task.state}")
+    return task.state in _FINAL
+
+
+def _twin(method: Callable[..., Any]) -> Callable[..., Awaitable[Any]]:
+    async def call(self: AsyncClient, *args: Any, **fields: Any) -> Any:
+        job = partial(method, self._client, *args, **fields)
+        return await asyncio.get_running_loop().run_in_executor(self._threads, job)
+
+    call.__name__, call.__doc__ = method.__name__, method.__doc__
+    return call
+
+
+class AsyncClient:
+    """A Client for asyncio, with the same arguments. Up to 256 requests run at a time, each in a thread."""
+
+    def __init__(self, endpoints: str | Sequence[str] | None = None, **options: Any) -> None:
+        self._client = Client(endpoints, **options)
+        self._threads = ThreadPoolExecutor(256, "quorate")
+
+    request, submit, submit_all = _twin(Client.request), _twin(Client.submit), _twin(Client.submit_all)
+    task, cancel = _twin(Client.task), _twin(Client.cancel)
+    get, put, delete = _twin(Client.get), _twin(Client.put), _twin(Client.delete)
+
+    async def wait(self, id: str, timeout: float = math.inf) -> Record:
+        """Returns the task when it has ended, in whatever state. Raises TimeoutError after `timeout` seconds."""
+        end = _now() + timeout
+        while not _has_ended(task := await self.task(id, wait=min(_POLL, end - _now())), end):
+            pass
+        return task
+
+    async def close(self) -> None:
+        self._threads.shutdown(wait=False)
+        self._client.close()
+
+    async def __aenter__(self) -> AsyncClient:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+
+class Context:
+    """One attempt of a task.
+
+    `fence` rises with every assignment. Pass it to the systems that the task writes to, so that they can refuse an
+    earlier holder. `traceparent` and `correlation` are None unless the task has them.
+    """
+
+    def __init__(self, claimed: dict[str, Any]) -> None:
+        self.fence: int = claimed["fence"]
+        self.attempt: int = claimed["attempt"]
+        self.traceparent: str | None = claimed.get("traceparent")
+        self.correlation: str | None = claimed.get("correlation")
+        self._task = Record({"id": claimed["taskId"], "queue": "default", "after": [], **claimed})
+        self._lease: float = claimed["leaseMs"] / 1000
+        self._lease_ends, self._renewed, self._must_renew = _now() + self._lease, 0.0, False
+        self._lock = threading.Lock()
+        self._why: str | None = None
+        self._on_stop: Callable[[], object] = lambda: None
+        self._news: dict[str, Any] = {}
+        self._output, self._offset, self._has_news = b"", 0, False
+
+    @property
+    def cancelled(self) -> bool:
+        """True once the task is cancelled, its lease is lost, or the worker stops. The result is then ignored."""
+        # Looks at the clock itself, because a process that was frozen runs its handlers before it renews anything.
+        if _now() >= self._lease_ends:
+            self._stop("lost")
+        return self._why is not None
+
+    def sleep(self, seconds: float) -> bool:
+        """Sleeps, but no longer than until `cancelled`. Returns True if it has slept for the whole time."""
+        end = _now() + seconds
+        while not self.cancelled and _now() < end:
+            time.sleep(max(0.0, min(_LOOK, end - _now())))
+        return not self.cancelled
+
+    def progress(self, fraction: float, note: str | None = None) -> None:
+        """Reports progress from 0 to 1. The cluster has it within a second or so."""
+        if abs(fraction) <= 1e9:
+            self._tell(progress=float(fraction), note=None if note is None else _text(note, 4096))
+
+    def usage(self, **totals: float) -> None:
+        """Reports what this attempt has used so far, in total, for the budget of its queue: `ctx.usage(usd=0.1)`."""
+        usage = {**self._news.get("usage", {}), **{unit: float(amount) for unit, amount in totals.items()}}
+        are_valid = (re.fullmatch(r"[A-Za-z][\w.-]{0,31}", unit, re.A) and 0 <= usage[unit] <= 1e9 for unit in usage)
+        if len(usage) > 4 or not all(are_valid):
+            raise ValueError(f"usage {usage} is not valid; it may have 4 units, each with an amount from 0 to 1e9")
+        self._tell(usage=usage)
+
+    def output(self, text: str) -> None:
+        """Adds to the attempt's output, of which `quorate task output` shows the last 64 KiB."""
+        with self._lock:
+            whole = self._output + text.encode(errors="replace")
+            self._output = whole[-_MAX_OUTPUT_BYTES:].decode(errors="ignore").encode()
+            self._offset += len(whole) - len(self._output)
+            self._has_news = True
+
+    def _tell(self, **news: Any) -> None:
+        with self._lock:
+            self._news, self._has_news = {**self._news, **news}, True
+
+    def _stop(self, why: str) -> None:
+        with self._lock:
+            is_first, self._why = self._why is None, self._why or why
+        if is_first:
+            self._on_stop()
+
+    def _renew(self, nodes: _Nodes) -> bool:
+        """Returns False if it has to be tried again. Each renewal repeats the progress, for a new leader."""
+        with self._lock:
+            output, offset, self._has_news, self._must_renew = self._output, self._offset, False, False
+            body = _fields(
+                fence=self.fence, **self._news, output={"text": output.decode(), "offset": offset} if output else None
+            )
+        sent = _now()
+        try:
+            timeout = max(min(self._lease / 3, _ANSWER), 0.1)
+            answer = nodes.ask("POST", _path("tasks", self._task.id, "/heartbeat"), body, timeout)
+        except QuorateError as error:
+            self._must_renew = True
+            if not error.is_temporary:
+                self._stop("lost")
+            return not error.is_temporary
+        with self._lock:
+            taken = max(0, offset + len(output) - self._offset)
+            self._output, self._offset = self._output[taken:], self._offset + taken
+        # Counted from when it was sent, less a tenth, so the handler stops before the lease ends in the cluster.
+        self._renewed, self._lease_ends = sent, sent + 0.9 * answer.lease_ms / 1000
+        if answer.cancel_requested:
+            self._stop("cancelled")
+        return True
+
+    def _is_due(self) -> bool:
+        return self._must_renew or _now() - self._renewed >= min(self._lease / 3, 1.0 if self._has_news else math.inf)
+
+
+Handler = Callable[[Record, Context], Any]
+
+
+class Worker:
+    """Registers an agent, claims tasks for its handlers and reports their results.
+
+    Each handler runs in a thread of its own, and another one renews its lease. A task may run again, for example after
+    a crash, but only one attempt can complete it. `registration` takes the other fields of PUT /v1/agents/{id}, such as
+    swarms, labels and ttl_ms. The worker logs to the logger `quorate`.
+    """
+
+    def __init__(
+        self,
+        endpoints: str | Sequence[str] | None = None,
+        *,
+        name: str | None = None,
+        capabilities: Sequence[str] = (),
+        concurrency: int = 1,
+        token: str | None = None,
+        tls: ssl.SSLContext | None = None,
+        **registration: Any,
+    ) -> None:
+        self.name = name or f"python-{re.sub(r'[^A-Za-z0-9-]', '', socket.gethostname())[:64]}-{os.getpid()}"
+        self._nodes = _Nodes(endpoints, token, tls)
+        self._concurrency = concurrency
+        self._registration = _fields(capabilities=capabilities, concurrency=concurrency, **registration)
+        self._handlers: dict[str, Handler] = {}
+        self._generation, self._interval = 0, 1.0
+        # By fence, because a task may come again while its earlier attempt is still ending.
+        self._held: dict[int, Context] = {}
+        self._slot_is_free, self._must_beat = threading.Event(), threading.Event()
+        self._has_run = self._is_stopping = self._is_drained = self._has_ended = False
+        self._drain_ends = math.inf
+        self._error: Exception | None = None
+
+    def on(self, type: str) -> Callable[[Handler], Handler]:
+        """Makes a function the handler of a type of tasks, or with "*" of all others. It returns the result."""
+        if not isinstance(type, str):
+            raise TypeError('name the type of the tasks: @worker.on("review")')
+
+        def add(handler: Handler) -> Handler:
+            self._handlers[type] = handler
+            return handler
+
+        return add
+
+    def run(self, grace: float = 5.0) -> None:
+        """Works until `stop`, SIGTERM or Ctrl-C. Running tasks then have `grace` seconds, and the rest goes to others.
+
+        Waits for a cluster that doesn't answer. Raises QuorateError if the cluster refuses the agent or its token, or
+        if another process has taken its name.
+        """
+        with self._signals():
+            self._work(grace)
+
+    def stop(self) -> None:
+        """Makes `run` return. Any thread and any handler may call it."""
+        self._is_stopping = True
+
+    @contextlib.contextmanager
+    def _signals(self) -> Iterator[None]:
+        """Leaves a signal alone if the program handles it itself."""
+        is_main = threading.current_thread() is threading.main_thread()
+        defaults = {signal.SIGTERM: signal.SIG_DFL, signal.SIGINT: signal.default_int_handler}
+        taken = [number for number, default in defaults.items() if is_main and signal.getsignal(number) == default]
+        for number in taken:
+            signal.signal(number, lambda *_: self.stop())
+        try:
+            yield
+        finally:
+            for number in taken:
+                signal.signal(number, defaults[number])  # type: ignore[arg-type]
+
+    def _work(self, grace: float) -> None:
+        if self._has_run or not self._handlers:
+            raise RuntimeError("a worker runs once" if self._has_run else 'add a handler first: @worker.on("TYPE")')
+        self._has_run = True
+        self._register()
+        if self._generation == 0:
+            return
+        for loop in (self._beat, self._claim):
+            _start(self._guarded, loop)
+        try:
+            while not self._is_stopping:
+                if _now() >= self._drain_ends:
+                    self._stop_tasks("released")
+                time.sleep(_LOOK)
+        finally:
+            self._leave(0 if self._error else grace)
+        if self._error:
+            raise self._error
+
+    def _guarded(self, loop: Callable[[], None]) -> None:
+        try:
+            loop()
+        except Exception as error:
+            if not self._is_stopping:
+                self._error, self._is_stopping = error, True
+
+    def _leave(self, grace: float) -> None:
+        self._is_stopping = True
+        end = _now() + grace
+        self._try("POST", "/drain", {"generation": self._generation})
+        for until in (end, end + 2):
+            while self._held and _now() < until:
+                time.sleep(_LOOK)
+            self._stop_tasks("released")
+        self._has_ended = True
+        self._must_beat.set()
+        # Requeues what is still held. If no node takes this, the cluster marks the agent down after its ttl.
+        self._try("DELETE", f"?generation={self._generation}")
+        self._nodes.close()
+
+    def _try(self, method: str, rest: str, body: Any = None) -> None:
+        with contextlib.suppress(QuorateError):
+            self._nodes.ask(method, _path("agents", self.name, rest), body, 1.0)
+
+    def _stop_tasks(self, why: str) -> None:
+        for ctx in list(self._held.values()):
+            ctx._stop(why)
+
+    def _insist(self, method: str, rest: str, body: Any, timeout: float) -> Record | None:
+        """Repeats a request of the agent, with one key, until it is accepted or refused. None if the worker stops."""
+        key, failures = uuid.uuid4().hex, 0
+        while not self._is_stopping:
+            try:
+                return self._nodes.ask(method, _path("agents", self.name, rest), body, timeout, key)
+            except QuorateError as error:
+                if not error.is_temporary:
+                    raise
+                if failures == 6:
+                    _log.warning("agent %s waits for the cluster: %s", self.name, error)
+            failures += 1
+            time.sleep(_pause(failures))
+        return None
+
+    def _register(self) -> None:
+        # With `resumes` the agent stays drained, and yields to a process that was started in place of this one.
+        body = {**self._registration, **_fields(resumes=self._generation or None)}
+        answer = self._insist("PUT", "", body, _ANSWER)
+        if answer is not None:
+            self._generation, self._interval = answer.generation, answer.heartbeat_ms / 1000
+            _log.info("agent %s registered, generation %d", self.name, self._generation)
+
+    def _beat(self) -> None:
+        """Sends twice as many heartbeats as it must, so that one may be lost. Only this thread registers again."""
+        pause = self._interval / 2
+        while True:
+            self._must_beat.wait(pause)
+            self._must_beat.clear()
+            if self._has_ended:
+                return
+            load = len(self._held) / self._concurrency
+            status = "draining" if self._is_stopping or self._is_drained else "busy" if load >= 1 else "available"
+            body = {"generation": self._generation, "status": status, "load": load}
+            pause = self._interval / 2
+            try:
+                self._obey(self._nodes.ask("POST", _path("agents", self.name, "/heartbeat"), body, min(pause, _ANSWER)))
+            except QuorateError as error:
+                if error.is_temporary:
+                    pause = min(pause, 0.25)
+                    continue
+                self._stop_tasks("lost")
+                if not _is_forgotten(error):
+                    raise
+                self._register_again()
+
+    def _register_again(self) -> None:
+        _log.warning("agent %s was marked down or removed, and has lost its tasks", self.name)
+        try:
+            self._register()
+        except QuorateError as error:
+            if error.code != "stale_generation":
+                raise
+            detail = f"another process has registered the agent {self.name}; give each a name of its own"
+            raise QuorateError(error.code, detail, error.status, error.data) from None
+
+    def _obey(self, answer: Record) -> None:
+        # Some attempt of these tasks was cancelled. A renewal says whether it is this one.
+        cancelled = {command["taskId"] for command in answer.commands if command["type"] == "cancel"}
+        for ctx in list(self._held.values()):
+            ctx._must_renew |= ctx._task.id in cancelled
+        if "drain" in answer:
+            self._is_drained, self._drain_ends = True, _now() + answer.drain.get("withinMs", math.inf) / 1000
+
+    def _claim(self) -> None:
+        while not self._is_stopping and not self._is_drained:
+            self._slot_is_free.clear()
+            room, generation = self._concurrency - len(self._held), self._generation
+            if room <= 0:
+                self._slot_is_free.wait(1.0)
+                continue
+            types = None if "*" in self._handlers else list(self._handlers)
+            body = _fields(generation=generation, max=min(room, 256), wait_ms=int(1000 * _POLL), types=types)
+            try:
+                answer = self._insist("POST", "/claims", body, _POLL + _ANSWER)
+            except QuorateError as error:
+                if not _is_forgotten(error):
+                    raise
+                self._must_beat.set()
+                time.sleep(0.25)
+                continue
+            for claimed in answer["items"] if answer else ():
+                if claimed["fence"] not in self._held:
+                    ctx = self._held[claimed["fence"]] = Context(claimed)
+                    _start(self._hold, ctx)
+
+    def _hold(self, ctx: Context) -> None:
+        """Renews the lease while the handler runs, and reports the end."""
+        outcome: list[tuple[str, dict[str, Any]]] = []
+        handler = None
+        try:
+            if self._is_stopping:
+                ctx._stop("released")
+            # The answer to the claim may be so late that another agent has the task by now.
+            while not ctx.cancelled and not ctx._renew(self._nodes):
+                time.sleep(_LOOK)
+            if not ctx.cancelled:
+                handler = _start(lambda: outcome.append(self._handle(ctx)))
+                while handler.is_alive() and not ctx.cancelled:
+                    if ctx._is_due():
+                        ctx._renew(self._nodes)
+                    handler.join(_LOOK)
+                handler.join(_PATIENCE)
+            if ctx._why is None:
+                verb, body = outcome[0]
+            elif ctx._why == "cancelled":
+                verb, body = "fail", {"error": "cancelled", "retryable": False}
+            else:
+                verb, body = "release", {"begun": handler is not None}
+            # The report ends the fence under which the last output has to be sent.
+            if ctx._output:
+                ctx._renew(self._nodes)
+            self._report(ctx, verb, body)
+        finally:
+            if handler is not None and handler.is_alive():
+                _log.warning("the handler of task %s ignores ctx.cancelled, and takes up a slot", ctx._task.id)
+                handler.join()
+            del self._held[ctx.fence]
+            self._slot_is_free.set()
+
+    def _handle(self, ctx: Context) -> tuple[str, dict[str, Any]]:
+        task = ctx._task
+        try:
+            result = self._handlers.get(task.type, self._handlers.get("*"))(task, ctx)  # type: ignore[misc]
+            return "complete", {
+                "result": self._await(_until_stopped(result, ctx)) if inspect.isawaitable(result) else result
+            }
+        except BaseException as error:
+            is_meant = isinstance(error, (Fatal, Retry))
+            if not is_meant and ctx._why is None:
+                _log.exception("attempt %d of task %s failed", ctx.attempt, task.id)
+            text = str(error) if is_meant and error.args else repr(error)
+            return "fail", {"error": _text(text, 4096), "retryable": not isinstance(error, Fatal)}
+
+    def _await(self, coroutine: Any) -> Any:
+        return asyncio.run(coroutine)
+
+    def _report(self, ctx: Context, verb: str, body: dict[str, Any]) -> None:
+        path, key = _path("tasks", ctx._task.id, f"/{verb}"), uuid.uuid4().hex
+        body = {"fence": ctx.fence, **body, **_fields(usage=ctx._news.get("usage"))}
+        end, failures = _now() + max(_REPORT, ctx._lease), 0
+        while not self._has_ended:
+            try:
+                self._nodes.ask("POST", path, body, _ANSWER, key)
+                return
+            except (TypeError, ValueError, RecursionError) as error:
+                return self._refuse(ctx, f"the result is not JSON: {error}")
+            except QuorateError as error:
+                if verb == "complete" and error.status in (400, 413):
+                    return self._refuse(ctx, f"the result was rejected: {error.detail}")
+                if not error.is_temporary or _now() >= end:
+                    _log.warning("attempt %d of task %s doesn't count: %s", ctx.attempt, ctx._task.id, error)
+                    return
+            failures += 1
+            time.sleep(_pause(failures))
+            # A node whose disk is full takes no result, but keeps the task for this agent.
+            if ctx._why is None and ctx._is_due():
+                ctx._renew(self._nodes)
+
+    def _refuse(self, ctx: Context, why: str) -> None:
+        """Other agents would run the task again, and their results would be refused too."""
+        self._report(ctx, "fail", {"error": _text(why, 4096), "retryable": False})
+
+
+class AsyncWorker(Worker):
+    """A Worker whose `async def` handlers run in the caller's event loop. They are cancelled with `ctx.cancelled`.
+
+    Threads renew the leases, so a handler that blocks the loop loses none.
+    """
+
+    async def run(self, grace: float = 5.0) -> None:  # type: ignore[override]
+        """Like Worker.run. If it is cancelled, the worker stops first."""
+        self._loop = asyncio.get_running_loop()
+        with self._signals(), ThreadPoolExecutor(1, "quorate") as thread:
+            work = self._loop.run_in_executor(thread, self._work, grace)
+            try:
+                await asyncio.shield(work)
+            finally:
+                self.stop()
+                await work
+
+    def _await(self, coroutine: Any) -> Any:
+        return asyncio.run_coroutine_threadsafe(coroutine, self._loop).result()
+
+
+async def _until_stopped(awaitable: Awaitable[Any], ctx: Context) -> Any:
+    loop, running = asyncio.get_running_loop(), asyncio.ensure_future(awaitable)
+
+    def cancel() -> None:
+        # The loop may have been closed.
+        with contextlib.suppress(RuntimeError):
+            loop.call_soon_threadsafe(running.cancel)
+
+    ctx._on_stop = cancel
+    if ctx.cancelled:
+        running.cancel()
+    return await running
+
+
+def _is_forgotten(error: QuorateError) -> bool:
+    return error.code in ("unknown_agent", "stale_generation")
+
+
+def _start(job: Callable[..., object], *args: Any) -> threading.Thread:
+    """As a daemon, so that a handler that never ends doesn't keep the process."""
+    thread = threading.Thread(target=job, args=args, name="quorate", daemon=True)
+    thread.start()
+    return thread

@@ -1,0 +1,57 @@
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { expect } from 'chai';
+import { run } from '../daemon/run.ts';
+import { executable, freePorts, until } from './dev-cluster.ts';
+
+const execute = promisify(execFile);
+const cases = fileURLToPath(new URL('../../../test/end-to-end/python_cases.py', import.meta.url));
+
+describe('end to end: quorate.py, with three daemons that ask for tokens', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-python-'));
+  const cluster = join(folder, 'cluster');
+  let daemons: ChildProcess[] = [];
+  let endpoints: string[] = [];
+  let source = '';
+
+  before(async () => {
+    const port = await freePorts(6);
+    await run('cluster', 'init', '--nodes', '3', '--dir', cluster, '--http-port', String(port), '--peer-port', String(port + 3));
+    endpoints = [0, 1, 2].map((n) => `http://127.0.0.1:${port + n}`);
+    daemons = [1, 2, 3].map((n) =>
+      spawn(process.execPath, [executable, 'start', '--data-dir', join(cluster, `node-${n}`), '--auth', 'token'], { stdio: 'ignore' }),
+    );
+    for (const url of endpoints) await until(url, async () => (await fetch(`${url}/readyz`).catch(() => undefined))?.ok || undefined);
+    const headers = { authorization: `Bearer ${readFileSync(join(cluster, 'admin.token'), 'utf8').trim()}` };
+    source = await (await fetch(`${endpoints[2]}/sdk/quorate.py`, { headers })).text();
+    writeFileSync(join(folder, 'quorate.py'), source);
+  });
+  after(() => {
+    for (const daemon of daemons) daemon.kill('SIGKILL');
+    rmSync(folder, { recursive: true, maxRetries: 5 });
+  });
+
+  it('is the same file at a node and from `quorate sdk python`', async () => {
+    expect((await run('sdk', 'python')).out)
+      .to.equal(source)
+      .and.to.contain('class AsyncWorker');
+  });
+
+  // In the order of the file: the last one kills a node.
+  for (const [, name = ''] of readFileSync(cases, 'utf8').matchAll(/^def test_(\w+)/gm))
+    it(name.replaceAll('_', ' '), async () => {
+      const env = {
+        ...process.env,
+        PYTHONPATH: folder,
+        QUORATE_ENDPOINTS: endpoints.join(','),
+        QUORATE_TOKEN_FILE: join(cluster, 'admin.token'),
+        PIDS: daemons.map(({ pid }) => pid).join(','),
+      };
+      // With -S, no installed package can be imported.
+      await execute(process.env['PYTHON'] ?? 'python3', ['-S', cases, `test_${name}`], { env, timeout: 55_000 });
+    });
+});

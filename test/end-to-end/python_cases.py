@@ -1,0 +1,268 @@
+"""The cases of python.test.ts, which starts the daemons and runs each case in a process of its own."""
+
+import ast
+import asyncio
+import contextlib
+import os
+import signal
+import socket
+import subprocess
+import sys
+import threading
+import time
+
+import quorate
+from quorate import AsyncClient, AsyncWorker, Client, Fatal, QuorateError, Retry, Worker
+
+ENDPOINTS = os.environ["QUORATE_ENDPOINTS"].split(",")
+PIDS = [int(pid) for pid in os.environ["PIDS"].split(",")]
+client = Client()
+
+
+def until(probe):
+    end = time.monotonic() + 40
+    while not (found := probe()):
+        assert time.monotonic() < end, "waited for 40 s"
+        time.sleep(0.02)
+    return found
+
+
+def equal(found, expected):
+    assert found == expected, f"{found!r} is not {expected!r}"
+
+
+def refusal(call, *args, **fields):
+    try:
+        call(*args, **fields)
+    except QuorateError as error:
+        return error.code
+    return "nothing was refused"
+
+
+def token(*scopes, **narrowing):
+    return client.request("POST", "/v1/tokens", {"scopes": scopes, **narrowing})
+
+
+@contextlib.contextmanager
+def running(worker, grace=5):
+    """Yields a list that gets the code of the worker's refusal when it ends."""
+    end = []
+    thread = threading.Thread(target=lambda: end.append(refusal(worker.run, grace)), daemon=True)
+    thread.start()
+    yield end
+    worker.stop()
+    thread.join()
+
+
+def waiting_worker(name, **options):
+    """Its handler lists its contexts, and runs until it is told to end."""
+    worker, begun = Worker(name=name, **options), []
+    worker.on(name)(lambda task, ctx: begun.append(ctx) or ctx.sleep(60))
+    return worker, begun
+
+
+def test_has_the_syntax_of_Python_3_9():
+    with open(quorate.__file__, encoding="utf-8") as file:
+        ast.parse(file.read(), feature_version=(3, 9))
+
+
+def test_the_client_writes_keys_and_tells_refusals_apart():
+    key = "a/b c?ü#%"
+    version = client.put(key, "😀", if_version=0).version
+    equal(client.get(key), {"key": key, "value": "😀", "version": version})
+    equal(refusal(client.put, key, "x", if_version=0), "version_mismatch")
+    client.delete(key, if_version=version)
+    equal(client.get(key), None)
+    equal(refusal(client.submit, "x", max_atempts=1), "invalid_argument")
+    equal(refusal(client.submit, "x", "x" * 2_000_000), "too_large")
+    equal(refusal(Client(token="qt_none").task, "x"), "unauthorized")
+    equal(refusal(Client(token=token("read").token).submit, "x"), "forbidden")
+    equal(refusal(Client("127.0.0.1:1", timeout=0.1).submit, "x"), "unavailable")
+    with contextlib.suppress(TimeoutError):
+        raise AssertionError(client.wait(client.submit("unwanted").id, 0.05))
+
+
+def test_a_write_whose_answer_is_lost_takes_effect_once():
+    trap = socket.create_server(("127.0.0.1", 0))
+
+    def pass_on_and_hang_up():
+        while True:
+            with (
+                trap.accept()[0] as near,
+                socket.create_connection(("127.0.0.1", int(ENDPOINTS[0].split(":")[2]))) as far,
+            ):
+                request = near.recv(65536)
+                while not request.endswith(b"}") and not request.startswith(b"DELETE"):
+                    request += near.recv(65536)
+                far.sendall(request)
+                far.recv(65536)
+
+    threading.Thread(target=pass_on_and_hang_up, daemon=True).start()
+    endpoints = [f"127.0.0.1:{trap.getsockname()[1]}", ENDPOINTS[1]]
+    task = Client(endpoints).submit("once")
+    equal([each["id"] for each in client.request("GET", "/v1/tasks", type="once")["items"]], [task.id])
+    client.put("gone", "x")
+    equal(refusal(Client(endpoints).delete, "gone"), "outcome_unknown")
+
+
+def test_a_worker_reports_results_failures_progress_output_and_usage():
+    worker = Worker(name="a-1", capabilities=["python"], concurrency=8, token=token("work", agents="a-*").token)
+    parent = f"00-{'1' * 32}-{'2' * 16}-01"
+
+    @worker.on("sum")
+    def add(task, ctx):
+        ctx.progress(0.5, "half")
+        until(lambda: client.task(task.id).get("note") == "half")
+        ctx.output("ü" * 40_000)
+        ctx.output("end")
+        ctx.usage(usd=0.25)
+        return {
+            "sum": sum(task.payload),
+            "before": task.after[0]["result"],
+            "trace": ctx.traceparent,
+            "fence": ctx.fence,
+        }
+
+    @worker.on("flaky")
+    def flaky(task, ctx):
+        if ctx.attempt < 3:
+            raise Retry("later") if ctx.attempt == 1 else KeyError("\ud800")
+        return "third"
+
+    @worker.on("bad")
+    def bad(task, ctx):
+        if task.payload == "fatal":
+            raise Fatal("never")
+        return {"set": {1}, "nan": float("nan"), "long": "x" * 300_000, "huge": "x" * 2_000_000}[task.payload]
+
+    with running(worker):
+        first = client.submit("flaky", backoff={"baseMs": 0, "factor": 1, "maxMs": 0})
+        second = client.submit("sum", [1, 2], requires=["python"], after=[first.id], traceparent=parent)
+        bad_ones = client.submit_all({"type": "bad", "payload": how} for how in ["fatal", "set", "nan", "long", "huge"])
+        done, dead = client.wait(second.id), [client.wait(each.id) for each in bad_ones]
+    equal(done.result.pop("trace")[:35], parent[:35])
+    equal((done.result, done.usage), ({"sum": 3, "before": "third", "fence": done.fence}, {"usd": 0.25}))
+    output = client.request("GET", f"/v1/tasks/{second.id}/output")
+    equal((output.text[-4:], output.end), ("üend", 80_003))
+    equal({(task.state, task.attempt) for task in dead}, {("dead", 1)})
+    reasons = ["never"] + 2 * ["the result is not JSON"] + 2 * ["the result was rejected"]
+    equal([task.error.split(":")[0] for task in dead], reasons)
+    equal(refusal(client.request, "GET", "/v1/agents/a-1"), "unknown_agent")
+
+
+def test_a_handler_is_told_of_a_cancel_and_of_a_drain():
+    worker, begun = waiting_worker("told", ttl_ms=2000)
+    with running(worker):
+        # Only the agent's heartbeat can bring the news before such a lease is renewed.
+        cancelled, drained = (client.submit("told", lease_ms=3_600_000).id for _ in range(2))
+        until(lambda: begun)
+        client.cancel(cancelled)
+        equal(client.wait(cancelled).state, "cancelled")
+        until(lambda: len(begun) == 2)
+        client.request("POST", "/v1/agents/told/drain", {"withinMs": 0})
+        until(lambda: client.task(drained).state == "pending")
+        equal([ctx.cancelled for ctx in begun], [True, True])
+        equal(client.request("GET", "/v1/agents/told").status, "draining")
+
+
+def test_a_worker_registers_again_but_yields_to_another_process_and_ends_without_its_token():
+    worker, begun = waiting_worker("twice", ttl_ms=2000)
+    with running(worker) as end:
+        client.submit("twice", backoff={"baseMs": 0, "factor": 1, "maxMs": 0})
+        until(lambda: begun)
+        client.request("DELETE", "/v1/agents/twice")
+        until(lambda: len(begun) == 2)
+        assert begun[0].cancelled and begun[1].fence > begun[0].fence
+        other = client.request("PUT", "/v1/agents/twice", {"capabilities": []})
+        equal(until(lambda: end), ["stale_generation"])
+        assert begun[1].cancelled
+        equal(client.request("GET", "/v1/agents/twice").generation, other.generation)
+    short = token("work")
+    worker, begun = waiting_worker("revoked", ttl_ms=2000, token=short.token)
+    with running(worker) as end:
+        client.submit("revoked")
+        until(lambda: begun)
+        client.request("DELETE", f"/v1/tokens/{short.id}")
+        equal(until(lambda: end), ["unauthorized"])
+
+
+def test_a_frozen_worker_completes_nothing_and_SIGTERM_returns_its_task():
+    program = """if True:
+        from quorate import Worker
+        worker = Worker(name="frozen")
+        @worker.on("frozen")
+        def handle(task, ctx):
+            print(ctx.attempt, flush=True)
+            ctx.sleep(60)
+            return "too late"
+        worker.run(grace=0)"""
+    with subprocess.Popen([sys.executable, "-S", "-c", program], stdout=subprocess.PIPE, text=True) as process:
+        try:
+            task = client.submit("frozen", lease_ms=1000, backoff={"baseMs": 0, "factor": 1, "maxMs": 0}).id
+            equal(process.stdout.readline(), "1\n")
+            process.send_signal(signal.SIGSTOP)
+            until(lambda: any(step.get("reason") == "lease_expired" for step in client.task(task).history))
+            process.send_signal(signal.SIGCONT)
+            equal(process.stdout.readline(), "2\n")
+            process.terminate()
+            equal(process.wait(), 0)
+        finally:
+            process.kill()
+    equal((client.task(task).state, client.task(task).attempt), ("pending", 1))
+
+
+def test_the_twins_for_asyncio_cancel_a_handler_and_keep_the_lease_of_one_that_blocks():
+    async def main():
+        worker, begun, ended = AsyncWorker(name="async", concurrency=2, ttl_ms=2000), asyncio.Event(), asyncio.Event()
+
+        @worker.on("endless")
+        async def endless(task, ctx):
+            begun.set()
+            try:
+                await asyncio.Event().wait()
+            finally:
+                ended.set()
+
+        @worker.on("blocking")
+        async def blocking(task, ctx):
+            return ctx.sleep(2.1)
+
+        work = asyncio.ensure_future(worker.run())
+        async with AsyncClient() as twin:
+            task = await twin.submit("endless")
+            await begun.wait()
+            await twin.cancel(task.id)
+            done = await twin.wait((await twin.submit("blocking", lease_ms=2000)).id)
+            equal((done.result, done.attempt), (True, 1))
+            equal(((await twin.wait(task.id)).state, ended.is_set()), ("cancelled", True))
+        work.cancel()
+        await asyncio.wait([work])
+        equal(refusal(client.request, "GET", "/v1/agents/async"), "unknown_agent")
+
+    asyncio.run(main())
+
+
+def test_no_task_is_lost_or_done_twice_when_the_leader_is_killed():
+    leader = ENDPOINTS.index(client.request("GET", "/v1/status").leader["http"])
+    # All begin at the node that dies.
+    endpoints, work, runs = ENDPOINTS[leader:] + ENDPOINTS[:leader], token("work").token, []
+    workers = [Worker(endpoints, name=f"w-{n}", concurrency=3, token=work) for n in range(2)]
+
+    def square(task, ctx):
+        runs.append((task.payload, ctx.fence))
+        if task.payload == 30:
+            os.kill(PIDS[leader], signal.SIGKILL)
+        return task.payload**2
+
+    for worker in workers:
+        worker.on("square")(square)
+    with running(workers[0]), running(workers[1]), Client(endpoints, timeout=40) as own:
+        ids = [own.submit("square", n, lease_ms=6000).id for n in range(100)]
+        tasks = [own.wait(id) for id in ids]
+    equal([task.get("result") for task in tasks], [n**2 for n in range(100)])
+    equal(sorted(runs), [(task.payload, task.fence) for task in tasks])
+    equal(len(client.request("GET", "/v1/tasks", type="square", limit=1000)["items"]), 100)
+    assert client.request("GET", "/v1/status").leader["http"] != ENDPOINTS[leader]
+
+
+globals()[sys.argv[1]]()
