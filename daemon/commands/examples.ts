@@ -47,7 +47,7 @@ export const examples: Readonly<Record<string, string>> = {
   'agent messages': 'quorate agent messages reviewer-1 --read',
   'agent run': `quorate agent run --id worker-1 --capabilities resize --exec './resize.sh'`,
 
-  sdk: 'quorate sdk python > quorate.py',
+  sdk: 'quorate sdk python',
 
   'swarm list': 'quorate swarm list',
   'swarm members': 'quorate swarm members crawlers --status available',

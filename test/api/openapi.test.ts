@@ -23,7 +23,9 @@ describe('api: a client that is generated from /openapi.json', () => {
     const node = await localNode();
     const { paths, components } = (await json(`${node.base}/openapi.json`)) ?? {};
     await node.stop();
-    const successes = entriesOf(paths).flatMap(([path, methods]) =>
+    // The clients of these protocols have types of their own.
+    const own = entriesOf(paths).filter(([path]) => !/^\/(mcp|a2a|\.well-known)/.test(path));
+    const successes = own.flatMap(([path, methods]) =>
       entriesOf(methods).map(([method, operation]) => ({
         place: `${method} ${path} `,
         contents: entriesOf(objectOf(operation)['responses']).flatMap(([, answer]) => entriesOf(objectOf(answer)['content'])),
