@@ -6,6 +6,7 @@ import type { Command } from '../../../src/state/commands.ts';
 import { fenceOf } from '../../../src/tasks/task.ts';
 import type { Question, Reply } from '../../../src/wire/questions.ts';
 import { type Office, providerType } from './office.ts';
+import { cooperate, crew } from './teamwork.ts';
 
 /** The agents: what each can do, and its place in a group. */
 const staff = [
@@ -53,7 +54,7 @@ class Hand {
 
   register(): void {
     const [office, agent] = [this.#office, this.#agent];
-    const fields = { agent, swarms: [], weight: 1 + office.below(3), labels: {}, ttlMs: 2000, node: '' };
+    const fields = { agent, swarms: [crew], weight: 1 + office.below(3), labels: {}, ttlMs: 2000, node: '' };
     office.send({ op: 'RegisterAgent', ...this.#post, ...fields }, (result) => {
       if (result?.ok !== true || result.value.kind !== 'agent') return office.within(400, () => this.register());
       this.#generation = result.value.generation;
@@ -85,6 +86,7 @@ class Hand {
       if (!answer.ok && isReplaced(answer.failure.code)) this.#end('restarts');
     });
     if (office.oneIn(3) && this.#running === 0) this.#takeOne();
+    cooperate(office, this.#agent, this.#generation);
   }
 
   /** Asks for a task out of turn. The leader doesn't look at its gates, so only `apply` does. */

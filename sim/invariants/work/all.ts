@@ -7,6 +7,7 @@ import type { Deed, Invariant, NodeView } from '../invariant.ts';
 import { Book } from './book.ts';
 import * as gates from './gates.ts';
 import * as records from './records.ts';
+import * as teamwork from './teamwork.ts';
 import type { WorkInvariant } from './work-invariant.ts';
 
 /** Causes come before their consequences. */
@@ -32,6 +33,10 @@ export const workInvariants = (): readonly WorkInvariant[] => [
   records.deadLettersStay,
   records.countsMatch,
   gates.closedForAReason,
+  teamwork.oneAgentPerFile(),
+  teamwork.reservationsEndInTime(),
+  teamwork.messagesWait(),
+  teamwork.oneHandleKey(),
 ];
 
 /** Commands between two comparisons of the book with the state, and with a restored copy of it. */
@@ -91,7 +96,8 @@ export class WorkIsInOrder implements Invariant {
 
 function marksOf(event: StateEvent, { op }: Command): readonly string[] {
   if (event.kind === 'task') return [`task by ${op}`, `task ${event.state}`, `task ${event.reason ?? event.state}`];
-  if (event.kind === 'queue') return [`queue ${event.change}`];
+  if (event.kind === 'queue' || event.kind === 'reservation') return [`${event.kind} ${event.change}`];
+  if (event.kind === 'message') return [event.dropped > 0 ? 'message dropped' : 'message sent'];
   if (event.kind === 'agent' || event.kind === 'breaker') return [`${event.kind} ${event.state}`];
   return event.kind === 'seat' ? [`seat by ${op}`] : [];
 }

@@ -61,6 +61,9 @@ const drop = (story: Story): Story => story.forge(tick, story.dropped(t1));
 const fire = { op: 'FireSchedule', schedule: 'nightly', atTs: 1, dateTs: 1, nextTs: 2 } as const;
 const rules = [{ id: 'all', when: { type: 'b*' }, to: 'other', by: undefined }];
 
+const reserve = { op: 'ReservePaths', agent: a1, generation: 1, paths: ['lib/*'], ttlMs: 1000, isShared: false, why: undefined } as const;
+const send = { op: 'SendMessage', kind: 'agent', to: a1, from: a2, text: 'hello', task: undefined } as const;
+
 function failOften(story: Story): Story {
   story.set({ breaker: { failures: 1000 } });
   for (let i = 0; i < 100; i++) story.run(taskId(`call-${i}`)).fail(taskId(`call-${i}`), true);
@@ -137,6 +140,19 @@ const stories: Record<string, readonly [good: (story: Story) => unknown, bad: (s
   'closed-for-a-reason': [
     (s) => s.set({ maxRunning: 2 }).run(t1).submit(t2),
     (s) => (s.log.state.queues.of({ queue: 'default' }).pause = { by: undefined, reason: undefined, ts: 0 }),
+  ],
+  'one-agent-per-file': [
+    (s) => s.do(reserve).do({ ...reserve, agent: a2, generation: 2 }),
+    (s) => s.forge(reserve, { kind: 'reservation', index: 9, ts: 0, id: 'r', agent: a2, path: 'lib/a', fence: 2 ** 40, change: 'granted' }),
+  ],
+  'reservations-end-in-time': [
+    (s) => s.do(reserve).do(registration({ agent: a2 })).do(tick),
+    (s) => s.forge(tick, { kind: 'agent', index: 9, ts: 0, agent: a1, generation: 1, state: 'down', reason: 'lost' }),
+  ],
+  'messages-wait': [(s) => s.do(send).do(send).do({ op: 'ReadMessages', agent: a1, upTo: 3 }), (s) => s.log.state.messages.read(a1, 4)],
+  'one-handle-key': [
+    (s) => s.do({ op: 'PutHandleKey', key: '1'.repeat(64) }).do({ op: 'PutHandleKey', key: '2'.repeat(64) }),
+    (s) => (s.log.state.handles.key = undefined),
   ],
 };
 
