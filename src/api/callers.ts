@@ -138,16 +138,16 @@ export function rightsOf(
   signal: Interruption,
 ) {
   const idempotencyKey = id === undefined || key === undefined ? key : `${id}/${key}`;
-  const refusal = (subject?: () => Subject): Failure | undefined =>
-    needs === 'operator' || needs === 'nothing' ? undefined : refusalOf(needs, subject);
-  const check = (subject: () => Subject): void => {
-    const refused = refusal(subject);
+  const refusal = (subject?: () => Subject, scope?: Scope): Failure | undefined =>
+    needs === 'operator' || needs === 'nothing' ? undefined : refusalOf(scope ?? needs, subject);
+  const check = (subject: () => Subject, scope?: Scope): void => {
+    const refused = refusal(subject, scope);
     if (refused !== undefined) throw new QuorateError(refused);
   };
   return {
     idempotencyKey,
     refusal,
-    check: (subject: Subject = {}) => check(() => subject),
+    check: (subject: Subject = {}, scope?: Scope) => check(() => subject, scope),
     submit: async (command: Command, own?: string) => {
       check(() => subjectOf(command));
       return await node.submit(command, { signal, idempotencyKey: own, by: id });

@@ -81,7 +81,7 @@ function operation({ method, path, needs, summary, params, query, body, answers 
   return {
     summary,
     operationId: operationIdOf(method, shownPath),
-    security: needs === 'nothing' ? [] : needs === 'operator' ? [{ operator: [] }] : [{ token: [needs] }],
+    security: needs === 'nothing' ? [] : needs === 'operator' ? [{ operator: [] }] : [{ token: needs === 'token' ? [] : [needs] }],
     ...(parameters.length === 0 ? {} : { parameters }),
     ...(body === undefined
       ? {}

@@ -6,6 +6,7 @@ import type { ReadConsistency } from '../replica/requests/reads.ts';
 import type { Command } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import type { Subject } from '../state/rights.ts';
+import type { Scope } from '../state/tokens.ts';
 import type { Need } from './needs.ts';
 import { emptyBody } from './schemas.ts';
 
@@ -21,8 +22,8 @@ interface Request<Params, Query, Body> {
   readonly by: string | undefined;
   /** Gives the log a command in the client's name. @throws QuorateError if its token is not for what this changes. */
   readonly submit: Submit;
-  /** @throws QuorateError if the client's token is not for this subject, or no longer valid. */
-  readonly check: (subject?: Subject) => void;
+  /** @throws QuorateError if the token is not for this subject, lacks the scope (the route's), or has ended. */
+  readonly check: (subject?: Subject, scope?: Scope) => void;
   /**
    * Waits until the state can be read with the requested consistency, and for a turn. Sets the headers that describe
    * the read, for error responses too.
@@ -110,7 +111,7 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
     // A literal, because a spread of so many fields takes microseconds.
     handle(parts, { header, idempotencyKey, by, submit, check, read, turn, reserve, signal, reply, target }) {
       // A condition in the body of a DELETE would be ignored otherwise, and the request carried out without it.
-      if (body === undefined && parts.body !== undefined) parse(emptyBody, parts.body, 'body');
+      if (body === undefined && parts.body !== undefined) parsePart(emptyBody, parts.body, 'body');
       return definition.handle({
         header,
         idempotencyKey,
@@ -123,9 +124,9 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
         signal,
         reply,
         target,
-        params: parse(params, parts.params, 'path'),
-        query: hasFields(parts.query) ? parse(query, parts.query, 'query') : (emptyQuery ??= parse(query, {}, 'query')),
-        body: parse(body, parts.body, 'body'),
+        params: parsePart(params, parts.params, 'path'),
+        query: hasFields(parts.query) ? parsePart(query, parts.query, 'query') : (emptyQuery ??= parsePart(query, {}, 'query')),
+        body: parsePart(body, parts.body, 'body'),
       });
     },
   };
@@ -136,7 +137,8 @@ const hasFields = (value: unknown): boolean => typeof value === 'object' && valu
 /** Ends the check at the first flaw. Describing the hundred thousand that fit into a body would stall the node. */
 const untilFirstFlaw: z.core.ParseContextInternal<z.core.$ZodIssue> = { abortEarly: true, async: false };
 
-function parse<T extends z.ZodType>(schema: T | undefined, value: unknown, where: string): z.infer<T> {
+/** @throws QuorateError that names the first wrong field. */
+export function parsePart<T extends z.ZodType>(schema: T | undefined, value: unknown, where: string): z.infer<T> {
   // Without a schema, the handler doesn't use this part of the request.
   if (schema === undefined) return undefined as z.infer<T>;
   const parsed = (schema instanceof z.ZodUnion ? optionFor(schema, value) : schema).safeParse(value, untilFirstFlaw);

@@ -5,6 +5,7 @@ import { codeOf, QuorateError } from '../core/errors.ts';
 import type { Logger } from '../core/logger.ts';
 import type { NodeService } from '../node/service.ts';
 import type { ReadConsistency } from '../replica/requests/reads.ts';
+import { A2aError } from './a2a/rpc-error.ts';
 import { anyAnswer } from './answers.ts';
 import { type BrowserGuard, browserGuard, type BrowserRules } from './access.ts';
 import { Access, type AccessRules, anyone, bearerOf, type Caller, rightsOf } from './callers.ts';
@@ -16,6 +17,7 @@ import { maxBodyBytes, OpenRequests, smallBodyBytes } from './open-requests.ts';
 import { openApi } from './openapi.ts';
 import { pathOf, problem, problemOf, type Problem } from './problem.ts';
 import { readHeaders, route, type RouteAnswer, type Route, type Sent } from './route.ts';
+import { a2aRoutes } from './routes/a2a.ts';
 import { agentRoutes } from './routes/agents.ts';
 import { auditRoutes } from './routes/audit.ts';
 import { decisionRoutes } from './routes/decisions.ts';
@@ -103,6 +105,7 @@ function routesOf(
     ...secretRoutes(node),
     ...eventRoutes(node),
     ...auditRoutes(node),
+    ...a2aRoutes(node, access.asksFor('token')),
     ...tokenRoutes(node).map(administered),
   ];
   let document: Record<string, unknown> | undefined;
@@ -400,6 +403,7 @@ function answerStrays(app: FastifyInstance, node: NodeService, routes: readonly 
       return sendProblem(reply, problem(500, 'internal', 'the node failed to answer; its log says why'));
     }
     if (status === 413) return sendProblem(reply, problem(413, 'too_large', `the body is too large; the limit is ${maxBodyBytes} bytes`));
+    if (request.routeOptions.url === '/a2a') return reply.code(200).send(new A2aError('PARSE_ERROR', error.message).responseTo(null));
     return sendProblem(reply, problem(status, 'invalid_argument', error.message));
   });
   app.setNotFoundHandler((request, reply) => {

@@ -128,6 +128,11 @@ export class Registry {
     return this.#index.capabilities();
   }
 
+  /** The capabilities of the agents that are up, in any order. */
+  upCapabilities(): Iterable<string> {
+    return this.#upIndex.capabilities().keys();
+  }
+
   /** The agent that was registered first among those that are down. It is removed first when room is needed. */
   oldestDown(): Agent | undefined {
     return this.#down.first();

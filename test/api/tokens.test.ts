@@ -94,7 +94,13 @@ describe('api: tokens', function () {
       if (status !== 401) open.push(`${method} ${path}`);
     }
 
-    expect(open).to.deep.equal(['GET /livez', 'GET /readyz', 'GET /v1/members/roster', 'POST /v1/members/join']);
+    expect(open).to.deep.equal([
+      'GET /livez',
+      'GET /readyz',
+      'GET /v1/members/roster',
+      'POST /v1/members/join',
+      'GET /.well-known/agent-card.json',
+    ]);
   });
 
   it('permit what their scopes name, and nothing else', async () => {

@@ -82,7 +82,7 @@ function recipientsOf({ agents }: Book, { kind, to, from }: CommandOf<'SendMessa
   return [...agents].flatMap(([id, { registration }]) => (id !== from && registration.swarms.includes(to) ? [id] : []));
 }
 
-/** Each recipient has a message once, in order, until it has read it or 100 newer ones wait. Those dropped are counted. */
+/** Each recipient has a message once, in order, until it has read it or 100 newer ones wait. Drops are counted. */
 export function messagesWait(): WorkInvariant {
   const mailboxes = new Map<string, { unread: { number: number; text: string }[]; dropped: number }>();
   const mailboxOf = (agent: string) => mailboxes.get(agent) ?? { unread: [], dropped: 0 };

@@ -146,7 +146,11 @@ const stories: Record<string, readonly [good: (story: Story) => unknown, bad: (s
     (s) => s.forge(reserve, { kind: 'reservation', index: 9, ts: 0, id: 'r', agent: a2, path: 'lib/a', fence: 2 ** 40, change: 'granted' }),
   ],
   'reservations-end-in-time': [
-    (s) => s.do(reserve).do(registration({ agent: a2 })).do(tick),
+    (s) =>
+      s
+        .do(reserve)
+        .do(registration({ agent: a2 }))
+        .do(tick),
     (s) => s.forge(tick, { kind: 'agent', index: 9, ts: 0, agent: a1, generation: 1, state: 'down', reason: 'lost' }),
   ],
   'messages-wait': [(s) => s.do(send).do(send).do({ op: 'ReadMessages', agent: a1, upTo: 3 }), (s) => s.log.state.messages.read(a1, 4)],

@@ -23,9 +23,20 @@ const marks: Partial<Record<Action['kind'], keyof RunCounts>> = {
 
 /** Events that a scenario with tenants must have. An invariant about something that never happens proves nothing. */
 const workMarks: Readonly<Record<string, readonly string[]>> = {
-  queues: ['queue outage', 'queue full', 'queue dropped', 'breaker open', 'task unblocked', 'task approved', 'task by FireSchedule'],
+  queues: [
+    'queue outage',
+    'queue full',
+    'queue dropped',
+    'breaker open',
+    'task unblocked',
+    'task approved',
+    'task by FireSchedule',
+    'reservation expired',
+    'reservation lost',
+    'message sent',
+  ],
   'queues-under-faults': ['queue paused', 'task retried', 'task agent_replaced', 'seat by RegisterAgent'],
-  'upgrade-to-queues': ['seat by SetStateVersion', 'task blocked'],
+  'upgrade-to-queues': ['seat by SetStateVersion', 'task blocked', 'reservation granted'],
 };
 
 describe('simulated scenarios', () => {

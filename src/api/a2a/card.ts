@@ -1,0 +1,29 @@
+import type { NodeService } from '../../node/service.ts';
+
+/** The version of A2A that this door speaks. */
+export const a2aVersion = '1.0';
+
+/** Limit of the skills on the card, which anyone may ask for. */
+const maxSkills = 500;
+
+const security = {
+  securitySchemes: { token: { httpAuthSecurityScheme: { scheme: 'Bearer', description: 'A token of `quorate token create`' } } },
+  securityRequirements: [{ schemes: { token: { list: [] } } }],
+};
+
+/** One card for the whole cluster, from this node's state. It needs no token, so it names no agent. */
+export function agentCard(node: NodeService, origin: string, asksTokens: boolean): Record<string, unknown> {
+  const capabilities: string[] = [];
+  for (const capability of node.state().registry.upCapabilities()) if (capabilities.push(capability) === maxSkills) break;
+  return {
+    name: 'Quorate',
+    description: 'A queue in front of a swarm of agents. Put the id of a skill into metadata.skill, and follow the task with GetTask.',
+    version: node.status().version,
+    supportedInterfaces: [{ url: `${origin}/a2a`, protocolBinding: 'JSONRPC', protocolVersion: a2aVersion }],
+    capabilities: { streaming: false, pushNotifications: false, extendedAgentCard: false },
+    ...(asksTokens ? security : {}),
+    defaultInputModes: ['text/plain', 'application/json'],
+    defaultOutputModes: ['text/plain', 'application/json'],
+    skills: capabilities.toSorted().map((id) => ({ id, name: id, description: `Work for an agent with the capability ${id}`, tags: [id] })),
+  };
+}
