@@ -215,7 +215,7 @@ describe('state: version 4', () => {
 
   it('keeps the first handle key in snapshots, but not in downloads or for a new cluster', () => {
     const log = new Log();
-    for (const digit of ['1', '2']) log.must({ op: 'PutHandleKey', key: digit.repeat(64) });
+    for (const digit of ['1', '2']) log.must({ op: 'PutHandleKey', hex: digit.repeat(64) });
     const records = [...log.state.snapshot()];
 
     expect(ClusterState.restore(records).handleKey).to.deep.equal(new Uint8Array(32).fill(0x11));

@@ -267,7 +267,7 @@ function commandOf(step: Step, state: ClusterState): Command {
     case 'ReleaseReservation':
       return { op: step.op, fence: state.reservations.next?.fence ?? 0 };
     case 'PutHandleKey':
-      return { op: step.op, key: `${step.small}`.repeat(64) };
+      return { op: step.op, hex: `${step.small}`.repeat(64) };
     case 'RegisterAgent':
       return registration({
         group: step.small > 1 ? 'g' : undefined,

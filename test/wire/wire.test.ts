@@ -45,7 +45,7 @@ const commands: readonly Command[] = [
   { op: 'ReadMessages', agent: agentId('a'), upTo: 7 },
   { op: 'ReservePaths', agent: agentId('a'), generation: 2, paths: ['lib/**'], ttlMs: 1000, isShared: false, why: undefined },
   { op: 'ReleaseReservation', fence: 65_536 },
-  { op: 'PutHandleKey', key: 'a'.repeat(64) },
+  { op: 'PutHandleKey', hex: 'a'.repeat(64) },
   { op: 'PutSealKey', node, generation: 1, key: 'k'.repeat(43), signature: 's' },
   {
     op: 'SealSecret',

@@ -123,7 +123,7 @@ export function oneHandleKey(): WorkInvariant {
   return {
     name: 'one-handle-key',
     onCommand(_book, command) {
-      if (command.op === 'PutHandleKey') first ??= command.key;
+      if (command.op === 'PutHandleKey') first ??= command.hex;
       return undefined;
     },
     onState(_book, { handleKey = [] }) {

@@ -170,7 +170,7 @@ export class Leader {
   #makeHandleKey(): void {
     const { applier, random } = this.#context;
     if (this.#hasProposedKey || applier.state.version < 4 || applier.state.handleKey !== undefined) return;
-    this.#hasProposedKey = this.#propose({ op: 'PutHandleKey', key: nonceOf(random) + nonceOf(random) }) !== undefined;
+    this.#hasProposedKey = this.#propose({ op: 'PutHandleKey', hex: nonceOf(random) + nonceOf(random) }) !== undefined;
   }
 
   /** Notes that the link to a node is lost. */

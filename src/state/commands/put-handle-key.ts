@@ -9,9 +9,10 @@ export const putHandleKey = command({
   number: 58,
   since: 4,
   leadersSince: 1,
-  fields: { key: where(text(64, 64), (key) => /^[\da-f]+$/.test(key), 'expected hexadecimal digits') },
-  apply({ handles }, { key }) {
-    handles.key ??= hexToBytes(key);
+  // Not `key`, because the audit prints fields of that name.
+  fields: { hex: where(text(64, 64), (hex) => /^[\da-f]+$/.test(hex), 'expected hexadecimal digits') },
+  apply({ handles }, { hex }) {
+    handles.key ??= hexToBytes(hex);
     return done;
   },
 });

@@ -155,7 +155,7 @@ const stories: Record<string, readonly [good: (story: Story) => unknown, bad: (s
   ],
   'messages-wait': [(s) => s.do(send).do(send).do({ op: 'ReadMessages', agent: a1, upTo: 3 }), (s) => s.log.state.messages.read(a1, 4)],
   'one-handle-key': [
-    (s) => s.do({ op: 'PutHandleKey', key: '1'.repeat(64) }).do({ op: 'PutHandleKey', key: '2'.repeat(64) }),
+    (s) => s.do({ op: 'PutHandleKey', hex: '1'.repeat(64) }).do({ op: 'PutHandleKey', hex: '2'.repeat(64) }),
     (s) => (s.log.state.handles.key = undefined),
   ],
 };
