@@ -31,7 +31,8 @@ export interface Machine extends TaskMachine {
   readonly tokens: Tokens;
   readonly messages: Messages;
   readonly reservations: Reservations;
-  readonly handles: { key: Uint8Array | undefined };
+  /** The key for their MACs, in hexadecimal digits. */
+  readonly handles: { key: string | undefined };
 }
 
 /** The result of a command. A rejected command has changed nothing. */

@@ -1,5 +1,5 @@
 import { sha256 } from '@noble/hashes/sha2.js';
-import { bytesToHex } from '@noble/hashes/utils.js';
+import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
 import { assert } from '../core/assert.ts';
 import { type Failure, failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
@@ -91,7 +91,7 @@ export class ClusterState {
 
   /** 32 random bytes for the MACs of handles, once the first leader at state version 4 has proposed them. */
   get handleKey(): Uint8Array | undefined {
-    return this.handles.key;
+    return this.handles.key === undefined ? undefined : hexToBytes(this.handles.key);
   }
 
   /** Timestamp of the newest applied entry in Unix milliseconds; never goes back. */

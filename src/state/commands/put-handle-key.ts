@@ -1,4 +1,3 @@
-import { hexToBytes } from '@noble/hashes/utils.js';
 import { command } from '../command.ts';
 import { text, where } from '../field.ts';
 import { done } from '../machine.ts';
@@ -12,7 +11,7 @@ export const putHandleKey = command({
   // Not `key`, because the audit prints fields of that name.
   fields: { hex: where(text(64, 64), (hex) => /^[\da-f]+$/.test(hex), 'expected hexadecimal digits') },
   apply({ handles }, { hex }) {
-    handles.key ??= hexToBytes(hex);
+    handles.key ??= hex;
     return done;
   },
 });

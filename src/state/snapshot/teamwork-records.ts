@@ -1,4 +1,3 @@
-import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
 import type { Machine } from '../machine.ts';
 import { asAgent, asText, RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
 
@@ -11,7 +10,7 @@ export function teamworkRecords(tables: TeamworkTables): Iterable<SnapshotRecord
   const [{ key }, { messages, mailboxes }, reservations] = [tables.handles, tables.messages.freeze(), tables.reservations.all()];
   return {
     *[Symbol.iterator]() {
-      if (key !== undefined) yield ['handlekey', bytesToHex(key)];
+      if (key !== undefined) yield ['handlekey', key];
       for (const { number, from, text, task, ts, by, copies } of messages)
         yield ['message', number, from, text, task ?? null, ts, by ?? null, copies];
       for (const [agent, { numbers, dropped }] of mailboxes) yield ['mailbox', agent, dropped, numbers];
@@ -24,7 +23,7 @@ export function teamworkRecords(tables: TeamworkTables): Iterable<SnapshotRecord
 export function readTeamwork(tables: TeamworkTables, kind: (typeof teamworkKinds)[number], fields: RecordFields): void {
   switch (kind) {
     case 'handlekey':
-      tables.handles.key = hexToBytes(fields.text());
+      tables.handles.key = fields.text();
       break;
     case 'message':
       tables.messages.add({
