@@ -11,6 +11,7 @@ import type { JobsFlags } from './jobs.ts';
 import type { McpBenchFlags } from './mcp.ts';
 import type { RestartBenchFlags } from './restart.ts';
 import type { SnapshotBenchFlags } from './snapshot.ts';
+import type { TracesFlags } from './traces.ts';
 import { CliError, exitCodes } from '../daemon/cli/errors.ts';
 
 const executable = fileURLToPath(new URL('../../bin/quorate.js', import.meta.url));
@@ -156,6 +157,14 @@ function addComparisons(bench: Command, context: Context, isJson: () => boolean)
         print(figures, `${name} ${String(jobsPerSecond).padStart(6)} jobs/s, ${took.p50Ms} ms at the median, ${took.p99Ms} ms at p99`);
       });
     });
+  bench
+    .command('traces')
+    .description('throughput of tasks at full load with and without traces, in alternation')
+    .option('--jobs <n>', 'tasks for each measurement', wholeNumber(1, 1_000_000), 80_000)
+    .option('--rounds <n>', 'number of measurements of both', wholeNumber(1, 100), 6)
+    .option('--sample <shares>', "the nodes' trace-sample (default: their own)")
+    .option('--hang', 'the collector never answers', false)
+    .action(async (flags: TracesFlags) => (await import('./traces.ts')).benchTraces(flags, context, print));
   bench
     .command('compare')
     .description('measures this working tree beside a commit, in alternation')

@@ -114,6 +114,7 @@ export const taskSchema = z.object({
   inOrder: z.boolean().optional(),
   correlation: z.string().optional(),
   traceparent: z.string().optional(),
+  baggage: z.string().optional(),
   usage: z.record(z.string(), z.number()).optional(),
   waitsFor: z.array(closedGateSchema).optional(),
   blocks: z.array(z.string()).optional(),

@@ -54,8 +54,8 @@ interface Setting {
 
 async function ofNode(dataDir: string, context: Context): Promise<readonly Setting[]> {
   const { keys, origins } = await read(dataDir, context);
-  const { isNodeKey, written } = await import('../node/keys.ts');
-  return Object.entries(keys).map(([key, value]) => ({
+  const { isNodeKey, shownKeys, written } = await import('../node/keys.ts');
+  return Object.entries(shownKeys(keys)).map(([key, value]) => ({
     key,
     value: isNodeKey(key) ? written(key, value) : value,
     from: origins.get(key)?.replace(/^\S+ in /, '') ?? 'default',

@@ -24,6 +24,8 @@ interface UpFlags extends DirFlags {
   readonly heartbeat?: number;
   readonly electionTimeout?: number;
   readonly votesAutoApprove?: string;
+  readonly traceSample?: string;
+  readonly notifyUrl?: string;
   readonly detach?: boolean;
   readonly guardMembership?: boolean;
 }
@@ -51,6 +53,8 @@ export function addDevCommands(program: Command, context: Context): void {
     .option('--heartbeat <duration>', "interval of the leader's heartbeats (default 100ms)", duration)
     .option('--election-timeout <duration>', 'time without a heartbeat until an election (default 1s)', duration)
     .option('--votes-auto-approve <kinds>', 'comma-separated kinds of votes to approve automatically; * for all but guarded ones')
+    .option('--trace-sample <shares>', 'share of the traces of each class that is sent to OTEL_EXPORTER_OTLP_ENDPOINT, such as task=1')
+    .option('--notify-url <url>', 'gets a signed POST for each new item that waits for a person')
     .option('--guard-membership', guardMembershipHelp)
     .option('--no-guard-membership', noGuardMembershipHelp)
     .option('--detach', 'run in the background');
@@ -134,6 +138,8 @@ async function up(cluster: DevCluster, flags: UpFlags, command: Command, context
     ...(heartbeat === undefined ? [] : ['--heartbeat', String(heartbeat)]),
     ...(electionTimeout === undefined ? [] : ['--election-timeout', String(electionTimeout)]),
     ...(votesAutoApprove === undefined ? [] : ['--votes-auto-approve', votesAutoApprove]),
+    ...(flags.traceSample === undefined ? [] : ['--trace-sample', flags.traceSample]),
+    ...(flags.notifyUrl === undefined ? [] : ['--notify-url', flags.notifyUrl]),
   ];
   const statuses = await cluster.up({ nodes, httpPort, peerPort, guardMembership, startFlags, detach });
   const rows = statuses.map(({ name, nodeId, role, term, members }) => ({

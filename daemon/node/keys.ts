@@ -27,6 +27,17 @@ const text = z.string().min(1);
 const port = whole(0, 65_535);
 const maxLabel = 1024;
 
+export const isHttpUrl = (url: string): boolean => URL.canParse(url) && /^https?:$/.test(new URL(url).protocol);
+
+const usualShares = { failed: 1, retried: 1, slow: 1, decision: 1, task: 0.1, key: 0 };
+const sharePattern = new RegExp(`^(${Object.keys(usualShares).join('|')}) *= *(0?\\.\\d+|0|1|1\\.0+)$`);
+
+/** The shares of a valid `trace-sample`. Classes that it leaves out keep their defaults. */
+export const sharesIn = (sample: string): typeof usualShares => ({
+  ...usualShares,
+  ...Object.fromEntries(list(sample).map((pair) => [sharePattern.exec(pair)?.[1], Number(pair.split('=')[1])])),
+});
+
 /**
  * The keys of node.toml, the flags of `start` (with `--`) and, in capitals, the environment variables (with
  * `QUORATE_`).
@@ -74,6 +85,12 @@ export const nodeKeys = z.strictObject({
   'gossip-flush': duration(5, 50),
   'votes-auto-approve': z.string(),
   'hold-upgrade': flag,
+  'trace-sample': z.string().refine((sample) => list(sample).every((pair) => sharePattern.test(pair)), {
+    error: `must be shares from 0 to 1 like failed=1,task=0.1; the classes are ${Object.keys(usualShares).join(', ')}`,
+  }),
+  'trace-slow': duration(1, 365 * dayMs),
+  'notify-url': z.string().refine(isHttpUrl, { error: 'must be a URL such as https://hooks.example/quorate' }).optional(),
+  'notify-secret-file': text.optional(),
   'log-level': z.enum(['debug', 'info', 'warn', 'error']),
   toy: flag,
 });
@@ -105,6 +122,8 @@ export const nodeDefaults = {
   'gossip-flush': 10,
   'votes-auto-approve': '',
   'hold-upgrade': false,
+  'trace-sample': 'failed=1,retried=1,slow=1,decision=1,task=0.1,key=0',
+  'trace-slow': 60_000,
   'log-level': 'info',
   toy: false,
 } as const satisfies Partial<NodeKeys>;
@@ -150,6 +169,10 @@ export const keyHelp: Readonly<Record<NodeKey, readonly [value: string, help: st
   'gossip-flush': ['duration', 'minimum interval between two batches of gossip, 5ms to 50ms'],
   'votes-auto-approve': ['kinds', 'comma-separated kinds of votes to approve automatically; * for all but guarded ones'],
   'hold-upgrade': ['boolean', 'true keeps the cluster from finishing an upgrade, so that a downgrade stays possible'],
+  'trace-sample': ['shares', 'share of the traces of each class that is sent to OTEL_EXPORTER_OTLP_ENDPOINT; the same on all nodes'],
+  'trace-slow': ['duration', 'time from submission to end beyond which the trace of a task is of the class slow'],
+  'notify-url': ['url', 'gets a signed POST for each new item that waits for a person; the same on all nodes'],
+  'notify-secret-file': ['file', "secret for a second signature of those requests besides the node's, relative to the data directory"],
   'log-level': ['level', 'debug, info, warn or error'],
   toy: ['boolean', "true lets every local program act as the node's operator, for example cast its ballots; only for development"],
 };
@@ -176,6 +199,9 @@ export function keyTexts(given: Partial<NodeKeys>): KeyText[] {
 /** Returns the value as node.toml has it: durations are text. */
 export const written = <T>(key: NodeKey, value: T): T | string =>
   typeof value === 'number' && keyHelp[key][0] === 'duration' ? durationText(value) : value;
+
+/** The keys for others to see. The URL of a chat's webhook is a secret. */
+export const shownKeys = (keys: NodeKeys): NodeKeys => (keys['notify-url'] === undefined ? keys : { ...keys, 'notify-url': '(set)' });
 
 /** Content of a new node.toml: every key with its description. */
 export const nodeToml = (given: Partial<NodeKeys>): string =>

@@ -13,10 +13,11 @@ import { cannotListen, hostPort, isLoopback } from './addresses.ts';
 import { type NodeSettings, settingsOf } from './config.ts';
 import { readGenesis } from './genesis.ts';
 import { joinCluster, joinedGenesis, type JoinOptions } from './join.ts';
-import type { NodeKeys } from './keys.ts';
+import { type NodeKeys, shownKeys } from './keys.ts';
 import { faultsFile, followFaults } from './link-faults.ts';
 import { createLogger, logLines } from './logger.ts';
 import { checkRecovered } from './new-cluster.ts';
+import { readTelemetry } from './telemetry.ts';
 import { readTls, renewOnHangup } from './tls.ts';
 import { type AskRoster, askRoster, callRoll, findTwin, readRoster, rosterFile, RosterKeeper, runningAt } from './roster.ts';
 
@@ -69,12 +70,10 @@ export async function runNode(
     },
     onRoster: (latest) => keeper.keep(latest),
     privateKey,
+    telemetry: await readTelemetry(dataDir, keys, context.env, logger),
     autoApprove: settings.votesAutoApprove,
     logger,
-    onFatal: (error) => {
-      if (codeOf(error) === 'damaged') end.stop(damagedStore);
-      else endBadly(error, end, logger);
-    },
+    onFatal: (error) => (codeOf(error) === 'damaged' ? end.stop(damagedStore) : endBadly(error, end, logger)),
   }).catch((error: unknown) => {
     throw cannotStart(error);
   });
@@ -84,7 +83,7 @@ export async function runNode(
       dataDir,
       starting,
       logger,
-      diagnostics: () => ({ ...processFacts(), settings: keys, log: log.lines.map((line): unknown => JSON.parse(line)) }),
+      diagnostics: () => ({ ...processFacts(), settings: shownKeys(keys), log: log.lines.map((line): unknown => JSON.parse(line)) }),
       onLeft: (why) => end.stop(why),
     });
     logger.info(addressesOf(settings, api.port), 'ready');

@@ -33,6 +33,7 @@ export function serviceOf({ replica, clock, timers, urlOf }: SimulatedNode): Nod
       refusalOf: () => undefined,
     },
     metrics: { text: () => Promise.resolve(''), onRequest: () => {}, onToolCall: () => {} },
+    traced: (task) => task,
     broadcasts: { take: () => [], listen: () => () => {}, call: () => {}, broadcast: absent },
     send: absent,
     votes: () => undefined,

@@ -207,6 +207,7 @@ export const claimedAnswer = named(
     queue: text.optional().describe('absent for the queue default'),
     correlation: text.optional(),
     traceparent: text.optional(),
+    baggage: text.optional(),
     after: z
       .array(z.object({ id: text, state: z.enum(taskStates), result: z.unknown().optional() }))
       .optional()
@@ -239,6 +240,7 @@ const taskFields = {
   inOrder: z.boolean().optional(),
   correlation: text.optional(),
   traceparent: text.optional(),
+  baggage: text.optional(),
   usage: z.record(text, z.number()).optional().describe('of its newest attempt'),
   waitsFor: z.array(closedGate).optional().describe('the closed gates of a waiting task; the gate agent is not in lists'),
   blocks: z.array(text).optional().describe('the first 1000 tasks that wait for it; not in lists'),

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { namePattern, nodeId, taskId } from '../core/ids.ts';
 import {
   dayMs,
@@ -215,6 +216,7 @@ export const taskBody = z.strictObject({
   inOrder: z.boolean().optional().describe('also waits for all older tasks with its key'),
   correlation: z.string().min(1).max(maxNameLength).optional(),
   traceparent: z.string().regex(traceparentPattern, 'must be in the form of W3C Trace Context').optional(),
+  baggage: z.string().max(maxBaggageLength).regex(baggagePattern, 'must be in the form of W3C Baggage: name=value,name=value').optional(),
 });
 export const hasKeyIfInOrder = ({ inOrder, key: given }: Pick<TaskRequest, 'inOrder' | 'key'>): boolean =>
   inOrder !== true || given !== undefined;

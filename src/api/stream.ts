@@ -38,7 +38,10 @@ export function attachStream(
     if (request.headers.upgrade?.toLowerCase() !== 'websocket') return declineUpgrade(server, request, socket, head);
     // The HTTP server has removed its own error listener. Without one, a connection reset would crash the process.
     socket.on('error', (error) => logger.debug({ error: error.message }, 'protocol upgrade failed'));
-    const refuse = (refused: Problem): unknown => socket.end(rawProblem(refused), () => socket.destroy());
+    const refuse = (refused: Problem): unknown => {
+      node.onRequest({ method: 'GET', route: '/v1/stream', code: refused.status, seconds: 0 });
+      return socket.end(rawProblem(refused), () => socket.destroy());
+    };
     const refused = guard(request) ?? upgradeRefusal(request, node);
     if (refused !== undefined) return refuse(refused);
     const accept = (caller: Caller): void =>

@@ -1,8 +1,9 @@
 import { hash, randomUUID } from 'node:crypto';
+import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { type Failure, failure, isDefinite, QuorateError } from '../core/errors.ts';
 import { taskId } from '../core/ids.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
-import { maxPayloadLength } from '../state/bounds.ts';
+import { maxPayloadLength, traceparentPattern } from '../state/bounds.ts';
 import type { Command, CommandOf } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import { keyConflict, submissionOf } from '../state/submission.ts';
@@ -17,6 +18,7 @@ export interface Submitter {
   readonly node: Pick<NodeService, 'state' | 'logTs' | 'now' | 'waitForRoom'>;
   readonly submit: Submit;
   readonly key: string | undefined;
+  readonly header: (name: string) => string | undefined;
   /** How long it may wait for room in a queue. */
   readonly waitMs: number;
   readonly signal: Interruption;
@@ -24,7 +26,7 @@ export interface Submitter {
 
 export async function submitOne(submitter: Submitter, body: TaskRequest): Promise<RouteAnswer> {
   const { node, key } = submitter;
-  const command = submissionFor(node, body, key);
+  const command = withContext(submitter, submissionFor(node, body, key));
   const { index, value } = resultOf(await submitTask(submitter, body, command, key));
   const { task: id, state, created } = value.kind === 'task' ? value : { task: command.task, state: 'pending', created: true };
   const headers = { ...indexHeader(index), ...fillHeader(node, [id]) };
@@ -41,7 +43,7 @@ export async function submitOne(submitter: Submitter, body: TaskRequest): Promis
 export async function submitMany(submitter: Submitter, bodies: readonly TaskRequest[]): Promise<RouteAnswer> {
   const { node, key } = submitter;
   const keyOf = (i: number): string | undefined => (key === undefined ? undefined : `${key}/${i}`);
-  const commands = bodies.map((body, i) => submissionFor(node, body, keyOf(i), `${i}.payload`));
+  const commands = bodies.map((body, i) => withContext(submitter, submissionFor(node, body, keyOf(i), `${i}.payload`)));
   const ties = tiesOf(commands);
   const sent = new Map<number, Promise<CommandResult>>();
   for (const [first, tied] of ties.entries()) {
@@ -81,6 +83,20 @@ export async function submitMany(submitter: Submitter, bodies: readonly TaskRequ
     body: { items },
     isPartial: refused.length > 0,
   };
+}
+
+/**
+ * Adds the request's trace context to a task that names none. It is no part of the digest, because the repeat of a
+ * request is another span. W3C Trace Context has invalid headers ignored, and lets baggage lose its last members.
+ */
+function withContext({ node, header }: Submitter, command: SubmitTask): SubmitTask {
+  const [parent, members] = [header('traceparent'), header('baggage')];
+  if (parent === undefined && members === undefined) return command;
+  const [{ version }, { options }] = [node.state(), command];
+  const fitting = `${members ?? ''},`.slice(0, maxBaggageLength + 1).replace(/,?[^,]*$/, '');
+  const traceparent = options?.traceparent ?? (version >= 3 && traceparentPattern.test(parent ?? '') ? parent : undefined);
+  const baggage = options?.baggage ?? (version >= 4 && baggagePattern.test(fitting) ? fitting : undefined);
+  return traceparent === undefined && baggage === undefined ? command : { ...command, options: { ...options, traceparent, baggage } };
 }
 
 /** For each task, the position of the first one with which it is tied by `after`, directly or through others. */

@@ -35,7 +35,7 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     checkpoint,
     history,
   } = task;
-  const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, usage, asked } = task.extras ?? {};
+  const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, usage, asked } = task.extras ?? {};
   const waits = isWaiting(state);
   return {
     id,
@@ -59,6 +59,7 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     inOrder,
     correlation,
     traceparent,
+    baggage,
     usage: usage && amountsView(usage.amounts),
     waitsFor: waits ? reasonsOf(node.state(), task, node.logTs()) : undefined,
     priority,

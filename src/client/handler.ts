@@ -7,7 +7,9 @@ export interface WorkerTask {
   readonly payload: unknown;
   readonly queue: string;
   readonly correlation: string | undefined;
+  /** W3C Trace Context: the span of this attempt if the cluster sends traces, otherwise that of the submitter. */
   readonly traceparent: string | undefined;
+  readonly baggage: string | undefined;
   /** Its predecessors, with their results. A result that would make all of them longer than 64 KiB is left out. */
   readonly after: readonly { readonly id: string; readonly state: TaskState; readonly result: unknown }[];
   /**
@@ -29,6 +31,8 @@ export interface TaskContext {
    * holder.
    */
   readonly fence: number;
+  /** The same as the task's. */
+  readonly traceparent: string | undefined;
   /**
    * Milliseconds to the task's deadline, from when its node gave it to this worker, a moment before the handler began.
    * Undefined if it has none. The signal aborts after the deadline, with the agent's next heartbeat.

@@ -28,6 +28,7 @@ export interface RequestOptions {
   /** True if sending it twice has the same effect as sending it once. Reads are always repeatable. */
   readonly isRepeatable?: boolean;
   readonly idempotencyKey?: string | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -299,9 +300,10 @@ export class Http {
     }
   }
 
-  #headers({ body, idempotencyKey }: RequestOptions, accept: string): Record<string, string> {
+  #headers({ body, idempotencyKey, headers }: RequestOptions, accept: string): Record<string, string> {
     const { token } = this.#options;
     return {
+      ...headers,
       accept,
       ...(body === undefined ? {} : { 'content-type': 'application/json' }),
       ...(idempotencyKey === undefined ? {} : { 'idempotency-key': idempotencyKey }),

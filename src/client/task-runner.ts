@@ -302,6 +302,7 @@ export class TaskRunner {
         },
         attempt: task.attempt,
         fence: task.fence,
+        traceparent: task.traceparent ?? undefined,
         deadlineMs: task.deadlineMs ?? undefined,
         progress: (fraction, note) => held.news.setProgress(fraction, note),
         output: (text) => held.news.write(text),
@@ -424,7 +425,7 @@ export class TaskRunner {
 }
 
 function workerTask(held: Held): WorkerTask {
-  const { taskId: id, type, payload, queue = defaultQueue, correlation, traceparent, after } = held.task;
+  const { taskId: id, type, payload, queue = defaultQueue, correlation, traceparent, baggage, after } = held.task;
   return {
     id,
     type,
@@ -432,6 +433,7 @@ function workerTask(held: Held): WorkerTask {
     queue,
     correlation: correlation ?? undefined,
     traceparent: traceparent ?? undefined,
+    baggage: baggage ?? undefined,
     after: (after ?? []).map(({ result, ...before }) => ({
       ...before,
       result: typeof result === 'string' ? JSON.parse(result) : undefined,

@@ -96,6 +96,8 @@ export interface TaskSubmission {
   /** Both stay with the task, and reach its events and its handler. */
   readonly correlation?: string | undefined;
   readonly traceparent?: string | undefined;
+  /** W3C Baggage of up to 1024 characters. It reaches the handler and the task's spans. */
+  readonly baggage?: string | undefined;
   /** 0 to 9, the highest first; 0 when absent. */
   readonly priority?: number | undefined;
   /** Failed or lost attempts after which the task is `dead`; 3 when absent. */
@@ -328,6 +330,7 @@ export interface ClaimedTask {
   readonly queue?: string;
   readonly correlation?: string | undefined;
   readonly traceparent?: string | undefined;
+  readonly baggage?: string | undefined;
   /** Its predecessors, with their results as JSON text. One that would make all longer than 64 KiB is left out. */
   readonly after?: readonly { readonly id: string; readonly state: TaskState; readonly result?: string | undefined }[] | undefined;
 }

@@ -37,6 +37,7 @@ export interface McpCaller extends McpExchange {
   readonly hasTasks: boolean;
   readonly progressToken: string | number | undefined;
   readonly traceparent: string | undefined;
+  readonly baggage: string | undefined;
 }
 
 /** Clients cut calls after 60 s, and some silent ones after 30 s. */
@@ -68,6 +69,7 @@ class Call implements ToolCall {
   readonly identity: McpIdentity;
   readonly client: string;
   readonly traceparent: string | undefined;
+  readonly baggage: string | undefined;
   readonly #door: McpDoor;
   readonly #caller: McpCaller;
   agent: AgentStanding | undefined;
@@ -79,6 +81,7 @@ class Call implements ToolCall {
     this.identity = door.identity;
     this.client = caller.client;
     this.traceparent = caller.traceparent;
+    this.baggage = caller.baggage;
   }
 
   /** Finds the caller and renews its leases, so that every call is a sign of life. */
@@ -104,7 +107,7 @@ class Call implements ToolCall {
     return this.agent;
   }
 
-  async result({ text, data, next, traceparent }: ToolOutcome, isError = false): Promise<McpResult> {
+  async result({ text, data, next, traceparent, baggage }: ToolOutcome, isError = false): Promise<McpResult> {
     const { agent } = this;
     const { inbox = [], unread = 0, dropped, onSent } = agent === undefined ? {} : await this.#door.inboxes.open(this.ask, agent.name);
     if (onSent !== undefined) this.#caller.onSent(onSent);
@@ -117,7 +120,7 @@ class Call implements ToolCall {
       content,
       structuredContent,
       ...(isError ? { isError } : {}),
-      ...(traceparent === undefined ? {} : { _meta: { traceparent } }),
+      ...((traceparent ?? baggage) === undefined ? {} : { _meta: { traceparent, baggage } }),
     };
   }
 

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { QuorateError } from '../core/errors.ts';
 import { callTool, cancelWait, type McpCaller, type McpDoor, type McpExchange, type McpResult, pollWait, waitIn } from './calls.ts';
 import { Asker } from './cluster.ts';
@@ -61,6 +62,7 @@ const metaSchema = z.object({
     .regex(/^00-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}$/)
     .optional()
     .catch(undefined),
+  baggage: z.string().max(maxBaggageLength).regex(baggagePattern).optional().catch(undefined),
   'io.modelcontextprotocol/clientInfo': clientSchema.optional(),
 });
 const envelopeSchema = z.object({
@@ -157,8 +159,8 @@ export async function answerRequest(
 }
 
 function callerOf({ params }: RpcMessage, exchange: McpExchange, hasTasks: boolean, session: LegacySession | undefined): McpCaller {
-  const { progressToken, traceparent, 'io.modelcontextprotocol/clientInfo': info } = parsed(metaSchema, params['_meta'] ?? {});
-  return { ...exchange, hasTasks, progressToken, traceparent, client: info?.name ?? session?.client ?? 'agent' };
+  const { progressToken, traceparent, baggage, 'io.modelcontextprotocol/clientInfo': info } = parsed(metaSchema, params['_meta'] ?? {});
+  return { ...exchange, hasTasks, progressToken, traceparent, baggage, client: info?.name ?? session?.client ?? 'agent' };
 }
 
 const uriSchema = z.object({ uri: z.string().max(16_384) });

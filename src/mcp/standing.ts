@@ -17,6 +17,7 @@ const heldSchema = z.object({
   fence: z.number(),
   queue: z.string().default('default'),
   traceparent: z.string().optional(),
+  baggage: z.string().optional(),
   after: z.array(z.unknown()).default([]),
   error: z.string().optional(),
   progress: z.number().optional(),

@@ -32,6 +32,7 @@ export interface ToolCall {
   /** The name that the client program gives itself. */
   readonly client: string;
   readonly traceparent: string | undefined;
+  readonly baggage: string | undefined;
   /** The caller as of the last renewal; undefined if it has not joined. */
   readonly agent: AgentStanding | undefined;
   /** The same for a tool that needs it. @throws QuorateError */
@@ -47,6 +48,7 @@ export interface ToolOutcome {
   /** The sensible next call. */
   readonly next?: string | undefined;
   readonly traceparent?: string | undefined;
+  readonly baggage?: string | undefined;
 }
 
 /** A wait as plain data. It fits into the id of an MCP task, so any node can go on with it. */

@@ -69,6 +69,7 @@ interface ServiceParts extends StatusParts {
   readonly peers: Pick<Peers, 'infoOf' | 'nameOf' | 'members' | 'answer' | 'isRemoved' | 'onRemoved'>;
   readonly partition: Pick<NodePartition, 'state' | 'status' | 'history'>;
   readonly metrics: Pick<Metrics, 'text' | 'onRequest' | 'onToolCall'>;
+  readonly traced: NodeService['traced'];
   readonly broadcasts: Pick<Broadcasts, 'broadcast' | 'take' | 'listen' | 'call'>;
   /** Sends a frame to a peer. */
   readonly send: (to: NodeId, frame: Uint8Array) => void;
@@ -83,6 +84,7 @@ interface ServiceParts extends StatusParts {
 export class LocalService implements NodeService {
   readonly queueStats: QueueStats;
   readonly outputs: TaskOutputs;
+  readonly traced: NodeService['traced'];
   readonly #parts: ServiceParts;
   readonly #replica: Replica;
   readonly #waits: Waits;
@@ -93,6 +95,7 @@ export class LocalService implements NodeService {
   constructor(parts: ServiceParts) {
     this.#parts = parts;
     this.#replica = parts.replica;
+    this.traced = parts.traced;
     const { events } = parts.replica;
     this.#deletions = new Deletions(parts.replica.appliedIndex);
     // Subscribes before `Waits`, whose requests look at the deletions.
@@ -393,7 +396,8 @@ export class LocalService implements NodeService {
   }
 
   claim(request: ClaimRequest, options: RequestBounds = {}): Promise<readonly HandedTask[]> {
-    return settle((done) => this.#replica.requests.claim(request, done), options.signal, false);
+    const traced = (answer: Answer<readonly HandedTask[]>) => (answer.ok ? { ...answer, value: answer.value.map(this.traced) } : answer);
+    return settle((done) => this.#replica.requests.claim(request, (answer) => done(traced(answer))), options.signal, false);
   }
 
   takeBack(agent: AgentId, fences?: readonly number[], wasSent?: boolean): void {

@@ -10,6 +10,13 @@ import type { Replica } from '../replica/replica.ts';
 import type { AnsweredRequest } from './service.ts';
 import type { VoteCounters, Voting } from '../voting/votes.ts';
 
+const requestBuckets = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5, 30];
+const refusedAs = new Map([
+  [401, 'unauthorized'],
+  [403, 'forbidden'],
+  [421, 'foreign_host'],
+]);
+
 /**
  * A node's Prometheus metrics. They are read from the parts at scrape time; only durations are observed as they occur.
  */
@@ -23,6 +30,9 @@ export class Metrics {
     labelNames: ['tool', 'outcome'],
     registers: [this.#registry],
   });
+  readonly #routes: Histogram;
+  readonly #refused: Counter;
+  #moreText = (): string => '';
   #longestPauseMs = 0;
 
   constructor(version: string) {
@@ -43,9 +53,23 @@ export class Metrics {
       name: 'quorate_http_request_duration_seconds',
       help: 'Duration of HTTP requests by route and status, from the headers to the end of the response',
       labelNames: ['method', 'route', 'code'],
-      buckets: [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5, 30],
+      buckets: requestBuckets,
       registers: [this.#registry],
     });
+    this.#routes = new Histogram({
+      name: 'quorate_http_request_seconds',
+      help: 'Duration of HTTP requests by route alone',
+      labelNames: ['route'],
+      buckets: requestBuckets,
+      registers: [this.#registry],
+    });
+    this.#refused = new Counter({
+      name: 'quorate_auth_refused_total',
+      help: 'HTTP requests and new streams refused because of their token, origin or host',
+      labelNames: ['reason'],
+      registers: [this.#registry],
+    });
+    for (const reason of refusedAs.values()) this.#refused.inc({ reason }, 0);
   }
 
   /** The event loop stood still for about this long. */
@@ -56,6 +80,14 @@ export class Metrics {
   /** An HTTP request was answered. */
   onRequest({ method, route, code, seconds }: AnsweredRequest): void {
     this.#requests.observe({ method, route, code }, seconds);
+    this.#routes.observe({ route }, seconds);
+    const reason = refusedAs.get(code);
+    if (reason !== undefined) this.#refused.inc({ reason });
+  }
+
+  /** Adds metrics that another part writes as text. */
+  include(text: () => string): void {
+    this.#moreText = text;
   }
 
   onToolCall(tool: string, outcome: string): void {
@@ -155,6 +187,8 @@ export class Metrics {
       const { damage, damagedStores } = disk.status;
       return damagedStores + (damage === null ? 0 : 1);
     });
+    this.#gauge('quorate_storage_free_bytes', 'Free space on the disk of the data directory', () => disk.status.freeBytes);
+    this.#gauge('quorate_storage_needed_bytes', 'Free space below which new keys and tasks are rejected', () => disk.status.neededBytes);
   }
 
   watchGossip(gossip: NodeGossip): void {
@@ -195,7 +229,22 @@ export class Metrics {
   }
 
   #watchState(replica: Replica): void {
-    this.#gauge('quorate_agents', 'Registered agents', () => replica.state.registry.size);
+    new Gauge({
+      name: 'quorate_agents',
+      help: 'Registered agents by status',
+      labelNames: ['status'],
+      registers: [this.#registry],
+      collect() {
+        const [counts, nowMs] = [{ available: 0, busy: 0, draining: 0, suspect: 0, down: 0 }, performance.now()];
+        for (const agent of replica.state.registry.all()) counts[replica.liveness.status(agent, nowMs)]++;
+        for (const [status, count] of Object.entries(counts)) this.set({ status }, count);
+      },
+    });
+    this.#counter(
+      'quorate_task_stale_fence_total',
+      'Results, failures and releases rejected because their agent no longer held the task',
+      () => replica.counters.staleFences,
+    );
     this.#gauge('quorate_keys', 'Stored keys', () => replica.state.keys.size);
     new Gauge({
       name: 'quorate_tasks',
@@ -213,6 +262,9 @@ export class Metrics {
     const { protocol } = partition;
     this.#gauge('quorate_partition_active', '1 if some nodes do not hear each other, or a split has not fully healed', () =>
       partition.state === 'healthy' ? 0 : 1,
+    );
+    this.#gauge('quorate_partition_minority', '1 if this node is cut off from a majority of the voters', () =>
+      partition.state === 'minority' || partition.state === 'no_quorum' ? 1 : 0,
     );
     this.#gauge('quorate_partition_fresh_rows', 'Members with a fresh report of which nodes they hear', () => protocol.freshRows);
     this.#counter('quorate_partition_heals_total', 'Splits that have healed', () => partition.counts.heals);
@@ -253,8 +305,8 @@ export class Metrics {
     new Counter({ name, help, registers: [this.#registry], collect: counterReader(read) });
   }
 
-  text(): Promise<string> {
-    return this.#registry.metrics();
+  async text(): Promise<string> {
+    return (await this.#registry.metrics()) + this.#moreText();
   }
 }
 

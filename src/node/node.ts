@@ -4,7 +4,6 @@ import { everyTick, runLater, systemClock, systemTimers } from '../core/system-t
 import { createAgreementKey, nodeHashes, signingKey, verifySignature } from '../crypto/node.ts';
 import type { SealKey } from '../crypto/sealing.ts';
 import type { NodeId } from '../core/ids.ts';
-import type { Logger } from '../core/logger.ts';
 import type { Random } from '../core/random.ts';
 import { Budgets } from '../intake/budgets.ts';
 import { nextBoot, openNodeStore } from '../storage/node-store.ts';
@@ -20,15 +19,15 @@ import { maxEntryBytes, snapshotChunkBytes } from '../wire/limits.ts';
 import { isOutputFrame } from '../wire/output.ts';
 import { isPartitionFrame } from '../wire/partition.ts';
 import { Broadcasts, recipientsAt } from './broadcasts.ts';
-import type { GossipSettings } from './gossip/driver.ts';
 import { DiskSpace, heapWatch } from './disk-space.ts';
 import { NodeGossip } from './gossip/node-gossip.ts';
-import { checkKey, clusterTag, foundingConfiguration, type Genesis, guardOf, type Roster } from './genesis.ts';
+import { checkKey, clusterTag, foundingConfiguration, guardOf } from './genesis.ts';
 import type { Guard } from '../replica/certificates/guard.ts';
 import { Promotions } from '../replica/leader/promotions.ts';
 import { LocalService } from './local-service.ts';
 import { type NodeKeys, nodeKeys } from '../replica/audit/log-head.ts';
 import { Metrics } from './metrics.ts';
+import type { NodeConfig } from './node-config.ts';
 import { NodePartition } from './partition/node-partition.ts';
 import { MemberWatch, Peers } from './peers.ts';
 import { ReachedFile } from './reached-file.ts';
@@ -39,6 +38,7 @@ import { openSealKey, ShareHolder } from './share-holder.ts';
 import { loadState } from './snapshot-reading.ts';
 import { StartCount } from './start-count.ts';
 import { StoreCheck } from './store-check.ts';
+import { Telemetry } from './telemetry/telemetry.ts';
 import { isVoteFrame } from '../voting/vote-links.ts';
 import type { VoteEpochs } from '../voting/vote-epochs.ts';
 import type { Voting } from '../voting/votes.ts';
@@ -46,48 +46,6 @@ import type { Voting } from '../voting/votes.ts';
 export const version = '0.1.0';
 const weekMs = 7 * 24 * 60 * 60 * 1000;
 const random: Random = { below: (bound) => randomInt(bound) };
-
-export interface NodeConfig {
-  /** Contains the store. Used by this node alone. */
-  readonly dataDir: string;
-  readonly genesis: Genesis;
-  /** The latest `onRoster`, or what a joining node received. Undefined for a founder if the members never changed. */
-  readonly roster?: Roster | undefined;
-  /** Must save the roster durably: without it, a node that was away or lost its store may not find the others. */
-  readonly onRoster?: (roster: Roster) => void;
-  /** Called once the data directory is locked, and before any link. If it rejects, the node doesn't start. */
-  readonly beforeLinks?: () => Promise<void>;
-  readonly name: string;
-  /** The node's libp2p key, protobuf-encoded Ed25519. Its peer id must be the member's. */
-  readonly privateKey: Uint8Array;
-  readonly peerHost: string;
-  readonly peerPort: number;
-  /** At least 10. A lower value detects dead nodes sooner and costs more traffic. */
-  readonly heartbeatMs: number;
-  /** At least 5 heartbeats. A lower value elects sooner, but takes more pauses for deaths. */
-  readonly electionTimeoutMs: number;
-  /** Bytes of log that trigger a snapshot. */
-  readonly snapshotBytes: number;
-  /** Interval of the checks for damage on the disk. By default a week. */
-  readonly storeCheckMs?: number;
-  /**
-   * `lease`: a leader may answer linearizable reads alone, which relies on the nodes' clocks (docs/raft.md). By default
-   * `safe`.
-   */
-  readonly readMode?: 'safe' | 'lease';
-  readonly requestTimeoutMs?: number;
-  /** While this is set, no upgrade is finished, and all nodes can return to the previous release. */
-  readonly holdUpgrade?: boolean;
-  readonly gossip?: GossipSettings;
-  /** Kinds of Byzantine votes that this node approves automatically; `*` is all. By default none: an operator votes. */
-  readonly autoApprove?: readonly string[];
-  readonly logger: Logger;
-  /**
-   * The node can't continue, because its disk failed or an invariant broke. After a StorageError `damaged` the next
-   * start repairs the store.
-   */
-  readonly onFatal: (error: Error) => void;
-}
 
 /**
  * Starts a node: opens the store, rebuilds the state, listens to its peers and starts the timer, in this order. `stop`
@@ -159,6 +117,7 @@ export class Node {
   readonly #shares: ShareHolder;
   readonly #startCount: StartCount;
   readonly #reached: ReachedFile;
+  readonly #telemetry: Telemetry;
   #transport: PeerTransport | undefined;
   #endTicks = (): void => {};
 
@@ -207,8 +166,23 @@ export class Node {
     this.#partition = this.#makePartition(origin, keys);
     this.#epochs = this.#makeEpochs(origin, guard);
     this.#broadcasts = this.#makeBroadcasts(config);
-    const { peers } = this;
-    this.service = new LocalService({
+    this.service = this.#makeService(config, metrics);
+    this.#telemetry = new Telemetry(config.telemetry ?? {}, {
+      replica,
+      queueStats: this.service.queueStats,
+      votes: () => this.#votes,
+      clusterId: genesis.clusterId,
+      version,
+      electionTimeoutMs: config.electionTimeoutMs,
+      sign: keys.sign,
+      clock: systemClock,
+      logger,
+    });
+  }
+
+  #makeService({ genesis, name }: NodeConfig, metrics: Metrics): LocalService {
+    const [peers, replica] = [this.peers, this.#replica];
+    return new LocalService({
       genesis,
       // The cluster's name for the node, because a moved node may have another one in its settings.
       get name() {
@@ -221,6 +195,7 @@ export class Node {
       partition: this.#partition,
       disk: this.#disk,
       metrics,
+      traced: (task) => this.#telemetry.traced(task),
       broadcasts: this.#broadcasts,
       send: (to, frame) => this.#transmit(to, frame),
       clock: systemClock,
@@ -278,6 +253,7 @@ export class Node {
     );
     metrics.watchDisk(this.#disk);
     metrics.watchGossip(this.#gossip);
+    metrics.include(() => this.#telemetry.text());
     await this.#disk.start();
     this.#storeCheck.start();
     this.#shares.start();
@@ -292,6 +268,7 @@ export class Node {
       this.#epochs.follow();
       this.#votes?.tick();
       this.#followMembers();
+      this.#telemetry.tick();
     });
   }
 
@@ -302,12 +279,14 @@ export class Node {
     this.#shares.stop();
     this.#partition.stop();
     this.peers.stop();
+    const farewell = this.#telemetry.stop();
     this.#replica.stop();
     this.#epochs.stop();
     await this.#gossip.stop();
     await this.#transport?.stop();
     await this.#reached.written;
     await this.#store.close();
+    await farewell;
   }
 
   #onFrame(from: NodeId, frame: Uint8Array): void {

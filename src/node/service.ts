@@ -329,6 +329,8 @@ export interface NodeService {
   now(): number;
   /** Waits up to `waitMs` for work; empty if there is none. An aborted claim loses its place in the queue. */
   claim(request: ClaimRequest, options?: RequestBounds): Promise<readonly HandedTask[]>;
+  /** Gives a task the trace context of its attempt, as `claim` does. */
+  readonly traced: (task: HandedTask) => HandedTask;
   /**
    * Requeues tasks whose answer did not reach the agent: those with these fences, or all that it has not begun. It
    * costs them nothing if `wasSent` is false: no byte of the answer has left this node.

@@ -9,7 +9,7 @@ import { otherQueues, type QueueStats } from './queue-stats.ts';
 // The numbers of work as Prometheus text. Written here, because prom-client takes no histogram that is already counted.
 
 type Labels = Readonly<Record<string, string>>;
-type Sample = readonly [labels: Labels, value: number, suffix?: string];
+export type Sample = readonly [labels: Labels, value: number, suffix?: string];
 type Stats = Pick<QueueStats, 'labelOf' | 'totals'>;
 
 export function workMetrics(state: ClusterState, stats: Stats, ts: number): string {
@@ -80,7 +80,7 @@ function countersOf({ totals }: Stats): readonly string[] {
   ];
 }
 
-function bucketsOf({ counts, count, sumMs }: Durations, labels: Labels): readonly Sample[] {
+export function bucketsOf({ counts, count, sumMs }: Durations, labels: Labels): readonly Sample[] {
   let below = 0;
   return [
     ...boundsMs.map((ms, at): Sample => [{ ...labels, le: String(ms / 1000) }, (below += counts[at] ?? 0), '_bucket']),
@@ -90,10 +90,11 @@ function bucketsOf({ counts, count, sumMs }: Durations, labels: Labels): readonl
   ];
 }
 
-/** The values of labels are names and units, which need no escapes. */
-function family(name: string, type: 'gauge' | 'counter' | 'histogram', help: string, samples: readonly Sample[]): string {
+const escaped = (text: string): string => text.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n');
+
+export function family(name: string, type: 'gauge' | 'counter' | 'histogram', help: string, samples: readonly Sample[]): string {
   const lines = samples.map(([labels, value, suffix = '']) => {
-    const pairs = Object.entries(labels).map(([label, text]) => `${label}="${text}"`);
+    const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escaped(text)}"`);
     return `quorate_${name}${suffix}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${value}\n`;
   });
   return `\n# HELP quorate_${name} ${help}\n# TYPE quorate_${name} ${type}\n${lines.join('')}`;

@@ -144,6 +144,8 @@ export interface ReplicaCounters {
   snapshotsInstalled: number;
   /** Results rejected because their task had already gone to another agent. */
   lateResults: number;
+  /** The same for all commands of a task's holder. */
+  staleFences: number;
   /** Messages dropped because they held an entry without a valid certificate. */
   badGuards: number;
 }
@@ -157,6 +159,7 @@ export const newCounters = (): ReplicaCounters => ({
   snapshotsTaken: 0,
   snapshotsInstalled: 0,
   lateResults: 0,
+  staleFences: 0,
   badGuards: 0,
 });
 

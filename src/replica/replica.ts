@@ -442,7 +442,9 @@ export class Replica {
         this.#pipeline.onApplied(sent, result);
         this.leadership.onCommand(command);
         if (command.op === 'AuditState' && result.ok) this.divergence.audit.begin(this.state);
-        if (command.op === 'CompleteTask' && !result.ok && result.failure.code === 'stale_fence') this.counters.lateResults++;
+        if (result.ok || result.failure.code !== 'stale_fence') return;
+        if ('task' in command) this.counters.staleFences++;
+        if (command.op === 'CompleteTask') this.counters.lateResults++;
       },
       onGuarded: (entry, result) => {
         this.#context.onGuarded?.(entry, result);

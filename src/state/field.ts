@@ -186,8 +186,11 @@ export const constant = <T>(value: T): Field<T> => ({ size: 0, read: () => value
 /** A list of records, each an array of its own. */
 export function list<F extends Fields>(most: number, fields: F): Field<readonly ValuesOf<F>[]> {
   const item = group(fields);
+  const versionOf = (items: readonly ValuesOf<F>[]): number =>
+    items.reduce((version, one) => Math.max(version, item.versionOf?.(one) ?? 1), 1);
   return {
     size: 1,
+    ...(item.versionOf === undefined ? {} : { versionOf }),
     read(values, at) {
       const value = values[at];
       if (!Array.isArray(value) || value.length > most) return new Flaw(`${described(value)}; expected a list of at most ${most}`);

@@ -30,7 +30,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * breakers, seats, schedules, and a time for drains. Dead tasks are kept by queue. `RetryTask` needs no room.
  *
  * Version 4 adds `SendMessage`, `ReadMessages`, `ReservePaths`, `ReleaseReservation` and `PutHandleKey`. A soft agent
- * may have a time to live of 15 minutes.
+ * may have a time to live of 15 minutes. A task may have `baggage`.
  */
 export const newestVersion = 4;
 

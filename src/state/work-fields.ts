@@ -1,3 +1,4 @@
+import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import type { TaskId } from '../core/ids.ts';
 import type { Rate } from '../tasks/bucket.ts';
 import { maxPriority, maxUnits } from '../tasks/limits.ts';
@@ -66,6 +67,7 @@ export const optionsField: Field<TaskOptions> = json(
     inOrder: optional(flag),
     correlation: optional(tag),
     traceparent: optional(where(tag, (given) => traceparentPattern.test(given), 'is not in the form of W3C Trace Context')),
+    baggage: optional(where(text(1, maxBaggageLength), (given) => baggagePattern.test(given), 'is not in the form of W3C Baggage')),
   }),
 );
 
@@ -97,7 +99,10 @@ export const taskFields = {
    * plain submission has the same bytes in all versions.
    */
   own: since(3, setOf(queuedFields)),
-  options: since(3, optionsField),
+  options: {
+    ...since(3, optionsField),
+    versionOf: (options: TaskOptions | undefined) => (options === undefined ? 1 : options.baggage === undefined ? 3 : 4),
+  },
 };
 
 export type Submission = ValuesOf<typeof taskFields>;

@@ -31,6 +31,8 @@ export interface EndedAttempt {
   readonly agent: AgentId;
   readonly ms: number;
   readonly outcome: 'success' | 'failure' | 'other';
+  /** The amounts that the agent has reported, by unit; absent without any. */
+  readonly usage?: Readonly<Record<string, number>>;
 }
 
 type Change =

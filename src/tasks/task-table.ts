@@ -37,7 +37,7 @@ interface TaskFilter {
   readonly correlation?: string | undefined;
 }
 
-interface TaskPage {
+export interface TaskPage {
   readonly items: readonly Task[];
   /** The ordinal to continue after; undefined at the end. A page may be short or empty and still have a next one. */
   readonly next: LogIndex | undefined;

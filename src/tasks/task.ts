@@ -45,6 +45,7 @@ export interface TaskOptions {
   readonly inOrder?: boolean | undefined;
   readonly correlation?: string | undefined;
   readonly traceparent?: string | undefined;
+  readonly baggage?: string | undefined;
 }
 
 /** All that few tasks have, in one object, so that the others stay small. It is replaced, and never changes. */
@@ -181,8 +182,8 @@ const lengthOf = (texts: readonly (string | undefined)[]): number => texts.reduc
 /** Length of the capabilities that the task requires, and of its options. */
 export function needsLength({ requires, extras }: Pick<Task, 'requires' | 'extras'>): number {
   if (extras === undefined) return lengthOf(requires);
-  const { title, key, correlation, traceparent, after = [], labels = {} } = extras;
-  return lengthOf([...requires, title, key, correlation, traceparent, ...after, ...Object.entries(labels).flat()]);
+  const { title, key, correlation, traceparent, baggage, after = [], labels = {} } = extras;
+  return lengthOf([...requires, title, key, correlation, traceparent, baggage, ...after, ...Object.entries(labels).flat()]);
 }
 
 /** The same with its error. */

@@ -75,7 +75,10 @@ function endAttempt(
   if (hasFailed) countFailure(machine, task, changes.error ?? reason ?? '', !isAnswered);
   else if (next === 'succeeded') countSuccess(machine, task);
   const outcome = next === 'succeeded' ? 'success' : hasFailed && hasBegun ? 'failure' : 'other';
-  return { agent: task.agent, ms: machine.ts - (task.assignedTs ?? machine.ts), outcome };
+  const ran = { agent: task.agent, ms: machine.ts - (task.assignedTs ?? machine.ts), outcome } as const;
+  const amounts = task.extras?.usage?.amounts;
+  if (amounts === undefined || amounts.size === 0) return ran;
+  return { ...ran, usage: Object.fromEntries([...amounts].map(([unit, millionths]) => [unit, millionths / 1e6])) };
 }
 
 /** Tells watchers when a queue fills up or has room again. It stays at a level until it is a tenth below its bound. */

@@ -30,7 +30,7 @@ function clusterWithRoomFor(room: number) {
 
 const node = { state: () => new ClusterState(), logTs: () => 0, now: () => 0, waitForRoom: async () => {} };
 const submit = (take: ReturnType<typeof nodeWithRoomFor>) =>
-  submitMany({ node, submit: take, key: undefined, waitMs: 0, signal: new AbortController().signal }, bodies);
+  submitMany({ node, submit: take, key: undefined, header: () => undefined, waitMs: 0, signal: new AbortController().signal }, bodies);
 
 describe('api: many tasks in one request', () => {
   it('names those that the node had no room for in their place, so that no one repeats the others', async () => {

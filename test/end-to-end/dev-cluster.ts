@@ -1,9 +1,10 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { parse, stringify } from 'smol-toml';
 import { expectDescribed } from '../api/described.ts';
 import { freeRange } from '../../daemon/node/addresses.ts';
 
@@ -72,10 +73,22 @@ export class DevCluster {
     this.endpoints = endpoints;
   }
 
-  static async up(nodes: number, ...flags: string[]): Promise<DevCluster> {
+  static up(nodes: number, ...flags: string[]): Promise<DevCluster> {
+    return DevCluster.withKeys({}, nodes, ...flags);
+  }
+
+  /** A cluster with these keys in the node.toml of each node. */
+  static async withKeys(keys: Readonly<Record<string, string>>, nodes: number, ...flags: string[]): Promise<DevCluster> {
     const directory = mkdtempSync(join(tmpdir(), 'quorate-e2e-'));
     const first = await freePorts(2 * nodes);
     const ports = ['--http-port', String(first), '--peer-port', String(first + nodes)];
+    if (Object.keys(keys).length > 0) {
+      await quorate('cluster', 'init', '--nodes', String(nodes), '--dir', directory, ...ports);
+      for (let node = 1; node <= nodes; node++) {
+        const path = join(directory, `node-${node}`, 'node.toml');
+        writeFileSync(path, stringify({ ...parse(readFileSync(path, 'utf8')), ...keys }));
+      }
+    }
     const up = await quorate('dev', 'up', '--nodes', String(nodes), '--dir', directory, ...ports, '--detach', ...flags);
     if (up.code !== 0) throw new Error(`dev up failed: ${up.stderr}`);
     return new DevCluster(

@@ -36,6 +36,7 @@ export class TaskFiles {
       QUORATE_QUEUE: task.queue,
       QUORATE_CORRELATION: task.correlation,
       TRACEPARENT: task.traceparent,
+      BAGGAGE: task.baggage,
       QUORATE_AFTER_FILE: this.#afterFile,
       QUORATE_USAGE_FILE: this.#usageFile,
     };

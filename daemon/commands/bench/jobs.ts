@@ -51,7 +51,7 @@ const bulk = 500;
 const callers = 64;
 const slowRate = 50;
 /** Jobs before each measurement. */
-const warmUp = 2000;
+export const warmUp = 2000;
 
 /** Jobs from being added to completed: one process adds them, another works on them with handlers that do nothing. */
 export async function measureJobs<Address>(

@@ -8,6 +8,7 @@ import { tallyText } from '../../cli/facts.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { count } from '../explain/explanations.ts';
 import { againWith } from './submit-many.ts';
+import { traceHeaders } from './task-flags.ts';
 
 /** Limit of the tasks of one request. */
 const maxTasks = 1000;
@@ -60,8 +61,9 @@ function tasksOf(items: readonly unknown[], prefix: string): readonly FlowTask[]
   return tasks;
 }
 
-async function submitFlow(tasks: readonly FlowTask[], prefix: string, { http, printer }: Session): Promise<void> {
-  const answer = await http.request('POST', '/v1/tasks', { body: tasks, isRepeatable: true }).catch((error: unknown) => {
+async function submitFlow(tasks: readonly FlowTask[], prefix: string, { http, printer, context }: Session): Promise<void> {
+  const request = { body: tasks, headers: traceHeaders(context), isRepeatable: true };
+  const answer = await http.request('POST', '/v1/tasks', request).catch((error: unknown) => {
     if (!(error instanceof CliError)) throw error;
     if (error.exitCode === exitCodes.timeout || error.exitCode === exitCodes.interrupted) throw withStep(error, againWith(prefix));
     // The node names a field by the task's place in the request.

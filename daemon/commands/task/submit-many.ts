@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
 import { jsonOf } from '../../cli/payload.ts';
 import type { Session } from '../../cli/session.ts';
+import { traceHeaders } from './task-flags.ts';
 
 /** Limits of one request. The API accepts 1 MiB. */
 const maxBatch = 500;
@@ -26,7 +27,7 @@ interface Line {
  * a failure, the same file can be submitted again with the same `id`, and no task is submitted twice.
  */
 export async function submitMany(text: string, id: string, { http, printer, context }: Session): Promise<void> {
-  const lines = parseLines(text, id);
+  const [lines, headers] = [parseLines(text, id), traceHeaders(context)];
   let submitted = 0;
   let firstRefusal: string | undefined;
   /** Answers are printed at the end, because a reader that goes away ends this process. */
@@ -36,7 +37,7 @@ export async function submitMany(text: string, id: string, { http, printer, cont
   };
   for (const batch of batchesOf(lines)) {
     const body = batch.map(({ task }) => task);
-    const answer = await http.request('POST', '/v1/tasks', { body, isRepeatable: true }).catch((error: unknown) => {
+    const answer = await http.request('POST', '/v1/tasks', { body, headers, isRepeatable: true }).catch((error: unknown) => {
       if (context.stderrIsTerminal) context.err('\n');
       printAnswers();
       if (!(error instanceof CliError)) throw error;

@@ -47,7 +47,17 @@ export const withTaskFlags = (command: Command): Command =>
     .option('--key <key>', 'of the tasks of a queue with this key, one runs at a time')
     .option('--in-order', 'also wait for all older tasks with its key')
     .option('--correlation <id>', 'stays with the task and its events; `task list` finds it')
-    .option('--traceparent <header>', 'W3C trace context, which its agent gets');
+    .option('--traceparent <header>', 'W3C trace context: the span under which its trace hangs')
+    .option('--baggage <header>', 'W3C baggage, as name=value,name=value, which its agent and its spans get');
+
+/** The trace context of this process as headers, so that the tasks which an agent submits hang under its attempt. */
+export const traceHeaders = ({ env }: Pick<Context, 'env'>): Record<string, string> =>
+  Object.fromEntries(
+    ['traceparent', 'baggage'].flatMap((name) => {
+      const value = env[name.toUpperCase()] ?? '';
+      return /^[ -~]{1,8192}$/.test(value) ? [[name, value]] : [];
+    }),
+  );
 
 /** The fields of a task, as HTTP has them. */
 export async function taskFieldsOf(

@@ -12,7 +12,7 @@ import { addWatch } from '../events.ts';
 import { few, historyOf } from '../explain/explanations.ts';
 import { addOutput } from './output.ts';
 import { againWith, submitMany } from './submit-many.ts';
-import { type TaskFlags, taskFieldsOf, withTaskFlags } from './task-flags.ts';
+import { type TaskFlags, taskFieldsOf, traceHeaders, withTaskFlags } from './task-flags.ts';
 import { treeSchema, treeText } from './tree.ts';
 
 export const taskPath = (id: string): string => `/v1/tasks/${encodeURIComponent(id)}`;
@@ -114,7 +114,8 @@ function addSubmit(task: Command, context: Context): void {
       const { from: _from, wait = false, waitForRoom, ...fields } = flags;
       const body = { type, ...(await taskFieldsOf(fields, context)), id };
       const patience = waitForRoom === undefined ? {} : { waitMs: waitForRoom };
-      const answer = await session.http.request('POST', '/v1/tasks', { body, isRepeatable: true, ...patience }).catch((error: unknown) => {
+      const request = { body, headers: traceHeaders(context), isRepeatable: true, ...patience };
+      const answer = await session.http.request('POST', '/v1/tasks', request).catch((error: unknown) => {
         throw isCutOff(error) ? withStep(error, againWith(id)) : error;
       });
       const { state, type: known } = submittedSchema.parse(answer);
@@ -165,6 +166,7 @@ function placeOf(task: TaskAnswer): string[] {
     ['key', inOrder === true ? `${key}, in order` : key],
     ['correlation', task.correlation],
     ['traceparent', task.traceparent],
+    ['baggage', task.baggage],
     ['usage', pairsText(task.usage)],
   ]);
 }

@@ -55,7 +55,7 @@ export const holdingsRoute = (node: NodeService): Route =>
       // A task that its node has yet to deliver may still go back to the queue.
       const held = [...tasks.assignedTo(agent.id)].filter(({ via }) => via === undefined).slice(0, maxItems);
       const items = fitting(held, ({ payload, extras }) => payload.length + (extras?.after === undefined ? 0 : 65_536)).map((task) => ({
-        ...handedView(claimed(task, node.logTs(), tasks)),
+        ...handedView(node.traced(claimed(task, node.logTs(), tasks))),
         title: task.extras?.title,
         error: task.error,
         progress: node.progressOf(task.id)?.progress,

@@ -1,13 +1,11 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
+import { waitingIn } from '../../node/waiting.ts';
 import { routeOf } from '../../state/admission.ts';
-import type { ClusterState } from '../../state/state.ts';
 import { burstOf, type Rate } from '../../tasks/bucket.ts';
-import { accountsOf, isExhausted, periodEndTs } from '../../tasks/gates/budget.ts';
-import { queueReasonsOf, reasonsOf } from '../../tasks/gates/explain.ts';
-import { hasOutage } from '../../tasks/gates/outage.ts';
+import { accountsOf, periodEndTs } from '../../tasks/gates/budget.ts';
+import { queueReasonsOf } from '../../tasks/gates/explain.ts';
 import type { Queue } from '../../tasks/queues.ts';
-import { isTerminal, type Task } from '../../tasks/task.ts';
 import { indexAnswer } from '../answers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { noQuery, readQuery } from '../schemas.ts';
@@ -160,31 +158,4 @@ function queueView(node: NodeService, queue: Queue): Record<string, unknown> {
     level,
     closed: queueReasonsOf(state, queue, ts),
   };
-}
-
-/** Limits of the items of an answer, and of the tasks that are looked at for it. */
-const [maxItems, maxLooked] = [1000, 20_000];
-
-function waitingIn(state: ClusterState, ts: number) {
-  const items: object[] = [];
-  for (const queue of state.queues.values()) {
-    const gates = [queue.pause && 'paused', isExhausted(queue, ts) && 'budget', hasOutage(queue) && 'outage'];
-    if (!gates.some(Boolean)) continue;
-    for (const reason of queueReasonsOf(state, queue, ts)) if (gates.includes(reason.gate)) items.push({ ...reason, queue: queue.name });
-  }
-  const about = ({ id, queue, extras }: Task) => ({ task: id, queue, title: extras?.title });
-  const listOf = (of: 'blocked' | 'pending') => state.tasks.list({ state: of, type: undefined, agent: undefined }, 0, maxLooked);
-  const [blocked, pending] = [listOf('blocked'), listOf('pending')];
-  const hasFailed = (before: Task | undefined): boolean => before !== undefined && isTerminal(before.state) && before.state !== 'succeeded';
-  for (const task of blocked.items) {
-    if (items.length >= maxItems) break;
-    const { asked, waitsFor = [] } = task.extras ?? {};
-    const gates = [asked && 'approval', waitsFor.some((id) => hasFailed(state.tasks.get(id))) && 'after'];
-    if (gates.some(Boolean))
-      for (const reason of reasonsOf(state, task, ts)) if (gates.includes(reason.gate)) items.push({ ...reason, ...about(task) });
-  }
-  for (const task of pending.items)
-    if (items.length < maxItems && task.requires.includes('person'))
-      items.push({ gate: 'agent', detail: 'waits for the answer of a person', next: `quorate answer ${task.id} TEXT`, ...about(task) });
-  return { items: items.slice(0, maxItems), isCut: items.length >= maxItems || (blocked.next ?? pending.next) !== undefined };
 }

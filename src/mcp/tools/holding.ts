@@ -80,7 +80,7 @@ async function whereIs(work: string, ask: Asker): Promise<{ readonly why: string
 }
 
 async function taken(held: HeldWork, { ask }: ToolCall, lead = 'You hold'): Promise<ToolOutcome> {
-  const { taskId, type, title, error, traceparent } = held;
+  const { taskId, type, title, error, traceparent, baggage } = held;
   const left = await noteAt(ask, handOverKey(taskId)).catch(unless('forbidden'));
   const notes = [...(error === undefined ? [] : [`an earlier attempt failed: ${error}`]), ...(left === undefined ? [] : [left.text])];
   return {
@@ -88,6 +88,7 @@ async function taken(held: HeldWork, { ask }: ToolCall, lead = 'You hold'): Prom
     data: { work: { ...heldView(held), notes: notes.length === 0 ? undefined : notes } },
     next: 'do it, then finish',
     traceparent,
+    baggage,
   };
 }
 

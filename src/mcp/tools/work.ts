@@ -56,9 +56,9 @@ const submittedSchema = z.object({
 });
 
 /** Submits tasks for any agent, or for the caller's swarm if its token is only for that. */
-export async function submitAll(tasks: readonly object[], { ask, agent, traceparent }: ToolCall) {
+export async function submitAll(tasks: readonly object[], { ask, agent, traceparent, baggage }: ToolCall) {
   const submit = async (swarm?: string) => {
-    const body = tasks.map((task) => ({ swarm, traceparent, ...task }));
+    const body = tasks.map((task) => ({ swarm, traceparent, baggage, ...task }));
     return (await ask.write(submittedSchema, 'POST', '/v1/tasks', body)).items;
   };
   const [own] = agent?.swarms ?? [];

@@ -37,6 +37,7 @@ export interface HandedTask {
   readonly queue?: string;
   readonly correlation?: string | undefined;
   readonly traceparent?: string | undefined;
+  readonly baggage?: string | undefined;
   /** Its predecessors. A result that would make all of them longer than 64 KiB is left out. */
   readonly after?: readonly { readonly id: TaskId; readonly state: TaskState; readonly result: string | undefined }[] | undefined;
 }
@@ -45,8 +46,8 @@ export interface HandedTask {
 const maxResultsText = 64 * 1024;
 
 /** Length of the text that goes to the agent with a task, but for some short fields. */
-export const handedLength = ({ payload, after = [] }: HandedTask): number =>
-  after.reduce((sum, { id, result = '' }) => sum + id.length + result.length + 64, payload.length);
+export const handedLength = ({ payload, baggage = '', after = [] }: HandedTask): number =>
+  after.reduce((sum, { id, result = '' }) => sum + id.length + result.length + 64, payload.length + baggage.length);
 
 interface Claim {
   /** Counts claims in the order in which they were opened. */
@@ -278,7 +279,7 @@ export class Claims {
         if (task.generation !== generation || !this.#deliveries.isOpen(task)) continue;
         if (types !== undefined && !types.includes(task.type)) continue;
         tasks.push(task);
-        text += task.payload.length + (task.extras?.after === undefined ? 0 : maxResultsText);
+        text += task.payload.length + (task.extras?.baggage?.length ?? 0) + (task.extras?.after === undefined ? 0 : maxResultsText);
       }
       if (tasks.length === 0 || !this.#remove(claim)) continue;
       const handed = tasks.map((task) => claimed(task, this.#ts, this.#context.applier.state.tasks));
@@ -353,12 +354,12 @@ export function claimed(task: Task, ts: number, tasks: Pick<TaskTable, 'get'>): 
   };
   if (task.queue !== defaultQueue) Object.assign(handed, { queue: task.queue });
   if (task.extras === undefined) return handed;
-  const { correlation, traceparent, after } = task.extras;
+  const { correlation, traceparent, baggage, after } = task.extras;
   let left = maxResultsText;
   const resultOf = ({ id, state, result }: Task) => {
     const fits = result !== undefined && result.length <= left;
     if (fits) left -= result.length;
     return { id, state, result: fits ? result : undefined };
   };
-  return { ...handed, correlation, traceparent, after: after?.flatMap((id) => tasks.get(id) ?? []).map(resultOf) };
+  return { ...handed, correlation, traceparent, baggage, after: after?.flatMap((id) => tasks.get(id) ?? []).map(resultOf) };
 }

@@ -100,10 +100,10 @@ export function readTask(fields: RecordFields): StoredTask {
 
 function writeExtras(extras: TaskExtras): SnapshotRecord {
   // In a fixed order, because the text enters the hash of the state.
-  const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent } = extras;
+  const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage } = extras;
   const { place = 0, waitsFor = [], asked, usage, losses = 0, passedTo } = extras;
   return [
-    JSON.stringify({ title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent }),
+    JSON.stringify({ title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage }),
     place,
     waitsFor,
     asked === undefined ? null : [asked.index, asked.ts],

@@ -1,0 +1,268 @@
+# For each alert, a cluster `sick` in which it must fire and a cluster `well` in which it must not.
+# Run: promtool test rules alerts.test.yml
+rule_files: [alerts.yml]
+evaluation_interval: 30s
+tests:
+  - interval: 30s
+    input_series:
+      - series: 'quorate_raft_is_leader{cluster="sick", instance="a"}'
+        values: 1 0x20
+      - series: 'quorate_raft_is_leader{cluster="sick", instance="b"}'
+        values: 0x21
+      - series: 'quorate_raft_is_leader{cluster="well", instance="a"}'
+        values: 1 1 1 0 0
+      - series: 'quorate_raft_is_leader{cluster="well", instance="b"}'
+        values: 0 0 0 0 1
+      - series: 'up{cluster="gone", instance="a", job="quorate"}'
+        values: 1 0x20
+    alert_rule_test:
+      - eval_time: 90s
+        alertname: NoLeader
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: page }
+            exp_annotations:
+              summary: 'No node that answers is the leader, so the cluster accepts no writes.'
+              runbook: docs/operations.md#noleader
+          - exp_labels: { cluster: gone, severity: page }
+            exp_annotations:
+              summary: 'No node that answers is the leader, so the cluster accepts no writes.'
+              runbook: docs/operations.md#noleader
+
+  - interval: 10s
+    input_series:
+      - series: 'quorate_partition_minority{cluster="sick", instance="a"}'
+        values: 1x20
+      - series: 'quorate_partition_minority{cluster="well", instance="a"}'
+        values: 0x8 1x12
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: Minority
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: warning, instance: a }
+            exp_annotations:
+              summary: 'a is cut off from a majority of the voters.'
+              runbook: docs/operations.md#minority
+
+  - interval: 1m
+    input_series:
+      - series: 'quorate_raft_diverged{cluster="sick", instance="a"}'
+        values: 0 1 1
+      - series: 'quorate_state_divergent_peers{cluster="sick", instance="a"}'
+        values: 0 0 0
+      - series: 'quorate_raft_diverged{cluster="well", instance="a"}'
+        values: 0 0 0
+      - series: 'quorate_state_divergent_peers{cluster="well", instance="a"}'
+        values: 0 0 0
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: Diverged
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: page, instance: a }
+            exp_annotations:
+              summary: 'The log or the state of a differs from that of its peers.'
+              runbook: docs/operations.md#diverged
+
+  - interval: 1m
+    input_series:
+      - series: 'quorate_raft_leader_changes_total{cluster="sick", instance="a"}'
+        values: 1+1x20
+      - series: 'quorate_raft_leader_changes_total{cluster="well", instance="a"}'
+        values: 1x8 2 3 4x10
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: LeaderFlaps
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: warning }
+            exp_annotations:
+              summary: 'The leader has changed more than 4 times in 15 minutes.'
+              runbook: docs/operations.md#leaderflaps
+
+  - interval: 1m
+    input_series:
+      - series: 'up{cluster="sick", instance="a", job="quorate"}'
+        values: 1 0x10
+      - series: 'up{cluster="well", instance="a", job="quorate"}'
+        values: 1 1 1 0 0 1
+      - series: 'up{cluster="well", instance="b", job="other"}'
+        values: 0x10
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: NodeDown
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: warning, instance: a, job: quorate }
+            exp_annotations:
+              summary: 'Prometheus can not read the metrics of a.'
+              runbook: docs/operations.md#nodedown
+
+  - interval: 1m
+    input_series:
+      - series: 'quorate_storage_fsync_duration_seconds_bucket{cluster="sick", instance="a", le="0.1"}'
+        values: 0+950x20
+      - series: 'quorate_storage_fsync_duration_seconds_bucket{cluster="sick", instance="a", le="0.25"}'
+        values: 0+1000x20
+      - series: 'quorate_storage_fsync_duration_seconds_bucket{cluster="sick", instance="a", le="+Inf"}'
+        values: 0+1000x20
+      - series: 'quorate_storage_fsync_duration_seconds_bucket{cluster="well", instance="a", le="0.1"}'
+        values: 0+995x20
+      - series: 'quorate_storage_fsync_duration_seconds_bucket{cluster="well", instance="a", le="0.25"}'
+        values: 0+1000x20
+      - series: 'quorate_storage_fsync_duration_seconds_bucket{cluster="well", instance="a", le="+Inf"}'
+        values: 0+1000x20
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: SlowDisk
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: warning, instance: a }
+            exp_annotations:
+              summary: 'More than 1 in 100 writes of a take longer than 100 ms.'
+              runbook: docs/operations.md#slowdisk
+
+  - interval: 1m
+    input_series:
+      - series: 'quorate_storage_free_bytes{cluster="sick", instance="a"}'
+        values: 10000-50x70
+      - series: 'quorate_storage_needed_bytes{cluster="sick", instance="a"}'
+        values: 100x70
+      - series: 'quorate_storage_free_bytes{cluster="well", instance="a"}'
+        values: 10000-5x70
+      - series: 'quorate_storage_needed_bytes{cluster="well", instance="a"}'
+        values: 100x70
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: DiskFills
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: warning, instance: a }
+            exp_annotations:
+              summary: 'The disk of a is nearly full, or will be within 4 hours.'
+              runbook: docs/operations.md#diskfills
+
+  - interval: 1m
+    input_series:
+      - series: 'quorate_queue_oldest_ready_seconds{cluster="sick", instance="a", queue="q"}'
+        values: 0+60x20
+      - series: 'quorate_queue_paused{cluster="sick", instance="a", queue="q"}'
+        values: 0x20
+      - series: 'quorate_queue_oldest_ready_seconds{cluster="well", instance="a", queue="q"}'
+        values: 0+60x20
+      - series: 'quorate_queue_paused{cluster="well", instance="a", queue="q"}'
+        values: 1x20
+      - series: 'quorate_queue_oldest_ready_seconds{cluster="well", instance="a", queue="young"}'
+        values: 0+30x20
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: WorkWaits
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: warning, queue: q }
+            exp_annotations:
+              summary: 'A task of the queue q has been ready for more than 10 minutes.'
+              runbook: docs/operations.md#workwaits
+
+  - interval: 1m
+    input_series:
+      - series: 'quorate_queue_ends_total{cluster="sick", instance="a", queue="q", state="dead"}'
+        values: 0+1x20
+      - series: 'quorate_queue_ends_total{cluster="sick", instance="a", queue="q", state="succeeded"}'
+        values: 0+9x20
+      - series: 'quorate_queue_ends_total{cluster="well", instance="a", queue="q", state="dead"}'
+        values: 0+1x20
+      - series: 'quorate_queue_ends_total{cluster="well", instance="a", queue="q", state="succeeded"}'
+        values: 0+99x20
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: WorkDies
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: warning, queue: q }
+            exp_annotations:
+              summary: 'More than 5 % of the tasks of the queue q die.'
+              runbook: docs/operations.md#workdies
+
+  - interval: 1m
+    input_series:
+      - series: 'quorate_agents{cluster="sick", instance="a", status="available"}'
+        values: 2 0x20
+      - series: 'quorate_agents{cluster="sick", instance="a", status="down"}'
+        values: 0 2x20
+      - series: 'quorate_queue_oldest_ready_seconds{cluster="sick", instance="a", queue="q"}'
+        values: 0+60x20
+      - series: 'quorate_agents{cluster="well", instance="a", status="available"}'
+        values: 0x20
+      - series: 'quorate_agents{cluster="well", instance="a", status="busy"}'
+        values: 2x20
+      - series: 'quorate_queue_oldest_ready_seconds{cluster="well", instance="a", queue="q"}'
+        values: 0+60x20
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: AgentsGone
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: warning }
+            exp_annotations:
+              summary: 'Tasks are ready, and no agent is up.'
+              runbook: docs/operations.md#agentsgone
+
+  - interval: 5m
+    input_series:
+      - series: 'quorate_approvals_open{cluster="sick", instance="a"}'
+        values: 1x20
+      - series: 'quorate_approvals_open{cluster="well", instance="a"}'
+        values: 1 1 1 0 1x16
+    alert_rule_test:
+      - eval_time: 70m
+        alertname: ApprovalsWait
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: info }
+            exp_annotations:
+              summary: 'Tasks have been waiting for an approval for an hour.'
+              runbook: docs/operations.md#approvalswait
+
+  - interval: 1m
+    input_series:
+      - series: 'quorate_certificates_needed{cluster="sick", instance="a"}'
+        values: 1x9
+      - series: 'quorate_certificates_needed{cluster="well", instance="a"}'
+        values: 1 1 0x7
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: CertificateNeeded
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: warning }
+            exp_annotations:
+              summary: 'A change of the members waits for the ballots of the operators.'
+              runbook: docs/operations.md#certificateneeded
+
+  - interval: 1m
+    input_series:
+      - series: 'quorate_queue_budget_spent{cluster="sick", instance="a", queue="q", unit="usd"}'
+        values: 10 17
+      - series: 'quorate_queue_budget_limit{cluster="sick", instance="a", queue="q", unit="usd"}'
+        values: 20 20
+      - series: 'quorate_queue_budget_spent{cluster="well", instance="a", queue="q", unit="usd"}'
+        values: 10 15
+      - series: 'quorate_queue_budget_limit{cluster="well", instance="a", queue="q", unit="usd"}'
+        values: 20 20
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: BudgetNearlySpent
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: info, queue: q, unit: usd }
+            exp_annotations:
+              summary: 'The queue q has spent more than 80 % of its budget in usd.'
+              runbook: docs/operations.md#budgetnearlyspent
+
+  - interval: 1m
+    input_series:
+      - series: 'quorate_spans_dropped_total{cluster="sick", instance="a"}'
+        values: 0x20
+      - series: 'quorate_notifications_dropped_total{cluster="sick", instance="a"}'
+        values: 0x12 1x8
+      - series: 'quorate_spans_dropped_total{cluster="well", instance="a"}'
+        values: 0 500x20
+      - series: 'quorate_notifications_dropped_total{cluster="well", instance="a"}'
+        values: 0x21
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: TelemetryDropped
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: info, instance: a }
+            exp_annotations:
+              summary: 'a has dropped spans or notifications.'
+              runbook: docs/operations.md#telemetrydropped

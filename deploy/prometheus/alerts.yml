@@ -1,0 +1,124 @@
+# Alerts for Quorate. Each names its runbook, a heading in docs/operations.md. alerts.test.yml has their tests.
+# Every node counts the work of the whole cluster, so rules about work take the maximum over the nodes.
+groups:
+  - name: quorate-nodes
+    rules:
+      - alert: NoLeader
+        expr: max by (cluster) (quorate_raft_is_leader or 0 * up{job="quorate"}) == 0
+        for: 10s
+        labels: { severity: page }
+        annotations:
+          summary: 'No node that answers is the leader, so the cluster accepts no writes.'
+          runbook: docs/operations.md#noleader
+
+      - alert: Minority
+        expr: quorate_partition_minority == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} is cut off from a majority of the voters.'
+          runbook: docs/operations.md#minority
+
+      - alert: Diverged
+        expr: max by (cluster, instance) (quorate_raft_diverged + quorate_state_divergent_peers) > 0
+        labels: { severity: page }
+        annotations:
+          summary: 'The log or the state of {{ $labels.instance }} differs from that of its peers.'
+          runbook: docs/operations.md#diverged
+
+      - alert: LeaderFlaps
+        expr: max by (cluster) (increase(quorate_raft_leader_changes_total[15m])) > 4
+        labels: { severity: warning }
+        annotations:
+          summary: 'The leader has changed more than 4 times in 15 minutes.'
+          runbook: docs/operations.md#leaderflaps
+
+      - alert: NodeDown
+        expr: up{job="quorate"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Prometheus can not read the metrics of {{ $labels.instance }}.'
+          runbook: docs/operations.md#nodedown
+
+      - alert: SlowDisk
+        expr: histogram_quantile(0.99, rate(quorate_storage_fsync_duration_seconds_bucket[5m])) > 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'More than 1 in 100 writes of {{ $labels.instance }} take longer than 100 ms.'
+          runbook: docs/operations.md#slowdisk
+
+      - alert: DiskFills
+        expr: |
+          quorate_storage_free_bytes < 2 * quorate_storage_needed_bytes
+          or predict_linear(quorate_storage_free_bytes[1h], 4 * 3600) < quorate_storage_needed_bytes
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} is nearly full, or will be within 4 hours.'
+          runbook: docs/operations.md#diskfills
+
+  - name: quorate-work
+    rules:
+      - alert: WorkWaits
+        expr: |
+          max by (cluster, queue) (quorate_queue_oldest_ready_seconds) > 600
+          unless max by (cluster, queue) (quorate_queue_paused{queue!="(other)"}) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A task of the queue {{ $labels.queue }} has been ready for more than 10 minutes.'
+          runbook: docs/operations.md#workwaits
+
+      - alert: WorkDies
+        expr: |
+          max by (cluster, queue) (
+            sum without (state, reason) (rate(quorate_queue_ends_total{state="dead"}[15m]))
+            / sum without (state, reason) (rate(quorate_queue_ends_total{state=~"dead|succeeded"}[15m]))
+          ) > 0.05
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'More than 5 % of the tasks of the queue {{ $labels.queue }} die.'
+          runbook: docs/operations.md#workdies
+
+      - alert: AgentsGone
+        expr: |
+          max by (cluster) (quorate_agents{status=~"available|busy"}) == 0
+          and max by (cluster) (quorate_queue_oldest_ready_seconds) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Tasks are ready, and no agent is up.'
+          runbook: docs/operations.md#agentsgone
+
+      - alert: ApprovalsWait
+        expr: max by (cluster) (quorate_approvals_open) > 0
+        for: 1h
+        labels: { severity: info }
+        annotations:
+          summary: 'Tasks have been waiting for an approval for an hour.'
+          runbook: docs/operations.md#approvalswait
+
+      - alert: CertificateNeeded
+        expr: max by (cluster) (quorate_certificates_needed) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A change of the members waits for the ballots of the operators.'
+          runbook: docs/operations.md#certificateneeded
+
+      - alert: BudgetNearlySpent
+        expr: max by (cluster, queue, unit) (quorate_queue_budget_spent / quorate_queue_budget_limit) > 0.8
+        labels: { severity: info }
+        annotations:
+          summary: 'The queue {{ $labels.queue }} has spent more than 80 % of its budget in {{ $labels.unit }}.'
+          runbook: docs/operations.md#budgetnearlyspent
+
+      - alert: TelemetryDropped
+        expr: increase(quorate_spans_dropped_total[10m]) + increase(quorate_notifications_dropped_total[10m]) > 0
+        labels: { severity: info }
+        annotations:
+          summary: '{{ $labels.instance }} has dropped spans or notifications.'
+          runbook: docs/operations.md#telemetrydropped

@@ -1,0 +1,201 @@
+import { Agent as HttpAgent, type IncomingMessage, request as httpRequest } from 'node:http';
+import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Clock } from '../../core/clock.ts';
+import type { Logger } from '../../core/logger.ts';
+
+/** A receiver of POST requests, and how items reach it. Sizes are in the unit that is counted, such as spans. */
+export interface Receiver<T> {
+  /** Its name in the log. The URL is never logged, because it may be a secret. */
+  readonly name: string;
+  readonly url: string;
+  readonly maxQueued: number;
+  /** A request takes items until it has this size. */
+  readonly batchSize: number;
+  /** How long an item waits for others. */
+  readonly gatherMs: number;
+  /** Time limits of one request, and of all tries of a batch. */
+  readonly requestMs: number;
+  readonly giveUpMs: number;
+  readonly isTemporary: (status: number) => boolean;
+  /** Called for every try. Undefined: the items are no longer of interest. */
+  readonly requestFor: (items: readonly T[]) => Posting | undefined;
+  /** How much of a batch the receiver has rejected, by the text of a successful response. */
+  readonly rejectedIn?: (response: string) => number;
+}
+
+export interface Posting {
+  readonly headers: Readonly<Record<string, string>>;
+  /** JSON text. */
+  readonly body: string;
+}
+
+export interface CourierPorts {
+  readonly leader: () => 'self' | 'other' | 'none';
+  /** How long a follower keeps an item: longer than the leader needs to send it, plus the time to miss the leader. */
+  readonly keepMs: number;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly logger: Logger;
+}
+
+export interface CourierCounts {
+  sent: number;
+  dropped: number;
+}
+
+interface Parcel<T> {
+  readonly item: T;
+  readonly size: number;
+  readonly atMs: number;
+}
+
+/** The pause before a retry doubles from the first to the last. */
+const [firstPauseMs, lastPauseMs] = [500, 15_000];
+/** Time that a stopping node gives the receiver. */
+const farewellMs = 1000;
+const maxResponseLength = 4096;
+const warnEveryMs = 60_000;
+
+const sizeOf = (parcels: readonly Parcel<unknown>[]): number => parcels.reduce((sum, { size }) => sum + size, 0);
+
+/**
+ * Posts items that all nodes derive alike. Only the leader sends, one request at a time. Followers keep the items of
+ * the last seconds, and a new leader sends those, because the old one may have died with them.
+ *
+ * Nothing waits for it. An item that doesn't fit into the queue, or can't be delivered in time, is dropped and counted.
+ */
+export class Courier<T> {
+  readonly counts: CourierCounts = { sent: 0, dropped: 0 };
+  readonly #receiver: Receiver<T>;
+  readonly #ports: CourierPorts;
+  readonly #isSecure: boolean;
+  readonly #agent: HttpAgent;
+  readonly #stopped = new AbortController();
+  readonly #spare: Parcel<T>[] = [];
+  #spareSize = 0;
+  readonly #due: Parcel<T>[] = [];
+  #dueSize = 0;
+  #sending: Promise<void> | undefined;
+  #isStopping = false;
+  #warnedMs = -Infinity;
+
+  constructor(receiver: Receiver<T>, ports: CourierPorts) {
+    this.#receiver = receiver;
+    this.#ports = ports;
+    this.#isSecure = new URL(receiver.url).protocol === 'https:';
+    this.#agent = new (this.#isSecure ? HttpsAgent : HttpAgent)({ keepAlive: true });
+  }
+
+  add(item: T, size: number): void {
+    const parcel = { item, size, atMs: this.#ports.clock.monotonicMs() };
+    if (this.#ports.leader() === 'self') return this.#queue(parcel);
+    this.#spare.push(parcel);
+    this.#spareSize += size;
+  }
+
+  tick(): void {
+    if (this.#spare.length > 0) this.#reviewSpare();
+    if (this.#sending === undefined && this.#isBatchDue) this.#sending = this.#sendAll().finally(() => (this.#sending = undefined));
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopping = true;
+    this.tick();
+    const timer = setTimeout(() => this.#stopped.abort(), farewellMs);
+    await this.#sending;
+    clearTimeout(timer);
+    this.#agent.destroy();
+  }
+
+  #queue(parcel: Parcel<T>): void {
+    if (this.#dueSize + parcel.size > this.#receiver.maxQueued) return this.#drop(parcel.size, 'too much is waiting');
+    this.#due.push(parcel);
+    this.#dueSize += parcel.size;
+  }
+
+  #reviewSpare(): void {
+    const { clock, keepMs } = this.#ports;
+    const leader = this.#ports.leader();
+    // Without a leader, no node sends them.
+    const oldMs = leader === 'other' ? clock.monotonicMs() - keepMs : -Infinity;
+    let count = 0;
+    for (const parcel of this.#spare) {
+      if (leader === 'self') this.#queue(parcel);
+      else if (parcel.atMs > oldMs && this.#spareSize <= this.#receiver.maxQueued) break;
+      this.#spareSize -= parcel.size;
+      count++;
+    }
+    this.#spare.splice(0, count);
+  }
+
+  get #isBatchDue(): boolean {
+    const [first] = this.#due;
+    if (first === undefined || this.#stopped.signal.aborted) return false;
+    const { batchSize, gatherMs } = this.#receiver;
+    return this.#isStopping || this.#dueSize >= batchSize || this.#ports.clock.monotonicMs() - first.atMs >= gatherMs;
+  }
+
+  async #sendAll(): Promise<void> {
+    while (this.#isBatchDue) {
+      let size = 0;
+      const last = this.#due.findIndex((parcel) => (size += parcel.size) >= this.#receiver.batchSize);
+      const batch = this.#due.splice(0, last < 0 ? this.#due.length : last + 1);
+      this.#dueSize -= size;
+      const failure = await this.#deliver(batch);
+      if (failure !== undefined) this.#drop(size, failure);
+    }
+  }
+
+  /** Returns why the batch has failed, if it has. */
+  async #deliver(batch: readonly Parcel<T>[]): Promise<string | undefined> {
+    const { requestFor, isTemporary, rejectedIn, giveUpMs } = this.#receiver;
+    const { clock } = this.#ports;
+    const { signal } = this.#stopped;
+    const endMs = clock.monotonicMs() + giveUpMs;
+    for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, lastPauseMs)) {
+      const posting = requestFor(batch.map(({ item }) => item));
+      if (posting === undefined) return undefined;
+      const { status, text } = await this.#post(posting).catch((error: unknown) => ({ status: 0, text: String(error) }));
+      if (status >= 200 && status < 300) {
+        const rejected = Math.min(rejectedIn?.(text) ?? 0, sizeOf(batch));
+        this.counts.sent += sizeOf(batch) - rejected;
+        if (rejected > 0) this.#drop(rejected, 'it has rejected a part');
+        return undefined;
+      }
+      const failure = status === 0 ? text : `it has answered ${status}`;
+      if ((status !== 0 && !isTemporary(status)) || clock.monotonicMs() + pauseMs > endMs) return failure;
+      await sleep(pauseMs, undefined, { signal }).catch(() => {});
+      if (signal.aborted) return failure;
+    }
+  }
+
+  async #post({ headers, body }: Posting): Promise<{ readonly status: number; readonly text: string }> {
+    const { url, requestMs } = this.#receiver;
+    const options = { method: 'POST', agent: this.#agent, signal: this.#stopped.signal };
+    const request = (this.#isSecure ? httpsRequest : httpRequest)(url, {
+      ...options,
+      headers: { ...headers, 'content-type': 'application/json' },
+    });
+    const timer = setTimeout(() => request.destroy(new Error(`no response within ${requestMs} ms`)), requestMs);
+    try {
+      const response = await new Promise<IncomingMessage>((resolve, reject) => {
+        request.on('response', resolve).on('error', reject);
+        // A response that switches protocols causes neither.
+        request.on('close', () => reject(new Error('the connection was closed'))).end(body);
+      });
+      let text = '';
+      for await (const piece of response) if ((text += String(piece)).length > maxResponseLength) break;
+      return { status: response.statusCode ?? 0, text };
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  #drop(size: number, reason: string): void {
+    this.counts.dropped += size;
+    const nowMs = this.#ports.clock.monotonicMs();
+    if (nowMs - this.#warnedMs < warnEveryMs) return;
+    this.#warnedMs = nowMs;
+    this.#ports.logger.warn({ reason, dropped: this.counts.dropped }, `dropped what was meant for ${this.#receiver.name}`);
+  }
+}

@@ -1,0 +1,99 @@
+import { isObject } from '../../state/json-field.ts';
+import type { Receiver } from './courier.ts';
+
+// Spans as OTLP over HTTP has them in JSON: ids are hexadecimal, kinds are numbers, and 64-bit integers are text.
+
+export interface OtlpSettings {
+  /** The whole URL, with its path. */
+  readonly url: string;
+  readonly headers: Readonly<Record<string, string>>;
+  /** Attributes of the resource, such as `service.name`. */
+  readonly resource: Readonly<Record<string, string>>;
+  /** Time limit for a batch, with its retries. */
+  readonly timeoutMs: number;
+}
+
+export type Attributes = Readonly<Record<string, string | number | undefined>>;
+
+export interface SpanName {
+  readonly traceId: string;
+  readonly spanId: string;
+}
+
+export interface TraceSpan extends SpanName {
+  readonly parentSpanId: string | undefined;
+  readonly name: string;
+  readonly kind: keyof typeof kinds;
+  readonly startTs: number;
+  readonly endTs: number;
+  /** In parts, because spans share most of them, and to merge objects takes longer than to write them. */
+  readonly attributes: readonly Attributes[];
+  /** The message of a span that failed. */
+  readonly error?: string | undefined;
+  readonly link?: SpanName | undefined;
+}
+
+/** Makes spans when they are sent, so that a follower, and a leader without a collector, never pays for them. */
+export type SpanSource = () => readonly TraceSpan[];
+
+const kinds = { internal: 1, producer: 4, consumer: 5 } as const;
+const errorStatus = 2;
+
+/** An OTLP collector as the receiver of a courier. */
+export const collectorOf = ({ url, headers, resource, timeoutMs }: OtlpSettings): Receiver<SpanSource> => ({
+  name: 'the collector of traces',
+  url,
+  // Five seconds of full load at the default shares, and a few MB.
+  maxQueued: 16_384,
+  batchSize: 512,
+  gatherMs: 500,
+  requestMs: timeoutMs,
+  giveUpMs: timeoutMs,
+  isTemporary: (status) => [429, 502, 503, 504].includes(status),
+  requestFor(sources) {
+    const spans = sources.flatMap((source) => source().map(spanText)).join(',');
+    const scopeSpans = `[{"scope":{"name":"quorate"},"spans":[${spans}]}]`;
+    return { headers, body: `{"resourceSpans":[{"resource":{"attributes":${attributesText([resource])}},"scopeSpans":${scopeSpans}}]}` };
+  },
+  rejectedIn,
+});
+
+function spanText({ traceId, spanId, parentSpanId, name, kind, startTs, endTs, attributes, error, link }: TraceSpan): string {
+  const parent = parentSpanId === undefined ? '' : `,"parentSpanId":"${parentSpanId}"`;
+  const times = `"startTimeUnixNano":"${Math.round(startTs)}000000","endTimeUnixNano":"${Math.round(Math.max(startTs, endTs))}000000"`;
+  const status = error === undefined ? '' : `,"status":{"code":${errorStatus},"message":${quoted(error)}}`;
+  const links = link === undefined ? '' : `,"links":[{"traceId":"${link.traceId}","spanId":"${link.spanId}"}]`;
+  const head = `"traceId":"${traceId}","spanId":"${spanId}"${parent},"name":${quoted(name)},"kind":${kinds[kind]}`;
+  return `{${head},${times},"attributes":${attributesText(attributes)}${status}${links}}`;
+}
+
+function attributesText(parts: readonly Attributes[]): string {
+  let text = '';
+  for (const part of parts)
+    for (const key in part) {
+      const value = part[key];
+      if (value !== undefined) text += `${text && ','}{"key":${quoted(key)},"value":{${valueText(value)}}}`;
+    }
+  return `[${text}]`;
+}
+
+const valueText = (value: string | number): string =>
+  typeof value === 'string'
+    ? `"stringValue":${quoted(value)}`
+    : Number.isSafeInteger(value)
+      ? `"intValue":"${value}"`
+      : `"doubleValue":${value}`;
+
+/** Replaces half of a surrogate pair, for which a collector may reject the whole batch. */
+const quoted = (text: string): string => (/^[\w .:@-]*$/.test(text) ? `"${text}"` : JSON.stringify(Buffer.from(text).toString()));
+
+function rejectedIn(response: string): number {
+  try {
+    const answer: unknown = JSON.parse(response);
+    const partial = isObject(answer) ? answer['partialSuccess'] : undefined;
+    const count = isObject(partial) ? Number(partial['rejectedSpans']) : 0;
+    return Number.isSafeInteger(count) && count > 0 ? count : 0;
+  } catch {
+    return 0;
+  }
+}

@@ -1,0 +1,147 @@
+import { baggageOf } from '../../core/baggage.ts';
+import type { StateEvent } from '../../tasks/events.ts';
+import type { Task } from '../../tasks/task.ts';
+import type { Attributes, SpanName, TraceSpan } from './otlp.ts';
+import { sendSpanOf, stepIdOf, submitterOf, type TracedTask } from './trace-context.ts';
+
+export type TaskChange = StateEvent & { readonly kind: 'task' };
+
+/** An event that ended a wait or an attempt, or that began the task again. */
+export type TraceStep =
+  | { readonly kind: 'wait'; readonly event: TaskChange; readonly why: string }
+  | { readonly kind: 'attempt'; readonly event: TaskChange; readonly error: string | undefined }
+  | { readonly kind: 'behind_key' | 'revived'; readonly event: TaskChange };
+
+/** A part of a task's life, which becomes a span. */
+export type Stretch = { readonly startTs: number; readonly endTs: number } & (
+  | { readonly kind: 'wait'; readonly name: string; readonly why: string }
+  | { readonly kind: 'attempt'; readonly event: TaskChange; readonly attempt: number; readonly error: string | undefined }
+);
+
+const maxErrorLength = 1024;
+const answered: ReadonlySet<unknown> = new Set(['failed', 'attempts_exhausted', 'not_retryable']);
+const losses: ReadonlySet<unknown> = new Set(['lease_expired', 'agent_down', 'agent_gone', 'agent_replaced']);
+
+export const attemptOutcomes = ['succeeded', 'failed', 'lost', 'cancelled', 'released'] as const;
+
+/** How an attempt has ended, by the event in which the task left its agent. */
+export function attemptOutcomeOf({ state, reason }: TaskChange): (typeof attemptOutcomes)[number] {
+  if (state === 'succeeded') return state;
+  if (state === 'cancelled' || state === 'expired') return 'cancelled';
+  return answered.has(reason) ? 'failed' : losses.has(reason) ? 'lost' : 'released';
+}
+
+/** Cuts the time from a task's submission to its last step into waits and attempts, without gaps. */
+export function stretchesOf(createdTs: number, steps: readonly TraceStep[]): readonly Stretch[] {
+  const stretches: Stretch[] = [];
+  let [ts, isBehindKey] = [createdTs, false];
+  let assignment: TaskChange | undefined;
+  const wait = (name: string, why: string, endTs: number): void => {
+    stretches.push({ kind: 'wait', name, why, startTs: ts, endTs });
+    ts = endTs;
+  };
+  for (const step of steps) {
+    const { event } = step;
+    if (step.kind === 'attempt') {
+      const startTs = event.ts - (event.ran?.ms ?? 0);
+      const known = assignment?.fence === event.fence ? assignment : undefined;
+      // The earlier steps lie before the snapshot from which this node began.
+      if (known === undefined) wait(`before ${event.fence}`, 'unknown', startTs);
+      stretches.push({ kind: 'attempt', event, attempt: (known ?? event).attempt, error: step.error, startTs, endTs: event.ts });
+      ts = event.ts;
+    } else if (step.kind === 'wait') {
+      const dueTs = event.waitedMs === undefined ? ts : event.ts - event.waitedMs;
+      if (dueTs > ts) wait(`due ${event.index}`, assignment === undefined ? 'delay' : 'backoff', dueTs);
+      wait(`${event.state} ${event.index}`, isBehindKey && step.why === 'no_agent' ? 'key' : step.why, event.ts);
+      if (event.state === 'assigned') [assignment, isBehindKey] = [event, false];
+    } else if (step.kind === 'revived') ts = event.ts;
+    else isBehindKey = true;
+  }
+  return stretches;
+}
+
+/** The spans of a task that has ended with this event: `send`, and one below it for each stretch. */
+export function taskSpans(task: TracedTask & Pick<Task, 'type' | 'queue'>, stretches: readonly Stretch[], end: TaskChange): TraceSpan[] {
+  const { type, createdTs } = task;
+  const send = sendSpanOf(task);
+  const { traceId } = send;
+  const common = commonAttributes(task);
+  const spans: TraceSpan[] = [
+    {
+      traceId,
+      spanId: send.spanId,
+      parentSpanId: submitterOf(task)?.spanId,
+      name: `send ${type}`,
+      kind: 'producer',
+      startTs: createdTs,
+      endTs: createdTs,
+      attributes: [common, { 'messaging.operation.type': 'send', 'messaging.operation.name': 'send' }],
+    },
+  ];
+  for (const stretch of stretches) {
+    const ending = stretch === stretches.at(-1) ? end : undefined;
+    spans.push(stretchSpan(stretch, { send, type, common, ending }));
+  }
+  return spans;
+}
+
+interface Surroundings {
+  readonly send: SpanName;
+  readonly type: string;
+  readonly common: Attributes;
+  /** Set if the task has ended with this stretch. */
+  readonly ending: TaskChange | undefined;
+}
+
+function stretchSpan(stretch: Stretch, { send, type, common, ending }: Surroundings): TraceSpan {
+  const { startTs, endTs } = stretch;
+  const isWait = stretch.kind === 'wait';
+  const outcome = isWait ? undefined : attemptOutcomeOf(stretch.event);
+  const hasFailed = !isWait && (outcome === 'failed' || outcome === 'lost' || ending?.state === 'dead');
+  const errorType = ending?.state === 'expired' ? 'expired' : hasFailed ? (stretch.event.reason ?? 'failed') : undefined;
+  const own = isWait ? [{ 'quorate.wait.reason': stretch.why }] : attemptAttributes(stretch.event, stretch.attempt);
+  return {
+    traceId: send.traceId,
+    spanId: stepIdOf(send, isWait ? stretch.name : stretch.event.fence),
+    parentSpanId: send.spanId,
+    name: `${isWait ? 'wait' : 'process'} ${type}`,
+    kind: isWait ? 'internal' : 'consumer',
+    startTs,
+    endTs,
+    attributes: [common, ...own, { 'quorate.outcome': outcome, 'quorate.task.state': ending?.state, 'error.type': errorType }],
+    error: (isWait ? undefined : errorType && stretch.error?.slice(-maxErrorLength)) ?? errorType,
+    link: isWait ? undefined : send,
+  };
+}
+
+function commonAttributes({ id, type, queue, extras }: Pick<Task, 'id' | 'type' | 'queue' | 'extras'>): Attributes {
+  const attributes: Record<string, string | undefined> = {
+    'messaging.system': 'quorate',
+    'messaging.destination.name': type,
+    'messaging.message.id': id,
+    'messaging.message.conversation_id': extras?.correlation,
+    'quorate.queue': queue,
+    'quorate.correlation': extras?.correlation,
+  };
+  // With a prefix, so that a submitter can't forge the other attributes.
+  if (extras?.baggage !== undefined) for (const [name, value] of baggageOf(extras.baggage)) attributes[`baggage.${name}`] = value;
+  return attributes;
+}
+
+function attemptAttributes({ fence, ran }: TaskChange, attempt: number): readonly Attributes[] {
+  const basic = {
+    'messaging.operation.type': 'process',
+    'messaging.operation.name': 'process',
+    'quorate.agent': ran?.agent,
+    'quorate.attempt': attempt,
+    'quorate.fence': fence,
+  };
+  if (ran?.usage === undefined) return [basic];
+  const amounts = Object.entries(ran.usage);
+  const usage = Object.fromEntries(amounts.map(([unit, amount]) => [`quorate.usage.${unit}`, amount]));
+  // Tokens are the only sign that the agent is a language model.
+  const tokens = amounts.filter(([unit]) => unit.endsWith('tokens'));
+  if (tokens.length === 0) return [basic, usage];
+  const model = Object.fromEntries(tokens.map(([unit, amount]) => [`gen_ai.usage.${unit === 'tokens' ? 'total_tokens' : unit}`, amount]));
+  return [basic, usage, { 'gen_ai.operation.name': 'invoke_agent', 'gen_ai.agent.name': ran.agent }, model];
+}

@@ -1,0 +1,119 @@
+import { isSuccession } from '../../byzantine/certificates/epoch-chain.ts';
+import type { Clock } from '../../core/clock.ts';
+import type { Logger } from '../../core/logger.ts';
+import type { NodeEvent } from '../../replica/event-log.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { HandedTask } from '../../replica/requests/claims.ts';
+import type { VoteView } from '../../voting/vote-views.ts';
+import type { Voting } from '../../voting/votes.ts';
+import type { QueueStats } from '../queue-stats.ts';
+import { family } from '../work-metrics.ts';
+import { Courier, type CourierCounts, type CourierPorts } from './courier.ts';
+import { type Notice, Notifications, type NotifySettings, webhookOf } from './notifications.ts';
+import { collectorOf, type OtlpSettings, type SpanSource } from './otlp.ts';
+import { TaskMetrics } from './task-metrics.ts';
+import { traceparentOf } from './trace-context.ts';
+import { type Sampling, Traces } from './traces.ts';
+
+export interface TelemetrySettings {
+  /** Undefined: no traces are made. */
+  readonly traces?: (OtlpSettings & Sampling) | undefined;
+  readonly notify?: NotifySettings | undefined;
+}
+
+interface TelemetryParts {
+  readonly replica: Replica;
+  readonly queueStats: QueueStats;
+  readonly votes: () => Voting | undefined;
+  readonly clusterId: string;
+  readonly version: string;
+  readonly electionTimeoutMs: number;
+  readonly sign: (message: Uint8Array) => Uint8Array;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** Time in which a leader sends an item if all is well, with a margin. */
+const sendingMs = 3000;
+/** Limit of the open votes that a scrape looks at. */
+const maxVotesLooked = 1000;
+
+/**
+ * Tells other systems about the work, by metrics of tasks, traces and notifications. It only reads the log's
+ * events and the state, so nothing here can change or delay a command.
+ */
+export class Telemetry {
+  readonly #parts: TelemetryParts;
+  readonly #sampling: Sampling | undefined;
+  readonly #metrics: TaskMetrics;
+  readonly #spans: Courier<SpanSource> | undefined;
+  readonly #notices: Courier<Notice> | undefined;
+  readonly #notifications: Notifications | undefined;
+
+  constructor({ traces, notify }: TelemetrySettings, parts: TelemetryParts) {
+    const { replica, clusterId, version, sign, clock, logger } = parts;
+    const { events, id } = replica;
+    this.#parts = parts;
+    this.#sampling = traces;
+    this.#metrics = new TaskMetrics(parts.queueStats, clock.unixMs());
+    events.subscribe((batch) => this.#metrics.onEvents(batch));
+    const keepMs = sendingMs + 2 * parts.electionTimeoutMs;
+    const leader = () => (replica.raft.role === 'leader' ? 'self' : replica.raft.leader === undefined ? 'none' : 'other');
+    const ports: CourierPorts = { leader, keepMs, clock, logger };
+    // A node that starts applies its log again.
+    const [ownIndex, oldTs] = [replica.raft.status().lastIndex, clock.unixMs() - keepMs];
+    const sources = {
+      state: () => replica.state,
+      voteOf: (vote: string): VoteView | undefined => parts.votes()?.view(vote),
+      isOld: ({ index, ts }: NodeEvent): boolean => index <= ownIndex && ts < oldTs,
+    };
+    if (traces !== undefined) {
+      // Nothing names the node, so that the spans of a second leader equal those of the first.
+      const resource = { 'service.name': 'quorate', 'service.version': version, 'quorate.cluster.id': clusterId, ...traces.resource };
+      const spans = (this.#spans = new Courier(collectorOf({ ...traces, resource }), ports));
+      const maker = new Traces(traces, { ...sources, send: (source, count) => spans.add(source, count) });
+      events.subscribe((batch) => maker.onEvents(batch));
+    }
+    if (notify !== undefined) {
+      const notices = (this.#notices = new Courier(webhookOf(notify, { cluster: clusterId, node: id, sign, clock }), ports));
+      const finder = (this.#notifications = new Notifications({ ...sources, clock, send: (notice) => notices.add(notice, 1) }));
+      events.subscribe((batch) => finder.onEvents(batch));
+    }
+  }
+
+  /** Gives a task the context of its attempt. Without traces it keeps the submitter's, because no span lies between. */
+  traced(handed: HandedTask): HandedTask {
+    if (this.#sampling === undefined) return handed;
+    const task = this.#parts.replica.state.tasks.get(handed.taskId);
+    // In place, because a copy of so many fields takes as long as all the rest.
+    return task === undefined ? handed : Object.assign(handed, { traceparent: traceparentOf(task, handed, this.#sampling.shares) });
+  }
+
+  tick(): void {
+    this.#notifications?.tick();
+    this.#spans?.tick();
+    this.#notices?.tick();
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.#spans?.stop(), this.#notices?.stop()]);
+  }
+
+  /** Its metrics as Prometheus text. */
+  text(): string {
+    const { replica, clock } = this.#parts;
+    const votes = this.#parts.votes();
+    const open = votes?.list(Math.min(votes.counters.open, maxVotesLooked)) ?? [];
+    const needed = open.filter(({ state, kind }) => state === 'open' && isSuccession(kind)).length;
+    return [
+      this.#metrics.text(replica.state, Math.max(replica.state.ts, clock.unixMs())),
+      family('certificates_needed', 'gauge', 'Open votes on a change of the members', [[{}, needed]]),
+      countsText('spans', 'Spans', this.#spans?.counts),
+      countsText('notifications', 'Notifications', this.#notices?.counts),
+    ].join('');
+  }
+}
+
+const countsText = (name: string, what: string, { sent, dropped }: CourierCounts = { sent: 0, dropped: 0 }): string =>
+  family(`${name}_sent_total`, 'counter', `${what} that their receiver has accepted from this node`, [[{}, sent]]) +
+  family(`${name}_dropped_total`, 'counter', `${what} dropped because their receiver was down, slow or unwilling`, [[{}, dropped]]);

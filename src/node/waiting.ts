@@ -1,0 +1,49 @@
+import type { ClusterState } from '../state/state.ts';
+import { isExhausted } from '../tasks/gates/budget.ts';
+import { type ClosedGate, queueReasonsOf, reasonsOf } from '../tasks/gates/explain.ts';
+import { hasOutage } from '../tasks/gates/outage.ts';
+import type { Queue } from '../tasks/queues.ts';
+import type { TaskPage } from '../tasks/task-table.ts';
+import { isTerminal, type Task } from '../tasks/task.ts';
+
+/** A closed gate that a person has to open. */
+export interface WaitingItem extends ClosedGate {
+  readonly queue: string;
+  readonly task?: string;
+  readonly title?: string | undefined;
+}
+
+/** Limits of the items of a list, and of the tasks that are looked at for it. */
+const [maxItems, maxLooked] = [1000, 20_000];
+
+/** The oldest tasks in a state, as many as a node may look at in one go. */
+export const oldestTasks = ({ tasks }: ClusterState, state: 'blocked' | 'pending'): TaskPage =>
+  tasks.list({ state, type: undefined, agent: undefined }, 0, maxLooked);
+
+export function waitingIn(state: ClusterState, ts: number): { readonly items: readonly WaitingItem[]; readonly isCut: boolean } {
+  const items = [...state.queues.values()].flatMap((queue) => waitingAtQueue(state, queue, ts));
+  const [blocked, pending] = [oldestTasks(state, 'blocked'), oldestTasks(state, 'pending')];
+  for (const task of [...blocked.items, ...pending.items]) {
+    if (items.length >= maxItems) break;
+    items.push(...waitingAtTask(state, task, ts));
+  }
+  return { items: items.slice(0, maxItems), isCut: items.length >= maxItems || (blocked.next ?? pending.next) !== undefined };
+}
+
+export function waitingAtQueue(state: ClusterState, queue: Queue, ts: number): readonly WaitingItem[] {
+  const gates = [queue.pause && 'paused', isExhausted(queue, ts) && 'budget', hasOutage(queue) && 'outage'];
+  if (!gates.some(Boolean)) return [];
+  return queueReasonsOf(state, queue, ts).flatMap((reason) => (gates.includes(reason.gate) ? { ...reason, queue: queue.name } : []));
+}
+
+export function waitingAtTask(state: ClusterState, task: Task, ts: number): readonly WaitingItem[] {
+  const about = (reason: ClosedGate): WaitingItem => ({ ...reason, task: task.id, queue: task.queue, title: task.extras?.title });
+  if (task.state === 'pending' && task.requires.includes('person'))
+    return [about({ gate: 'agent', detail: 'waits for the answer of a person', next: `quorate answer ${task.id} TEXT` })];
+  if (task.state !== 'blocked') return [];
+  const { asked, waitsFor = [] } = task.extras ?? {};
+  const gates = [asked && 'approval', waitsFor.some((id) => hasFailed(state.tasks.get(id))) && 'after'];
+  return gates.some(Boolean) ? reasonsOf(state, task, ts).flatMap((reason) => (gates.includes(reason.gate) ? about(reason) : [])) : [];
+}
+
+export const hasFailed = (task: Task | undefined): boolean => task !== undefined && isTerminal(task.state) && task.state !== 'succeeded';

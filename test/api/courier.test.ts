@@ -1,0 +1,78 @@
+import { expect } from 'chai';
+import { silentLogger } from '../../src/core/logger.ts';
+import { Courier } from '../../src/node/telemetry/courier.ts';
+import { collectorOf, type SpanSource } from '../../src/node/telemetry/otlp.ts';
+import { until } from '../end-to-end/dev-cluster.ts';
+import { WebReceiver } from '../end-to-end/web-receiver.ts';
+
+describe('api: spans on their way to a collector', () => {
+  let receiver: WebReceiver;
+  let courier: Courier<SpanSource>;
+  let leader: 'self' | 'other' | 'none';
+  let [nowMs, made] = [0, 0];
+
+  const add = (name: string, size = 1): void => {
+    const span = { traceId: 'a'.repeat(32), spanId: 'b'.repeat(16), parentSpanId: undefined, name, startTs: 1, endTs: 2, attributes: [] };
+    const source: SpanSource = () => {
+      made++;
+      return [{ ...span, kind: 'internal' }];
+    };
+    courier.add(source, size);
+  };
+  const tickAfter = (ms: number): void => {
+    nowMs += ms;
+    courier.tick();
+  };
+
+  beforeEach(async () => {
+    [receiver, leader, made] = [new WebReceiver(), 'self', 0];
+    const collector = collectorOf({ url: `${await receiver.start()}/v1/traces`, headers: {}, resource: {}, timeoutMs: 10_000 });
+    courier = new Courier(collector, { leader: () => leader, keepMs: 5000, clock: { monotonicMs: () => nowMs }, logger: silentLogger });
+  });
+
+  afterEach(async () => {
+    await receiver.stop();
+    await courier.stop();
+  });
+
+  it('a follower makes none, and as the new leader sends those of the last seconds and of the time without a leader', async () => {
+    leader = 'other';
+    add('old');
+    tickAfter(4000);
+    add('recent \ud800');
+    tickAfter(2000);
+    leader = 'none';
+    tickAfter(60_000);
+    expect(made).to.equal(0);
+
+    leader = 'self';
+    await courier.stop();
+
+    expect(receiver.spans.map(({ name }) => name)).to.deep.equal(['recent \ufffd']);
+  });
+
+  it('beyond the limit they are dropped and counted, and never made, while one request hangs', async () => {
+    receiver.answer = () => 'hang';
+    add('first', 512);
+    tickAfter(0);
+    await until('the request', () => receiver.seen || undefined);
+
+    for (let i = 0; i < 20_000; i++) add('more');
+    tickAfter(1000);
+
+    expect({ ...courier.counts, made }).to.deep.equal({ sent: 0, dropped: 20_000 - 16_384, made: 1 });
+    nowMs += 10_000;
+  });
+
+  it('a busy collector gets them again, one that refuses them does not, and a part that it rejects is counted', async () => {
+    const answers = [{ status: 503 }, { status: 200, body: '{"partialSuccess":{"rejectedSpans":"12"}}' }, { status: 400 }];
+    receiver.answer = () => answers.shift() ?? 'hang';
+
+    add('first', 512);
+    add('second', 512);
+    tickAfter(0);
+
+    await until('both batches', () => (courier.counts.dropped > 12 ? true : undefined));
+    expect({ ...courier.counts, requests: receiver.seen }).to.deep.equal({ sent: 500, dropped: 524, requests: 3 });
+  });
+});

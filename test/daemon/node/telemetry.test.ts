@@ -1,0 +1,39 @@
+import { expect } from 'chai';
+import type { Environment } from '../../../daemon/cli/settings.ts';
+import { mergedKeys } from '../../../daemon/node/config.ts';
+import { readTelemetry } from '../../../daemon/node/telemetry.ts';
+import { silentLogger } from '../../../src/core/logger.ts';
+
+const read = async (env: Environment, flags: Record<string, string> = {}) =>
+  await readTelemetry('/nowhere', mergedKeys({ env: {}, flags: { name: 'n', ...flags } }), env, silentLogger);
+const on = { OTEL_EXPORTER_OTLP_ENDPOINT: 'http://collector:4318/' };
+
+describe('daemon: settings of traces and notifications', () => {
+  it('follow the variables of OpenTelemetry', async () => {
+    const cases = [on, { ...on, OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: 'https://other/in' }, { ...on, OTEL_SDK_DISABLED: 'TRUE' }, {}];
+
+    const urls = await Promise.all(cases.map(async (env) => (await read(env)).traces?.url));
+
+    expect(urls).to.deep.equal(['http://collector:4318/v1/traces', 'https://other/in', undefined, undefined]);
+  });
+
+  it('keep the default share of a class that is left out', async () => {
+    const { traces } = await read(on, { 'trace-sample': 'task=0.5, failed=0' });
+
+    expect(traces?.shares).to.deep.equal({ failed: 0, retried: 1, slow: 1, decision: 1, task: 0.5, key: 0 });
+  });
+
+  const wrong: readonly (readonly [Environment, Record<string, string>, string])[] = [
+    [{}, { 'trace-sample': 'task=2' }, 'shares from 0 to 1'],
+    [{}, { 'trace-sample': 'tasks=1' }, 'the classes are failed'],
+    [{}, { 'notify-url': 'hooks.example' }, 'must be a URL'],
+    [{}, { 'notify-url': 'http://hooks.example', 'notify-secret-file': 'missing' }, "notify-secret-file can't be read"],
+    [{ OTEL_EXPORTER_OTLP_ENDPOINT: 'collector:4318' }, {}, 'is not a URL'],
+    [{ ...on, OTEL_EXPORTER_OTLP_HEADERS: 'a=%0A' }, {}, 'OTEL_EXPORTER_OTLP_HEADERS'],
+    [{ ...on, OTEL_EXPORTER_OTLP_TIMEOUT: '10s' }, {}, 'OTEL_EXPORTER_OTLP_TIMEOUT is 10s'],
+  ];
+  for (const [env, flags, message] of wrong)
+    it(`are refused with "${message}"`, async () => {
+      expect(await read(env, flags).then(() => 'accepted', String)).to.include(message);
+    });
+});
