@@ -27,6 +27,8 @@ export class Bridge implements LegacySession {
   readonly #ended = new AbortController();
   readonly #open = new Map<unknown, { readonly abort: AbortController; readonly done: Promise<void> }>();
   readonly #subscribed = new Map<string, AbortController>();
+  /** Later calls wait for it, because a model may make several at once. */
+  #joining: Promise<void> | undefined;
   /** The beginning of the next line; undefined while one that is too long is skipped. */
   #line: string | undefined = '';
 
@@ -95,13 +97,16 @@ export class Bridge implements LegacySession {
       this.#refuse(id, new RpcError(rpcCodes.internal, `${maxOpen} requests are open; wait for their answers`));
     else {
       const abort = new AbortController();
-      this.#open.set(id, { abort, done: this.#answer(message, abort.signal).finally(() => this.#open.delete(id)) });
+      const done = this.#answer(message, abort.signal).finally(() => this.#open.delete(id));
+      this.#open.set(id, { abort, done });
+      if (message.method === 'tools/call' && message.params['name'] === 'join') this.#joining = done;
     }
   }
 
   async #answer(message: RpcMessage, signal: AbortSignal): Promise<void> {
     const afterwards: (() => void)[] = [];
     const notify = (method: string, params: McpResult): void => this.#send({ method, params });
+    if (message.method === 'tools/call') await this.#joining;
     try {
       const result = await answerRequest(
         this.#door,

@@ -3,8 +3,8 @@ import { type Failure, failure, type FailureCode, QuorateError } from '../core/e
 import { Asker, hasCode, isPassing, type McpCluster } from './cluster.ts';
 import { handleOf, textInHandle } from './handles.ts';
 import type { Inboxes } from './inbox.ts';
-import type { AgentStanding, Me } from './standing.ts';
-import { counted, type McpIdentity, type McpTool, type ToolCall, type ToolOutcome } from './tool.ts';
+import { type AgentStanding, holdingsOf, type Me } from './standing.ts';
+import { counted, type Glance, type McpIdentity, type McpTool, type ToolCall, type ToolOutcome } from './tool.ts';
 import { joinTool } from './tools/agents.ts';
 import { mcpTools } from './tools.ts';
 
@@ -222,12 +222,28 @@ export function cancelWait({ taskId }: McpWait): McpResult {
   return {};
 }
 
+/** A poll renews an agent that has been silent for this long. A bridge beats more often by itself. */
+const maxSilenceMs = 20_000;
+
+/** Whether a poll has nothing to do. This takes one request, where a renewal and a claim take four. */
+async function isQuiet({ ask, identity }: Call, handle: string | undefined, wanted: Glance | undefined): Promise<boolean> {
+  const me = await identity.find(handle);
+  if (me === undefined || wanted === undefined) return false;
+  const { generation, state, items, news } = await holdingsOf(ask, me.name, { after: wanted.after });
+  if (generation !== me.generation || state !== 'up' || items.length > 0 || news === undefined || news.lastSeenMs > maxSilenceMs)
+    return false;
+  return (
+    !(wanted.work && (news.mayGetWork || news.began !== undefined)) && !(wanted.messages && (news.unread > 0 || news.message !== undefined))
+  );
+}
+
 /** `tasks/get`. */
 export async function pollWait(door: McpDoor, caller: McpCaller, { taskId, tool, createdMs, ticket, me }: McpWait): Promise<McpResult> {
   if (cancelled.has(taskId)) return taskView(taskId, createdMs, 'cancelled');
   const call = new Call(door, caller);
   let result: McpResult | undefined;
   try {
+    if (await isQuiet(call, me, tool.waiter?.glance?.(ticket))) return taskView(taskId, createdMs, 'working');
     await call.begin(me);
     const outcome = await tool.waiter?.look(ticket, call, 0);
     result = outcome && (await call.result(outcome));

@@ -40,7 +40,7 @@ export class Inboxes {
   #heard: { readonly agent: string; readonly from: string; readonly text: string }[] = [];
 
   /** Keeps the agent's broadcasts. Resolves when a list of its messages has none that were shown already. */
-  async onRenewed({ name, broadcasts }: AgentStanding): Promise<void> {
+  async onRenewed({ name, broadcasts }: Pick<AgentStanding, 'name' | 'broadcasts'>): Promise<void> {
     for (const { swarm, message } of broadcasts) {
       const text = typeof message === 'string' ? message : JSON.stringify(message);
       this.#heard.push({ agent: name, from: `broadcast to ${String(swarm)}`, text });

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { QuorateError } from '../core/errors.ts';
-import { Asker, hasCode, type McpCluster } from './cluster.ts';
+import { Asker, hasCode, type McpCluster, unless } from './cluster.ts';
 import type { Inboxes } from './inbox.ts';
-import { agentPath, type AgentStanding, type Me, renew } from './standing.ts';
+import { agentPath, type AgentStanding, beatFor, type Me, renew } from './standing.ts';
 import type { McpIdentity, McpRegistration } from './tool.ts';
 import { generationSchema } from './tools/agents.ts';
 
@@ -22,6 +22,9 @@ export class Presence implements McpIdentity {
   readonly #inboxes: Inboxes;
   readonly #onName: AgentNames['onName'];
   #me: Me | undefined;
+  /** False if the timer found that the agent holds nothing, and no tool was called since. */
+  #mayHold = true;
+  #renewals = 0;
   #timer: NodeJS.Timeout | undefined;
   #dueMs = Infinity;
 
@@ -52,6 +55,8 @@ export class Presence implements McpIdentity {
     // If this renewal fails, the timer makes the next one.
     this.#beatWithin(beatMs);
     const me = this.#me ?? given;
+    this.#mayHold = true;
+    this.#renewals++;
     const agent = await renew(ask, me).catch(async (error: unknown) => {
       const isDown =
         hasCode(error, 'stale_generation') && error.failure.data?.['state'] === 'down' && error.failure.data['isReplaced'] !== true;
@@ -76,9 +81,17 @@ export class Presence implements McpIdentity {
 
   async #beat(): Promise<void> {
     this.#dueMs = Infinity;
-    if (this.#me === undefined) return;
+    const me = this.#me;
+    if (me === undefined) return;
+    const renewals = this.#renewals + 1;
     try {
-      await this.#inboxes.onRenewed(await this.renew(this.#ask, this.#me));
+      // An idle session should cost the cluster as little as possible.
+      const broadcasts = this.#mayHold ? undefined : await beatFor(this.#ask, me).catch(unless('stale_generation'));
+      const agent = broadcasts === undefined ? await this.renew(this.#ask, me) : { ...me, broadcasts, held: undefined };
+      // A tool may have taken work meanwhile.
+      if (broadcasts === undefined && this.#renewals === renewals) this.#mayHold = agent.held !== undefined;
+      this.#beatWithin(beatMs);
+      await this.#inboxes.onRenewed(agent);
     } catch (error) {
       // The next call of a tool tells the model what is wrong.
       const isFinal =

@@ -31,9 +31,17 @@ const holdingsSchema = z.object({
   index: z.number(),
   items: z.array(heldSchema),
   fence: z.number().optional(),
-  began: z.string().optional(),
+  news: z
+    .object({
+      began: z.string().optional(),
+      message: z.number().optional(),
+      unread: z.number(),
+      mayGetWork: z.boolean(),
+      lastSeenMs: z.number().default(Infinity),
+    })
+    .optional(),
 });
-type Holdings = z.infer<typeof holdingsSchema>;
+export type Holdings = z.infer<typeof holdingsSchema>;
 
 export const leaseSchema = z.object({ leaseMs: z.number(), cancelRequested: z.boolean() });
 const beatSchema = z.object({ commands: z.array(z.looseObject({ type: z.string() })) });
@@ -65,14 +73,20 @@ export async function renew(ask: Asker, { name, generation }: Me): Promise<Agent
     throw new QuorateError(failure('stale_generation', `another session joined as ${name}`, { state, isReplaced: true }));
   if (state === 'down') throw new QuorateError(failure('stale_generation', `${name} was silent for too long, and is down`, { state }));
   const [task] = items;
-  const [{ commands }, lease] = await Promise.all([
-    ask.send(beatSchema, 'POST', `${agentPath(name)}/heartbeat`, { generation }),
+  const [broadcasts, lease] = await Promise.all([
+    beatFor(ask, { name, generation }),
     task &&
       ask
         .send(leaseSchema, 'POST', `${workPath(task.taskId)}/heartbeat`, { fence: task.fence })
         .catch(unless('stale_fence', 'unknown_task')),
   ]);
-  return { ...agent, name, held: task && lease && { ...task, ...lease }, broadcasts: commands.filter(({ type }) => type === 'message') };
+  return { ...agent, name, held: task && lease && { ...task, ...lease }, broadcasts };
+}
+
+/** Renews the registration alone. Returns the broadcasts that came with the answer. */
+export async function beatFor(ask: Asker, { name, generation }: Me): Promise<AgentStanding['broadcasts']> {
+  const { commands } = await ask.send(beatSchema, 'POST', `${agentPath(name)}/heartbeat`, { generation });
+  return commands.filter(({ type }) => type === 'message');
 }
 
 export const dateAfter = (ms: number): string => new Date(Date.now() + ms).toISOString();

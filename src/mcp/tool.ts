@@ -57,9 +57,18 @@ interface ToolWait<Ticket> {
   readonly seconds: number | undefined;
 }
 
+/** The news for an agent that can end a wait which began at the log index `after`. */
+export interface Glance {
+  readonly after: number;
+  readonly work: boolean;
+  readonly messages: boolean;
+}
+
 interface Waiter<Ticket> {
   /** Waits up to `waitMs`, and may return earlier. Undefined: there is nothing yet. */
   look(ticket: Ticket, call: ToolCall, waitMs: number): Promise<ToolOutcome | undefined>;
+  /** Undefined if `look` can find other things than work and messages. */
+  glance?(ticket: Ticket): Glance | undefined;
   /** The answer when the time is up. */
   nothing(ticket: Ticket, call: ToolCall): Promise<ToolOutcome> | ToolOutcome;
 }
@@ -98,6 +107,7 @@ export function waitingTool<Input extends z.ZodObject, Ticket>(
     run: (input, call) => definition.run(argumentsOf(definition.input, input), call),
     waiter: {
       look: (ticket, call, waitMs) => definition.look(definition.ticket.parse(ticket), call, waitMs),
+      glance: (ticket) => definition.glance?.(definition.ticket.parse(ticket)),
       nothing: (ticket, call) => definition.nothing(definition.ticket.parse(ticket), call),
     },
   };

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { Asker, hasCode, isPassing, type McpCluster, rest, unless } from './cluster.ts';
 import { markRead, unreadOf } from './inbox.ts';
-import { agentPath, holdingsOf } from './standing.ts';
+import { agentPath, type Holdings, holdingsOf } from './standing.ts';
 
 /** Longest delay of a message. Work comes at once. */
 const lookMs = 2000;
@@ -29,12 +29,7 @@ export async function awaitNews(cluster: McpCluster, name: string, signal: Abort
   return false;
 }
 
-async function look(
-  ask: Asker,
-  name: string,
-  agent: Awaited<ReturnType<typeof holdingsOf>>,
-  tell: (line: string) => void,
-): Promise<boolean> {
+async function look(ask: Asker, name: string, agent: Holdings, tell: (line: string) => void): Promise<boolean> {
   const { items } = await unreadOf(ask, name);
   for (const { number, from, text } of items) tell(`Message ${number} from ${from}: ${JSON.stringify(text)}`);
   const last = items.at(-1);

@@ -188,13 +188,14 @@ describe('api: MCP', () => {
       await anyone('write_note', { key: 'between', text: '' });
 
       const noted = await waiter('wait', { for: ['note'], cursor });
+      const later = await waiter('wait', { for: ['note'], cursor: noted['cursor'], seconds: 0 });
       const told = client.callTool(
         { name: 'wait', arguments: { me: waiter.me } },
         { onprogress: () => void other('say', { to: 'waiter', text: 'up' }) },
       );
 
       expect(noted).to.have.nested.property('events[0].key', 'between');
-      expect((await waiter('wait', { for: ['note'], cursor: noted['cursor'], seconds: 0 }))['events']).to.deep.equal([]);
+      expect(later['events']).to.deep.equal([]);
       expect(dataOf(await told)).to.nested.include({ 'events[0].kind': 'message', 'inbox[0].text': 'up' });
     });
 
@@ -210,6 +211,17 @@ describe('api: MCP', () => {
       expect(await poll(tasks, id)).to.not.have.property('work');
       expect((await anyone('work', { work: 'j2' })).work).to.include({ state: 'pending' });
       expect(await tasks.get(id.replace('take_work', 'wait')).catch(String)).to.contain('no such task');
+    });
+
+    it('completes a wait for a message, also for a later poll', async () => {
+      const [tasks, agent] = [await tasksAt(local.base), await able('mailed', 'o')];
+      const id = await taskOf(tasks, 'wait', { me: agent.me });
+      expect(await poll(tasks, id)).to.equal(undefined);
+
+      await post(`${local.base}/v1/agents/mailed/messages`, { text: 'news' });
+
+      expect(await poll(tasks, id)).to.have.nested.property('inbox[0].text', 'news');
+      expect(await poll(tasks, id)).to.deep.nested.include({ 'events[0].kind': 'message', inbox: [] });
     });
 
     it("completes a question with the person's answer, and can be cancelled", async () => {

@@ -36,15 +36,19 @@ function userFile(client: Client, env: Environment): string {
   }[client];
 }
 
+/** Clients fail if their entry names an unset variable, and `dev up` makes a token that it doesn't ask for. */
+const usesToken = ({ token, origins }: Session['settings']): boolean =>
+  token !== undefined && (origins['token'] !== undefined || origins['endpoints']?.startsWith('the cluster in') !== true);
+
 /** The server's entry. It names the variable with the token, and never has the token: such files get committed. */
 function entryOf(client: Client, flags: InstallFlags, { settings, context }: Session): Entry {
-  const { endpoints, token, origins } = settings;
+  const [{ endpoints, origins }, hasToken] = [settings, usesToken(settings)];
   if (flags.http === true) {
     if (flags.name !== undefined) throw usageError('--name is for the bridge', 'over HTTP, tell the agent its name for `join`');
     const url = `${endpoints[0]}/mcp${flags.tools === undefined ? '' : `?tools=${flags.tools.replaceAll(' ', '')}`}`;
-    if (client === 'codex') return { url, ...(token === undefined ? {} : { bearer_token_env_var: 'QUORATE_TOKEN' }) };
+    if (client === 'codex') return { url, ...(hasToken ? { bearer_token_env_var: 'QUORATE_TOKEN' } : {}) };
     const headers = { Authorization: `Bearer \${${client === 'claude' ? '' : 'env:'}QUORATE_TOKEN}` };
-    return { ...(client === 'cursor' ? {} : { type: 'http' }), url, ...(token === undefined ? {} : { headers }) };
+    return { ...(client === 'cursor' ? {} : { type: 'http' }), url, ...(hasToken ? { headers } : {}) };
   }
   const isChosen = ['--endpoints', 'QUORATE_ENDPOINTS'].includes(origins['endpoints'] ?? '');
   const { name, tools, ca } = flags;
@@ -52,7 +56,7 @@ function entryOf(client: Client, flags: InstallFlags, { settings, context }: Ses
   const given = Object.entries(options).flatMap(([flag, value]) => (value === undefined ? [] : [`--${flag}`, value]));
   const [command, ...start] = flags.local === true ? [process.execPath, resolve(context.executable)] : ['npx', '-y', 'quorate'];
   // Codex passes on only the variables that are named.
-  const passed = client === 'codex' && token !== undefined ? { env_vars: ['QUORATE_TOKEN', 'QUORATE_TOKEN_FILE'] } : {};
+  const passed = client === 'codex' && hasToken ? { env_vars: ['QUORATE_TOKEN', 'QUORATE_TOKEN_FILE'] } : {};
   return { ...(client === 'vscode' ? { type: 'stdio' } : {}), command, args: [...start, 'mcp', ...given], ...passed };
 }
 
@@ -95,6 +99,6 @@ export async function install(client: Client, flags: InstallFlags, session: Sess
     const why = error instanceof z.ZodError ? 'it has another form' : messageOf(error).split('\n')[0];
     throw new CliError(exitCodes.error, `${named} is unchanged: ${why}`, 'add the entry above to it by hand', { cause: error });
   }
-  const token = settings.token === undefined ? '' : ' with QUORATE_TOKEN set';
+  const token = usesToken(settings) ? ' with QUORATE_TOKEN set' : '';
   printer.note(`Written to ${named}. Next: start ${client}${token}, and tell it to join the swarm and take work`);
 }

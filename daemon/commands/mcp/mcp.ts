@@ -2,11 +2,12 @@ import { setMaxListeners } from 'node:events';
 import { Argument, type Command } from 'commander';
 import { Http } from '../../../src/client/http.ts';
 import { secureFetch } from '../../../src/client/secure-fetch.ts';
+import { QuorateError } from '../../../src/core/errors.ts';
 import { isName, namePattern } from '../../../src/core/ids.ts';
 import { systemTimers } from '../../../src/core/system-time.ts';
 import type { McpCluster } from '../../../src/mcp/cluster.ts';
 import type { Context } from '../../cli/context.ts';
-import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
+import { adviceOf, CliError, exitCodeOf, exitCodes, usageError } from '../../cli/errors.ts';
 import { openSession } from '../../cli/session.ts';
 import type { ClientSettings } from '../../cli/settings.ts';
 
@@ -27,7 +28,7 @@ export function addMcpCommands(program: Command, context: Context): void {
     .description('let an AI agent share work: serve the Model Context Protocol on stdin and stdout')
     .option('--name <name>', 'name of the agent (env QUORATE_AGENT; default: client and folder, kept in .quorate/agent)')
     .option('--tools <list>', 'comma-separated: all, core, or names of tools (env QUORATE_MCP_TOOLS, default all)')
-    .action((_flags: unknown, command: Command) => serve(command, context));
+    .action((_flags: unknown, command: Command) => serve(command, context).catch(forPeople));
   mcp
     .command('install')
     .description("add Quorate to a client's MCP servers: print the entry, and write it; --name, --tools and --endpoints go into it")
@@ -36,12 +37,17 @@ export function addMcpCommands(program: Command, context: Context): void {
     .option('--http', "use a node's /mcp instead of the bridge")
     .option('--local', 'start this very executable instead of `npx -y quorate`')
     .action(async (client: 'claude' | 'codex' | 'cursor' | 'vscode', _flags: unknown, command: Command) =>
-      (await import('./install.ts')).install(client, command.optsWithGlobals(), openSession(command, context)),
+      (await import('./install.ts')).install(client, command.optsWithGlobals(), openSession(command, context)).catch(forPeople),
     );
   mcp
     .command('wake')
     .description('for a Stop hook of Claude Code: wait for a message or work for its agent, tell it on stderr and exit with 2')
-    .action((_flags: unknown, command: Command) => wake(command, context));
+    .action((_flags: unknown, command: Command) => wake(command, context).catch(forPeople));
+}
+
+function forPeople(error: unknown): never {
+  if (!(error instanceof QuorateError)) throw error;
+  throw new CliError(exitCodeOf(error.code), error.failure.detail, adviceOf(error.code), { cause: error });
 }
 
 export function clusterOf({

@@ -2,7 +2,9 @@ import * as z from 'zod';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId, taskId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
+import type { Agent } from '../../registry/agent.ts';
 import { claimed } from '../../replica/requests/claims.ts';
+import type { Task } from '../../tasks/task.ts';
 import { claimedAnswer } from '../answers.ts';
 import { route, type Route } from '../route.ts';
 import { idParams, schemaParts } from '../schemas.ts';
@@ -21,7 +23,15 @@ const query = z.strictObject({
     .regex(/^\d{1,15}$/, 'must be a log index')
     .transform(Number)
     .optional()
-    .describe('a log index; asks for `began`'),
+    .describe('a log index; asks for `news`'),
+});
+
+const news = z.object({
+  began: z.string().optional().describe('the first task that the agent began after that index, if this node still has the event'),
+  message: index.optional().describe('the number of its first message after that index, likewise'),
+  unread: z.int(),
+  mayGetWork: z.boolean().describe('false if a claim would certainly return nothing now'),
+  lastSeenMs: z.number().optional(),
 });
 
 const answer = z.object({
@@ -32,7 +42,7 @@ const answer = z.object({
   index,
   items: z.array(claimedAnswer.extend({ title: z.string().optional(), error: z.string().optional(), progress: z.number().optional() })),
   fence: index.optional().describe('of `task`, if its last assignment was to this registration'),
-  began: z.string().optional().describe('the first task that the agent began after that index, if this node still has the event'),
+  news: news.optional(),
 });
 
 /** For an agent that keeps no state, or has lost the answer to a claim. It needs no right to read other tasks. */
@@ -63,12 +73,31 @@ export const holdingsRoute = (node: NodeService): Route =>
       const task = asked === undefined ? undefined : tasks.get(taskId(asked));
       const last = task?.history.findLast((step) => step.state === 'assigned');
       const fence = last?.agent === id && last.index > generation ? task?.fence : undefined;
-      const events = after === undefined ? [] : node.eventsAfter(after);
-      const first = events.find(
-        (event) => event.kind === 'task' && event.agent === id && event.state === 'running' && event.progress === undefined,
-      );
-      return {
-        body: { generation, state, capabilities, swarms, index: now, items, fence, began: first?.kind === 'task' ? first.task : undefined },
-      };
+      const registration = { generation, state, capabilities, swarms };
+      return { body: { ...registration, index: now, items, fence, news: after === undefined ? undefined : newsOf(node, agent, after) } };
     },
   });
+
+/** Limit of the pending tasks, and of the held ones, that are looked at. */
+const maxLooked = 100;
+
+function newsOf(node: NodeService, { id }: Agent, after: number): z.infer<typeof news> {
+  const { registry, tasks, messages } = node.state();
+  const own = node.eventsAfter(after).filter((event) => 'agent' in event && event.agent === id);
+  const begun = own.find((event) => event.kind === 'task' && event.state === 'running' && event.progress === undefined);
+  const told = own.find((event) => event.kind === 'message');
+  const mayGetOne = (some: Iterable<Task>): boolean => {
+    let looked = 0;
+    for (const task of some) if (++looked > maxLooked || registry.satisfies(id, task.requires, task.swarm)) return true;
+    return false;
+  };
+  const pending = tasks.list({ state: 'pending', type: undefined, agent: undefined }, 0, maxLooked + 1).items;
+  return {
+    began: begun?.kind === 'task' ? begun.task : undefined,
+    message: told?.number,
+    unread: messages.unreadOf(id).length,
+    // Only the leader knows whether the lease of a held task has run out.
+    mayGetWork: mayGetOne(pending) || mayGetOne(tasks.held()),
+    lastSeenMs: node.agent(id)?.lastSeenMs,
+  };
+}

@@ -39,7 +39,7 @@ export const takeWorkTool = waitingTool({
     if (state === 'draining') return { text: 'You were drained, and get no more work.', data: { why: 'drained' }, next: 'stop' };
     // A client may poll a task again that has completed. That must not take more work. The renewal has just
     // brought this node up to date.
-    const { began } = await holdingsOf(ask, name, { after, consistency: 'local' });
+    const began = (await holdingsOf(ask, name, { after, consistency: 'local' })).news?.began;
     if (began !== undefined) return { text: `This wait brought work ${began}, which you no longer hold.`, data: { why: 'ended' } };
     const body = { generation, types: wanted, waitMs: Math.ceil(Math.max(minClaimMs, waitMs)) };
     // It is not repeated here: after a lost answer the agent may hold the work, and the renewal finds it.
@@ -52,6 +52,7 @@ export const takeWorkTool = waitingTool({
     const now = await call.renew();
     return now.held && taken(now.held, call);
   },
+  glance: ({ after }) => ({ after, work: true, messages: false }),
   async nothing({ types: wanted }, call) {
     const why = (await whyNoWork(call.ask, call.joined(), wanted).catch(unless('forbidden'))) ?? 'none is ready for you';
     return { text: `No work: ${why}.`, data: { why }, next: 'take_work again, or end your turn' };
@@ -177,9 +178,9 @@ async function endAttempt(input: z.infer<typeof finishInput>, fence: number, { n
   return ask.write(stateSchema, 'POST', `${path}/release`, { ...report, to: target }, key);
 }
 
-/** The `to` of a release: the agent of this name if there is one, and else the capability. */
+/** The `to` of a release: the agent of this name if the caller can see one, and else the capability. */
 async function targetOf(to: string, ask: Asker): Promise<string> {
   if (to.startsWith('agent:')) return to;
-  const found = await ask.get(z.object({}), agentPath(to)).catch(unless('unknown_agent', 'invalid_argument'));
+  const found = await ask.get(z.object({}), agentPath(to)).catch(unless('unknown_agent', 'invalid_argument', 'forbidden'));
   return found === undefined ? to : `agent:${to}`;
 }

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
 import { failure, failureCode, QuorateError } from '../../core/errors.ts';
-import type { Asker } from '../cluster.ts';
+import { type Asker, unless } from '../cluster.ts';
 import { workPath } from '../standing.ts';
 import { mcpTool, toolFields, type ToolOutcome, waitingTool } from '../tool.ts';
 import { hasEnded, submitAll } from './work.ts';
@@ -62,7 +62,8 @@ export const askVoteTool = waitingTool({
     return { ticket: id, seconds };
   },
   async look(id, { ask }, waitMs) {
-    const decision = await decisionOf(ask, id, Math.min(waitMs, sliceMs));
+    const decision = await decisionOf(ask, id, Math.min(waitMs, sliceMs)).catch(unless('forbidden'));
+    if (decision === undefined) return { text: `Vote ${id} is open. Your token may not read its outcome.`, data: { id, state: 'open' } };
     return decision.state === 'open' ? undefined : told(decision);
   },
   nothing: async (id, { ask }) => told(await decisionOf(ask, id)),

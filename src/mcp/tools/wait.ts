@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { hasCode, rest, unless } from '../cluster.ts';
 import { unreadOf } from '../inbox.ts';
+import { holdingsOf } from '../standing.ts';
 import { counted, type ToolCall, toolFields, waitingTool } from '../tool.ts';
 import { hasEnded, readyFor, recordOfWork } from './work.ts';
 
@@ -8,7 +9,16 @@ const reasons = z
   .array(z.enum(['message', 'work', 'result', 'note', 'decision', 'reservation']))
   .min(1)
   .max(6);
-const ticketSchema = z.object({ for: reasons, work: z.string().optional(), index: z.number(), ts: z.number(), isDefault: z.boolean() });
+const ticketSchema = z.object({
+  for: reasons,
+  work: z.string().optional(),
+  /** The cursor. */
+  index: z.number(),
+  ts: z.number(),
+  /** The log index at which the wait began. */
+  after: z.number(),
+  isDefault: z.boolean(),
+});
 type Ticket = z.infer<typeof ticketSchema>;
 
 const eventSchema = z.looseObject({
@@ -57,7 +67,10 @@ export const waitTool = waitingTool({
   async run({ for: given, work, seconds, cursor }, call) {
     const [index = call.joined().index, ts = Date.now()] = cursor?.split('.').map(Number) ?? [];
     const wanted: Ticket['for'] = given ?? ['message', work === undefined ? 'work' : 'result'];
-    return { ticket: { for: wanted, work, index, ts, isDefault: given === undefined && work === undefined }, seconds };
+    return {
+      ticket: { for: wanted, work, index, ts, after: call.joined().index, isDefault: given === undefined && work === undefined },
+      seconds,
+    };
   },
   async look(ticket, call, waitMs) {
     const endMs = performance.now() + Math.min(waitMs, pollMs);
@@ -70,6 +83,10 @@ export const waitTool = waitingTool({
     const text = `${counted(all.length, 'event')}: ${kinds.join(', ')}.`;
     return { text, data: { events: all, cursor }, next: kinds.includes('work') ? 'take_work' : undefined };
   },
+  glance: ({ for: wanted, after }) =>
+    wanted.every((each) => each === 'message' || each === 'work')
+      ? { after, work: wanted.includes('work'), messages: wanted.includes('message') }
+      : undefined,
   nothing: ({ index, ts }) => ({
     text: 'Nothing has happened.',
     data: { events: [], cursor: `${index}.${ts}` },
@@ -78,11 +95,16 @@ export const waitTool = waitingTool({
 });
 
 /** The conditions that hold now, however long ago they began: unread messages, ready work, and the named result. */
-async function presentFor({ for: wanted, work, isDefault }: Ticket, call: ToolCall): Promise<readonly Found[]> {
+async function presentFor({ for: wanted, work, after, isDefault }: Ticket, call: ToolCall): Promise<readonly Found[]> {
   const [{ ask }, agent] = [call, call.joined()];
   const found: Found[] = [];
   if (wanted.includes('message'))
     for (const { number, from } of (await unreadOf(ask, agent.name)).items) found.push({ kind: 'message', number, from });
+  if (wanted.includes('message') && found.length === 0 && agent.index > after) {
+    // An MCP task stays completed after its message was read.
+    const number = (await holdingsOf(ask, agent.name, { after, consistency: 'local' })).news?.message;
+    if (number !== undefined) found.push({ kind: 'message', number });
+  }
   if (wanted.includes('work') && agent.held === undefined) {
     const [ready] = (await readyFor(ask, agent).catch(isDefault ? unless('forbidden') : unless())) ?? [];
     if (ready !== undefined) found.push({ kind: 'work', work: ready });
