@@ -278,7 +278,7 @@ describe('api: MCP', () => {
 
   describe('the official conformance runner', () => {
     const pathOf = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
-    const runner = pathOf('../../../node_modules/@modelcontextprotocol/conformance/dist/index.js');
+    const runner = fileURLToPath(import.meta.resolve('@modelcontextprotocol/conformance/dist/index.js'));
 
     for (const revision of ['2025-11-25', '2026-07-28'])
       it(`passes for ${revision}, but for the listed checks`, async () => {
