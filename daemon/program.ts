@@ -30,6 +30,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Add>
   },
   'See what happens:': {
     status: async () => (await import('./commands/status.ts')).addStatusCommands,
+    ui: async () => (await import('./commands/ui.ts')).addUiCommand,
     doctor: async () => (await import('./commands/doctor/doctor.ts')).addDoctorCommand,
     events: async () => (await import('./commands/events.ts')).addEventsCommand,
     audit: async () => (await import('./commands/audit.ts')).addAuditCommands,

@@ -20,7 +20,7 @@ const floors: readonly (readonly string[])[] = [
   ['src/node', 'src/client', 'src/mcp'],
   ['src/api'],
   ['src', 'sim'],
-  ['daemon'],
+  ['daemon', 'ui'],
   ['tools'],
 ];
 
@@ -44,7 +44,9 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   '@noble/curves': ['src/crypto'],
   fastify: ['src/api'],
   '@fastify/': ['src/api'],
-  zod: ['src/api', 'src/mcp', 'daemon', 'tools'],
+  zod: ['src/api', 'src/mcp', 'daemon', 'tools', 'ui'],
+  preact: ['ui'],
+  '@preact/': ['ui'],
   ws: ['src/api', 'src/client'],
   'prom-client': ['src/node'],
   commander: ['daemon', 'tools'],
@@ -65,7 +67,7 @@ interface Import {
 
 function sources(folder: string, ending = '.ts'): string[] {
   return readdirSync(join(root, folder), { withFileTypes: true, recursive: true })
-    .filter((entry) => entry.isFile() && entry.name.endsWith(ending))
+    .filter((entry) => entry.isFile() && entry.name.replace(/\.tsx$/, '.ts').endsWith(ending))
     .map((entry) => relative(root, join(entry.parentPath, entry.name)));
 }
 
@@ -118,7 +120,7 @@ function neighbours([from, to]: readonly [string, string]): (readonly [string, s
   return fork < 0 || fork >= b.length ? [] : [[a.slice(0, fork + 1).join('/'), b.slice(0, fork + 1).join('/')]];
 }
 
-const files = ['src', 'daemon', 'sim', 'tools'].flatMap((folder) => sources(folder));
+const files = ['src', 'daemon', 'sim', 'tools', 'ui'].flatMap((folder) => sources(folder));
 const textOf = (file: string): string => readFileSync(join(root, file), 'utf8');
 const links = (): (readonly [string, string])[] =>
   files.flatMap((file) =>
@@ -223,6 +225,12 @@ describe('tidiness', () => {
         places.set(name, [...(places.get(name) ?? []), file]);
 
     expect([...places].filter(([, found]) => found.length > 1)).to.deep.equal([]);
+  });
+
+  it('lets the dashboard make markup of a string in one place only', () => {
+    const found = files.filter((file) => file.startsWith('ui/') && /innerHTML|outerHTML|insertAdjacentHTML|DOMParser/i.test(textOf(file)));
+
+    expect(found).to.deep.equal(['ui/parts/picture.tsx']);
   });
 
   it('has no cast that hides a type', () => {

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const folders = ['src', 'daemon', 'sim', 'tools', 'docs'];
+const folders = ['src', 'daemon', 'sim', 'tools', 'ui', 'docs'];
 const pages = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md'];
 
 /** Words that hide the meaning, with better ones. */
@@ -93,7 +93,7 @@ const texts: readonly (readonly [file: string, text: string])[] = [
   ...pages,
   ...folders.flatMap((folder) =>
     readdirSync(join(root, folder), { withFileTypes: true, recursive: true })
-      .filter((entry) => entry.isFile() && /\.(?:ts|md)$/.test(entry.name))
+      .filter((entry) => entry.isFile() && /\.(?:tsx?|md)$/.test(entry.name))
       .map((entry) => relative(root, join(entry.parentPath, entry.name))),
   ),
 ].map((file) => [file, textOf(file)]);

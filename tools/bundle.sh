@@ -11,3 +11,7 @@ esbuild daemon/main.ts daemon/commands/bench/gossip-hosts.ts daemon/commands/ben
   --banner:js="const require=process.getBuiltinModule('module').createRequire(import.meta.url);" \
   --sourcemap --sources-content=false \
   --entry-names=[name] --outdir=dist/bundle --log-level=warning
+# The dashboard. The names of its files have a hash of their content, so that browsers may keep them.
+rm -rf dist/ui
+esbuild ui/main.tsx ui/style.css --bundle --format=esm --target=es2023 --minify \
+  --entry-names=[name]-[hash] --outdir=dist/ui --log-level=warning

@@ -6,6 +6,7 @@ import { loadNames } from '../daemon/commands/bench/loads.ts';
 import { runProgram } from '../daemon/cli/run-program.ts';
 import { addPartitionBench } from './partition-command.ts';
 import type { CompareFlags } from './compare.ts';
+import type { DoorsFlags } from './doors.ts';
 import type { FloorFlags } from './floor.ts';
 import type { JobsFlags } from './jobs.ts';
 import type { McpBenchFlags } from './mcp.ts';
@@ -85,6 +86,7 @@ function createTools(main: Context): Command {
   addFootprintBench(bench, context, isJson);
   addComparisons(bench, context, isJson);
   addMcpBench(bench, context, isJson);
+  addDoorsBench(bench, context, isJson);
   return bench;
 }
 
@@ -117,6 +119,28 @@ function addMcpBench(bench: Command, context: Context, isJson: () => boolean): v
       const lines = (['alone', 'idle', 'waiting'] as const).map((phase) => `${phase.padEnd(8)} ${figures[phase].join(', ')} % of a core`);
       const text = [`a bridge answers after ${figures.startMs} ms`, ...lines].join('\n');
       context.out(`${isJson() ? JSON.stringify({ bench: 'mcp', ...figures }) : text}\n`);
+    });
+}
+
+function addDoorsBench(bench: Command, context: Context, isJson: () => boolean): void {
+  bench
+    .command('doors')
+    .description('processor time of a node without and with open dashboards and idle MCP sessions, in one run')
+    .option('--dashboards <n>', 'number of tabs in Chromium, on the seven pages in turn', wholeNumber(0, 100), 10)
+    .option('--sessions <n>', 'number of MCP sessions', wholeNumber(0, 1000), 100)
+    .option('--seconds <n>', 'seconds for each measurement', wholeNumber(1, 3600), 30)
+    .action(async (flags: DoorsFlags) => {
+      const figures = await (await import('./doors.ts')).benchDoors(flags, context);
+      const { node, without, dashboards, both, withoutAgain, cost } = figures;
+      const lines = [
+        `${node}, which serves all of them, in % of a core:`,
+        `  without: ${without}`,
+        `  with ${flags.dashboards} dashboards: ${dashboards}`,
+        `  with these and ${flags.sessions} idle MCP sessions: ${both}`,
+        `  without again: ${withoutAgain}`,
+        `both cost ${cost} % of a core, against the lower of the two figures without`,
+      ];
+      context.out(`${isJson() ? JSON.stringify({ bench: 'doors', ...figures }) : lines.join('\n')}\n`);
     });
 }
 

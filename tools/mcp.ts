@@ -46,7 +46,7 @@ async function firstAnswerMs({ executable }: Context): Promise<number> {
 }
 
 /** The bridge's code with connections of its own, but in this process: a hundred processes would take gigabytes. */
-function sessionAt(endpoints: readonly string[]) {
+export function sessionAt(endpoints: readonly string[]) {
   let onAnswer = (_text: string): void => {};
   const bridge = new Bridge({
     cluster: clusterOf({ endpoints, token: undefined, timeoutMs: 10_000 }),

@@ -152,6 +152,7 @@ async function up(cluster: DevCluster, flags: UpFlags, command: Command, context
   const first = rows[0]?.url ?? '';
   const isDefault = openSession(command, context).settings.endpoints.includes(first);
   if (printer.format === 'table') printer.note(`Next: quorate status${isDefault ? '' : ` --endpoints ${first}`}`);
+  if (printer.format === 'table') printer.note(`Dashboard: ${first}/ui/`);
   if (detach) return;
   if (printer.format === 'table') printer.note('Ctrl-C stops the cluster.');
   await cluster.untilDown();

@@ -94,6 +94,7 @@ export const examples: Readonly<Record<string, string>> = {
   'secret delete': 'quorate secret delete db-password',
 
   status: 'quorate status --wait 30s',
+  ui: 'quorate ui review-17',
   doctor: 'quorate doctor --data-dir /var/lib/quorate',
   events: 'quorate events --follow --type task,vote,member',
   'debug bundle': 'quorate debug bundle report.json',

@@ -22,6 +22,7 @@ export interface NodeSettings {
   readonly asksTokens: boolean;
   /** Whether `/metrics` needs no token. */
   readonly hasOpenMetrics: boolean;
+  readonly ui: NodeKeys['ui'];
   /** Lets others than local programs in without a token. */
   readonly isOpen: boolean;
   readonly peerHost: string;
@@ -148,6 +149,7 @@ export function settingsOf(keys: NodeKeys): NodeSettings {
     asksTokens: keys.auth === 'token',
     isOpen: keys['insecure-open'],
     hasOpenMetrics: keys['metrics-open'],
+    ui: keys.ui,
     peerHost: keys['peer-host'],
     peerPort: keys['peer-port'],
     advertiseHttp: keys['advertise-http'],

@@ -136,7 +136,7 @@ async function serveClients(
   const { httpHost, httpPort, httpAllowedHosts, httpAllowedOrigins, asksTokens, hasOpenMetrics, isToy } = settings;
   // A node on a public address always requires its operator token.
   const token = isToy && isLoopback(httpHost) ? undefined : await operatorToken(dataDir);
-  const names = { allowedHosts: httpAllowedHosts, allowedOrigins: httpAllowedOrigins };
+  const names = { allowedHosts: httpAllowedHosts, allowedOrigins: httpAllowedOrigins, ui: settings.ui };
   const tls = await readTls(dataDir, settings);
   if (tls === undefined && !isLoopback(httpHost))
     parts.logger.warn({ host: httpHost }, 'clients send their tokens unencrypted, unless a proxy speaks TLS: set http-tls-cert');

@@ -1,9 +1,8 @@
 import { glyphs } from './glyphs.ts';
-import type { Layout } from './layout.ts';
-import { element, hint, seconds, short, text, widthOf } from './markup.ts';
-import type { Recording } from './recording.ts';
+import type { LaneLayout, Lives } from './layout.ts';
+import { element, hint, short, shortName, text, widthOf } from './markup.ts';
 import type { Mark } from '../trace.ts';
-import { pausesOf, type Span, spansOf } from './spans.ts';
+import { type Partition, pausesOf, type Span, spansOf } from './spans.ts';
 import { termColour } from './style.ts';
 
 const bandTop = 14;
@@ -11,15 +10,15 @@ const bandHeight = 20;
 const trafficHeight = 16;
 
 /** Draws the background of a lane. */
-export const drawGround = ({ left, right, laneTop, laneHeight }: Layout, node: number): string =>
+export const drawGround = ({ left, right, laneTop, laneHeight }: LaneLayout, node: number): string =>
   element('rect', { class: 'lane', x: left, y: laneTop(node), width: right - left, height: laneHeight, rx: 4 });
 
 /**
  * Draws one node's life: its terms and leaderships, pauses and faults, and optionally the number of messages it
  * received.
  */
-export function drawLane({ nodes, marks, endUs }: Recording, layout: Layout, node: number, drawsTraffic: boolean): string {
-  const { left, laneHeight, x } = layout;
+export function drawLane({ nodes, marks, endUs }: Lives, layout: LaneLayout, node: number, drawsTraffic: boolean): string {
+  const { left, laneHeight, x, time } = layout;
   const top = layout.laneTop(node);
   const name = nodes[node] ?? '';
   const band = top + bandTop;
@@ -27,35 +26,36 @@ export function drawLane({ nodes, marks, endUs }: Recording, layout: Layout, nod
     element(
       'rect',
       { class: 'pause', x: x(fromUs), y: band, width: Math.max(x(toUs) - x(fromUs), 1.5), height: bandHeight, fill: 'url(#paused)' },
-      hint(`${name} paused from ${seconds(fromUs)} to ${seconds(toUs)}`),
+      hint(`${name} paused from ${time(fromUs)} to ${time(toUs)}`),
     ),
   );
   return element(
     'g',
     { class: 'node-lane' },
     [
-      text(left - 14, band + bandHeight / 2 + 5, 'node end', name),
+      text(left - 14, band + bandHeight / 2 + 5, 'node end', shortName(name)),
       drawsTraffic ? drawTraffic(marks, layout, node, top + laneHeight - 1) : '',
-      ...spansOf(marks, node, endUs).map((span) => drawSpan(span, name, x, band)),
+      ...spansOf(marks, node, endUs).map((span) => drawSpan(span, name, layout, band)),
       ...pauses,
-      ...marks.filter((mark) => mark.node === node).map((mark) => drawMark(mark, name, x(mark.atUs), top)),
+      ...marks.filter((mark) => mark.node === node).map((mark) => drawMark(mark, name, layout, top)),
     ].join(''),
   );
 }
 
-function drawSpan({ fromUs, toUs, state, term }: Span, name: string, x: (atUs: number) => number, band: number): string {
+function drawSpan({ fromUs, toUs, state, term }: Span, name: string, { x, time }: LaneLayout, band: number): string {
   const from = x(fromUs);
   const width = Math.max(x(toUs) - from, 0.5);
-  const time = `from ${seconds(fromUs)} to ${seconds(toUs)}`;
-  if (state === 'down') {
-    return element('rect', { class: 'down', x: from, y: band + 7, width, height: bandHeight - 14 }, hint(`${name} down ${time}`));
+  const when = `from ${time(fromUs)} to ${time(toUs)}`;
+  if (state === 'down' || state === 'silent') {
+    const words = `${name} ${state === 'down' ? 'down' : 'not heard'} ${when}`;
+    return element('rect', { class: 'down', x: from, y: band + 7, width, height: bandHeight - 14 }, hint(words));
   }
   const colour = termColour(term);
   if (state === 'up') {
     return element(
       'rect',
       { class: 'band', x: from, y: band, width, height: bandHeight, fill: colour },
-      hint(`${name} in term ${term} ${time}`),
+      hint(`${name} in term ${term} ${when}`),
     );
   }
   const label = [`leader, term ${term}`, `term ${term}`, `${term}`].find((words) => widthOf(words) + 6 < width);
@@ -71,13 +71,14 @@ function drawSpan({ fromUs, toUs, state, term }: Span, name: string, x: (atUs: n
   return element(
     'g',
     {},
-    `${hint(`${name} leads term ${term} ${time}`)}${element('rect', bar)}${label === undefined ? '' : text(from + width / 2, band + 14, 'onbar', label)}`,
+    `${hint(`${name} leads term ${term} ${when}`)}${element('rect', bar)}${label === undefined ? '' : text(from + width / 2, band + 14, 'onbar', label)}`,
   );
 }
 
 /** Draws the symbol of a rare event; common ones have none. */
-function drawMark({ kind, atUs, x, y }: Mark, name: string, at: number, top: number): string {
-  const sign = (drawn: string, words: string): string => element('g', {}, `${hint(`${name} ${words} at ${seconds(atUs)}`)}${drawn}`);
+function drawMark({ kind, atUs, x, y }: Mark, name: string, { x: place, time }: LaneLayout, top: number): string {
+  const at = place(atUs);
+  const sign = (drawn: string, words: string): string => element('g', {}, `${hint(`${name} ${words} at ${time(atUs)}`)}${drawn}`);
   if (kind === 'crash') return sign(glyphs.crash(at, top + bandTop + bandHeight / 2), 'crashes');
   if (kind === 'start' && atUs > 0) return sign(glyphs.start(at, top + bandTop + bandHeight / 2), 'starts again');
   if (kind === 'clock') return sign(glyphs.clock(at, top + 6), `has its clock moved by ${x} ms`);
@@ -89,7 +90,7 @@ function drawMark({ kind, atUs, x, y }: Mark, name: string, at: number, top: num
 }
 
 /** Draws the number of messages received per two pixels. Each lane has its own scale. */
-function drawTraffic(marks: readonly Mark[], { left, right, x }: Layout, node: number, bottom: number): string {
+function drawTraffic(marks: readonly Mark[], { left, right, x }: LaneLayout, node: number, bottom: number): string {
   const step = 2;
   const bins = Array.from({ length: Math.ceil((right - left) / step) + 1 }, () => 0);
   for (const mark of marks) {
@@ -112,11 +113,45 @@ function drawTraffic(marks: readonly Mark[], { left, right, x }: Layout, node: n
  * Draws each message as a thin line from its sender's lane to its arrival. The sending time isn't recorded, so each
  * line begins slightly before the arrival.
  */
-export function drawMessages(frames: readonly Mark[], { left, x, laneTop }: Layout): string {
+export function drawMessages(frames: readonly Mark[], { left, x, laneTop }: LaneLayout): string {
   const middle = bandTop + bandHeight / 2;
   const path = frames.map(({ atUs, node, x: from }) => {
     const at = x(atUs);
     return `M${short(Math.max(left, at - 3))} ${short(laneTop(from) + middle)}L${short(at)} ${short(laneTop(node) + middle)}`;
   });
   return path.length === 0 ? '' : element('path', { class: 'message', d: path.join('') });
+}
+
+/** Draws a span of time with cut links over the lanes. */
+export function drawPartition(
+  partition: Partition,
+  { nodes }: Lives,
+  { x, lanesTop, lanesBottom, laneTop, laneHeight, time }: LaneLayout,
+): string {
+  const { fromUs, toUs, groups, isOneWay } = partition;
+  const from = x(fromUs);
+  const width = Math.max(x(toUs) - from, 1);
+  const names = groups.map((group) => group.map((node) => nodes[node] ?? '').join(' '));
+  const words = groups.length < 2 ? 'some links' : names.join(' | ');
+  const label = [words, names.map((name) => name.split(' ').length).join(' | ')].find((name) => widthOf(name) < width - 4);
+  // The largest group stays pale, so that the nodes cut off from it stand out.
+  const apart = groups
+    .slice(1)
+    .flatMap((group) => group.map((node) => element('rect', { class: 'apart', x: from, y: laneTop(node), width, height: laneHeight })));
+  const how = isOneWay ? 'one way only' : 'both ways';
+  return element(
+    'g',
+    {},
+    [
+      hint(`links cut, ${how}: ${words}, from ${time(fromUs)} to ${time(toUs)}`),
+      element('rect', { class: 'cut', x: from, y: lanesTop - 4, width, height: lanesBottom - lanesTop + 4 }),
+      ...apart,
+      element('path', {
+        class: 'edge',
+        d: `M${short(from)} ${lanesTop - 4}V${lanesBottom}M${short(from + width)} ${lanesTop - 4}V${lanesBottom}`,
+      }),
+      element('rect', { class: 'strip', x: from, y: lanesTop - 20, width, height: 16, rx: Math.min(3, width / 2) }),
+      label === undefined ? '' : text(from + width / 2, lanesTop - 8, 'cutname', label),
+    ].join(''),
+  );
 }

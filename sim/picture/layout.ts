@@ -1,29 +1,44 @@
-import type { Recording } from './recording.ts';
+import type { Mark } from '../trace.ts';
+import { seconds } from './markup.ts';
 
-/** Positions in pixels. */
-export interface Layout {
-  readonly width: number;
-  readonly height: number;
+/** The lives of some nodes, from time 0 to the end. */
+export interface Lives {
+  readonly nodes: readonly string[];
+  readonly endUs: number;
+  /** Sorted by time. */
+  readonly marks: readonly Mark[];
+}
+
+/** Positions of the lanes in pixels. */
+export interface LaneLayout {
   /** Edges of the time axis. */
   readonly left: number;
   readonly right: number;
   readonly lanesTop: number;
   readonly lanesBottom: number;
   readonly laneHeight: number;
+  readonly laneTop: (node: number) => number;
+  /** Converts a time to a horizontal position. */
+  readonly x: (atUs: number) => number;
+  /** Converts a time to words. */
+  readonly time: (atUs: number) => string;
+}
+
+/** Positions of a whole run's picture in pixels. */
+export interface Layout extends LaneLayout {
+  readonly width: number;
+  readonly height: number;
   readonly commitTop: number;
   readonly commitHeight: number;
   readonly axisY: number;
   readonly legendY: number;
   readonly endUs: number;
-  readonly laneTop: (node: number) => number;
-  /** Converts a time to a horizontal position. */
-  readonly x: (atUs: number) => number;
 }
 
 const laneHeight = 54;
 const laneGap = 12;
 
-export function layoutOf({ nodes, endUs, violation }: Recording): Layout {
+export function layoutOf({ nodes, endUs, violation }: Lives & { readonly violation?: object }): Layout {
   const width = 1400;
   const left = 72;
   const right = width - 64;
@@ -49,5 +64,6 @@ export function layoutOf({ nodes, endUs, violation }: Recording): Layout {
     endUs,
     laneTop: (node) => lanesTop + node * (laneHeight + laneGap),
     x: (atUs) => left + atUs * scale,
+    time: seconds,
   };
 }

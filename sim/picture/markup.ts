@@ -33,3 +33,13 @@ export const widthOf = (words: string): number => words.length * 6.6;
 
 /** Formats a time in seconds: `12.345 s`. */
 export const seconds = (us: number): string => `${(us / 1_000_000).toFixed(3)} s`;
+
+/** A name that fits before a lane. */
+export const shortName = (name: string): string => (name.length > 18 ? `${name.slice(0, 10)}…${name.slice(-7)}` : name);
+
+/** Room for these names before their lanes. */
+export const gutterOf = (names: readonly string[]): number => 22 + Math.max(30, ...names.map((name) => widthOf(shortName(name)) * 1.15));
+
+/** A picture for a page that has the style sheets. `label` says what it shows, for screen readers. */
+export const picture = (width: number, height: number, label: string, content: string): string =>
+  element('svg', { viewBox: `0 0 ${short(width)} ${short(height)}`, width, height, role: 'img', 'aria-label': label }, content);

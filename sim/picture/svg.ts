@@ -1,10 +1,10 @@
 import { glyphs } from './glyphs.ts';
-import { drawGround, drawLane, drawMessages } from './lane.ts';
+import { drawGround, drawLane, drawMessages, drawPartition } from './lane.ts';
 import { layoutOf, type Layout } from './layout.ts';
 import { element, escape, hint, seconds, short, text, widthOf } from './markup.ts';
 import type { Recording } from './recording.ts';
 import type { Mark } from '../trace.ts';
-import { type Partition, partitionsOf } from './spans.ts';
+import { partitionsOf } from './spans.ts';
 import { styleSheet, termColour } from './style.ts';
 import { isFailure } from '../run.ts';
 
@@ -83,35 +83,6 @@ function tickStep(endUs: number): number {
   const roughUs = Math.max(endUs, 1) / 12;
   const power = 10 ** Math.floor(Math.log10(roughUs));
   return ([1, 2, 5, 10].find((factor) => factor * power >= roughUs) ?? 10) * power;
-}
-
-function drawPartition(partition: Partition, { nodes }: Recording, { x, lanesTop, lanesBottom, laneTop, laneHeight }: Layout): string {
-  const { fromUs, toUs, groups, isOneWay } = partition;
-  const from = x(fromUs);
-  const width = Math.max(x(toUs) - from, 1);
-  const names = groups.map((group) => group.map((node) => nodes[node] ?? '').join(' '));
-  const words = groups.length < 2 ? 'some links' : names.join(' | ');
-  const label = [words, names.map((name) => name.split(' ').length).join(' | ')].find((name) => widthOf(name) < width - 4);
-  // The largest group stays pale, so that the nodes cut off from it stand out.
-  const apart = groups
-    .slice(1)
-    .flatMap((group) => group.map((node) => element('rect', { class: 'apart', x: from, y: laneTop(node), width, height: laneHeight })));
-  const how = isOneWay ? 'one way only' : 'both ways';
-  return element(
-    'g',
-    {},
-    [
-      hint(`links cut, ${how}: ${words}, from ${seconds(fromUs)} to ${seconds(toUs)}`),
-      element('rect', { class: 'cut', x: from, y: lanesTop - 4, width, height: lanesBottom - lanesTop + 4 }),
-      ...apart,
-      element('path', {
-        class: 'edge',
-        d: `M${short(from)} ${lanesTop - 4}V${lanesBottom}M${short(from + width)} ${lanesTop - 4}V${lanesBottom}`,
-      }),
-      element('rect', { class: 'strip', x: from, y: lanesTop - 20, width, height: 16, rx: Math.min(3, width / 2) }),
-      label === undefined ? '' : text(from + width / 2, lanesTop - 8, 'cutname', label),
-    ].join(''),
-  );
 }
 
 /**

@@ -8,6 +8,8 @@ export interface BrowserRules {
   readonly allowedHosts: readonly string[];
   /** Origins whose pages may use this node, such as `https://dashboard.example`. */
   readonly allowedOrigins: readonly string[];
+  /** Mode of the dashboard; `on` if absent. */
+  readonly ui?: 'on' | 'read-only' | 'off';
 }
 
 /** Most hosts to remember as accepted. */
@@ -23,7 +25,7 @@ export type BrowserGuard = (request: IncomingMessage) => Problem | undefined;
  */
 export function browserGuard(
   members: () => readonly { readonly http: string }[],
-  { allowedHosts, allowedOrigins }: BrowserRules,
+  { allowedHosts, allowedOrigins, ui }: BrowserRules,
 ): BrowserGuard {
   const knownNames = new Set(['localhost', ...allowedHosts.map((host) => host.toLowerCase())]);
   const isKnown = (hostname: string): boolean => {
@@ -35,7 +37,7 @@ export function browserGuard(
   };
   /** Hosts that programs have named. */
   const seen = new Set<string | undefined>();
-  return ({ socket, headers: { host, origin, 'sec-fetch-site': site } }) => {
+  return ({ socket, method, url, headers: { host, origin, 'sec-fetch-site': site, 'sec-fetch-dest': destination } }) => {
     if (origin === undefined && site === undefined && seen.has(host)) return undefined;
     const own = host === undefined ? undefined : urlOf(`${socket instanceof TLSSocket ? 'https' : 'http'}://${host}`);
     if (host !== undefined && (own === undefined || !isKnown(own.hostname)))
@@ -45,6 +47,10 @@ export function browserGuard(
         `this node does not accept the host name ${host}; add it to http-allowed-hosts, or use an IP address`,
       );
     if (seen.size < maxSeen) seen.add(host);
+    if (ui === 'read-only' && method !== 'GET' && method !== 'HEAD' && (site === 'same-origin' || (origin ?? '') === own?.origin))
+      return problem(403, 'forbidden', 'the dashboard of this node is read-only; set ui = "on", or use the command line');
+    // A link in a chat, or on the dashboard of another node. The page holds no data, and does nothing by itself.
+    if (origin === undefined && method === 'GET' && destination === 'document' && (url === '/ui' || url === '/ui/')) return undefined;
     if (origin === undefined ? site !== 'cross-site' : origin === own?.origin || allowedOrigins.includes(origin)) return undefined;
     const page = origin === undefined ? 'another site' : `the origin ${origin}`;
     return problem(403, 'foreign_origin', `pages of ${page} may not use this node; http-allowed-origins lists the allowed origins`);

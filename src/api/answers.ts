@@ -254,6 +254,7 @@ const taskFields = {
   note: text.optional().describe("the agent's words about its progress; volatile, like that"),
   createdIndex: index,
   createdAt: z.iso.datetime(),
+  assignedAt: z.iso.datetime().optional().describe('since when its agent holds it'),
   deadlineAt: z.iso.datetime().optional(),
   notBeforeAt: z.iso.datetime().optional().describe('the next attempt waits until then, after a delay or a failure'),
   checkpoint: z.object({ seq: z.int(), digest: text, ref: text }).optional(),

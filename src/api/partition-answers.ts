@@ -14,7 +14,7 @@ const row = named(
   z.object({
     node: text,
     ageMs: ms.optional().describe('absent if no row of the node is known'),
-    fresh: flag.optional().describe('false if the row is too old to say which nodes it hears now'),
+    fresh: flag.describe('false if the row is too old to say which nodes it hears now'),
     hears: names,
     leader: text.optional(),
     term: int,

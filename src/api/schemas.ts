@@ -231,6 +231,7 @@ export const gateBody = z.strictObject({
 export const taskQuery = z.strictObject({ consistency, wait: duration.optional() });
 export const tasksQuery = z.strictObject({
   consistency,
+  order: z.enum(['oldest', 'newest']).default('oldest').describe('which tasks come first'),
   state: z.enum(taskStates).optional(),
   type: tag.optional(),
   agent: name.optional(),
@@ -446,6 +447,7 @@ export const eventsQuery = z.strictObject({
           'queue',
           'seat',
           'breaker',
+          'row',
           'message',
           'reservation',
         ]),

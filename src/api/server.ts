@@ -11,6 +11,7 @@ import { type BrowserGuard, browserGuard, type BrowserRules } from './access.ts'
 import { Access, type AccessRules, anyone, bearerOf, type Caller, rightsOf } from './callers.ts';
 import { byVoter } from './by-voter.ts';
 import { backlog, clientServer, closeServer, refuseBroken, renewTls, sourceOf, type Tls } from './client-port.ts';
+import { serveDashboard } from './dashboard.ts';
 import { FirstAnswers } from './first-answers.ts';
 import { NodeDrain } from './node-drain.ts';
 import { maxBodyBytes, OpenRequests, smallBodyBytes } from './open-requests.ts';
@@ -172,6 +173,7 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
         }),
     });
   }
+  serveDashboard(app, rules);
   answerStrays(app, node, routes, logger);
   const { server } = app;
   const closeStreams = attachStream(server, node, { guard, access, drain }, logger);

@@ -69,6 +69,7 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     payload: shownJson(task.payload),
     createdIndex,
     createdAt: dateOf(task.createdTs),
+    assignedAt: dateOf(task.assignedTs),
     deadlineAt: dateOf(task.deadlineTs),
     notBeforeAt: waits && task.notBeforeTs > task.createdTs ? dateOf(task.notBeforeTs) : undefined,
     checkpoint,

@@ -328,7 +328,7 @@ export class Node {
     if (!this.#hasNewMembers && (leader ?? this.#memberWatch.leader) === this.#memberWatch.leader) return;
     this.#hasNewMembers = false;
     const news = this.#memberWatch.follow(this.peers.members(), leader);
-    if (news.length > 0) events.append(news.map((one) => ({ kind: 'member', index, ts: Date.now(), ...one })));
+    if (news.length > 0) events.append(news.map((one) => ({ kind: 'member', index, ts: Date.now(), term: raft.term, ...one })));
   }
 
   /** Undefined if this node is not a member of the epoch. */

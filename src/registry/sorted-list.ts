@@ -103,6 +103,15 @@ export class SortedList<T> {
     }
   }
 
+  /** The leading items for which `isBefore` holds, the last one first. */
+  *backwards(isBefore: (item: T) => boolean): Generator<T, void, undefined> {
+    const last = firstIndex(this.#chunks.length - 1, (i) => !isBefore(this.#endOf(i)));
+    for (let at = last; at >= 0; at--) {
+      const end = firstIndex(this.#chunks[at]?.length ?? 0, (i) => !isBefore(this.#item(at, i)));
+      for (let position = end - 1; position >= 0; position--) yield this.#item(at, position);
+    }
+  }
+
   /** The chunk that would hold the item: the first one that doesn't end before it. */
   #chunkOf(item: T): number {
     return firstIndex(this.#chunks.length, (i) => this.#compare(this.#endOf(i), item) >= 0);

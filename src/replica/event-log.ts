@@ -40,6 +40,8 @@ export interface MemberEvent {
   readonly change: 'joined' | 'promoted' | 'demoted' | 'left' | 'leader';
   readonly node: NodeId;
   readonly name: string;
+  /** This node's term at that time. */
+  readonly term: number;
 }
 
 /**

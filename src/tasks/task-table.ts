@@ -35,6 +35,8 @@ interface TaskFilter {
   readonly agent: AgentId | undefined;
   readonly queue?: string | undefined;
   readonly correlation?: string | undefined;
+  /** Lists the newest task first. A cursor of 0 still means the first page. */
+  readonly isReversed?: boolean;
 }
 
 export interface TaskPage {
@@ -150,12 +152,13 @@ export class TaskTable {
   }
 
   /** A page of tasks in order of creation, after the one with this ordinal (0: from the start). */
-  list({ state, type, agent, queue, correlation }: TaskFilter, after: number, limit: number): TaskPage {
-    const isEarlier = (task: Task): boolean => ordinalOf(task) <= after;
+  list({ state, type, agent, queue, correlation, isReversed }: TaskFilter, after: number, limit: number): TaskPage {
+    const isEarlier = (task: Task): boolean => (isReversed ? after === 0 || ordinalOf(task) < after : ordinalOf(task) <= after);
+    const way = isReversed ? 'backwards' : 'from';
     const source =
       correlation === undefined
-        ? (state === undefined ? this.#all : this.#byState[state]).from(isEarlier)
-        : this.#correlated.from((task) => correlationOf(task) < correlation || (correlationOf(task) === correlation && isEarlier(task)));
+        ? (state === undefined ? this.#all : this.#byState[state])[way](isEarlier)
+        : this.#correlated[way]((task) => correlationOf(task) < correlation || (correlationOf(task) === correlation && isEarlier(task)));
     const items: Task[] = [];
     let [scanned, last] = [0, after];
     for (const task of source) {

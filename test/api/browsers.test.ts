@@ -30,4 +30,17 @@ describe('api: the guard for browsers', () => {
       expect(guard({ headers } as IncomingMessage)?.status).to.equal(status);
     });
   }
+
+  it('lets a link on another site open the dashboard, but no frame and no other path', () => {
+    const statusOf = (url: string, destination: string): number | undefined => {
+      const headers: Record<string, string> = { host: 'localhost:7401', 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': destination };
+      return guard({ method: 'GET', url, headers } as IncomingMessage)?.status;
+    };
+
+    expect([statusOf('/ui/', 'document'), statusOf('/ui/', 'iframe'), statusOf('/v1/status', 'document')]).to.deep.equal([
+      undefined,
+      403,
+      403,
+    ]);
+  });
 });

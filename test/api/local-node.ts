@@ -1,5 +1,6 @@
 import { rmSync } from 'node:fs';
 import { type Node, startApi, startNode } from '../../src/index.ts';
+import type { BrowserRules } from '../../src/api/access.ts';
 import type { AccessRules } from '../../src/api/callers.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { freePorts, until } from '../end-to-end/dev-cluster.ts';
@@ -11,7 +12,7 @@ export interface LocalNode {
   readonly node: Node;
   readonly base: string;
   /** Opens another client port with other rules. */
-  readonly serve: (rules: Partial<AccessRules>) => Promise<{ readonly port: number; stop(): Promise<void> }>;
+  readonly serve: (rules: Partial<AccessRules & BrowserRules>) => Promise<{ readonly port: number; stop(): Promise<void> }>;
   /** Stops the client port like `start` does at SIGTERM; the node goes on. */
   readonly close: () => Promise<void>;
   readonly stop: () => Promise<void>;
@@ -26,7 +27,7 @@ export async function localNode(
     throw error;
   });
   const node = await startNode(config);
-  const serve = (given: Partial<AccessRules>) =>
+  const serve = (given: Partial<AccessRules & BrowserRules>) =>
     startApi(serviceOf(node.service), {
       host: '127.0.0.1',
       port: 0,

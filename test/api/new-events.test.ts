@@ -22,7 +22,7 @@ function readersOf(count: number) {
     }),
   );
   const append = (index: number): void => {
-    const event = { kind: 'member', index, ts: 0, change: 'joined', node: nodeId('n'), name: 'n' } as const;
+    const event = { kind: 'member', index, ts: 0, term: 1, change: 'joined', node: nodeId('n'), name: 'n' } as const;
     const events = Array.from({ length: 1000 }, () => event);
     for (const listener of listeners) listener(events);
   };

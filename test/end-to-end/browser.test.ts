@@ -1,22 +1,10 @@
-import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { type Browser, chromium, type Page } from 'playwright-core';
+import type { Browser, Page } from 'playwright-core';
+import { startBrowser } from '../../tools/browser.ts';
 import { DevCluster, json, post, until } from './dev-cluster.ts';
-
-/** The first browser on the PATH. The test needs a real one, because browsers enforce the rules for pages. */
-function findBrowser(): string | undefined {
-  for (const name of ['chromium', 'chromium-browser', 'google-chrome']) {
-    try {
-      return execFileSync('which', [name], { encoding: 'utf8', stdio: 'pipe' }).trim();
-    } catch {
-      // Try the next one.
-    }
-  }
-  return undefined;
-}
 
 describe('end to end: web pages in a browser', function () {
   this.timeout(120_000);
@@ -26,13 +14,8 @@ describe('end to end: web pages in a browser', function () {
   let pages: Server;
   let pagesPort: number;
 
-  before(async function () {
-    const executablePath = findBrowser();
-    if (executablePath === undefined) {
-      if (process.env['CI'] === 'true') throw new Error('no browser on the PATH: install the Debian package chromium');
-      process.stderr.write('skipped: no browser on the PATH (the Debian package chromium has one)\n');
-      this.skip();
-    }
+  before(async () => {
+    browser = await startBrowser('--host-resolver-rules=MAP *.test 127.0.0.1');
     pages = createServer((_, response) => response.setHeader('content-type', 'text/html').end('<!doctype html><title>A page</title>'));
     await new Promise<void>((resolve) => pages.listen(0, '127.0.0.1', resolve));
     const address = pages.address();
@@ -46,10 +29,6 @@ describe('end to end: web pages in a browser', function () {
     expect((await cluster.dev('restart', 1)).code).to.equal(0);
     await until('the node to lead', async () => ((await json(`${node}/v1/status`))?.['role'] === 'leader' ? true : undefined));
     await post(`${node}/v1/tasks`, { id: 'private', type: 'x' });
-
-    // Chromium's own sandbox needs a user other than root.
-    const args = ['--host-resolver-rules=MAP *.test 127.0.0.1', ...(process.getuid?.() === 0 ? ['--no-sandbox'] : [])];
-    browser = await chromium.launch({ executablePath, args });
   });
 
   after(async () => {

@@ -47,6 +47,15 @@ describe('registry: sorted list', () => {
     });
   }
 
+  it('goes backwards from any place, across its chunks', () => {
+    const list = new SortedList<number>((a, b) => a - b);
+    expect([...list.backwards(() => true)]).to.deep.equal([]);
+    for (let i = 0; i < 1200; i++) list.add(i);
+
+    for (const end of [0, 1, 511, 512, 513, 1024, 1200])
+      expect([...list.backwards((item) => item < end)]).to.deep.equal(Array.from({ length: end }, (_, i) => end - 1 - i));
+  });
+
   it('takes an item once', () => {
     const list = new SortedList<number>(ascending);
     list.add(1);

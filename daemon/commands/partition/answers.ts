@@ -51,7 +51,6 @@ const happening = z.object({
   term: z.number().optional(),
   index: z.number().optional(),
 });
-export type HappeningAnswer = z.infer<typeof happening>;
 
 const reportSchema = z.object({
   detectedMs: z.number(),

@@ -5,7 +5,7 @@ import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf } from '../../cli/errors.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { historySchema, type PartitionAnswer, partitionSchema, type SplitAnswer } from './answers.ts';
-import { drawSplit } from './picture.ts';
+import { drawSplit } from '../../../sim/picture/split.ts';
 
 /** `partition …`: shows the reachability matrix and past splits, and draws a split. */
 export function addPartitionCommands(program: Command, context: Context): void {

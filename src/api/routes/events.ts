@@ -6,6 +6,7 @@ import { Room } from '../../intake/room.ts';
 import type { NodeService } from '../../node/service.ts';
 import { sourceOf } from '../client-port.ts';
 import { followInTurns } from '../new-events.ts';
+import { RowEvents } from '../row-events.ts';
 import { route, type Route } from '../route.ts';
 import { eventsQuery } from '../schemas.ts';
 import { eventTurns } from '../stream-room.ts';
@@ -28,6 +29,7 @@ export function eventRoutes(node: NodeService): Route[] {
   const readers = new Room<string>(maxReaders, Infinity);
   const unsent = new Room<ServerResponse>(Infinity, maxAllUnsentBytes);
   const turns = eventTurns(systemTimers);
+  const rows = new RowEvents(node);
   // Readers resume at another node.
   node.onRemoved(() => {
     for (const end of open) end();
@@ -89,6 +91,14 @@ export function eventRoutes(node: NodeService): Route[] {
           else if (!send(wanted)) raw.destroy();
           return wanted.length;
         });
+        let isRowUnsent = false;
+        const tellRows = (text: string): void => {
+          if (!isAllowed(check)) return end();
+          // A later one replaces it, so one at a time is enough for a slow reader.
+          if (isRowUnsent) return;
+          isRowUnsent = true;
+          raw.write(text, () => (isRowUnsent = false));
+        };
         const timer = setInterval(() => {
           if (isAllowed(check)) raw.write(':\n\n');
           else end();
@@ -98,11 +108,13 @@ export function eventRoutes(node: NodeService): Route[] {
           unsent.leave(raw);
           clearInterval(timer);
           unsubscribe();
+          rows.leave(tellRows);
           raw.end();
         };
         open.add(end);
         readers.add(client, 0);
         signal.addEventListener('abort', end);
+        if (asked.has('row')) rows.join(tellRows);
         if (signal.aborted || node.isRemoved) end();
         return { body: undefined };
       },

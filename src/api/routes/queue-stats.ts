@@ -38,6 +38,7 @@ const summary = figures.extend({
   waiting: int,
   running: int,
 });
+const total = z.object({ at: date, succeeded: int, mostWaiting: int });
 const shared = {
   boundsMs: z.array(int),
   breakersOpen: int.describe('of all agents'),
@@ -52,11 +53,11 @@ export const queueStatsRoutes = (node: NodeService): Route[] => [
     needs: 'read',
     summary: 'The work of each queue in the last hour, ordered by name',
     query: pagesQuery,
-    answers: { 200: pageOf(summary).extend(shared) },
+    answers: { 200: pageOf(summary).extend({ ...shared, minutes: z.array(total).describe('sums over the queues of this page') }) },
     handle: async ({ query, read }) => {
       await read(query.consistency);
       const { items, cursor } = pageByName(node.state().queues.values(), ({ name }) => name, query);
-      return { body: { items: items.map(({ name }) => summaryOf(node, name)), cursor, ...sharedOf(node) } };
+      return { body: { items: items.map(({ name }) => summaryOf(node, name)), cursor, ...sharedOf(node), minutes: totalsOf(node, items) } };
     },
   }),
   route({
@@ -84,6 +85,26 @@ function summaryOf(node: NodeService, queue: string): object {
   const sum = minutes.reduce((all, minute) => all.add(minute.figures), new Figures());
   sum.mostWaiting = Math.max(sum.mostWaiting, waiting);
   return { queue, since: dateOf(sinceTs), waiting, running: held, ...viewOf(sum) };
+}
+
+/** Each minute of the last hour, the oldest first. */
+function totalsOf(node: NodeService, queues: readonly { readonly name: string }[]): z.infer<typeof total>[] {
+  const ts = node.logTs();
+  const totals = Array.from({ length: 60 }, (_, ago) => ({ ts: ts - (ts % 60_000) - ago * 60_000, succeeded: 0, mostWaiting: 0 }));
+  for (const { name } of queues) {
+    const { sinceTs, minutes } = node.queueStats.lastHour(name, ts);
+    let at = minutes.length - 1;
+    let { waiting } = node.state().tasks.of(name);
+    for (const each of totals) {
+      const own = minutes[at]?.ts === each.ts ? minutes[at--]?.figures : undefined;
+      // In a minute without events, no more tasks waited than in the minutes around it.
+      const before = minutes[at]?.figures.mostWaiting ?? (each.ts >= sinceTs && minutes.length === 0 ? waiting : 0);
+      waiting = own?.mostWaiting ?? Math.min(waiting, before);
+      each.mostWaiting += waiting;
+      for (const { state, count } of own?.ends ?? []) if (state === 'succeeded') each.succeeded += count;
+    }
+  }
+  return totals.toReversed().map(({ ts: minuteTs, ...sums }) => ({ at: new Date(minuteTs).toISOString(), ...sums }));
 }
 
 function sharedOf(node: NodeService): object {

@@ -48,14 +48,14 @@ export const taskRoutes = (node: NodeService): Route[] => [
     summary: 'Tasks in the order of their creation',
     query: tasksQuery,
     answers: { 200: tasksAnswer },
-    handle: async ({ query: { consistency, state, type, agent, queue, correlation, limit, cursor }, read }) => {
+    handle: async ({ query: { consistency, order, state, type, agent, queue, correlation, limit, cursor }, read }) => {
       await read(consistency);
       const filter = { state, type, agent: agent === undefined ? undefined : agentId(agent), queue, correlation };
-      const page = node.state().tasks.list(filter, cursor ?? 0, limit);
+      const page = node.state().tasks.list({ ...filter, isReversed: order === 'newest' }, cursor ?? 0, limit);
       const items = fitting(page.items, textIn);
       const last = items.length < page.items.length ? items.at(-1) : undefined;
       const next = last === undefined ? page.next : ordinalOf(last);
-      return { body: { items: items.map((task) => taskView(node, task)), ...(next === undefined ? {} : { cursor: String(next) }) } };
+      return { body: { items: items.map((task) => liveTaskView(node, task)), ...(next === undefined ? {} : { cursor: String(next) }) } };
     },
   }),
   route({
@@ -194,16 +194,19 @@ const maxBlocked = 1000;
 /** Limit of the tasks that are counted before a pending one. */
 const maxBehind = 1000;
 
+/** A task with the progress that its agent has reported. */
+function liveTaskView(node: NodeService, task: Task): Record<string, unknown> {
+  const { progress, note } = node.progressOf(task.id) ?? {};
+  return { ...taskView(node, task), progress, note };
+}
+
 /** A task with all that would take too long for a list. */
 function wholeTaskView(node: NodeService, task: Task): Record<string, unknown> {
   const [state, ts] = [node.state(), node.logTs()];
-  const { progress, note } = node.progressOf(task.id) ?? {};
   const blocks: string[] = [];
   for (const edge of state.tasks.graph.after(task)) if (blocks.push(edge.task.id) === maxBlocked) break;
   return {
-    ...taskView(node, task),
-    progress,
-    note,
+    ...liveTaskView(node, task),
     waitsFor: isWaiting(task.state) ? [...reasonsOf(state, task, ts), ...agentReasonOf(state, task, ts)] : undefined,
     blocks: blocks.length === 0 ? undefined : blocks,
     behind: task.state === 'pending' && task.notBeforeTs <= ts ? state.tasks.pending.countBefore(task, maxBehind) : undefined,

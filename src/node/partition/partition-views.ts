@@ -12,6 +12,8 @@ interface MatrixRow {
   readonly node: string;
   /** Undefined if no row of the node is known. */
   readonly ageMs: number | undefined;
+  /** False if the row is too old to say which nodes it hears now. */
+  readonly fresh: boolean;
   readonly hears: readonly string[];
   readonly leader: string | undefined;
   readonly term: number;
@@ -71,6 +73,7 @@ export function partitionStatus(
         return {
           node: nameOf(node),
           ageMs: known && Math.round(known.ageMs),
+          fresh: known?.isFresh ?? false,
           hears: names(known?.row.heard ?? []),
           leader: known?.row.leader && nameOf(known.row.leader),
           term: known?.row.term ?? 0,

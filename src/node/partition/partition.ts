@@ -204,9 +204,9 @@ export class Partition {
     return this.#heal.isActive;
   }
 
-  row(node: NodeId): { readonly row: Row; readonly ageMs: number } | undefined {
+  row(node: NodeId): { readonly row: Row; readonly ageMs: number; readonly isFresh: boolean } | undefined {
     const [row, ageMs] = [this.#matrix.row(node), this.#matrix.ageMs(node, this.#ports.clock.monotonicMs())];
-    return row !== undefined && ageMs !== undefined ? { row, ageMs } : undefined;
+    return row !== undefined && ageMs !== undefined ? { row, ageMs, isFresh: ageMs <= this.#matrix.pace.staleMs } : undefined;
   }
 
   /** Number of members with a fresh row. */

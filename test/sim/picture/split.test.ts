@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { historySchema } from '../../../../daemon/commands/partition/answers.ts';
-import { drawSplit } from '../../../../daemon/commands/partition/picture.ts';
+import { historySchema } from '../../../daemon/commands/partition/answers.ts';
+import { drawSplit } from '../../../sim/picture/split.ts';
 
 const report = {
   detectedMs: 400,

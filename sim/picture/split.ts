@@ -1,31 +1,67 @@
-import { element, escape, hint, short, text, widthOf } from '../../../sim/picture/markup.ts';
-import { styleSheet, termColour } from '../../../sim/picture/style.ts';
-import type { HappeningAnswer, SplitAnswer } from './answers.ts';
+import { dateAt } from '../../src/core/dates.ts';
+import { element, escape, gutterOf, hint, picture, short, shortName, text, widthOf } from './markup.ts';
+import { styleSheet, termColour } from './style.ts';
+
+/** An event during a split, as `/v1/partition/history` has it. */
+export interface Happening {
+  readonly kind: string;
+  readonly atMs: number;
+  readonly node?: string | undefined;
+  readonly peer?: string | undefined;
+  readonly heard?: boolean | undefined;
+  readonly state?: string | undefined;
+  readonly leader?: string | null | undefined;
+  readonly term?: number | undefined;
+  readonly index?: number | undefined;
+}
+
+/** The parts of a node's record of a split that are drawn. */
+export interface SplitRecord {
+  readonly id: string;
+  readonly startMs: number;
+  readonly detectedMs: number | null;
+  readonly endMs: number | null;
+  readonly class: string;
+  readonly sides: readonly (readonly string[])[];
+  readonly happenings: readonly Happening[];
+  readonly report: {
+    readonly durationMs: number;
+    readonly leaderBefore: string | null;
+    readonly leaderAfter: string | null;
+    readonly termBefore: number;
+    readonly termAfter: number;
+    readonly raft: { readonly caughtUpEntries: number; readonly truncated: readonly unknown[] };
+    readonly gossip: { readonly merged: number };
+    readonly tasks: { readonly kept: number; readonly fenced: readonly unknown[] };
+    readonly notes: readonly string[];
+  } | null;
+}
 
 /** Records of one node. */
 export interface SplitLane {
   readonly name: string;
-  readonly splits: readonly SplitAnswer[];
+  readonly splits: readonly SplitRecord[];
 }
 
-const width = 1180;
-const left = 110;
-const right = width - 30;
-const lanesTop = 112;
 /** Each lane has a bar for the node's state and leader, and a thin line for each peer that it hears. */
 const barHeight = 24;
 const lineHeight = 5;
 const laneGap = 20;
 const commitHeight = 90;
 
-const ownStyle = `
-.s-healthy{fill:#dfeee7}.s-suspect{fill:#f4e7bd}.s-majority{fill:#cfe3f7}.s-minority{fill:#f3c9c2}.s-no_quorum{fill:#e9aaa2}.s-healing{fill:#d6cdf0}
+export const splitStyle = `
+.s-heard{fill:#8882}.s-silent{fill:#c81e3a22}.s-healthy{fill:#dfeee7}.s-suspect{fill:#f4e7bd}.s-majority{fill:#cfe3f7}.s-minority{fill:#f3c9c2}.s-no_quorum{fill:#e9aaa2}.s-healing{fill:#d6cdf0}
 .hears{stroke:#44836a;stroke-width:2.4}.deaf{stroke:#c81e3a;stroke-width:1;stroke-dasharray:1.5 3}
 @media (prefers-color-scheme:dark){.s-healthy{fill:#1f3d31}.s-suspect{fill:#4d431c}.s-majority{fill:#20405f}.s-minority{fill:#5c2a26}.s-no_quorum{fill:#742f2a}.s-healing{fill:#3c3360}.hears{stroke:#63b08f}.deaf{stroke:#ff5d78}}`;
 
 interface Scene {
   readonly fromMs: number;
   readonly toMs: number;
+  readonly left: number;
+  readonly right: number;
+  readonly top: number;
+  /** The records may lack lost links, so only those that they have are drawn. */
+  readonly isPartial?: boolean;
   readonly x: (atMs: number) => number;
 }
 
@@ -33,30 +69,17 @@ interface Scene {
  * Draws a split as a standalone SVG from the records of all nodes, without scripts, fonts or external resources.
  * `nowMs` ends a split that isn't over.
  */
-export function drawSplit(split: SplitAnswer, lanes: readonly SplitLane[], nowMs: number): string {
-  const endMs = split.endMs ?? nowMs;
-  const marginMs = Math.max(200, (endMs - split.startMs) * 0.04);
-  const [fromMs, toMs] = [split.startMs - marginMs, endMs + marginMs];
-  const scene: Scene = {
-    fromMs,
-    toMs,
-    x: (atMs) => left + ((Math.min(toMs, Math.max(fromMs, atMs)) - fromMs) / (toMs - fromMs)) * (right - left),
-  };
-  const names = lanes.map(({ name }) => name);
-  const laneHeight = barHeight + (names.length - 1) * lineHeight + laneGap;
-  const commitTop = lanesTop + lanes.length * laneHeight + 6;
-  const height = commitTop + commitHeight + 74;
-  // Finds a node's record of this split, which may begin a little earlier or later.
-  const own = lanes.map(({ splits }) => splits.findLast((one) => one.startMs <= toMs && (one.endMs ?? nowMs) >= fromMs));
+export function drawSplit(split: SplitRecord, lanes: readonly SplitLane[], nowMs: number): string {
+  const width = 1180;
+  const { drawn, bottom } = drawCourse(split, lanes, nowMs, { left: 110, right: width - 30, top: 112 });
+  const height = bottom + 74;
   const parts = [
     hint(`split ${split.id}`),
-    element('style', {}, styleSheet + ownStyle),
+    element('style', {}, styleSheet + splitStyle),
     element('rect', { class: 'paper', width, height }),
     drawHeader(split),
-    drawGrid(scene, split.startMs, commitTop + commitHeight),
-    ...own.map((record, i) => drawLane(names[i] ?? '', names, record, lanesTop + i * laneHeight, scene)),
-    drawCommits(own, names, commitTop, scene),
-    drawLegend(commitTop + commitHeight + 50),
+    drawn,
+    drawLegend(110, bottom + 50),
   ];
   return element(
     'svg',
@@ -65,7 +88,65 @@ export function drawSplit(split: SplitAnswer, lanes: readonly SplitLane[], nowMs
   );
 }
 
-function drawHeader({ class: kind, sides, startMs, detectedMs, endMs, report }: SplitAnswer): string {
+/** Draws a split as one node saw it, for a page that has the styles. */
+export function drawOwnSplit(split: SplitRecord, own: string, names: readonly string[], nowMs: number, width: number): string {
+  const ended = split.endMs === null ? split.happenings : [...split.happenings, { kind: 'state', atMs: split.endMs, state: 'healthy' }];
+  const lanes = names.map((name) => ({ name, splits: [{ ...split, happenings: name === own ? ended : hearsay(split, own, name) }] }));
+  const { drawn, bottom } = drawCourse(split, lanes, nowMs, { left: gutterOf(names), right: width - 44, top: 10, isPartial: true });
+  return picture(width, bottom + 24, `Course of split ${split.id}`, drawn);
+}
+
+/** The record of a peer, as far as `own` knows it: whether it is heard, whether it leads, and its lost links. */
+function hearsay({ happenings, startMs }: SplitRecord, own: string, peer: string): Happening[] {
+  let isHeard = true;
+  let lead: Happening = { kind: 'leader', atMs: 0 };
+  const known = happenings.flatMap((one): Happening[] => {
+    if (one.node !== own) return one.kind === 'edge' ? [one] : [];
+    if (one.kind === 'leader') lead = one;
+    else if (one.kind === 'edge' && one.peer === peer) isHeard = one.heard === true;
+    else return [];
+    const { atMs } = one;
+    return [
+      { kind: 'state', atMs, state: isHeard ? 'heard' : 'silent' },
+      { ...lead, atMs, node: peer, leader: isHeard ? lead.leader : null },
+    ];
+  });
+  const before = happenings
+    .filter(({ kind, atMs }) => kind === 'leader' && atMs <= startMs)
+    .map((one) => ({ ...one, atMs: 0, node: peer }));
+  return [{ kind: 'state', atMs: 0, state: 'heard' }, ...before, ...known];
+}
+
+function drawCourse(
+  split: SplitRecord,
+  lanes: readonly SplitLane[],
+  nowMs: number,
+  frame: Pick<Scene, 'left' | 'right' | 'top' | 'isPartial'>,
+) {
+  const { left, right, top } = frame;
+  const endMs = split.endMs ?? nowMs;
+  const marginMs = Math.max(200, (endMs - split.startMs) * 0.04);
+  const [fromMs, toMs] = [split.startMs - marginMs, endMs + marginMs];
+  const scene: Scene = {
+    ...frame,
+    fromMs,
+    toMs,
+    x: (atMs) => left + ((Math.min(toMs, Math.max(fromMs, atMs)) - fromMs) / (toMs - fromMs)) * (right - left),
+  };
+  const names = lanes.map(({ name }) => name);
+  const laneHeight = barHeight + (names.length - 1) * lineHeight + laneGap;
+  const commitTop = top + lanes.length * laneHeight + 6;
+  // Finds a node's record of this split, which may begin a little earlier or later.
+  const own = lanes.map(({ splits }) => splits.findLast((one) => one.startMs <= toMs && (one.endMs ?? nowMs) >= fromMs));
+  const parts = [
+    drawGrid(scene, split.startMs, commitTop + commitHeight),
+    ...own.map((record, i) => drawLane(names[i] ?? '', names, record, top + i * laneHeight, scene)),
+    drawCommits(own, names, commitTop, scene),
+  ];
+  return { drawn: parts.join('\n'), bottom: commitTop + commitHeight };
+}
+
+function drawHeader({ class: kind, sides, startMs, detectedMs, endMs, report }: SplitRecord): string {
   const facts = [
     sides.map((side) => side.join(' ')).join('  |  '),
     detectedMs === null ? 'not classified' : `classified after ${detectedMs} ms`,
@@ -84,7 +165,7 @@ function drawHeader({ class: kind, sides, startMs, detectedMs, endMs, report }: 
           `${report.gossip.merged} merged`,
           ...report.notes,
         ].join('  ·  ');
-  const title = `${escape(`split · ${kind}`)}${element('tspan', { class: 'sub', dx: 14, 'font-weight': 400 }, escape(new Date(startMs).toISOString()))}`;
+  const title = `${escape(`split · ${kind}`)}${element('tspan', { class: 'sub', dx: 14, 'font-weight': 400 }, escape(dateAt(startMs).toISOString()))}`;
   return [
     element('text', { x: 30, y: 38, class: 'title' }, title),
     text(30, 61, 'sub', facts.join('  ·  ')),
@@ -92,23 +173,23 @@ function drawHeader({ class: kind, sides, startMs, detectedMs, endMs, report }: 
   ].join('');
 }
 
-function drawGrid({ fromMs, toMs, x }: Scene, startMs: number, bottom: number): string {
-  const roughMs = (toMs - fromMs) / 10;
+function drawGrid({ fromMs, toMs, left, right, top, x }: Scene, startMs: number, bottom: number): string {
+  const roughMs = (toMs - fromMs) / Math.max(2, Math.round((right - left) / 104));
   const power = 10 ** Math.floor(Math.log10(roughMs));
   const stepMs = ([1, 2, 5, 10].find((factor) => factor * power >= roughMs) ?? 10) * power;
   const lines: string[] = [];
   for (let atMs = startMs; atMs <= toMs; atMs += stepMs) {
     const at = x(atMs);
     lines.push(
-      element('line', { class: 'grid', x1: at, x2: at, y1: lanesTop - 8, y2: bottom }),
+      element('line', { class: 'grid', x1: at, x2: at, y1: top - 8, y2: bottom }),
       text(at, bottom + 17, 'small mid', `${short((atMs - startMs) / 1000)} s`),
     );
   }
   return lines.join('');
 }
 
-function drawLane(name: string, names: readonly string[], record: SplitAnswer | undefined, top: number, scene: Scene): string {
-  const label = text(left - 12, top + 17, 'node end', name);
+function drawLane(name: string, names: readonly string[], record: SplitRecord | undefined, top: number, scene: Scene): string {
+  const label = text(scene.left - 12, top + 17, 'node end', shortName(name));
   const happenings = record?.happenings ?? [];
   const states = spans(happenings, 'healthy', scene, (one) => (one.kind === 'state' ? one.state : undefined));
   const leads = spans(happenings, '', scene, (one) =>
@@ -136,6 +217,7 @@ function drawLane(name: string, names: readonly string[], record: SplitAnswer | 
     return spans(happenings, 'true', scene, (one) =>
       one.kind === 'edge' && one.node === name && one.peer === peer ? String(one.heard) : undefined,
     )
+      .filter(({ value }) => value === 'false' || scene.isPartial !== true)
       .map(({ from, to, value }) =>
         element(
           'line',
@@ -150,10 +232,10 @@ function drawLane(name: string, names: readonly string[], record: SplitAnswer | 
 
 /** Returns the spans in which each value of `valueOf` held. */
 function spans(
-  happenings: readonly HappeningAnswer[],
+  happenings: readonly Happening[],
   first: string,
   { x, fromMs, toMs }: Scene,
-  valueOf: (one: HappeningAnswer) => string | undefined,
+  valueOf: (one: Happening) => string | undefined,
 ): { readonly from: number; readonly to: number; readonly value: string }[] {
   const found: { from: number; to: number; value: string }[] = [{ from: x(fromMs), to: x(toMs), value: first }];
   for (const one of happenings) {
@@ -166,7 +248,12 @@ function spans(
   return found;
 }
 
-function drawCommits(records: readonly (SplitAnswer | undefined)[], names: readonly string[], top: number, { x, toMs }: Scene): string {
+function drawCommits(
+  records: readonly (SplitRecord | undefined)[],
+  names: readonly string[],
+  top: number,
+  { x, toMs, left, right }: Scene,
+): string {
   const commits = records.map((record, i) => (record?.happenings ?? []).filter(({ kind, node }) => kind === 'commit' && node === names[i]));
   const indices = commits.flat().map(({ index = 0 }) => index);
   if (indices.length === 0) return '';
@@ -191,7 +278,7 @@ function drawCommits(records: readonly (SplitAnswer | undefined)[], names: reado
   ].join('');
 }
 
-function drawLegend(y: number): string {
+function drawLegend(left: number, y: number): string {
   const states = ['suspect', 'majority', 'minority', 'no_quorum', 'healing'];
   const boxes = states.map(
     (state, i) =>

@@ -1,0 +1,96 @@
+import { spawn } from 'node:child_process';
+import { buffer } from 'node:stream/consumers';
+import type { Command } from 'commander';
+import { dashboardPageOf } from '../../src/client/dashboard-page.ts';
+import type { Context } from '../cli/context.ts';
+import { ApiError, Http } from '../cli/http.ts';
+import { openSession, type Session } from '../cli/session.ts';
+import type { Environment, GlobalFlags } from '../cli/settings.ts';
+
+/** Time in which a program that can't open a browser says so. One that is the browser goes on running. */
+const openMs = 1500;
+
+/** `ui`. */
+export function addUiCommand(program: Command, context: Context): void {
+  program
+    .command('ui')
+    .description('open the dashboard in a browser (env BROWSER)')
+    .argument('[id]', 'a task, agent, vote, split, node or key, or the name of a page')
+    .option('--no-open', 'only print the address, with your token in it')
+    .action(async (id: string | undefined, { open }: { readonly open: boolean }, command: Command) => {
+      const session = openSession(command, context);
+      const { printer, settings } = session;
+      const base = await serving(session);
+      const page = id === undefined ? '/now' : await pageOf(id, base, session);
+      const plain = `${base}/ui/#${page}`;
+      const isGiven = Boolean(
+        command.optsWithGlobals<GlobalFlags>().token ?? (context.env['QUORATE_TOKEN'] || context.env['QUORATE_TOKEN_FILE']),
+      );
+      const token = isGiven || (await asksToken(base, session)) ? settings.token : undefined;
+      // Browsers send no fragment to a server.
+      const own = token === undefined ? plain : `${base}/ui/#${new URLSearchParams({ token, to: page }).toString()}`;
+      const opened = open && (await openBrowser(own, context.env));
+      const url = opened ? plain : own;
+      printer.value({ url, opened }, () => url);
+      if (open && !opened && printer.format === 'table') printer.note('No browser could be started here. Open this address in one.');
+    });
+}
+
+/** The first endpoint that serves the dashboard. @throws ApiError of a node that refuses, or else of the last one. */
+async function serving({ settings: { endpoints, timeoutMs }, at }: Session): Promise<string> {
+  const errors: ApiError[] = [];
+  for (const url of endpoints) {
+    try {
+      await buffer(await at(url).download('/ui/', timeoutMs));
+      return url;
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      errors.push(error);
+    }
+  }
+  if (errors.some(({ status }) => status === 404))
+    throw new ApiError('not_found', 'no node that answers serves the dashboard', 404, { next: 'start one with --ui on or --ui read-only' });
+  throw errors.at(-1) ?? new Error('there is an endpoint');
+}
+
+/** A development cluster has a token, but doesn't ask for it. Then it stays out of the address. */
+const asksToken = (base: string, { settings: { tls, timeoutMs }, context }: Session): Promise<boolean> =>
+  new Http({ endpoints: [base], tls, timeoutMs, signal: context.interrupt }).request('GET', '/v1/status').then(
+    () => false,
+    () => true,
+  );
+
+async function pageOf(id: string, base: string, { at }: Session): Promise<string> {
+  const page = await dashboardPageOf(id, (path, query) =>
+    at(base)
+      .request('GET', path, { query: { ...query, consistency: 'local' } })
+      .catch((error: unknown) => {
+        if (error instanceof ApiError && (error.status === 404 || error.status === 400)) return undefined;
+        throw error;
+      }),
+  );
+  if (page !== undefined) return page;
+  throw new ApiError('not_found', `there is no task, agent, vote, split, node or key ${id}`, 404, {
+    next: '`quorate ui` opens the first page',
+  });
+}
+
+function openBrowser(url: string, env: Environment): Promise<boolean> {
+  const usual = { darwin: ['open'], win32: ['rundll32', 'url.dll,FileProtocolHandler'] };
+  const { platform } = process;
+  const [program = 'xdg-open', ...args] = env['BROWSER']
+    ? [env['BROWSER']]
+    : platform === 'darwin' || platform === 'win32'
+      ? usual[platform]
+      : [];
+  return new Promise((resolve) => {
+    const child = spawn(program, [...args, url], { stdio: 'ignore', detached: true });
+    const timer = setTimeout(() => end(true), openMs);
+    const end = (isOpen: boolean): void => {
+      clearTimeout(timer);
+      child.unref();
+      resolve(isOpen);
+    };
+    child.once('error', () => end(false)).once('exit', (code) => end(code === 0));
+  });
+}

@@ -1,0 +1,67 @@
+import type { Mark } from '../trace.ts';
+import type { Lives } from './layout.ts';
+import type { SplitRecord } from './split.ts';
+
+/** The knowledge of one real node. Times are Unix milliseconds. */
+export interface Seen {
+  readonly own: string;
+  readonly nodes: readonly string[];
+  /** The first time at which the leader of each term was known. */
+  readonly terms: ReadonlyMap<number, { readonly atMs: number; readonly leader: string }>;
+  readonly splits: readonly SplitRecord[];
+  /** Ends of the times of which nothing is known, by their beginnings. */
+  readonly outages: ReadonlyMap<number, number>;
+}
+
+type Change = { readonly atMs: number } & (
+  | { readonly kind: 'leader'; readonly leader: string | undefined; readonly term: number }
+  | { readonly kind: 'edge'; readonly node: string; readonly peer: string; readonly heard: boolean }
+  | { readonly kind: 'heal' | 'lost' | 'back' }
+);
+
+function changesOf({ own, terms, splits, outages }: Seen): Change[] {
+  const changes: Change[] = [...terms].map(([term, { atMs, leader }]) => ({ kind: 'leader', atMs, leader, term }));
+  for (const [fromMs, toMs] of outages) changes.push({ kind: 'lost', atMs: fromMs }, { kind: 'back', atMs: toMs });
+  for (const { happenings, endMs, sides } of splits) {
+    const near = sides.find((side) => side.includes(own)) ?? [own];
+    for (const { kind, atMs, node = '', peer = '', heard = false, leader, term = 0 } of happenings) {
+      // A record may lack the links of other nodes, but all of one side have lost the other sides.
+      const losers = node === own && !near.includes(peer) ? near : [node];
+      if (kind === 'edge') changes.push(...losers.map((loser) => ({ kind, atMs, node: loser, peer, heard }) as const));
+      else if (kind === 'leader' && node === own) changes.push({ kind, atMs, leader: leader ?? undefined, term });
+    }
+    if (endMs !== null) changes.push({ kind: 'heal', atMs: endMs });
+  }
+  return changes.toSorted((a, b) => a.atMs - b.atMs);
+}
+
+/**
+ * Turns the knowledge of one node into the marks that the simulator would record, from `earliestMs` or its beginning.
+ * A node that it doesn't hear is `silent`, because a crash and a cut link look the same from there.
+ */
+export function livesOf(seen: Seen, earliestMs: number, toMs: number): Lives & { readonly fromMs: number } {
+  const { own, nodes } = seen;
+  const changes = changesOf(seen);
+  const fromMs = Math.min(toMs - 1000, Math.max(earliestMs, changes[0]?.atMs ?? toMs));
+  const marks: Mark[] = [];
+  const cut = new Set<string>();
+  let [leader, term, isLost]: [string | undefined, number, boolean] = [undefined, 0, false];
+  for (const change of changes) {
+    const atUs = (Math.min(toMs, Math.max(fromMs, change.atMs)) - fromMs) * 1000;
+    const mark = (kind: string, node: number, x = 0): void => void marks.push({ atUs, kind, node, x, y: 0 });
+    if (change.kind === 'leader') {
+      if (change.term >= term) ({ leader, term } = change);
+    } else if (change.kind === 'edge') {
+      const [link, from, to] = [`${change.peer} ${change.node}`, nodes.indexOf(change.peer), nodes.indexOf(change.node)];
+      if (from >= 0 && to >= 0 && change.heard === cut.has(link)) mark(change.heard ? 'join' : 'cut', from, to);
+      if (change.heard) cut.delete(link);
+      else cut.add(link);
+    } else if (change.kind === 'heal') {
+      cut.clear();
+      mark('heal', 0);
+    } else isLost = change.kind === 'lost';
+    for (const [i, node] of nodes.entries())
+      mark(isLost || cut.has(`${node} ${own}`) ? 'silent' : node === leader ? 'leader' : 'term', i, term);
+  }
+  return { nodes, marks, fromMs, endUs: (toMs - fromMs) * 1000 };
+}

@@ -1,0 +1,72 @@
+import { readdir, readFile } from 'node:fs/promises';
+import type { FastifyInstance } from 'fastify';
+import { failure, QuorateError } from '../core/errors.ts';
+import type { BrowserRules } from './access.ts';
+
+const guarding = {
+  'content-security-policy':
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; frame-ancestors 'none'; base-uri 'none'; form-action 'none'",
+  'x-content-type-options': 'nosniff',
+  'referrer-policy': 'no-referrer',
+  'cross-origin-opener-policy': 'same-origin',
+};
+
+/** The folder `dist/ui`, as seen from the bundled executable and from the library. */
+const folders = ['../ui/', '../../ui/'];
+
+const icon =
+  "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 24 24' fill='%2314866d'%3E%3Ccircle cx='12' cy='6' r='5'/%3E%3Ccircle cx='5.5' cy='17.5' r='5'/%3E%3Ccircle cx='18.5' cy='17.5' r='5' opacity='.35'/%3E%3C/svg%3E";
+
+/**
+ * Serves the files of the dashboard at `/ui`, and reads them at the first request. They need no token, because they
+ * hold no data: the page asks the same routes as any other client.
+ */
+export function serveDashboard(app: FastifyInstance, { ui = 'on' }: BrowserRules): void {
+  let files: ReadonlyMap<string, Buffer> | undefined;
+  const load = async (): Promise<ReadonlyMap<string, Buffer>> => {
+    if (ui === 'off') throw new QuorateError(failure('not_found', 'the dashboard of this node is off; set ui = "on" or "read-only"'));
+    return (files ??= await readFiles());
+  };
+  app.get('/ui', async (_request, reply) => {
+    await load();
+    // Relative, like all addresses of the page, so that a proxy may serve the node under a path.
+    return reply.redirect('ui/');
+  });
+  app.get<{ Params: { '*': string } }>('/ui/*', async ({ params: { '*': name } }, reply) => {
+    const all = await load();
+    void reply.headers(guarding);
+    if (name === '')
+      return reply
+        .header('cache-control', 'no-store')
+        .type('text/html; charset=utf-8')
+        .send(pageOf([...all.keys()], ui));
+    const file = all.get(name);
+    if (file === undefined) throw new QuorateError(failure('not_found', 'the dashboard has no such file; its page is /ui/'));
+    const type = name.endsWith('.css') ? 'text/css' : 'text/javascript';
+    return reply.header('cache-control', 'max-age=31536000, immutable').type(`${type}; charset=utf-8`).send(file);
+  });
+}
+
+async function readFiles(): Promise<ReadonlyMap<string, Buffer>> {
+  for (const path of folders) {
+    const folder = new URL(path, import.meta.url);
+    const names = (await readdir(folder).catch(() => [])).filter((name) => /^\w+-\w{8}\.(js|css)$/.test(name));
+    if (names.length > 0)
+      return new Map(await Promise.all(names.map(async (name) => [name, await readFile(new URL(name, folder))] as const)));
+  }
+  throw new QuorateError(failure('not_found', 'this installation has no dashboard; `npm run build` makes it'));
+}
+
+const pageOf = (names: readonly string[], mode: string): string => `<!doctype html>
+<html lang="en" data-ui="${mode}">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="color-scheme" content="light dark">
+<title>Quorate</title>
+<link rel="icon" href="${icon}">
+${names.map((name) => (name.endsWith('.css') ? `<link rel="stylesheet" href="${name}">` : `<script type="module" src="${name}"></script>`)).join('\n')}
+</head>
+<body><noscript>The dashboard needs JavaScript. In a terminal, try: quorate status</noscript></body>
+</html>
+`;

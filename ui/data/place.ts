@@ -1,0 +1,42 @@
+import { signal } from '@preact/signals';
+import { keepToken, withQuery } from './request.ts';
+
+/** The address after `#`, such as `/tasks/ID` or `/tasks?state=dead`. */
+interface Place {
+  readonly page: string;
+  readonly id: string | undefined;
+  readonly query: Readonly<Record<string, string | undefined>>;
+}
+
+function readPlace(): Place {
+  // `quorate ui` hands over its token like this. It must stay neither in the address nor in the history.
+  if (location.hash.startsWith('#token=')) {
+    const given = new URLSearchParams(location.hash.slice(1));
+    keepToken(given.get('token') ?? '');
+    history.replaceState(null, '', `#/${(given.get('to') ?? 'now').replace(/^\//, '')}`);
+  }
+  const [, page = '', id = '', query = ''] = /^#?\/?([^/?]*)\/?([^?]*)\??(.*)$/.exec(location.hash) ?? [];
+  return {
+    page: page === '' ? 'now' : page,
+    id: id === '' ? undefined : decoded(id),
+    query: Object.fromEntries(new URLSearchParams(query)),
+  };
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
+
+export const place = signal(readPlace());
+addEventListener('hashchange', () => (place.value = readPlace()));
+
+/** The link to a page, or to one thing on it. */
+export const linkTo = (page: string, id?: string): string => (id === undefined ? `#/${page}` : `#/${page}/${encodeURIComponent(id)}`);
+
+/** The link to the first items of this page with other filters. */
+export const linkWith = (changes: Place['query']): string =>
+  withQuery(linkTo(place.value.page), { ...place.value.query, cursor: undefined, ...changes });

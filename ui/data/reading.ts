@@ -1,0 +1,92 @@
+import { signal } from '@preact/signals';
+import { useEffect, useMemo } from 'preact/hooks';
+import { type Refusal, refusalOf } from './request.ts';
+import { connection, listeners, type Topic } from './stream.ts';
+
+/** The last answer, and the reason if the last request failed. Both are absent at first. */
+export interface Read<T> {
+  readonly data?: T | undefined;
+  readonly error?: Refusal;
+}
+
+interface Occasions<T> {
+  /** News after which the answer may be different. */
+  readonly on: readonly Topic[];
+  /** Time after which to read again without news, for changes that have no event. */
+  readonly againMs?: (data: T) => number | undefined;
+  /** Least time between two reads. */
+  readonly gapMs?: number;
+}
+
+/** A read that took long is repeated less often, so that a page never keeps a node busy. */
+const [restFactor, maxRestMs] = [20, 5000];
+const retryMs = 3000;
+
+/** An answer of the node that is read again when events say that it may have changed, as long as it is shown. */
+export class Reading<T> {
+  readonly read = signal<Read<T>>({});
+  readonly #load: () => Promise<T>;
+  readonly #occasions: Occasions<T>;
+  #users = 0;
+  #isStale = false;
+  #isBusy = false;
+  #timer: number | undefined;
+
+  constructor(load: () => Promise<T>, occasions: Occasions<T>) {
+    this.#load = load;
+    this.#occasions = occasions;
+  }
+
+  /** Keeps it up to date until the returned function is called. */
+  follow(): () => void {
+    if (this.#users++ === 0) {
+      listeners.add(this.#onNews);
+      this.#onNews('all');
+    }
+    return () => {
+      if (--this.#users === 0) listeners.delete(this.#onNews);
+    };
+  }
+
+  readonly #onNews = (topic: Topic): void => {
+    if (topic !== 'all' && !this.#occasions.on.includes(topic)) return;
+    this.#isStale = true;
+    if (!this.#isBusy) void this.#refresh();
+  };
+
+  async #refresh(): Promise<void> {
+    const { againMs, gapMs = 500 } = this.#occasions;
+    this.#isBusy = true;
+    // A new stream tells `all`, so nothing is missed meanwhile.
+    while (this.#isStale && this.#users > 0 && !document.hidden && connection.peek().state === 'live') {
+      this.#isStale = false;
+      clearTimeout(this.#timer);
+      const beganMs = performance.now();
+      const { data, error } = (this.read.value = await this.#attempt());
+      const waitMs = error !== undefined ? retryMs : data === undefined ? undefined : againMs?.(data);
+      if (waitMs !== undefined) this.#timer = setTimeout(() => this.#onNews('all'), waitMs);
+      const restMs = Math.max(gapMs, Math.min(maxRestMs, restFactor * (performance.now() - beganMs)));
+      await new Promise((resolve) => setTimeout(resolve, restMs));
+    }
+    this.#isBusy = false;
+  }
+
+  async #attempt(): Promise<Read<T>> {
+    try {
+      return { data: await this.#load() };
+    } catch (thrown) {
+      const error = refusalOf(thrown);
+      // Without an answer, the last one is the best that is known.
+      return { data: error.status === 0 || error.status >= 429 ? this.read.peek().data : undefined, error };
+    }
+  }
+}
+
+export function useReading<T>(reading: Reading<T>): Read<T> {
+  useEffect(() => reading.follow(), [reading]);
+  return reading.read.value;
+}
+
+/** A reading of one component. Another `key` begins another reading. */
+export const useRead = <T>(key: string, load: () => Promise<T>, occasions: Occasions<T>): Read<T> =>
+  useReading(useMemo(() => new Reading(load, occasions), [key]));

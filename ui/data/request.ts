@@ -1,0 +1,56 @@
+import { signal } from '@preact/signals';
+
+const tokenKey = 'quorate.token';
+const timeoutMs = 15_000;
+
+export const isReadOnly = document.documentElement.dataset['ui'] === 'read-only';
+
+/** The token is kept for this tab only, and never in a cookie, which all ports of a host would share. */
+export const token = signal(sessionStorage.getItem(tokenKey) ?? '');
+
+export function keepToken(text: string): void {
+  // A header can't hold other characters, and no token has them.
+  const plain = text.trim().replaceAll(/[^!-~]/g, '?');
+  if (plain === '') sessionStorage.removeItem(tokenKey);
+  else sessionStorage.setItem(tokenKey, plain);
+  token.value = plain;
+}
+
+/** An answer other than 2xx, or no answer: then `status` is 0. */
+export class Refusal extends Error {
+  readonly status: number;
+
+  constructor(status: number, detail: string) {
+    super(detail);
+    this.status = status;
+  }
+}
+
+export const refusalOf = (error: unknown): Refusal => (error instanceof Refusal ? error : new Refusal(0, 'the node does not answer'));
+
+type Query = Readonly<Record<string, string | number | undefined>>;
+
+/** A path with the query's values that are given. */
+export function withQuery(path: string, query: Query): string {
+  const given = Object.entries(query).flatMap(([name, value]) => (value === undefined || value === '' ? [] : [[name, String(value)]]));
+  return given.length === 0 ? path : `${path}?${new URLSearchParams(given).toString()}`;
+}
+
+/** @throws Refusal unless the answer is 2xx. */
+export async function send(path: string, init: RequestInit = {}): Promise<Response> {
+  const headers = token.peek() === '' ? {} : { authorization: `Bearer ${token.peek()}` };
+  // The page is at /ui/.
+  const response = await fetch(`..${path}`, { signal: AbortSignal.timeout(timeoutMs), cache: 'no-store', headers, ...init });
+  if (response.ok) return response;
+  const { detail }: { readonly detail?: string } = await response.json().catch(() => ({}));
+  throw new Refusal(response.status, detail ?? `the node answered ${response.status}`);
+}
+
+/** Reads the node's own state, which costs the other nodes nothing and also works without a majority. */
+export const get = async <T>(path: string, query: Query = {}): Promise<T> =>
+  (await send(withQuery(path, { ...query, consistency: 'local' }))).json();
+
+export const change = async <T>(method: 'POST' | 'PUT' | 'DELETE', path: string, body?: object): Promise<T> =>
+  (await send(path, { method, ...(body === undefined ? {} : { body: JSON.stringify(body) }) })).json();
+
+export const taskPath = (id: string): string => `/v1/tasks/${encodeURIComponent(id)}`;

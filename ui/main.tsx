@@ -1,0 +1,9 @@
+import { render } from 'preact';
+import { followEvents } from './data/stream.ts';
+import { onKey } from './keyboard.ts';
+import { Shell } from './shell.tsx';
+
+addEventListener('keydown', onKey);
+followEvents();
+document.body.replaceChildren();
+render(<Shell />, document.body);

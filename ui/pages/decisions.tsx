@@ -1,0 +1,175 @@
+import { drawBallots } from '../../sim/picture/ballots.ts';
+import type { Vote } from '../data/answers.ts';
+import { linkTo } from '../data/place.ts';
+import { useRead, useReading } from '../data/reading.ts';
+import { lacksBallot, nameOf, status, votes, waiting } from '../data/readings.ts';
+import { get } from '../data/request.ts';
+import { BallotActions } from '../parts/actions.tsx';
+import { Card, Command, Empty, Facts, Heading, Loaded, Pill, Table, Text, toneOf } from '../parts/basics.tsx';
+import { keyOfWaiting, Proof, useNeeds, WaitingNeed } from '../parts/needs.tsx';
+import { Picture } from '../parts/picture.tsx';
+import { counted, number, quoted, spaced } from '../words.ts';
+
+/** Each needs a request for its payload. */
+const maxNeeds = 30;
+
+export function Decisions() {
+  const { items } = useNeeds();
+  const read = useReading(votes);
+  return (
+    <>
+      <Heading
+        title="Decisions"
+        lead="The log proves an approval or an answer to those who trust this cluster. A certificate proves a vote to anyone."
+      />
+      <Card
+        title="Approvals and questions"
+        aside={items.length > maxNeeds ? `the first ${maxNeeds} of ${number(items.length)}` : undefined}
+      >
+        {items.length === 0 ? (
+          <Loaded read={waiting.read.value}>
+            {() => (
+              <Empty title="Nothing waits for a person" command="quorate task submit deploy --approval person">
+                A task can wait for your approval, and an agent can ask you a question.
+              </Empty>
+            )}
+          </Loaded>
+        ) : (
+          <ul class="needs">
+            {items.slice(0, maxNeeds).map((item) => (
+              <WaitingNeed key={keyOfWaiting(item)} item={item} />
+            ))}
+          </ul>
+        )}
+      </Card>
+      <Card title="Votes" aside={read.data?.cursor === undefined ? undefined : 'open ones, and the newest'}>
+        <Loaded read={read}>
+          {({ items: all }) =>
+            all.length === 0 ? (
+              <Empty title="No votes yet" command="quorate vote open release:1.4 --open-for 10m">
+                The members vote, and the outcome holds even if some of them lie.
+              </Empty>
+            ) : (
+              <ul class="votes">
+                {all.map((vote) => (
+                  <li key={vote.id} data-item>
+                    <div class="name">
+                      <a href={linkTo('decisions', vote.id)}>{vote.subject}</a>
+                      <span class="quiet">
+                        {vote.kind}
+                        <Proof isVote />
+                      </span>
+                    </div>
+                    <Outcome vote={vote} />
+                    <Picture draw={(width) => drawBallots(named(vote), width)} />
+                  </li>
+                ))}
+              </ul>
+            )
+          }
+        </Loaded>
+      </Card>
+    </>
+  );
+}
+
+const named = (vote: Vote): Vote => ({ ...vote, ballots: vote.ballots.map(({ node, choice }) => ({ node: nameOf(node), choice })) });
+
+const Outcome = ({ vote: { state, outcome } }: { readonly vote: Vote }) => (
+  <span class={`pill ${toneOf(outcome === 'reject' ? outcome : state)}`}>
+    {outcome === undefined ? state : `${spaced(state)}: ${outcome}`}
+  </span>
+);
+
+export function VotePage({ id }: { readonly id: string }) {
+  const read = useRead(id, () => get<Vote>(`/v1/votes/${encodeURIComponent(id)}`), {
+    on: ['vote'],
+    againMs: ({ certificate }) => (certificate === undefined ? 1000 : undefined),
+  });
+  return (
+    <>
+      <Heading title={read.data?.subject ?? 'Vote'} lead={read.data && <Outcome vote={read.data} />} back="Decisions" />
+      <Loaded read={read}>
+        {(vote) => (
+          <div class="sides">
+            <div>
+              {vote.payload !== undefined && (
+                <Card title="Payload">
+                  <Text value={vote.payload} />
+                </Card>
+              )}
+              <Ballots vote={vote} />
+              <Certificate vote={vote} />
+            </div>
+            <Card title="Details">
+              <Facts
+                facts={{
+                  Kind: vote.kind,
+                  'Opened at': nameOf(vote.proposer),
+                  Quorum: `${vote.quorum} of ${vote.n}`,
+                  Tolerates: counted(vote.f, 'lying member'),
+                  Id: <code>{vote.id}</code>,
+                  Digest: <code>{vote.payloadDigest}</code>,
+                }}
+              />
+            </Card>
+          </div>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function Ballots({ vote }: { readonly vote: Vote }) {
+  const own = useReading(status).data;
+  const shown = named(vote);
+  const voters = own?.members.filter(({ voter }) => voter).map(({ name }) => name) ?? [];
+  const nodes = [...new Set([...voters, ...shown.ballots.map(({ node }) => node)])].toSorted((a, b) =>
+    a.localeCompare(b, 'en', { numeric: true }),
+  );
+  const ballotOf = (node: string) => {
+    const choice = shown.ballots.find((ballot) => ballot.node === node)?.choice;
+    if (choice === undefined) return <span class="quiet">{vote.state === 'open' ? 'none yet' : 'none known here'}</span>;
+    return choice === null ? <Pill state="abstains" /> : <span class={`pill ${toneOf(choice)}`}>{choice}</span>;
+  };
+  return (
+    <Card title="Ballots">
+      <Picture draw={(width) => drawBallots(shown, width)} />
+      <Table heads={['Node', 'Ballot']} items={nodes} keyOf={(node) => node} cells={(node) => [node, ballotOf(node)]} />
+      {own !== undefined && lacksBallot(vote) && (
+        <div class="reason">
+          <p class="quiet">Only the operator of {own.name} may cast its ballot.</p>
+          <BallotActions vote={vote} node={own.name} />
+          <Command text={`quorate vote cast ${vote.id} CHOICE --endpoints ${quoted(location.origin)}`} />
+        </div>
+      )}
+    </Card>
+  );
+}
+
+function Certificate({ vote: { id, certificate } }: { readonly vote: Vote }) {
+  const file = `certificate-${id.slice(0, 8)}.json`;
+  const download = (): void => {
+    const href = URL.createObjectURL(new Blob([`${JSON.stringify(certificate, null, 2)}\n`], { type: 'application/json' }));
+    Object.assign(document.createElement('a'), { href, download: file }).click();
+    URL.revokeObjectURL(href);
+  };
+  return (
+    <Card title="Certificate">
+      {certificate === undefined ? (
+        <p class="quiet">There is one when a quorum has signed the outcome.</p>
+      ) : (
+        <div class="reason">
+          <p>
+            It proves the outcome without the cluster. Check it with a genesis that you trust; if members have changed, add{' '}
+            <code>--chain</code>.
+          </p>
+          <button type="button" class="main" onClick={download}>
+            Download the certificate
+          </button>
+          <Command text={`quorate vote verify ${file} --genesis genesis.json`} />
+        </div>
+      )}
+    </Card>
+  );
+}

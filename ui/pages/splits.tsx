@@ -1,0 +1,151 @@
+import { drawOwnSplit } from '../../sim/picture/split.ts';
+import type { Page, Split } from '../data/answers.ts';
+import { linkTo } from '../data/place.ts';
+import { useRead, useReading } from '../data/reading.ts';
+import { splits } from '../data/readings.ts';
+import { get } from '../data/request.ts';
+import { nowMs, reach } from '../data/stream.ts';
+import { Card, Empty, Facts, Heading, Loaded, Pill, Table } from '../parts/basics.tsx';
+import { Legend, Picture } from '../parts/picture.tsx';
+import { counted, date, duration, number } from '../words.ts';
+
+const classes: Readonly<Record<string, string>> = {
+  none: 'Lost links',
+  'node-loss': 'Lost nodes',
+  partial: 'Partial split',
+  simplex: 'One-way split',
+  complete: 'Complete split',
+  flapping: 'Flapping links',
+};
+
+const titleOf = (split: Split): string => classes[split.class] ?? split.class;
+const sidesOf = ({ sides }: Split): string => sides.map((side) => side.join(', ')).join('  |  ');
+const stateOf = ({ endMs }: Split): string => (endMs === null ? 'not_healed' : 'healed');
+
+export function Splits() {
+  const read = useReading(splits);
+  return (
+    <>
+      <Heading
+        title="Splits"
+        lead={`Lost nodes and cut links that ${reach.value?.node ?? 'this node'} has seen since its start, and how they healed.`}
+      />
+      <Loaded read={read}>
+        {({ items }) => {
+          const [newest, ...older] = items.toReversed();
+          return newest === undefined ? (
+            <section class="card">
+              <Empty title="No split so far" command="quorate dev partition 1">
+                Cut a node of a development cluster off, and watch. Then run quorate dev heal.
+              </Empty>
+            </section>
+          ) : (
+            <>
+              <SplitCards split={newest} />
+              {older.length > 0 && (
+                <Card title="Earlier">
+                  <Table
+                    heads={['Split', 'Began', 'Lasted', 'Requeued']}
+                    items={older}
+                    keyOf={({ id }) => id}
+                    cells={(split) => [
+                      <div class="name">
+                        <a href={linkTo('splits', split.id)}>{titleOf(split)}</a>
+                        <span class="quiet">{sidesOf(split)}</span>
+                      </div>,
+                      date(split.startMs),
+                      split.endMs === null ? '' : duration(split.endMs - split.startMs),
+                      split.report?.tasks.requeued,
+                    ]}
+                  />
+                </Card>
+              )}
+            </>
+          );
+        }}
+      </Loaded>
+    </>
+  );
+}
+
+export function SplitPage({ id }: { readonly id: string }) {
+  const read = useRead(id, () => get<Page<Split>>('/v1/partition/history'), { on: ['partition', 'links'] });
+  return (
+    <>
+      <Heading title={`Split ${id}`} back="Splits" />
+      <Loaded read={read}>
+        {({ items }) => {
+          const split = items.find((each) => each.id === id);
+          return split ? (
+            <SplitCards split={split} />
+          ) : (
+            <Empty title="This node knows no such split">Each node numbers its own, and forgets them when it stops.</Empty>
+          );
+        }}
+      </Loaded>
+    </>
+  );
+}
+
+function SplitCards({ split }: { readonly split: Split }) {
+  const { node = '', rows = [] } = reach.value ?? {};
+  const { startMs, detectedMs, report } = split;
+  const endMs = split.endMs ?? Math.max(startMs, nowMs.value);
+  const names = rows.map((row) => row.node);
+  return (
+    <>
+      <Card title={titleOf(split)} aside={<Pill state={stateOf(split)} />}>
+        <div class="wide">
+          <Facts
+            facts={{
+              Sides: sidesOf(split),
+              Began: date(startMs),
+              'Noticed after': detectedMs !== null && duration(detectedMs),
+              Lasted: duration(endMs - startMs),
+            }}
+          />
+        </div>
+        <Picture draw={(width) => drawOwnSplit(split, node, names, endMs, width)} />
+        <Legend signs={{ running: 'leads; a colour for each term', dots: 'has lost a link' }} />
+      </Card>
+      {report !== null && <Report report={report} />}
+    </>
+  );
+}
+
+function Report({ report }: { readonly report: NonNullable<Split['report']> }) {
+  const { leaderBefore, leaderAfter, termBefore, termAfter, raft, tasks, gossip, bft, notes, discarded, durationMs } = report;
+  const terms = termBefore === termAfter ? `term ${termAfter}` : `term ${termBefore} → ${termAfter}`;
+  const leader =
+    leaderBefore === leaderAfter ? `${leaderAfter ?? 'none'} stayed` : `${leaderBefore ?? 'none'} gave way to ${leaderAfter ?? 'none'}`;
+  return (
+    <Card title="Heal report" aside={`whole ${duration(durationMs)} after the first link was back`}>
+      <div class="wide">
+        <Facts
+          facts={{
+            Leader: `${leader}, ${terms}`,
+            Log: `${counted(raft.caughtUpEntries, 'entry', 'entries')} caught up, ${number(raft.truncated.length)} truncated`,
+            Tasks: `${number(tasks.requeued)} requeued, ${counted(tasks.kept, 'lease')} kept, ${number(tasks.fenced.length)} fenced`,
+            Gossip: `${number(gossip.merged)} merged, ${counted(gossip.conflicts.length, 'conflict')}`,
+            Votes: `${number(bft.resumed)} resumed, ${number(bft.decided)} decided, ${number(bft.expired)} expired`,
+          }}
+        />
+      </div>
+      {tasks.fenced.length > 0 && (
+        <Table
+          heads={['Fenced task', 'Went to', 'Fence']}
+          items={tasks.fenced.slice(0, 200)}
+          keyOf={({ task, oldFence }) => `${task} ${oldFence}`}
+          cells={({ task, agent, oldFence, newFence }) => [
+            <a href={linkTo('tasks', task)}>{task}</a>,
+            agent || 'its queue',
+            `${oldFence} → ${newFence}`,
+          ]}
+        />
+      )}
+      {[...notes, ...discarded].map((note) => (
+        <p class="quiet">{note}</p>
+      ))}
+    </Card>
+  );
+}

@@ -1,0 +1,127 @@
+import { signal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Task, Vote } from '../data/answers.ts';
+import { change, get, isReadOnly, Refusal, refusalOf, taskPath } from '../data/request.ts';
+import { sentence } from '../words.ts';
+import { textIn } from './basics.tsx';
+
+/** The result of the last action. Its form is often gone by then, so the page shows it. */
+export const notice = signal('');
+
+interface ActionProps {
+  /** The words of the button. */
+  readonly label: string;
+  readonly run: (text: string) => Promise<unknown>;
+  /** The notice after it has worked. */
+  readonly done: string;
+  /** Name of a field whose text `run` gets. */
+  readonly field?: string;
+  /** A question to confirm first, for an action that can't be undone. */
+  readonly asks?: string;
+  readonly isMain?: boolean;
+}
+
+function Action({ label, run, done, field, asks, isMain }: ActionProps) {
+  const [isBusy, setBusy] = useState(false);
+  const [problem, setProblem] = useState('');
+  const act = async (text: string): Promise<void> => {
+    if (isBusy || (asks !== undefined && !confirm(asks))) return;
+    setBusy(true);
+    setProblem('');
+    try {
+      await run(text);
+      notice.value = done;
+    } catch (error) {
+      const { status, message } = refusalOf(error);
+      setProblem(status === 0 ? 'The node did not answer, so this may or may not have happened.' : sentence(message));
+    }
+    setBusy(false);
+  };
+  return (
+    <form
+      class="action"
+      onSubmit={(event) => {
+        event.preventDefault();
+        void act(textIn(new FormData(event.currentTarget), 'text'));
+      }}
+    >
+      {field !== undefined && <input name="text" aria-label={field} placeholder={field} required autocomplete="off" />}
+      <button type="submit" class={isMain ? 'main' : ''} aria-busy={isBusy}>
+        {label}
+      </button>
+      {problem !== '' && <p role="alert">{problem}</p>}
+    </form>
+  );
+}
+
+const Actions = ({ children }: { readonly children: ComponentChildren }) => (isReadOnly ? null : <div class="actions">{children}</div>);
+
+export function GateActions({ id, gate }: { readonly id: string; readonly gate: string }) {
+  const open = (isOpen: boolean) => () => change('POST', `${taskPath(id)}/gates/${gate}`, { open: isOpen });
+  if (gate === 'agent')
+    return (
+      <Actions>
+        <Action label="Answer" field="Your answer" run={(text) => answer(id, text)} done={`${id} is answered.`} isMain />
+      </Actions>
+    );
+  return gate === 'approval' ? (
+    <Actions>
+      <Action label="Approve" run={open(true)} done={`${id} is approved.`} isMain />
+      <Action label="Reject" run={open(false)} done={`${id} is rejected.`} />
+    </Actions>
+  ) : (
+    <Actions>
+      <Action label="Go on without" run={open(true)} asks={`Run ${id} without the tasks that it waits for?`} done={`${id} goes on.`} />
+    </Actions>
+  );
+}
+
+/** Completes a question as an agent that exists only for this, like `quorate answer`. */
+async function answer(id: string, result: string): Promise<void> {
+  const { requires, swarm } = await get<Task>(taskPath(id));
+  const path = `/v1/agents/person-${crypto.getRandomValues(new Uint32Array(1)).join('')}`;
+  const { generation } = await change<{ generation: number }>('PUT', path, {
+    capabilities: requires,
+    swarms: swarm === undefined ? [] : [swarm],
+  });
+  try {
+    const { items } = await change<{ items: { fence: number }[] }>('POST', `${path}/claims`, { generation, task: id });
+    if (items[0] === undefined) throw new Refusal(409, `${id} can't be answered now: it waits for something else, or has an answer`);
+    await change('POST', `${taskPath(id)}/complete`, { fence: items[0].fence, result, usage: {} });
+  } finally {
+    await change('DELETE', path).catch(() => {});
+  }
+}
+
+export function TaskActions({ task: { id, state, fence } }: { readonly task: Task }) {
+  const path = taskPath(id);
+  const hasFailed = state === 'dead' || state === 'expired' || state === 'cancelled';
+  const handOver = (to: string) => change('POST', `${path}/release`, { fence, to: to.trim() });
+  return (
+    <Actions>
+      {(state === 'running' || state === 'assigned') && (
+        <Action label="Hand over" field="capability or agent:NAME" run={handOver} done={`${id} is handed over.`} />
+      )}
+      {hasFailed && <Action label="Retry" run={() => change('POST', `${path}/retry`)} done={`${id} is in its queue again.`} isMain />}
+      {!hasFailed && state !== 'succeeded' && state !== 'cancelling' && (
+        <Action label="Cancel" run={() => change('DELETE', path)} asks={`Cancel ${id}?`} done={`${id} is being cancelled.`} />
+      )}
+    </Actions>
+  );
+}
+
+/** The node takes a ballot only with its operator's token. */
+export const BallotActions = ({ vote: { id, options }, node }: { readonly vote: Vote; readonly node: string }) => (
+  <Actions>
+    {options.map((choice) => (
+      <Action
+        key={choice}
+        label={`Vote ${choice}`}
+        run={() => change('POST', `/v1/votes/${id}/ballots`, { choice })}
+        asks={`Cast the ballot of ${node} for "${choice}"? It can't be changed.`}
+        done={`The ballot of ${node} is cast.`}
+      />
+    ))}
+  </Actions>
+);

@@ -1,0 +1,246 @@
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Page, Task } from '../data/answers.ts';
+import { linkTo, linkWith, place } from '../data/place.ts';
+import type { Read } from '../data/reading.ts';
+import { connection, nowMs } from '../data/stream.ts';
+import { ago, elapsed, sentence, spaced } from '../words.ts';
+
+interface Parent {
+  readonly children?: ComponentChildren;
+}
+
+export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'plain';
+
+const statesByTone = {
+  good: ['succeeded', 'available', 'decided', 'healed', 'leader', 'approve'],
+  busy: ['assigned', 'running', 'busy', 'healing'],
+  warn: ['retry_wait', 'cancelling', 'draining', 'suspect', 'open', 'no_consensus', 'reject'],
+  bad: ['dead', 'expired', 'down', 'not_heard', 'not_healed'],
+};
+
+export const toneOf = (state: string): string => Object.entries(statesByTone).find(([, states]) => states.includes(state))?.[0] ?? 'plain';
+
+export const Pill = ({ state }: { readonly state: string }) => <span class={`pill ${toneOf(state)}`}>{spaced(state)}</span>;
+
+/** The top of a page. `back` names the page that lists such things. */
+export function Heading({
+  title,
+  lead,
+  back,
+  children,
+}: Parent & { readonly title: string; readonly lead?: ComponentChildren; readonly back?: string }) {
+  return (
+    <div class="heading">
+      <div>
+        {back !== undefined && (
+          <a class="back" href={linkTo(back.toLowerCase())}>
+            ← {back}
+          </a>
+        )}
+        <h1>{title}</h1>
+        {lead !== undefined && <p class="lead">{lead}</p>}
+      </div>
+      {children}
+    </div>
+  );
+}
+
+export const Card = ({ title, aside, children }: Parent & { readonly title: string; readonly aside?: ComponentChildren }) => (
+  <section class="card">
+    <header>
+      <h2>{title}</h2>
+      {aside !== undefined && <span class="quiet">{aside}</span>}
+    </header>
+    {children}
+  </section>
+);
+
+/** Says why there is nothing, and which command changes that. */
+export const Empty = ({ title, command, children }: Parent & { readonly title: string; readonly command?: string }) => (
+  <div class="empty">
+    <p class="strong">{title}</p>
+    {children !== undefined && <p class="quiet">{children}</p>}
+    {command !== undefined && <Command text={command} />}
+  </div>
+);
+
+export function Command({ text }: { readonly text: string }) {
+  const [copied, setCopied] = useState<string>();
+  // Browsers have no clipboard for pages without TLS, except on loopback.
+  const copy = (): void =>
+    void navigator.clipboard.writeText(text).then(
+      () => setCopied(text),
+      () => {},
+    );
+  return (
+    <div class="command">
+      <code>{text}</code>
+      {isSecureContext && (
+        <button type="button" class="bare" onClick={copy} onBlur={() => setCopied(undefined)}>
+          {copied === text ? 'Copied' : 'Copy'}
+        </button>
+      )}
+    </div>
+  );
+}
+
+/** Shows an answer, or why there is none. */
+export function Loaded<T>({
+  read: { data, error },
+  children,
+}: {
+  readonly read: Read<T>;
+  readonly children: (data: T) => ComponentChildren;
+}) {
+  if (data !== undefined) return <>{children(data)}</>;
+  return (
+    <p class="empty quiet">
+      {error !== undefined
+        ? sentence(error.message)
+        : connection.value.state === 'lost'
+          ? 'This is shown when the node is back.'
+          : 'Loading…'}
+    </p>
+  );
+}
+
+/** A table. On a phone, each row becomes a card whose cells are named by their heads. */
+export function Table<T>(props: {
+  readonly heads: readonly string[];
+  readonly items: readonly T[];
+  readonly keyOf: (item: T) => string;
+  readonly cells: (item: T) => readonly ComponentChildren[];
+}) {
+  const { heads, items, keyOf, cells } = props;
+  return (
+    <table>
+      <thead>
+        <tr>
+          {heads.map((head) => (
+            <th scope="col">{head}</th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {items.map((item) => (
+          <tr key={keyOf(item)} data-item>
+            {cells(item).map((cell, i) => (
+              <td data-head={heads[i]}>{cell}</td>
+            ))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+export function Pager({ page: { cursor } }: { readonly page: Page<unknown> }) {
+  const isFirst = place.value.query['cursor'] === undefined;
+  return isFirst && cursor === undefined ? null : (
+    <p class="pager">
+      {!isFirst && <a href={linkWith({})}>← First page</a>}
+      {cursor !== undefined && <a href={linkWith({ cursor })}>Next page →</a>}
+    </p>
+  );
+}
+
+/** Names and values; those without a value are left out. */
+export const Facts = ({ facts }: { readonly facts: Readonly<Record<string, ComponentChildren>> }) => (
+  <dl class="facts">
+    {Object.entries(facts).map(
+      ([name, value]) =>
+        value !== undefined &&
+        value !== false &&
+        value !== '' && (
+          <div key={name}>
+            <dt>{name}</dt>
+            <dd>{value}</dd>
+          </div>
+        ),
+    )}
+  </dl>
+);
+
+/** Text of any length, or JSON. It scrolls, so a keyboard must be able to reach it. */
+export const Text = ({ value }: { readonly value: unknown }) => (
+  <pre tabIndex={0}>{typeof value === 'string' ? value : JSON.stringify(value, null, 2)}</pre>
+);
+
+/** Fields whose values are kept in the address. */
+export function Filters({ names }: { readonly names: readonly string[] }) {
+  const { query } = place.value;
+  const apply = (form: HTMLFormElement): void => {
+    const data = new FormData(form);
+    location.hash = linkWith(Object.fromEntries(names.map((name) => [name, textIn(data, name)])));
+  };
+  return (
+    <form
+      class="filters"
+      onSubmit={(event) => {
+        event.preventDefault();
+        apply(event.currentTarget);
+      }}
+    >
+      {names.map((name) => (
+        <label key={`${name} ${query[name]}`}>
+          <span>{name}</span>
+          <input
+            name={name}
+            defaultValue={query[name] ?? ''}
+            placeholder="any"
+            autocomplete="off"
+            autocapitalize="off"
+            spellcheck={false}
+          />
+        </label>
+      ))}
+      <button type="submit">Filter</button>
+      {names.some((name) => query[name] !== undefined) && (
+        <a href={linkWith(Object.fromEntries(names.map((name) => [name, undefined])))}>Clear</a>
+      )}
+    </form>
+  );
+}
+
+export function textIn(data: FormData, name: string): string {
+  const value = data.get(name);
+  return typeof value === 'string' ? value : '';
+}
+
+// Components of their own, so that the clock renders nothing else again.
+export const Since = ({ at }: { readonly at: string | undefined }) => (
+  <span class="figure">{at === undefined ? '' : elapsed(nowMs.value - Date.parse(at))}</span>
+);
+export const Ago = ({ atMs }: { readonly atMs: number }) => <span class="figure">{ago(nowMs.value - atMs)}</span>;
+
+export const AgentLink = ({ id }: { readonly id: string | undefined }) =>
+  id === undefined ? null : <a href={linkTo('agents', id)}>{id}</a>;
+
+export const TaskName = ({ task: { id, title, type } }: { readonly task: Pick<Task, 'id' | 'title' | 'type'> }) => (
+  <div class="name">
+    <a href={linkTo('tasks', id)}>{title ?? id}</a>
+    <span class="quiet">{title === undefined ? type : `${id} · ${type}`}</span>
+  </div>
+);
+
+/** Progress from 0 to 1 is a bar. Agents may also report any other number. */
+export function Progress({ task: { progress, note } }: { readonly task: Task }) {
+  const isShare = progress !== undefined && progress >= 0 && progress <= 1;
+  return progress === undefined && note === undefined ? null : (
+    <div class="progress">
+      {isShare && <progress value={progress} aria-label="Progress" />}
+      <span class="quiet">
+        {[isShare ? `${Math.round(progress * 100)} %` : progress, note].filter((part) => part !== undefined).join(' · ')}
+      </span>
+    </div>
+  );
+}
+
+export const firstTask = `quorate task submit greet --payload '"hello"'`;
+
+export const NoAgents = () => (
+  <Empty title="No agent has joined yet" command="quorate agent run --id worker-1 --exec cat">
+    An agent claims tasks and works on them. Start one in a terminal.
+  </Empty>
+);

@@ -1,0 +1,109 @@
+import { Reading, useReading } from '../data/reading.ts';
+import { countIn, queues } from '../data/readings.ts';
+import { get, send } from '../data/request.ts';
+import { clock, number } from '../words.ts';
+
+interface Point {
+  readonly atMs: number;
+  readonly value: number;
+}
+
+const points = 60;
+
+const minutes = new Reading(
+  async () =>
+    (await get<{ minutes: { at: string; succeeded: number; mostWaiting: number }[] }>('/v1/queue-stats', { limit: 1000 })).minutes,
+  { on: ['task'], gapMs: 3000, againMs: () => 60_000 },
+);
+
+let before = { sum: 0, count: 0 };
+let samples: readonly Point[] = [];
+
+/** The mean time of the log's writes between two looks at the metrics. The first is the mean since the node's start. */
+const latencies = new Reading(
+  async () => {
+    const metrics = await (await send('/metrics')).text();
+    const valueOf = (part: string): number =>
+      Number(new RegExp(`^quorate_storage_fsync_duration_seconds_${part}\\S* (\\S+)`, 'm').exec(metrics)?.[1] ?? 0);
+    const [sum, count] = [valueOf('sum'), valueOf('count')];
+    if (count > before.count && sum > before.sum)
+      samples = [...samples, { atMs: Date.now(), value: (1000 * (sum - before.sum)) / (count - before.count) }].slice(-points);
+    before = { sum, count };
+    return samples;
+  },
+  { on: ['task', 'key', 'agent'], gapMs: 10_000 },
+);
+
+export function Charts() {
+  const all = useReading(minutes).data ?? [];
+  const writes = useReading(latencies).data ?? [];
+  const waiting = countIn(useReading(queues).data, ['blocked', 'pending', 'retry_wait']);
+  const series = (field: 'succeeded' | 'mostWaiting'): Point[] =>
+    all.map((minute) => ({ atMs: Date.parse(minute.at), value: minute[field] }));
+  const done = series('succeeded');
+  const total = done.reduce((sum, { value }) => sum + value, 0);
+  const ms = (value: number): string => `${value.toFixed(value < 10 ? 1 : 0)} ms`;
+  const last = writes.at(-1);
+  return (
+    <div class="charts">
+      <Chart
+        title="Done per minute"
+        tone="good"
+        figure={number(done.at(-1)?.value ?? 0)}
+        about={`this minute · ${number(total)} in the last hour`}
+        series={done}
+        format={number}
+      />
+      <Chart
+        title="Waiting"
+        tone="busy"
+        figure={number(waiting)}
+        about="now · bars: the last hour"
+        series={series('mostWaiting')}
+        format={number}
+      />
+      <Chart
+        title="Write latency"
+        tone="plain"
+        figure={last === undefined ? '–' : ms(last.value)}
+        about="to this node's disk"
+        series={writes}
+        format={ms}
+      />
+    </div>
+  );
+}
+
+interface ChartProps {
+  readonly title: string;
+  readonly tone: string;
+  readonly figure: string;
+  readonly about: string;
+  readonly series: readonly Point[];
+  readonly format: (value: number) => string;
+}
+
+function Chart({ title, tone, figure, about, series, format }: ChartProps) {
+  const most = Math.max(0, ...series.map(({ value }) => value));
+  const bars = Array.from({ length: points }, (_, i) => {
+    const point = series[i - points + series.length];
+    const isEmpty = point === undefined || point.value === 0;
+    const height = isEmpty ? 1.5 : Math.max(3, (40 * point.value) / most);
+    return (
+      <rect class={isEmpty ? 'none' : ''} x={i * 5} y={40 - height} width={3.6} height={height}>
+        {point !== undefined && <title>{`${clock(point.atMs)}: ${format(point.value)}`}</title>}
+      </rect>
+    );
+  });
+  return (
+    <section class={`card chart ${tone}`}>
+      <h2>{title}</h2>
+      <p>
+        <span class="big">{figure}</span> <span class="quiet">{about}</span>
+      </p>
+      <svg viewBox={`0 0 ${points * 5} 40`} preserveAspectRatio="none" role="img" aria-label={`${title}: at most ${format(most)}`}>
+        {bars}
+      </svg>
+    </section>
+  );
+}

@@ -1,0 +1,86 @@
+import type { ComponentChildren } from 'preact';
+import type { Task, Vote, Waiting } from '../data/answers.ts';
+import { linkTo } from '../data/place.ts';
+import { useRead, useReading } from '../data/reading.ts';
+import { lacksBallot, votes, waiting } from '../data/readings.ts';
+import { get, isReadOnly, taskPath } from '../data/request.ts';
+import { sentence } from '../words.ts';
+import { GateActions } from './actions.tsx';
+import { Command } from './basics.tsx';
+
+const labels = { approval: 'Approval', agent: 'Question', after: 'Stuck', budget: 'Budget', outage: 'Outage', paused: 'Paused' };
+
+/** All that waits for a person: items of `/v1/waiting`, and votes without this node's ballot. */
+export function useNeeds(): { readonly items: readonly Waiting[]; readonly open: readonly Vote[]; readonly count: number } {
+  const items = useReading(waiting).data?.items ?? [];
+  const open = useReading(votes).data?.items.filter(lacksBallot) ?? [];
+  return { items, open, count: items.length + open.length };
+}
+
+/** Says what proves a decision: the log of one honest cluster, or a certificate that anyone can check. */
+export const Proof = ({ isVote }: { readonly isVote: boolean }) => <span class="proof">proof: {isVote ? 'certificate' : 'log'}</span>;
+
+export const Need = (props: {
+  readonly label: string;
+  readonly title: string;
+  readonly href: string;
+  readonly about: ComponentChildren;
+  readonly children?: ComponentChildren;
+}) => (
+  <li class="need" data-item>
+    <span class="pill warn">{props.label}</span>
+    <div class="name">
+      <a href={props.href}>{props.title}</a>
+      <span class="quiet">{props.about}</span>
+    </div>
+    {props.children}
+  </li>
+);
+
+export function WaitingNeed({ item }: { readonly item: Waiting }) {
+  const { gate, queue, task, detail, next } = item;
+  if (task !== undefined) return <TaskNeed item={item} id={task} />;
+  return (
+    <Need label={labels[gate]} title={`Queue ${queue}`} href={`#/tasks?queue=${encodeURIComponent(queue)}`} about={sentence(detail)}>
+      {next !== undefined && <Command text={next} />}
+    </Need>
+  );
+}
+
+/** Shows the payload too, because that is the question, or the thing that is approved. */
+function TaskNeed({ item: { gate, title, detail, next }, id }: { readonly item: Waiting; readonly id: string }) {
+  const task = useRead(id, () => get<Task>(taskPath(id)), { on: [] }).data;
+  const isVote = gate === 'approval' && task?.approval === 'vote';
+  const payload = task?.payload ?? '';
+  const about = (
+    <>
+      {gate === 'after' || payload === ''
+        ? sentence(detail)
+        : (typeof payload === 'string' ? payload : JSON.stringify(payload)).slice(0, 400)}
+      {task !== undefined && gate !== 'after' && <Proof isVote={isVote} />}
+    </>
+  );
+  return (
+    <Need label={labels[gate]} title={title ?? id} href={linkTo('tasks', id)} about={about}>
+      {isVote || isReadOnly ? next !== undefined && <Command text={next} /> : task !== undefined && <GateActions id={id} gate={gate} />}
+    </Need>
+  );
+}
+
+export function VoteNeed({ vote: { id, subject, kind, ballots, n } }: { readonly vote: Vote }) {
+  const about = (
+    <>
+      {kind} · {ballots.length} of {n} ballots are cast
+      <Proof isVote />
+    </>
+  );
+  return (
+    <Need label="Vote" title={subject} href={linkTo('decisions', id)} about={about}>
+      <a class="button" href={linkTo('decisions', id)}>
+        See the vote
+      </a>
+    </Need>
+  );
+}
+
+export const keyOfWaiting = ({ gate, queue, task }: Waiting): string => `${gate} ${queue} ${task}`;

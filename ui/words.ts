@@ -1,0 +1,51 @@
+const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 });
+
+export const number = (value: number): string => value.toLocaleString('en');
+
+export const counted = (count: number, one: string, many = `${one}s`): string => `${number(count)} ${count === 1 ? one : many}`;
+
+export const listed = (names: readonly string[]): string =>
+  new Intl.ListFormat('en').format(names.length > 4 ? [...names.slice(0, 3), `${names.length - 3} more`] : names);
+
+export function duration(ms: number): string {
+  if (ms < 1000) return `${Math.max(0, Math.round(ms))} ms`;
+  if (ms < 10_000) return `${(ms / 1000).toFixed(1)} s`;
+  return elapsed(ms);
+}
+
+/** A time that goes on: whole seconds at the finest. */
+export function elapsed(ms: number): string {
+  const seconds = Math.max(0, Math.floor(ms / 1000));
+  const [minutes, hours] = [Math.floor(seconds / 60), Math.floor(seconds / 3600)];
+  if (minutes === 0) return `${seconds} s`;
+  if (hours === 0) return `${minutes} min ${seconds % 60} s`;
+  return hours < 48 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} days`;
+}
+
+/** Only the largest unit, so that lists stay still. */
+export const ago = (ms: number): string => (ms < 60_000 ? 'just now' : `${elapsed(ms).split(' ', 2).join(' ')} ago`);
+
+const clockFormat = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' });
+const dateFormat = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'medium' });
+
+export const clock = (atMs: number): string => clockFormat.format(atMs);
+export const date = (atMs: number): string => dateFormat.format(atMs);
+
+export const bytes = (count: number): string =>
+  count >= 2 ** 30 ? `${(count / 2 ** 30).toFixed(1)} GiB` : `${Math.round(count / 2 ** 20)} MiB`;
+
+/** Formats the usage of an attempt: `$0.42 · 12.3K tokens`. */
+export const cost = (usage: Readonly<Record<string, number>> = {}): string =>
+  Object.entries(usage)
+    .toSorted(([a], [b]) => Number(b === 'usd') - Number(a === 'usd'))
+    .map(([unit, amount]) =>
+      unit === 'usd' ? `$${amount.toFixed(amount > 0 && amount < 0.01 ? 4 : 2)}` : `${compact.format(amount)} ${unit}`,
+    )
+    .join(' · ');
+
+export const sentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}${text.endsWith('.') ? '' : '.'}`;
+
+export const spaced = (name: string): string => name.replaceAll('_', ' ');
+
+/** Quotes a word for the shell, so that a copied command runs nothing that a stranger wrote. */
+export const quoted = (word: string): string => (/^\w[\w:.@-]*$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
