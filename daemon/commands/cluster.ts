@@ -1,11 +1,16 @@
-import type { Command } from 'commander';
-import { port, wholeNumber } from '../cli/arguments.ts';
+import { isIP } from 'node:net';
+import { type Command, InvalidArgumentError } from 'commander';
+import { list, port, wholeNumber } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
+import { usageError } from '../cli/errors.ts';
 import { openSession } from '../cli/session.ts';
+import type { GlobalFlags } from '../cli/settings.ts';
 
 interface InitFlags {
   readonly nodes: number;
-  readonly dir: string;
+  readonly dir?: string;
+  readonly hosts?: readonly string[];
+  readonly release?: string;
   readonly httpPort: number;
   readonly peerPort: number;
   readonly guardMembership?: boolean;
@@ -14,23 +19,49 @@ interface InitFlags {
 export const guardMembershipHelp = 'require a certificate to change voters once there are 4 or more (default with 4 or more nodes)';
 export const noGuardMembershipHelp = 'let voters change without a certificate (default with fewer than 4 nodes)';
 
+/** For commander: names or IP addresses of different machines. */
+function hostList(text: string): readonly string[] {
+  const hosts = list(text.toLowerCase());
+  const isHost = (host: string): boolean => (isIP(host) !== 0 || /^[a-z\d][\w.-]*$/.test(host)) && host !== '0.0.0.0' && host !== '::';
+  if (new Set(hosts).size < hosts.length || !hosts.every(isHost))
+    throw new InvalidArgumentError('Expected different host names or IP addresses without ports, such as 10.0.0.1,10.0.0.2,db3.');
+  return hosts;
+}
+
 /** `cluster init`. */
 export function addClusterCommands(program: Command, context: Context): void {
   const cluster = program.command('cluster').description('create a cluster');
   cluster
     .command('init')
-    .description('create the genesis of a cluster and a data directory for each node')
+    .description('create the genesis of a cluster and a data directory for each node; with -o k8s-secret, print a Secret instead')
     .requiredOption('--nodes <n>', 'number of nodes', wholeNumber(1, 99))
-    .requiredOption('--dir <dir>', 'new or empty directory')
+    .option('--dir <dir>', 'new or empty directory (required, except with -o k8s-secret)')
+    .option('--hosts <hosts>', 'comma-separated machine of each node; all then have the same ports and ask for tokens', hostList)
     .option('--http-port <port>', 'client port of the first node; the others use the next ones', port, 7401)
     .option('--peer-port <port>', 'peer port of the first node; the others use the next ones', port, 7501)
+    .option('--release <name>', 'with -o k8s-secret: name of the Helm release, and so of the Secret (default quorate)')
     .option('--guard-membership', guardMembershipHelp)
     .option('--no-guard-membership', noGuardMembershipHelp)
-    .action(async ({ nodes, dir, httpPort, peerPort, guardMembership }: InitFlags, command: Command) => {
+    .action(async (flags: InitFlags, command: Command) => {
+      if (command.optsWithGlobals<GlobalFlags>().output === 'k8s-secret') return context.out(await secretOf(flags));
+      const { dir, release, ...plan } = flags;
       const { printer } = openSession(command, context);
+      if (dir === undefined) throw usageError('no directory is given', 'set --dir');
+      if (release !== undefined) throw usageError('--release needs -o k8s-secret', 'add that, or leave it out');
+      if (plan.hosts !== undefined && plan.hosts.length !== plan.nodes)
+        throw usageError(`--hosts names ${plan.hosts.length} machines for ${plan.nodes} nodes`, 'name one for each node');
       const { initCluster } = await import('../node/genesis.ts');
-      const genesis = await initCluster({ nodes, directory: dir, httpPort, peerPort, guardMembership });
+      const genesis = await initCluster({ ...plan, directory: dir });
       printer.rows(genesis, genesis.members, ['NODE', 'HTTP', 'PEER', 'ID'], ({ name, http, peer, nodeId }) => [name, http, peer, nodeId]);
-      if (printer.format === 'table') printer.note(`Next: quorate start --data-dir ${dir}/node-1`);
+      const copy = plan.hosts === undefined ? '' : "move each node's directory to its machine, and there: ";
+      if (printer.format === 'table') printer.note(`Next: ${copy}quorate start --data-dir ${dir}/node-1`);
+      return undefined;
     });
+}
+
+async function secretOf({ nodes, release = 'quorate', httpPort, peerPort, guardMembership, dir, hosts }: InitFlags): Promise<string> {
+  if (dir !== undefined || hosts !== undefined || httpPort !== 7401 || peerPort !== 7501)
+    throw usageError('-o k8s-secret writes no directory, and the chart sets hosts and ports', 'leave out --dir, --hosts and the ports');
+  const { k8sSecret } = await import('../node/k8s-secret.ts');
+  return await k8sSecret(release, nodes, guardMembership);
 }

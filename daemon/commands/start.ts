@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
+import { readText } from '../cli/payload.ts';
 import { tlsIn } from '../cli/session.ts';
 import type { GlobalFlags } from '../cli/settings.ts';
 import { formerKeys, keyTexts } from '../node/keys.ts';
@@ -35,7 +36,7 @@ export function addStartCommand(program: Command, context: Context): void {
     if (url !== undefined && !URL.canParse(url)) throw usageError(`--join: ${url} is not a URL`, 'write it like http://127.0.0.1:7401');
     // Ignores QUORATE_TOKEN, which may be set for client commands in the same shell.
     const globals = command.optsWithGlobals<GlobalFlags>();
-    const token = globals.token ?? env['QUORATE_JOIN_TOKEN'];
+    const token = globals.token ?? env['QUORATE_JOIN_TOKEN'] ?? (await tokenInFile(env['QUORATE_JOIN_TOKEN_FILE']));
     const { startDaemon } = await import('../node/start-daemon.ts');
     await startDaemon(
       {
@@ -49,6 +50,8 @@ export function addStartCommand(program: Command, context: Context): void {
     );
   });
 }
+
+const tokenInFile = async (path = ''): Promise<string | undefined> => (path === '' ? undefined : (await readText(path)).trim());
 
 const notSettings: ReadonlySet<string> = new Set(['data-dir', 'join']);
 

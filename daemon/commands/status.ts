@@ -1,17 +1,20 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import * as z from 'zod';
 import { statusSchema } from '../cli/answers.ts';
 import { duration } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
-import { pause } from '../cli/http.ts';
+import { ApiError, pause } from '../cli/http.ts';
 import { openSession, type Session } from '../cli/session.ts';
 import { type Check, damageOf, failOn, healthChecks, stateDivergence } from './doctor/cluster-checks.ts';
 import { type MemberView, viewsOf } from './doctor/member-view.ts';
 import { withoutTls } from './doctor/security-checks.ts';
 
+const probes = ['live', 'ready'] as const;
+type Probe = (typeof probes)[number];
+
 interface StatusFlags {
-  readonly check?: boolean;
+  readonly check?: boolean | Probe;
   readonly wait?: number;
 }
 
@@ -20,17 +23,45 @@ export function addStatusCommands(program: Command, context: Context): void {
   program
     .command('status')
     .description('show members, roles, leader, term, commit index and health')
-    .option('--check', 'exit 4 without a leader or quorum, 8 if a member is down or unreachable')
-    .option('--wait <duration>', 'wait up to this long for a healthy cluster; implies --check', duration)
+    .addOption(
+      new Option(
+        '--check [probe]',
+        'exit 4 without a leader or quorum, 8 if a member is down or unreachable; with a probe, exit 4 unless the node is live or ready',
+      ).choices(probes),
+    )
+    .option('--wait <duration>', 'wait up to this long for a healthy cluster, or for the probe; implies --check', duration)
     .action(async ({ check = false, wait }: StatusFlags, command: Command) => {
       const session = openSession(command, context);
+      if (typeof check === 'string') return await probe(session, check, performance.now() + (wait ?? 0));
       if (wait !== undefined) await waitUntilHealthy(session, performance.now() + wait);
       const checks = await showStatus(session);
       if (check || wait !== undefined) failOn(checks);
+      return undefined;
     });
 }
 
 const lookMs = 500;
+
+/**
+ * Asks a node about itself, which needs no token. With several endpoints, one that passes is enough.
+ *
+ * @throws CliError if none has passed by `endMs`.
+ */
+async function probe({ at, printer, settings, context: { interrupt } }: Session, check: Probe, endMs: number): Promise<void> {
+  for (;;) {
+    const failures: string[] = [];
+    for (const url of settings.endpoints) {
+      try {
+        return printer.value(await at(url).request('GET', `/${check}z`), () => `${url} is ${check}`);
+      } catch (error) {
+        if (!(error instanceof ApiError)) throw error;
+        failures.push(`${url} is not ${check}: ${error.message}`);
+      }
+    }
+    if (performance.now() >= endMs) throw new CliError(exitCodes.unavailable, failures.join('; '), 'run `quorate doctor`');
+    await pause(Math.min(lookMs, endMs - performance.now()), interrupt);
+  }
+}
 
 /** Returns when the cluster is healthy or the time is over. @throws CliError if the nodes refuse the token. */
 async function waitUntilHealthy(session: Session, endMs: number): Promise<void> {

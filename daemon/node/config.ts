@@ -67,6 +67,7 @@ const clientVariables = [
   'DATA_DIR',
   'JOIN',
   'JOIN_TOKEN',
+  'JOIN_TOKEN_FILE',
 ];
 const childVariables = ['TASK_ID', 'TASK_TYPE', 'ATTEMPT', 'FENCE', 'VOTE_ID', 'VOTE_KIND', 'VOTE_SUBJECT'];
 const otherVariables: ReadonlySet<string> = new Set([...clientVariables, ...childVariables].map((name) => `QUORATE_${name}`));

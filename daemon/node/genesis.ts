@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, readFile } from 'node:fs/promises';
+import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import * as z from 'zod';
 import {
@@ -18,6 +19,7 @@ import { codeOf } from '../../src/core/errors.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { fillDirectory } from '../cli/files.ts';
 import { adminTokenFile } from '../cli/operator-token.ts';
+import { hostPort } from './addresses.ts';
 import { nodeToml } from './keys.ts';
 
 const name = z.string().refine(isName, 'must be a name: letters, digits and . _ : @ -, at most 128');
@@ -118,50 +120,89 @@ export interface ClusterPlan {
   /** Client port of the first node. The others use the next ones. */
   readonly httpPort: number;
   readonly peerPort: number;
+  /** The machine of each node. With them, all nodes have the same ports and ask for tokens. Default: loopback. */
+  readonly hosts?: readonly string[] | undefined;
   /** Whether changes of 4 or more voters need a certificate. Default: yes with 4 or more founders. */
   readonly guardMembership?: boolean | undefined;
   /** For development: every local program may act as the operator of these nodes. */
   readonly isToy?: boolean;
 }
 
-const host = '127.0.0.1';
-
 /** Mode of a data directory, which contains keys, payloads and secrets. */
 export const privateMode = 0o700;
 
 /** Creates the key of a new node in a file. Returns the node's id. */
 export async function createKey(path: string): Promise<NodeId> {
-  const { nodeId: id, privateKeyBytes } = await createIdentity();
-  await writeDurably(path, `${Buffer.from(privateKeyBytes).toString('base64')}\n`);
+  const { id, key } = await newKey();
+  await writeDurably(path, key);
   return id;
 }
 
+async function newKey(): Promise<{ readonly id: NodeId; readonly key: string }> {
+  const { nodeId: id, privateKeyBytes } = await createIdentity();
+  return { id, key: `${Buffer.from(privateKeyBytes).toString('base64')}\n` };
+}
+
+interface Place {
+  readonly name: string;
+  readonly host: string;
+  readonly httpPort: number;
+  readonly peerPort: number;
+}
+
+/** A new cluster with nodes at these places: its genesis, and the texts of its files. */
+export async function foundCluster(places: readonly Place[], guardMembership: boolean | undefined) {
+  const nodes = await Promise.all(places.map(async (place) => ({ ...place, ...(await newKey()) })));
+  const members = nodes.map(
+    (node): MemberInfo => ({
+      nodeId: node.id,
+      name: node.name,
+      http: `http://${hostPort(node.host, node.httpPort)}`,
+      peer: hostPort(node.host, node.peerPort),
+    }),
+  );
+  const votes = guardMembership === undefined ? {} : { votes: { guardMembership } };
+  const { token, hash } = createClientToken('admin');
+  const genesis: Genesis = { version: 1, clusterId: randomUUID(), members, stateVersion: newestStateVersion, ...votes, token: hash };
+  return { genesis, nodes, genesisText: `${JSON.stringify(genesis, undefined, 2)}\n`, tokenText: `${token}\n` };
+}
+
+/** The settings of a node on a machine of its own. Its directory is copied there, so it has its own genesis. */
+const onItsOwn = (host: string) => {
+  const everywhere = isIPv6(host) ? '::' : '0.0.0.0';
+  return { genesis: 'genesis.json', 'http-host': everywhere, 'peer-host': everywhere, auth: 'token' } as const;
+};
+
 /**
- * Creates the genesis of a cluster on this machine, its administrator's token, and a data directory for each node.
+ * Creates the genesis of a cluster, its administrator's token, and a data directory for each node.
  *
  * @throws CliError if the directory isn't empty or the ports overlap.
  */
-export async function initCluster({ nodes, directory, httpPort, peerPort, guardMembership, isToy = false }: ClusterPlan): Promise<Genesis> {
-  if (Math.abs(httpPort - peerPort) < nodes)
-    throw usageError(`the ${nodes} ports starting at ${httpPort} and at ${peerPort} overlap`, 'choose ports further apart');
-  if (Math.max(httpPort, peerPort) + nodes - 1 > 65_535) throw usageError('the highest port is above 65535', 'choose lower ports');
+export async function initCluster(plan: ClusterPlan): Promise<Genesis> {
+  const { nodes: count, directory, httpPort, peerPort, hosts, guardMembership, isToy = false } = plan;
+  const ports = hosts === undefined ? count : 1;
+  if (Math.abs(httpPort - peerPort) < ports)
+    throw usageError(`the ${ports} ports starting at ${httpPort} and at ${peerPort} overlap`, 'choose ports further apart');
+  if (Math.max(httpPort, peerPort) + ports - 1 > 65_535) throw usageError('the highest port is above 65535', 'choose lower ports');
+  const places = Array.from({ length: count }, (_, i) => ({
+    name: `node-${i + 1}`,
+    host: hosts?.[i] ?? '127.0.0.1',
+    httpPort: httpPort + (i % ports),
+    peerPort: peerPort + (i % ports),
+  }));
   return await fillDirectory(directory, privateMode, async () => {
-    const members: MemberInfo[] = [];
-    for (let i = 0; i < nodes; i++) {
-      const node = { name: `node-${i + 1}`, 'http-port': httpPort + i, 'peer-port': peerPort + i, toy: isToy };
+    const { genesis, nodes, genesisText, tokenText } = await foundCluster(places, guardMembership);
+    for (const node of nodes) {
       const dataDir = join(directory, node.name);
+      const keys = { name: node.name, 'http-port': node.httpPort, 'peer-port': node.peerPort, toy: isToy };
       await mkdir(dataDir, { mode: privateMode });
-      const id = await createKey(join(dataDir, 'key'));
-      await writeDurably(join(dataDir, 'node.toml'), nodeToml(node), 0o644);
-      members.push({ nodeId: id, name: node.name, http: `http://${host}:${httpPort + i}`, peer: `${host}:${peerPort + i}` });
+      await writeDurably(join(dataDir, 'key'), node.key);
+      await writeDurably(join(dataDir, 'node.toml'), nodeToml({ ...keys, ...(hosts && onItsOwn(node.host)) }), 0o644);
+      if (hosts !== undefined) await writeDurably(join(dataDir, 'genesis.json'), genesisText, 0o644);
     }
-    const votes = guardMembership === undefined ? {} : { votes: { guardMembership } };
-    const { token, hash } = createClientToken('admin');
-    const founded = { version: 1, clusterId: randomUUID(), members, stateVersion: newestStateVersion } as const;
-    const genesis: Genesis = { ...founded, ...votes, token: hash };
-    await writeDurably(join(directory, adminTokenFile), `${token}\n`);
+    await writeDurably(join(directory, adminTokenFile), tokenText);
     // Written last: a directory without a genesis is incomplete.
-    await writeDurably(join(directory, 'genesis.json'), `${JSON.stringify(genesis, undefined, 2)}\n`, 0o644);
+    await writeDurably(join(directory, 'genesis.json'), genesisText, 0o644);
     return genesis;
   });
 }

@@ -66,7 +66,7 @@ async function keysOf({ dataDir, flags, join: joining }: StartOptions, { env }: 
   return mergedKeys({
     file,
     env,
-    flags: file === undefined ? { name: basename(resolve(dataDir)), genesis: 'genesis.json', ...flags } : flags,
+    flags: file === undefined ? { name: env['QUORATE_NAME'] ?? basename(resolve(dataDir)), genesis: 'genesis.json', ...flags } : flags,
   });
 }
 

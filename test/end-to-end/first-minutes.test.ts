@@ -40,6 +40,10 @@ describe('end to end: the package, installed in an empty folder', function () {
     expect(files).to.not.match(/\/test\//);
   });
 
+  it('runs by npx, and has the client for Python', async () => {
+    expect(await run('npx', '--offline', 'quorate', 'sdk', 'python')).to.equal(await readFile(join(root, 'sdk/quorate.py'), 'utf8'));
+  });
+
   it('runs the first five minutes of the README', async () => {
     const readme = await readFile(join(app, 'node_modules/quorate/README.md'), 'utf8');
     const first = await freePorts(6);

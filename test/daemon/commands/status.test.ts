@@ -12,3 +12,24 @@ describe('status --wait', () => {
     expect(code).to.equal(7);
   });
 });
+
+describe('status --check live|ready', () => {
+  it('passes live without a quorum and without a token, and fails ready with the reason', async () => {
+    const node = await fakeNode({
+      'GET /livez': [200, { status: 'ok' }],
+      'GET /readyz': [503, { code: 'unavailable', detail: 'no leader is known' }],
+    });
+
+    const [live, ready] = [await run('status', '--check', 'live', ...node.at), await run('status', '--check', 'ready', ...node.at)];
+    node.stop();
+
+    expect(live).to.include({ code: 0 });
+    expect(ready).to.include({ code: 4 });
+    expect(ready.err).to.contain('is not ready: no leader is known');
+  });
+
+  it('fails with 4 if no node answers in time, and with 2 for another probe', async () => {
+    expect(await run('status', '--check', 'live', '--wait', '10ms', '--endpoints', 'http://127.0.0.1:1')).to.include({ code: 4 });
+    expect(await run('status', '--check', 'alive')).to.include({ code: 2 });
+  });
+});

@@ -6,6 +6,7 @@ import { CliError } from '../../../daemon/cli/errors.ts';
 import { nodeSettings } from '../../../daemon/node/config.ts';
 import { initCluster, parseGenesis, readGenesis } from '../../../daemon/node/genesis.ts';
 import { loadIdentity } from '../../../src/index.ts';
+import { run } from '../run.ts';
 
 describe('daemon: cluster init', () => {
   let parent: string;
@@ -13,6 +14,17 @@ describe('daemon: cluster init', () => {
     parent = await mkdtemp(join(tmpdir(), 'quorate-'));
   });
   afterEach(() => rm(parent, { recursive: true }));
+
+  it('refuses hosts and flags that do not fit', async () => {
+    const refusal = async (...flags: string[]) => (await run('cluster', 'init', '--nodes', '2', ...flags)).err;
+
+    expect(await refusal()).to.contain('set --dir');
+    expect(await refusal('--dir', parent, '--hosts', 'a')).to.contain('1 machines for 2 nodes');
+    for (const hosts of ['a,A', 'a:7401,b', '0.0.0.0,b'])
+      expect(await refusal('--dir', parent, '--hosts', hosts)).to.contain('Expected different');
+    expect(await refusal('-o', 'k8s-secret', '--dir', parent)).to.contain('writes no directory');
+    expect(await refusal('-o', 'k8s-secret', '--release', 'A.b')).to.contain("can't name a StatefulSet");
+  });
 
   it('writes a genesis whose members have the keys of their data directories', async () => {
     const directory = join(parent, 'c');

@@ -1,0 +1,106 @@
+# Three nodes, a worker, Prometheus and Grafana on one machine: `docker compose up`. See docs/deploy.md.
+name: quorate
+
+x-quorate: &quorate
+  image: quorate
+  pull_policy: never
+  read_only: true
+  tmpfs: [/tmp]
+  cap_drop: [ALL]
+  security_opt: ['no-new-privileges:true']
+  volumes: ['data:/var/lib/quorate']
+
+x-node: &node
+  <<: *quorate
+  restart: unless-stopped
+  depends_on:
+    init: { condition: service_completed_successfully }
+
+x-client: &client
+  QUORATE_ENDPOINTS: http://node-1:7401,http://node-2:7401,http://node-3:7401
+
+services:
+  # Builds the image for all, and founds the cluster, once.
+  init:
+    <<: *quorate
+    build: .
+    entrypoint: [sh, -ec]
+    command:
+      - '[ -e cluster/genesis.json ] || quorate cluster init --nodes 3 --hosts node-1,node-2,node-3 --dir cluster'
+    healthcheck: { disable: true }
+
+  node-1:
+    <<: *node
+    command: [start, --data-dir, cluster/node-1, --metrics-open, 'true']
+    ports: ['127.0.0.1:7401:7401']
+  node-2:
+    <<: *node
+    command: [start, --data-dir, cluster/node-2, --metrics-open, 'true']
+    ports: ['127.0.0.1:7402:7401']
+  node-3:
+    <<: *node
+    command: [start, --data-dir, cluster/node-3, --metrics-open, 'true']
+    ports: ['127.0.0.1:7403:7401']
+
+  # Gives the worker a token of its own, once.
+  token:
+    <<: *quorate
+    entrypoint: [sh, -ec]
+    command:
+      - |
+        [ ! -s /etc/quorate/worker.token ] || exit 0
+        quorate status --wait 2m
+        quorate token create --can work --agent 'worker-*' > /etc/quorate/worker.token
+    environment:
+      <<: *client
+      QUORATE_TOKEN_FILE: /var/lib/quorate/cluster/admin.token
+    volumes: ['data:/var/lib/quorate', 'tokens:/etc/quorate']
+    healthcheck: { disable: true }
+    depends_on: [node-1, node-2, node-3]
+
+  worker:
+    <<: *quorate
+    command: [agent, run, --id, worker-1, --capabilities, text, --exec, wc -w]
+    environment:
+      <<: *client
+      QUORATE_TOKEN_FILE: /etc/quorate/worker.token
+    volumes: ['tokens:/etc/quorate:ro']
+    # Reaps what its commands leave behind.
+    init: true
+    restart: unless-stopped
+    healthcheck: { disable: true }
+    depends_on:
+      token: { condition: service_completed_successfully }
+
+  # For commands as the administrator: `docker compose run --rm cli status`.
+  cli:
+    <<: *quorate
+    profiles: [cli]
+    environment:
+      <<: *client
+      QUORATE_TOKEN_FILE: /var/lib/quorate/cluster/admin.token
+    healthcheck: { disable: true }
+
+  prometheus:
+    image: prom/prometheus:v3.5.0
+    restart: unless-stopped
+    volumes:
+      - ./deploy/compose/prometheus.yml:/etc/prometheus/prometheus.yml:ro
+      - ./deploy/prometheus/alerts.yml:/etc/prometheus/alerts.yml:ro
+    ports: ['127.0.0.1:9090:9090']
+
+  grafana:
+    image: grafana/grafana:12.1.0
+    restart: unless-stopped
+    environment:
+      GF_AUTH_ANONYMOUS_ENABLED: 'true'
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/dashboards/quorate.json
+    volumes:
+      - ./deploy/compose/grafana-datasource.yml:/etc/grafana/provisioning/datasources/quorate.yml:ro
+      - ./deploy/compose/grafana-dashboards.yml:/etc/grafana/provisioning/dashboards/quorate.yml:ro
+      - ./deploy/grafana:/etc/grafana/dashboards:ro
+    ports: ['127.0.0.1:3000:3000']
+
+volumes:
+  data:
+  tokens:

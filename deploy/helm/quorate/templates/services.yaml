@@ -1,0 +1,27 @@
+# For clients: the nodes that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "quorate.labels" . | nindent 4 }}
+spec:
+  type: {{ .Values.service.type }}
+  # Broadcasts wait at the node that got an agent's last heartbeat.
+  sessionAffinity: ClientIP
+  selector: {{- include "quorate.labels" . | nindent 4 }}
+  ports:
+    - { name: http, port: 7401, targetPort: http }
+---
+# For the nodes, which must find each other before any of them is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-peers
+  labels: {{- include "quorate.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- include "quorate.labels" . | nindent 4 }}
+  ports:
+    - { name: http, port: 7401, targetPort: http }
+    - { name: peer, port: 7501, targetPort: peer }

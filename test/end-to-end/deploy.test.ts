@@ -1,0 +1,198 @@
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect } from 'chai';
+import type { IStatefulSet } from 'kubernetes-models/apps/v1';
+import type { IContainer, ISecret } from 'kubernetes-models/v1';
+import { parse, parseAllDocuments } from 'yaml';
+import { readNode } from '../../daemon/node/new-cluster.ts';
+import { createProgram } from '../../daemon/program.ts';
+import { runWith, testContext } from '../daemon/run.ts';
+import { executable, quorate } from './dev-cluster.ts';
+
+const root = fileURLToPath(new URL('../../..', import.meta.url));
+const textOf = (file: string): string => readFileSync(join(root, file), 'utf8');
+const { version } = JSON.parse(textOf('package.json')) as { version: string };
+
+/** Runs a program to its end. @throws Error if it is not installed. */
+function tool(program: string, args: readonly string[], options: { cwd?: string; env?: NodeJS.ProcessEnv } = {}) {
+  const { error, status, stdout, stderr } = spawnSync(program, args, { cwd: root, encoding: 'utf8', ...options });
+  if (error !== undefined) throw new Error(`this test needs ${program} on the PATH; .ci/run shows how to install it`, { cause: error });
+  return { status, stdout, all: `${stdout}${stderr}` };
+}
+
+function outputOf(...call: Parameters<typeof tool>): string {
+  const { status, stdout, all } = tool(...call);
+  expect(status, all).to.equal(0);
+  return stdout;
+}
+
+/** @throws Error unless the executable knows this command with its flags. Runs nothing. */
+async function expectKnown(args: readonly string[]): Promise<void> {
+  const program = await createProgram(testContext({ out: () => {}, err: () => {} }), args);
+  const accepted = new Error('accepted');
+  program.hook('preAction', () => Promise.reject(accepted));
+  expect(await program.parseAsync(args, { from: 'user' }).catch((error: unknown) => error), args.join(' ')).to.equal(accepted);
+}
+
+/** The arguments of each call of the executable in a script. */
+const callsIn = (script: string): string[][] =>
+  [...script.matchAll(/(?<![\w/-])quorate ([a-z][^\n>]*)/g)].map(([, args = '']) => args.trim().split(' '));
+
+describe('deployment files', () => {
+  let folder: string;
+  before(() => {
+    folder = mkdtempSync(join(tmpdir(), 'quorate-deploy-'));
+    mkdirSync(join(folder, 'bin'));
+    symlinkSync(executable, join(folder, 'bin/quorate'));
+    symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
+  });
+  after(() => rmSync(folder, { recursive: true }));
+
+  describe('the Helm chart', () => {
+    const chart = 'deploy/helm/quorate';
+    const rendered = (...flags: string[]) =>
+      parseAllDocuments(outputOf('helm', ['template', 'work', chart, '--namespace', 'team', ...flags])).map(
+        (document) => document.toJS() as { kind: string; apiVersion: string; spec?: object },
+      );
+    let objects: ReturnType<typeof rendered>;
+    let secret: ISecret;
+    let set: IStatefulSet;
+    before(async () => {
+      objects = rendered();
+      set = objects.find(({ kind }) => kind === 'StatefulSet') as IStatefulSet;
+      secret = parse((await quorate('cluster', 'init', '--nodes', '3', '--release', 'work', '-o', 'k8s-secret')).stdout) as ISecret;
+      mkdirSync(join(folder, 'etc/quorate/founders'), { recursive: true });
+      for (const [name, text] of Object.entries(secret.stringData ?? {})) writeFileSync(join(folder, 'etc/quorate/founders', name), text);
+    });
+
+    /** The variables of a container in this pod, with the root of its file system in the test's folder. */
+    const envOf = (container: IContainer | undefined, pod: string): Record<string, string> =>
+      Object.fromEntries((container?.env ?? []).map(({ name, value = pod }) => [name, moved(value.replace('$(POD)', pod))]));
+    const moved = (text: string): string => text.replaceAll(/\/(var\/lib|etc)\/quorate/g, `${folder}$&`);
+    function initialize(pod: string) {
+      const [container] = set.spec?.template.spec?.initContainers ?? [];
+      const [program = '', ...args] = container?.command ?? [];
+      return tool(program, args.map(moved), { env: { PATH: process.env['PATH'], ...envOf(container, pod) } });
+    }
+
+    it('passes helm lint, and is of this release', () => {
+      outputOf('helm', ['lint', '--strict', chart]);
+
+      expect(parse(textOf(`${chart}/Chart.yaml`))).to.include({ appVersion: version });
+    });
+
+    it('has only fields that Kubernetes knows, with their types, as has the Secret; a misspelt one is noticed', () => {
+      const values = 'storage.className=fast,env.QUORATE_METRICS_OPEN=true,env.QUORATE_SNAPSHOT_BYTES=67108864,tolerations[0].key=a';
+      const sourceOf = (object: { kind: string; apiVersion: string }): string =>
+        `(${JSON.stringify(object, undefined, 1)}) satisfies import('kubernetes-models/${object.apiVersion}/${object.kind}').I${object.kind};`;
+      writeFileSync(join(folder, 'right.cts'), [...objects, ...rendered('--set', values), secret].map(sourceOf).join('\n'));
+      writeFileSync(join(folder, 'wrong.cts'), sourceOf(set).replace('livenessProbe', 'livenesProbe'));
+      const compilerOptions = { strict: true, noEmit: true, module: 'nodenext', skipLibCheck: true, types: [] };
+      writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['right.cts', 'wrong.cts'] }));
+
+      const { all } = tool(join(root, 'node_modules/.bin/tsc'), ['-p', '.'], { cwd: folder });
+
+      expect(all).to.match(/^wrong\.cts.*livenesProbe.*\n$/);
+    });
+
+    it('never takes the quorum away by itself', async () => {
+      const [node] = set.spec?.template.spec?.containers ?? [];
+      const specs = objects.map(({ spec }) => JSON.stringify(spec)).join();
+
+      expect(set.spec).to.deep.include({ podManagementPolicy: 'Parallel', updateStrategy: { type: 'OnDelete' } });
+      expect([node?.livenessProbe?.httpGet?.path, node?.readinessProbe?.httpGet?.path]).to.deep.equal(['/livez', '/readyz']);
+      expect(specs).to.contain('"maxUnavailable":1').and.to.contain('"publishNotReadyAddresses":true');
+      await expectKnown(callsIn(node?.lifecycle?.preStop?.exec?.command?.at(-1) ?? '')[0] ?? ['none']);
+    });
+
+    it('gives a pod its own key of the Secret, valid settings, and the address that the genesis has for that key', async () => {
+      const [node] = set.spec?.template.spec?.containers ?? [];
+      const env = envOf(node, 'work-1');
+      const dataDir = env['QUORATE_DATA_DIR'] ?? '';
+
+      expect([initialize('work-1').all, initialize('work-1').status]).to.deep.equal(['', 0]);
+
+      const { genesis, nodeId } = await readNode(dataDir);
+      const addresses = { http: env['QUORATE_ADVERTISE_HTTP'], peer: `work-1.${set.spec?.serviceName}:7501` };
+      expect(genesis.members[1]).to.deep.equal({ nodeId, name: 'work-1', ...addresses });
+      expect(await runWith({ env }, 'config', 'check', '--data-dir', dataDir)).to.include({ code: 0 });
+      expect(statSync(join(dataDir, 'key')).mode & 0o777).to.equal(0o600);
+      expect(set.spec?.template.spec?.volumes?.[0]?.secret?.secretName).to.equal(secret.metadata?.name);
+      expect(node?.volumeMounts?.map(({ name }) => name)).to.deep.equal(['data']);
+    });
+
+    it('says what a further pod lacks', () => {
+      expect(initialize('work-3')).to.include({
+        status: 1,
+        all: 'work-3 has no key in the Secret work, and no join token in the Secret work-join\n',
+      });
+    });
+  });
+
+  describe('compose.yaml', () => {
+    interface Service {
+      readonly image: string;
+      readonly entrypoint?: readonly string[] | null;
+      readonly command?: readonly string[] | null;
+      readonly volumes?: readonly { readonly type: string; readonly source: string }[];
+      readonly ports?: readonly { readonly host_ip: string }[];
+    }
+    let services: Readonly<Record<string, Service>>;
+    before(() => {
+      const config = outputOf('docker-compose', ['--profile', 'cli', 'config', '--format', 'json']);
+      ({ services } = JSON.parse(config) as { services: typeof services });
+    });
+
+    it('mounts files that exist, opens ports on loopback only, and calls commands that exist', async () => {
+      const all = Object.values(services);
+      const files = all.flatMap(({ volumes = [] }) => volumes.filter(({ type }) => type === 'bind').map(({ source }) => source));
+      const calls = all.flatMap(({ entrypoint, command }) => (entrypoint ? callsIn(command?.[0] ?? '') : command ? [command] : []));
+
+      expect(files.filter((file) => !existsSync(file))).to.deep.equal([]);
+      expect(new Set(all.flatMap(({ ports = [] }) => ports.map((port) => port.host_ip)))).to.have.keys('127.0.0.1');
+      expect(calls).to.have.length(7);
+      for (const args of calls) await expectKnown(args);
+    });
+
+    it('founds one cluster, whose members are its services and the targets of Prometheus, and ask for tokens', async () => {
+      const [program = '', ...args] = [...(services['init']?.entrypoint ?? []), ...(services['init']?.command ?? [])];
+      const options = { cwd: folder, env: { PATH: `${join(folder, 'bin')}:${process.env['PATH']}` } };
+
+      outputOf(program, args, options);
+      outputOf(program, args, options);
+
+      const { genesis, asksTokens } = await readNode(join(folder, services['node-2']?.command?.[2] ?? ''));
+      const hosts = genesis.members.map(({ http }) => new URL(http));
+      expect(asksTokens).to.equal(true);
+      expect(services).to.include.keys(hosts.map(({ hostname }) => hostname));
+      expect(textOf('deploy/compose/prometheus.yml')).to.contain(hosts.map(({ host }) => `'${host}'`).join(', '));
+    });
+  });
+
+  it('the Dockerfile copies files that exist, runs as no root, and calls commands that exist', async () => {
+    const file = textOf('Dockerfile');
+    const argsOf = (pattern: RegExp) => JSON.parse(pattern.exec(file)?.[1] ?? '') as string[];
+    const copied = [...file.matchAll(/^COPY (?!--from)(.*) \S+$/gm)].flatMap(([, sources = '']) => sources.split(' '));
+    const ignored = textOf('.dockerignore').split('\n');
+
+    expect(copied.filter((source) => !existsSync(join(root, source)) || ignored.includes(source))).to.deep.equal([]);
+    expect(file).to.match(/^USER 10001:10001$/m);
+    await expectKnown(argsOf(/^HEALTHCHECK .* CMD (.*)$/m).slice(1));
+    await expectKnown(argsOf(/^CMD (.*)$/m));
+  });
+
+  it('the systemd unit is valid, is hardened, and calls commands that exist', async () => {
+    const source = textOf('deploy/systemd/quorate.service');
+    const unit = join(folder, 'quorate.service');
+    // systemd-analyze wants programs that exist.
+    writeFileSync(unit, source.replaceAll(/^(Exec\w+)=\w+/gm, `$1=${executable}`));
+
+    // It only warns of an unknown setting.
+    expect(tool('systemd-analyze', ['verify', unit])).to.include({ status: 0, all: '' });
+    outputOf('systemd-analyze', ['security', '--offline=true', '--threshold=20', unit]);
+    for (const args of callsIn(source.replaceAll(/^(?!Exec).*/gm, ''))) await expectKnown(args);
+  });
+});
