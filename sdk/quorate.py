@@ -368,13 +368,14 @@ class Context:
     """One attempt of a task.
 
     `fence` rises with every assignment. Pass it to the systems that the task writes to, so that they can refuse an
-    earlier holder. `traceparent` and `correlation` are None unless the task has them.
+    earlier holder. `traceparent`, `baggage` and `correlation` may be None.
     """
 
     def __init__(self, claimed: dict[str, Any]) -> None:
         self.fence: int = claimed["fence"]
         self.attempt: int = claimed["attempt"]
         self.traceparent: str | None = claimed.get("traceparent")
+        self.baggage: str | None = claimed.get("baggage")
         self.correlation: str | None = claimed.get("correlation")
         self._task = Record({"id": claimed["taskId"], "queue": "default", "after": [], **claimed})
         self._lease: float = claimed["leaseMs"] / 1000

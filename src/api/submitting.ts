@@ -89,7 +89,7 @@ export async function submitMany(submitter: Submitter, bodies: readonly TaskRequ
  * Adds the request's trace context to a task that names none. It is no part of the digest, because the repeat of a
  * request is another span. W3C Trace Context has invalid headers ignored, and lets baggage lose its last members.
  */
-function withContext({ node, header }: Submitter, command: SubmitTask): SubmitTask {
+export function withContext({ node, header }: Pick<Submitter, 'node' | 'header'>, command: SubmitTask): SubmitTask {
   const [parent, members] = [header('traceparent'), header('baggage')];
   if (parent === undefined && members === undefined) return command;
   const [{ version }, { options }] = [node.state(), command];

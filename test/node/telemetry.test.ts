@@ -4,6 +4,7 @@ import { QueueStats } from '../../src/node/queue-stats.ts';
 import type { TraceSpan } from '../../src/node/telemetry/otlp.ts';
 import { TaskMetrics } from '../../src/node/telemetry/task-metrics.ts';
 import { isChosen, submitterOf, type TraceShares } from '../../src/node/telemetry/trace-context.ts';
+import { idSeedOf, spanIdOf, traceIdOf } from '../../src/node/telemetry/trace-ids.ts';
 import { Traces } from '../../src/node/telemetry/traces.ts';
 import { type Command, notYetKnown } from '../../src/state/commands.ts';
 import { settings, work, WorkLog } from '../state/work-log.ts';
@@ -41,7 +42,8 @@ class TracedLog extends WorkLog {
   /** The spans of a task, each as its reason or outcome and its duration. */
   storyOf(id: string): readonly string[] {
     return this.spans.flatMap(({ attributes, startTs, endTs }) => {
-      const all = Object.fromEntries(attributes.flatMap((part) => Object.entries(part)));
+      const items = JSON.parse(`[${attributes.filter(Boolean).join()}]`) as { key: string; value: { stringValue?: string } }[];
+      const all = Object.fromEntries(items.map(({ key, value }) => [key, value.stringValue]));
       return all['messaging.message.id'] === id
         ? `${all['quorate.wait.reason'] ?? all['quorate.outcome'] ?? 'send'} ${endTs - startTs}`
         : [];
@@ -86,7 +88,7 @@ describe('node: traces', () => {
   it('has the last attempt under the same id at a node that has missed the earlier steps', () => {
     const [whole, late] = [new TracedLog().trace(), new TracedLog()];
     for (const log of [whole, late]) {
-      log.after(0, () => log.submit('t'));
+      log.after(0, () => [log.submit('t'), log.starts('t'), log.begin('t'), log.lose(['a1']), log.join('a1')]);
       log.after(10, () => log.starts('t'));
       if (log === late) log.trace();
       log.after(5, () => log.complete('t'));
@@ -126,6 +128,13 @@ describe('node: traces', () => {
 
     expect(chosen.filter(Boolean).length).to.be.within(430, 570);
     expect(submitterOf({ extras: { traceparent: `00-${'0'.repeat(32)}-${'b'.repeat(16)}-01` } })).to.equal(undefined);
+  });
+
+  it('gives similar tasks and fences different ids', () => {
+    const seeds = Array.from({ length: 10_000 }, (_, i) => idSeedOf(`task-${i % 100}`, 1.8e12 + Math.floor(i / 100)));
+
+    expect(new Set(seeds.map(traceIdOf)).size).to.equal(10_000);
+    expect(new Set(seeds.flatMap((seed) => [0, 1, 2 ** 16, 2 ** 32].map((step) => spanIdOf(seed, step)))).size).to.equal(40_000);
   });
 
   it('takes baggage from state version 4 on, in every command with tasks, and keeps it in snapshots', () => {

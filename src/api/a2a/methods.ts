@@ -7,12 +7,12 @@ import type { Scope } from '../../state/tokens.ts';
 import { ordinalOf, type Task } from '../../tasks/task.ts';
 import { parsePart, resultOf, type RouteContext } from '../route.ts';
 import { schemaParts, taskBody } from '../schemas.ts';
-import { submissionFor } from '../submitting.ts';
+import { submissionFor, withContext } from '../submitting.ts';
 import { fitting } from '../views.ts';
 import { A2aError } from './rpc-error.ts';
 import { a2aStateOf, a2aTask, doorLabel, isOfDoor, statusTsOf, waitsForApproval } from './task-view.ts';
 
-type Call = Pick<RouteContext, 'by' | 'submit' | 'read' | 'turn' | 'signal'>;
+type Call = Pick<RouteContext, 'by' | 'header' | 'submit' | 'read' | 'turn' | 'signal'>;
 
 interface Method {
   /** The same scope as its route in the HTTP API. */
@@ -88,7 +88,7 @@ function taskNamed(node: NodeService, id: string): Task {
   );
 }
 
-async function sendMessage(node: NodeService, params: unknown, { by, submit, read, signal }: Call): Promise<unknown> {
+async function sendMessage(node: NodeService, params: unknown, { by, header, submit, read, signal }: Call): Promise<unknown> {
   const { message, configuration, metadata: outer } = parsePart(sendParams, params, 'params');
   if (configuration.taskPushNotificationConfig !== undefined) throw noPushes();
   if (message.taskId !== '') {
@@ -112,7 +112,7 @@ async function sendMessage(node: NodeService, params: unknown, { by, submit, rea
     approval,
     correlation: message.contextId || hash('sha256', `context ${key}`).slice(0, 32),
   };
-  const command = submissionFor(node, body, key, 'message.parts');
+  const command = withContext({ node, header }, submissionFor(node, body, key, 'message.parts'));
   resultOf(await submit(command, key));
   if (configuration.returnImmediately === false && !waitsForApproval(taskNamed(node, command.task)))
     await node.waitForTask(command.task, maxWaitMs, signal);

@@ -13,7 +13,8 @@ export interface OtlpSettings {
   readonly timeoutMs: number;
 }
 
-export type Attributes = Readonly<Record<string, string | number | undefined>>;
+/** Made by `attributesOf`. It is text already, because spans share most of it. */
+export type Attributes = string;
 
 export interface SpanName {
   readonly traceId: string;
@@ -26,7 +27,6 @@ export interface TraceSpan extends SpanName {
   readonly kind: keyof typeof kinds;
   readonly startTs: number;
   readonly endTs: number;
-  /** In parts, because spans share most of them, and to merge objects takes longer than to write them. */
   readonly attributes: readonly Attributes[];
   /** The message of a span that failed. */
   readonly error?: string | undefined;
@@ -53,7 +53,7 @@ export const collectorOf = ({ url, headers, resource, timeoutMs }: OtlpSettings)
   requestFor(sources) {
     const spans = sources.flatMap((source) => source().map(spanText)).join(',');
     const scopeSpans = `[{"scope":{"name":"quorate"},"spans":[${spans}]}]`;
-    return { headers, body: `{"resourceSpans":[{"resource":{"attributes":${attributesText([resource])}},"scopeSpans":${scopeSpans}}]}` };
+    return { headers, body: `{"resourceSpans":[{"resource":{"attributes":[${attributesOf(resource)}]},"scopeSpans":${scopeSpans}}]}` };
   },
   rejectedIn,
 });
@@ -64,25 +64,36 @@ function spanText({ traceId, spanId, parentSpanId, name, kind, startTs, endTs, a
   const status = error === undefined ? '' : `,"status":{"code":${errorStatus},"message":${quoted(error)}}`;
   const links = link === undefined ? '' : `,"links":[{"traceId":"${link.traceId}","spanId":"${link.spanId}"}]`;
   const head = `"traceId":"${traceId}","spanId":"${spanId}"${parent},"name":${quoted(name)},"kind":${kinds[kind]}`;
-  return `{${head},${times},"attributes":${attributesText(attributes)}${status}${links}}`;
+  return `{${head},${times},"attributes":[${attributes.filter(Boolean).join(',')}]${status}${links}}`;
 }
 
-function attributesText(parts: readonly Attributes[]): string {
+/** Attributes as the items of a list in JSON. */
+export function attributesOf(values: Readonly<Record<string, string | number | undefined>>): Attributes {
   let text = '';
-  for (const part of parts)
-    for (const key in part) {
-      const value = part[key];
-      if (value !== undefined) text += `${text && ','}{"key":${quoted(key)},"value":{${valueText(value)}}}`;
-    }
-  return `[${text}]`;
+  for (const key in values) {
+    const value = values[key];
+    if (value !== undefined) text += (text === '' ? '' : ',') + openingOf(key) + valueText(value);
+  }
+  return text;
+}
+
+/** The text before the value, for the first keys that were used. Baggage may have any number of others. */
+const openings = new Map<string, string>();
+
+function openingOf(key: string): string {
+  const known = openings.get(key);
+  if (known !== undefined) return known;
+  const opening = ['{"key":', quoted(key), ',"value":{"'].join('');
+  if (openings.size < 256) openings.set(key, opening);
+  return opening;
 }
 
 const valueText = (value: string | number): string =>
   typeof value === 'string'
-    ? `"stringValue":${quoted(value)}`
+    ? `stringValue":${quoted(value)}}}`
     : Number.isSafeInteger(value)
-      ? `"intValue":"${value}"`
-      : `"doubleValue":${value}`;
+      ? `intValue":"${value}"}}`
+      : `doubleValue":${value}}}`;
 
 /** Replaces half of a surrogate pair, for which a collector may reject the whole batch. */
 const quoted = (text: string): string => (/^[\w .:@-]*$/.test(text) ? `"${text}"` : JSON.stringify(Buffer.from(text).toString()));

@@ -1,16 +1,18 @@
 import { baggageOf } from '../../core/baggage.ts';
 import type { StateEvent } from '../../tasks/events.ts';
-import type { Task } from '../../tasks/task.ts';
-import type { Attributes, SpanName, TraceSpan } from './otlp.ts';
-import { sendSpanOf, stepIdOf, submitterOf, type TracedTask } from './trace-context.ts';
+import { indexOfFence, type Task } from '../../tasks/task.ts';
+import { textHash } from '../../tasks/text-hash.ts';
+import { type Attributes, attributesOf, type SpanName, type TraceSpan } from './otlp.ts';
+import { sendSpanOf, submitterOf, type TracedTask } from './trace-context.ts';
+import { type IdSeed, spanIdOf } from './trace-ids.ts';
 
 export type TaskChange = StateEvent & { readonly kind: 'task' };
 
-/** An event that ended a wait or an attempt, or that began the task again. */
+/** An event that ended a wait or an attempt, or that made a task wait for something else than an agent. */
 export type TraceStep =
   | { readonly kind: 'wait'; readonly event: TaskChange; readonly why: string }
-  | { readonly kind: 'attempt'; readonly event: TaskChange; readonly error: string | undefined }
-  | { readonly kind: 'behind_key' | 'revived'; readonly event: TaskChange };
+  | { readonly kind: 'attempt'; readonly event: TaskChange; readonly error: string | undefined; readonly isFirst: boolean }
+  | { readonly kind: 'behind_key' | 'delayed' | 'revived'; readonly event: TaskChange };
 
 /** A part of a task's life, which becomes a span. */
 export type Stretch = { readonly startTs: number; readonly endTs: number } & (
@@ -19,6 +21,8 @@ export type Stretch = { readonly startTs: number; readonly endTs: number } & (
 );
 
 const maxErrorLength = 1024;
+const operation = (name: string): Attributes => attributesOf({ 'messaging.operation.type': name, 'messaging.operation.name': name });
+const [system, sending, processing] = [attributesOf({ 'messaging.system': 'quorate' }), operation('send'), operation('process')];
 const answered: ReadonlySet<unknown> = new Set(['failed', 'attempts_exhausted', 'not_retryable']);
 const losses: ReadonlySet<unknown> = new Set(['lease_expired', 'agent_down', 'agent_gone', 'agent_replaced']);
 
@@ -34,7 +38,7 @@ export function attemptOutcomeOf({ state, reason }: TaskChange): (typeof attempt
 /** Cuts the time from a task's submission to its last step into waits and attempts, without gaps. */
 export function stretchesOf(createdTs: number, steps: readonly TraceStep[]): readonly Stretch[] {
   const stretches: Stretch[] = [];
-  let [ts, isBehindKey] = [createdTs, false];
+  let [ts, isBehindKey, hasRun] = [createdTs, false, false];
   let assignment: TaskChange | undefined;
   const wait = (name: string, why: string, endTs: number): void => {
     stretches.push({ kind: 'wait', name, why, startTs: ts, endTs });
@@ -45,17 +49,18 @@ export function stretchesOf(createdTs: number, steps: readonly TraceStep[]): rea
     if (step.kind === 'attempt') {
       const startTs = event.ts - (event.ran?.ms ?? 0);
       const known = assignment?.fence === event.fence ? assignment : undefined;
-      // The earlier steps lie before the snapshot from which this node began.
-      if (known === undefined) wait(`before ${event.fence}`, 'unknown', startTs);
-      stretches.push({ kind: 'attempt', event, attempt: (known ?? event).attempt, error: step.error, startTs, endTs: event.ts });
-      ts = event.ts;
+      // A plain first assignment is no step. Others are missing if they lie before this node's snapshot.
+      if (known === undefined) wait(`assigned ${indexOfFence(event.fence)}`, step.isFirst ? 'no_agent' : 'unknown', startTs);
+      const attempt = step.isFirst ? 1 : (known ?? event).attempt;
+      stretches.push({ kind: 'attempt', event, attempt, error: step.error, startTs, endTs: event.ts });
+      [ts, hasRun] = [event.ts, true];
     } else if (step.kind === 'wait') {
       const dueTs = event.waitedMs === undefined ? ts : event.ts - event.waitedMs;
-      if (dueTs > ts) wait(`due ${event.index}`, assignment === undefined ? 'delay' : 'backoff', dueTs);
+      if (dueTs > ts) wait(`due ${event.index}`, hasRun ? 'backoff' : 'delay', dueTs);
       wait(`${event.state} ${event.index}`, isBehindKey && step.why === 'no_agent' ? 'key' : step.why, event.ts);
       if (event.state === 'assigned') [assignment, isBehindKey] = [event, false];
     } else if (step.kind === 'revived') ts = event.ts;
-    else isBehindKey = true;
+    else if (step.kind === 'behind_key') isBehindKey = true;
   }
   return stretches;
 }
@@ -75,7 +80,7 @@ export function taskSpans(task: TracedTask & Pick<Task, 'type' | 'queue'>, stret
       kind: 'producer',
       startTs: createdTs,
       endTs: createdTs,
-      attributes: [common, { 'messaging.operation.type': 'send', 'messaging.operation.name': 'send' }],
+      attributes: [system, common, sending],
     },
   ];
   for (const stretch of stretches) {
@@ -86,7 +91,7 @@ export function taskSpans(task: TracedTask & Pick<Task, 'type' | 'queue'>, stret
 }
 
 interface Surroundings {
-  readonly send: SpanName;
+  readonly send: SpanName & { readonly seed: IdSeed };
   readonly type: string;
   readonly common: Attributes;
   /** Set if the task has ended with this stretch. */
@@ -99,16 +104,17 @@ function stretchSpan(stretch: Stretch, { send, type, common, ending }: Surroundi
   const outcome = isWait ? undefined : attemptOutcomeOf(stretch.event);
   const hasFailed = !isWait && (outcome === 'failed' || outcome === 'lost' || ending?.state === 'dead');
   const errorType = ending?.state === 'expired' ? 'expired' : hasFailed ? (stretch.event.reason ?? 'failed') : undefined;
-  const own = isWait ? [{ 'quorate.wait.reason': stretch.why }] : attemptAttributes(stretch.event, stretch.attempt);
+  const own = isWait ? [attributesOf({ 'quorate.wait.reason': stretch.why })] : attemptAttributes(stretch.event, stretch.attempt);
+  const result = attributesOf({ 'quorate.outcome': outcome, 'quorate.task.state': ending?.state, 'error.type': errorType });
   return {
     traceId: send.traceId,
-    spanId: stepIdOf(send, isWait ? stretch.name : stretch.event.fence),
+    spanId: spanIdOf(send.seed, isWait ? textHash(stretch.name) : stretch.event.fence),
     parentSpanId: send.spanId,
     name: `${isWait ? 'wait' : 'process'} ${type}`,
     kind: isWait ? 'internal' : 'consumer',
     startTs,
     endTs,
-    attributes: [common, ...own, { 'quorate.outcome': outcome, 'quorate.task.state': ending?.state, 'error.type': errorType }],
+    attributes: [system, common, ...own, result],
     error: (isWait ? undefined : errorType && stretch.error?.slice(-maxErrorLength)) ?? errorType,
     link: isWait ? undefined : send,
   };
@@ -116,7 +122,6 @@ function stretchSpan(stretch: Stretch, { send, type, common, ending }: Surroundi
 
 function commonAttributes({ id, type, queue, extras }: Pick<Task, 'id' | 'type' | 'queue' | 'extras'>): Attributes {
   const attributes: Record<string, string | undefined> = {
-    'messaging.system': 'quorate',
     'messaging.destination.name': type,
     'messaging.message.id': id,
     'messaging.message.conversation_id': extras?.correlation,
@@ -125,23 +130,17 @@ function commonAttributes({ id, type, queue, extras }: Pick<Task, 'id' | 'type' 
   };
   // With a prefix, so that a submitter can't forge the other attributes.
   if (extras?.baggage !== undefined) for (const [name, value] of baggageOf(extras.baggage)) attributes[`baggage.${name}`] = value;
-  return attributes;
+  return attributesOf(attributes);
 }
 
 function attemptAttributes({ fence, ran }: TaskChange, attempt: number): readonly Attributes[] {
-  const basic = {
-    'messaging.operation.type': 'process',
-    'messaging.operation.name': 'process',
-    'quorate.agent': ran?.agent,
-    'quorate.attempt': attempt,
-    'quorate.fence': fence,
-  };
-  if (ran?.usage === undefined) return [basic];
+  const basic = [processing, attributesOf({ 'quorate.agent': ran?.agent, 'quorate.attempt': attempt, 'quorate.fence': fence })];
+  if (ran?.usage === undefined) return basic;
   const amounts = Object.entries(ran.usage);
   const usage = Object.fromEntries(amounts.map(([unit, amount]) => [`quorate.usage.${unit}`, amount]));
   // Tokens are the only sign that the agent is a language model.
   const tokens = amounts.filter(([unit]) => unit.endsWith('tokens'));
-  if (tokens.length === 0) return [basic, usage];
+  if (tokens.length === 0) return [...basic, attributesOf(usage)];
   const model = Object.fromEntries(tokens.map(([unit, amount]) => [`gen_ai.usage.${unit === 'tokens' ? 'total_tokens' : unit}`, amount]));
-  return [basic, usage, { 'gen_ai.operation.name': 'invoke_agent', 'gen_ai.agent.name': ran.agent }, model];
+  return [...basic, attributesOf({ ...usage, 'gen_ai.operation.name': 'invoke_agent', 'gen_ai.agent.name': ran.agent, ...model })];
 }

@@ -1,9 +1,9 @@
-import { hash } from 'node:crypto';
 import type { Task } from '../../tasks/task.ts';
 import { textHash } from '../../tasks/text-hash.ts';
 import type { SpanName } from './otlp.ts';
+import { contextOf, type IdSeed, idSeedOf, spanIdOf, traceIdOf } from './trace-ids.ts';
 
-// Ids and the choice of traces. Both follow from the log alone, so all nodes agree on them without a message.
+// The place of a task in a trace, and the choice of traces. Both follow from the log alone.
 
 /** For each class, the share of its traces that is sent, from 0 to 1. */
 export type TraceShares = Readonly<Record<'failed' | 'retried' | 'slow' | 'decision' | 'task' | 'key', number>>;
@@ -25,24 +25,15 @@ export function submitterOf({ extras }: Pick<Task, 'extras'>): Submitter | undef
 
 /** The only span of a trace, named after its subject. */
 export function soleSpanOf(subject: string): SpanName {
-  const digest = hash('sha256', subject);
-  return { traceId: digest.slice(0, 32), spanId: digest.slice(32, 48) };
+  const seed = idSeedOf(subject);
+  return { traceId: traceIdOf(seed), spanId: spanIdOf(seed, 0) };
 }
 
-/** The span `send` of a task. */
-export function sendSpanOf(task: TracedTask): SpanName {
-  const own = soleSpanOf(`task ${task.id} ${task.createdTs}`);
-  return { traceId: submitterOf(task)?.traceId ?? own.traceId, spanId: own.spanId };
+/** The span `send` of a task. The id of an attempt's span is that of the same seed with its fence. */
+export function sendSpanOf(task: TracedTask): SpanName & { readonly seed: IdSeed } {
+  const seed = idSeedOf(task.id, task.createdTs);
+  return { traceId: submitterOf(task)?.traceId ?? traceIdOf(seed), spanId: spanIdOf(seed, 0), seed };
 }
-
-/** The id of a span below `send`. `step` is unique within the task, and for an attempt it is the fence. */
-export function stepIdOf(send: SpanName, step: string | number): string {
-  const text = `${send.spanId}${step}`;
-  return halfId(text) + halfId(`${text}.`);
-}
-
-/** 32 bits, as 8 digits. */
-const halfId = (text: string): string => ((textHash(text) >>> 0) + 2 ** 32).toString(16).slice(1);
 
 /** Whether a subject is in this share. One that is in a share is also in every larger one. */
 export const isInShare = (subject: string, share: number): boolean => share >= 1 || (share > 0 && textHash(subject) / 2 ** 53 < share);
@@ -55,6 +46,6 @@ export function isChosen(task: Pick<Task, 'id' | 'extras'>, share: number): bool
 
 /** The context of an attempt for its agent. It is sampled if a quick success of the attempt would be sent. */
 export function traceparentOf(task: TracedTask, { fence, attempt }: Pick<Task, 'fence' | 'attempt'>, shares: TraceShares): string {
-  const send = sendSpanOf(task);
-  return `00-${send.traceId}-${stepIdOf(send, fence)}-${isChosen(task, attempt > 1 ? shares.retried : shares.task) ? '01' : '00'}`;
+  const isSampled = isChosen(task, attempt > 1 ? shares.retried : shares.task);
+  return contextOf(idSeedOf(task.id, task.createdTs), fence, isSampled, submitterOf(task)?.traceId);
 }

@@ -4,9 +4,9 @@ import type { EventGap, NodeEvent } from '../../replica/event-log.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { queueGates } from '../../tasks/gates/all.ts';
 import { keyGate } from '../../tasks/gates/key.ts';
-import { isTerminal, type Task } from '../../tasks/task.ts';
+import { indexOfFence, isTerminal, type Task } from '../../tasks/task.ts';
 import { voteName, type VoteView } from '../../voting/vote-views.ts';
-import type { SpanSource, TraceSpan } from './otlp.ts';
+import { attributesOf, type SpanSource, type TraceSpan } from './otlp.ts';
 import { attemptOutcomeOf, stretchesOf, type TaskChange, taskSpans, type TraceStep } from './task-spans.ts';
 import { isChosen, isInShare, sendSpanOf, soleSpanOf, type TraceShares } from './trace-context.ts';
 
@@ -31,8 +31,9 @@ const [maxTasks, maxVotes, maxSteps] = [100_000, 10_000, 64];
 const openings: Readonly<Record<string, string>> = { approved: 'approval', unblocked: 'dependency', opened: 'dependency' };
 
 /**
- * Makes traces of the log's events. The history of a task has no times, so it keeps the events of unfinished tasks. A
- * trace is chosen when its task or vote has ended, and its spans are made when they are sent.
+ * Makes traces of the log's events. The history of a task has no times, so it keeps the events of an unfinished task,
+ * unless its end will tell all. A trace is chosen when its task or vote has ended, and its spans are made when they are
+ * sent.
  */
 export class Traces {
   readonly #sampling: Sampling;
@@ -66,14 +67,20 @@ export class Traces {
     const { state, reason, ran } = event;
     if (isTerminal(state)) return this.#onEnd(event);
     if (ran !== undefined) return this.#note(this.#attemptOf(event));
-    if (state === 'assigned') return this.#note({ kind: 'wait', event, why: this.#holdOf(event, event.waitedMs ?? 0) });
+    if (state === 'assigned') {
+      const hold = this.#holdOf(event, event.waitedMs ?? 0);
+      // Most tasks are assigned once and succeed. Their end says all, so they cost no memory.
+      return hold === 'no_agent' && !this.#steps.has(event.task) ? undefined : this.#note({ kind: 'wait', event, why: hold });
+    }
     const why = reason === undefined ? undefined : openings[reason];
     if (why !== undefined) this.#note({ kind: 'wait', event, why });
     else if (reason === 'retried') this.#note({ kind: 'revived', event });
     if (state !== 'pending') return;
     const tables = this.#parts.state();
     const task = tables.tasks.get(event.task);
-    if (task?.state === 'pending' && keyGate.isClosed(tables, task, event.ts)) this.#note({ kind: 'behind_key', event });
+    if (task?.state !== 'pending') return;
+    if (task.notBeforeTs > event.ts) this.#note({ kind: 'delayed', event });
+    if (keyGate.isClosed(tables, task, event.ts)) this.#note({ kind: 'behind_key', event });
   }
 
   #note(step: TraceStep): void {
@@ -85,13 +92,14 @@ export class Traces {
   }
 
   #attemptOf(event: TaskChange): TraceStep {
-    const error = attemptOutcomeOf(event) === 'failed' ? this.#parts.state().tasks.get(event.task)?.error : undefined;
-    return { kind: 'attempt', event, error };
+    const { error, history = [], createdIndex } = this.#parts.state().tasks.get(event.task) ?? {};
+    const isFirst = history[0]?.index === createdIndex && history[1]?.index === indexOfFence(event.fence);
+    return { kind: 'attempt', event, error: attemptOutcomeOf(event) === 'failed' ? error : undefined, isFirst };
   }
 
   #onEnd(event: TaskChange): void {
     const steps = this.#steps.get(event.task) ?? [];
-    this.#steps.delete(event.task);
+    if (steps.length > 0) this.#steps.delete(event.task);
     const task = this.#parts.state().tasks.get(event.task);
     if (task === undefined || !isChosen(task, this.#shareOf(task, event, steps)) || this.#parts.isOld(event)) return;
     steps.push(event.ran === undefined ? { kind: 'wait', event, why: this.#lastWaitOf(task, event) } : this.#attemptOf(event));
@@ -102,11 +110,11 @@ export class Traces {
   }
 
   /** The largest share of the special classes that a task is in; that of `task` if it is in none. */
-  #shareOf({ createdTs }: Task, { state, attempt, ts }: TaskChange, [first]: readonly TraceStep[]): number {
+  #shareOf({ createdTs }: Task, { state, attempt, ts }: TaskChange, steps: readonly TraceStep[]): number {
     const { shares, slowMs } = this.#sampling;
     const special = Math.max(
       state === 'dead' || state === 'expired' ? shares.failed : -1,
-      attempt > 1 || first?.kind === 'revived' ? shares.retried : -1,
+      attempt > 1 || steps[0]?.kind === 'revived' ? shares.retried : -1,
       ts - createdTs > slowMs ? shares.slow : -1,
     );
     return special < 0 ? shares.task : special;
@@ -169,7 +177,7 @@ export class Traces {
       'error.type': error,
     };
     const span = { ...soleSpanOf(`vote ${id}`), parentSpanId: undefined, name: `decide ${subject}`, startTs, endTs };
-    return { ...span, kind: 'internal', attributes: [attributes], error, link: task && sendSpanOf(task) };
+    return { ...span, kind: 'internal', attributes: [attributesOf(attributes)], error, link: task && sendSpanOf(task) };
   }
 
   #onKey(event: NodeEvent & { readonly kind: 'key' }): void {
@@ -184,7 +192,7 @@ export class Traces {
       kind: 'internal',
       startTs: ts,
       endTs: ts,
-      attributes: [{ 'quorate.key': key, 'quorate.index': index }],
+      attributes: [attributesOf({ 'quorate.key': key, 'quorate.index': index })],
     });
     if (isInShare(subject, share)) this.#parts.send(() => [spanOf()], 1);
   }
