@@ -10,7 +10,7 @@ export const listed = (names: readonly string[]): string =>
 export function duration(ms: number): string {
   if (ms < 1000) return `${Math.max(0, Math.round(ms))} ms`;
   if (ms < 10_000) return `${(ms / 1000).toFixed(1)} s`;
-  return elapsed(ms);
+  return elapsed(ms).replace(/ 0 \w+$/, '');
 }
 
 /** A time that goes on: whole seconds at the finest. */

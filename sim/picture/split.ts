@@ -90,14 +90,23 @@ export function drawSplit(split: SplitRecord, lanes: readonly SplitLane[], nowMs
 
 /** Draws a split as one node saw it, for a page that has the styles. */
 export function drawOwnSplit(split: SplitRecord, own: string, names: readonly string[], nowMs: number, width: number): string {
-  const ended = split.endMs === null ? split.happenings : [...split.happenings, { kind: 'state', atMs: split.endMs, state: 'healthy' }];
-  const lanes = names.map((name) => ({ name, splits: [{ ...split, happenings: name === own ? ended : hearsay(split, own, name) }] }));
+  // A record begins with the leader of the time before it.
+  const first = split.happenings.find(({ kind, node }) => kind === 'leader' && node === own);
+  const happenings = [
+    ...(first === undefined ? [] : [{ ...first, atMs: 0 }]),
+    ...split.happenings,
+    ...(split.endMs === null ? [] : [{ kind: 'state', atMs: split.endMs, state: 'healthy' }]),
+  ];
+  const lanes = names.map((name) => ({
+    name,
+    splits: [{ ...split, happenings: name === own ? happenings : hearsay(happenings, own, name) }],
+  }));
   const { drawn, bottom } = drawCourse(split, lanes, nowMs, { left: gutterOf(names), right: width - 44, top: 10, isPartial: true });
   return picture(width, bottom + 24, `Course of split ${split.id}`, drawn);
 }
 
 /** The record of a peer, as far as `own` knows it: whether it is heard, whether it leads, and its lost links. */
-function hearsay({ happenings, startMs }: SplitRecord, own: string, peer: string): Happening[] {
+function hearsay(happenings: readonly Happening[], own: string, peer: string): Happening[] {
   let isHeard = true;
   let lead: Happening = { kind: 'leader', atMs: 0 };
   const known = happenings.flatMap((one): Happening[] => {
@@ -111,10 +120,7 @@ function hearsay({ happenings, startMs }: SplitRecord, own: string, peer: string
       { ...lead, atMs, node: peer, leader: isHeard ? lead.leader : null },
     ];
   });
-  const before = happenings
-    .filter(({ kind, atMs }) => kind === 'leader' && atMs <= startMs)
-    .map((one) => ({ ...one, atMs: 0, node: peer }));
-  return [{ kind: 'state', atMs: 0, state: 'heard' }, ...before, ...known];
+  return [{ kind: 'state', atMs: 0, state: 'heard' }, ...known];
 }
 
 function drawCourse(

@@ -93,6 +93,13 @@ describe('end to end: the dashboard in a browser', function () {
     await keyboard.type('claude\n');
 
     await tab.page.waitForURL(/#\/agents\/claude$/);
+    await tab.page.locator('main:focus').waitFor();
+    await keyboard.press('2');
+    await tab.page.getByLabel('type').pressSequentially('question\n');
+
+    await tab.page.waitForURL(/#\/tasks\?type=question$/);
+    await tab.sees(/running 0/);
+    expect(await tab.page.locator(':focus').inputValue()).to.equal('question');
   });
 
   it('answers, retries, cancels and hands over', async () => {

@@ -158,7 +158,7 @@ function Lanes({ names }: { readonly names: readonly string[] }) {
     maxLanes,
   );
   const firstMs = lanes.flatMap((lane) => lane.bars).reduce((least, { fromMs }) => Math.min(least, fromMs), toMs);
-  const spanMs = 60_000 * ([1, 2, 5, 15, 30].find((minutes) => toMs - minutes * 60_000 <= firstMs) ?? 60);
+  const spanMs = 60_000 * ([1, 2, 3, 5, 10, 15, 30].find((minutes) => toMs - minutes * 60_000 <= firstMs) ?? 60);
   const span = spanMs === 60_000 ? 'the last minute' : `the last ${spanMs / 60_000} minutes`;
   return (
     <Card title="Work" aside={all.length > maxLanes ? `${span}, ${maxLanes} of ${all.length} agents` : span}>

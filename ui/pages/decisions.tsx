@@ -3,7 +3,7 @@ import type { Vote } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
 import { useRead, useReading } from '../data/reading.ts';
 import { lacksBallot, nameOf, status, votes, waiting } from '../data/readings.ts';
-import { get } from '../data/request.ts';
+import { get, Refusal } from '../data/request.ts';
 import { BallotActions } from '../parts/actions.tsx';
 import { Card, Command, Empty, Facts, Heading, Loaded, Pill, Table, Text, toneOf } from '../parts/basics.tsx';
 import { keyOfWaiting, Proof, useNeeds, WaitingNeed } from '../parts/needs.tsx';
@@ -81,8 +81,12 @@ const Outcome = ({ vote: { state, outcome } }: { readonly vote: Vote }) => (
   </span>
 );
 
+/** `/v1/votes/evidence` is no vote. */
+const getVote = (id: string): Promise<Vote> =>
+  /^[0-9a-f]{64}(\.\d+)?$/.test(id) ? get(`/v1/votes/${id}`) : Promise.reject(new Refusal(404, `there is no vote ${id}`));
+
 export function VotePage({ id }: { readonly id: string }) {
-  const read = useRead(id, () => get<Vote>(`/v1/votes/${encodeURIComponent(id)}`), {
+  const read = useRead(id, () => getVote(id), {
     on: ['vote'],
     againMs: ({ certificate }) => (certificate === undefined ? 1000 : undefined),
   });

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Page, Task } from '../data/answers.ts';
 import { linkTo, linkWith, place } from '../data/place.ts';
 import type { Read } from '../data/reading.ts';
@@ -170,6 +170,11 @@ export const Text = ({ value }: { readonly value: unknown }) => (
 /** Fields whose values are kept in the address. */
 export function Filters({ names }: { readonly names: readonly string[] }) {
   const { query } = place.value;
+  const fields = useRef<HTMLFormElement>(null);
+  // Only when the address changes, so that an update of the page never replaces what a person is typing.
+  useLayoutEffect(() => {
+    for (const input of fields.current?.querySelectorAll('input') ?? []) input.value = query[input.name] ?? '';
+  }, [query]);
   const apply = (form: HTMLFormElement): void => {
     const data = new FormData(form);
     location.hash = linkWith(Object.fromEntries(names.map((name) => [name, textIn(data, name)])));
@@ -177,22 +182,16 @@ export function Filters({ names }: { readonly names: readonly string[] }) {
   return (
     <form
       class="filters"
+      ref={fields}
       onSubmit={(event) => {
         event.preventDefault();
         apply(event.currentTarget);
       }}
     >
       {names.map((name) => (
-        <label key={`${name} ${query[name]}`}>
+        <label key={name}>
           <span>{name}</span>
-          <input
-            name={name}
-            defaultValue={query[name] ?? ''}
-            placeholder="any"
-            autocomplete="off"
-            autocapitalize="off"
-            spellcheck={false}
-          />
+          <input name={name} placeholder="any" autocomplete="off" autocapitalize="off" spellcheck={false} />
         </label>
       ))}
       <button type="submit">Filter</button>
