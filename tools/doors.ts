@@ -30,6 +30,8 @@ export const benchDoors = ({ dashboards: tabs, sessions: count, seconds }: Doors
       interrupt.throwIfAborted();
       return Math.round((10 * ((await useOf(url)).cpuMs - before.cpuMs)) / seconds) / 100;
     };
+    // A new node takes longer to settle.
+    await pause(2 * settleMs, interrupt);
     const without = await percent();
     const browser = await startBrowser();
     const sessions = Array.from({ length: count }, () => sessionAt([url]));

@@ -50,7 +50,7 @@ const laneGap = 20;
 const commitHeight = 90;
 
 export const splitStyle = `
-.s-heard{fill:#8882}.s-silent{fill:#c81e3a22}.s-healthy{fill:#dfeee7}.s-suspect{fill:#f4e7bd}.s-majority{fill:#cfe3f7}.s-minority{fill:#f3c9c2}.s-no_quorum{fill:#e9aaa2}.s-healing{fill:#d6cdf0}
+.s-heard{fill:#8882}.s-silent{fill:none;stroke:#9aa2b3;stroke-dasharray:3 3}.s-healthy{fill:#dfeee7}.s-suspect{fill:#f4e7bd}.s-majority{fill:#cfe3f7}.s-minority{fill:#f3c9c2}.s-no_quorum{fill:#e9aaa2}.s-healing{fill:#d6cdf0}
 .hears{stroke:#44836a;stroke-width:2.4}.deaf{stroke:#c81e3a;stroke-width:1;stroke-dasharray:1.5 3}
 @media (prefers-color-scheme:dark){.s-healthy{fill:#1f3d31}.s-suspect{fill:#4d431c}.s-majority{fill:#20405f}.s-minority{fill:#5c2a26}.s-no_quorum{fill:#742f2a}.s-healing{fill:#3c3360}.hears{stroke:#63b08f}.deaf{stroke:#ff5d78}}`;
 

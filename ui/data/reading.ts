@@ -22,6 +22,8 @@ interface Occasions<T> {
 const [restFactor, maxRestMs] = [20, 5000];
 const retryMs = 3000;
 
+const isPassing = ({ status }: Refusal): boolean => status === 0 || status >= 429;
+
 /** An answer of the node that is read again when events say that it may have changed, as long as it is shown. */
 export class Reading<T> {
   readonly read = signal<Read<T>>({});
@@ -63,7 +65,7 @@ export class Reading<T> {
       clearTimeout(this.#timer);
       const beganMs = performance.now();
       const { data, error } = (this.read.value = await this.#attempt());
-      const waitMs = error !== undefined ? retryMs : data === undefined ? undefined : againMs?.(data);
+      const waitMs = error !== undefined && isPassing(error) ? retryMs : data === undefined ? undefined : againMs?.(data);
       if (waitMs !== undefined) this.#timer = setTimeout(() => this.#onNews('all'), waitMs);
       const restMs = Math.max(gapMs, Math.min(maxRestMs, restFactor * (performance.now() - beganMs)));
       await new Promise((resolve) => setTimeout(resolve, restMs));
@@ -77,7 +79,7 @@ export class Reading<T> {
     } catch (thrown) {
       const error = refusalOf(thrown);
       // Without an answer, the last one is the best that is known.
-      return { data: error.status === 0 || error.status >= 429 ? this.read.peek().data : undefined, error };
+      return { data: isPassing(error) ? this.read.peek().data : undefined, error };
     }
   }
 }

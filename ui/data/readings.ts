@@ -56,6 +56,9 @@ export const countIn = (all: Page<Queue> | undefined, states: readonly string[],
 /** The name of a member, from its id. */
 export const nameOf = (node: string): string => status.read.value.data?.members.find(({ nodeId }) => nodeId === node)?.name ?? node;
 
+/** Votes need four voters, so that one may lie. */
+export const hasTooFewVoters = (): boolean => (status.read.value.data?.members.filter(({ voter }) => voter).length ?? 4) < 4;
+
 /** True if the vote is open and lacks this node's ballot. */
 export const lacksBallot = ({ state, ballots }: Vote): boolean => {
   const own = status.read.value.data;

@@ -4,7 +4,7 @@ import { drawLeaders } from '../../sim/picture/timeline.ts';
 import type { Reach, Status } from '../data/answers.ts';
 import { journal } from '../data/journal.ts';
 import { useReading } from '../data/reading.ts';
-import { splits, status } from '../data/readings.ts';
+import { hasTooFewVoters, splits, status } from '../data/readings.ts';
 import { connection, nowMs, reach } from '../data/stream.ts';
 import { Card, Facts, Heading, Loaded, Pill, Table } from '../parts/basics.tsx';
 import { healthOf } from '../parts/health.ts';
@@ -39,7 +39,7 @@ export function Cluster() {
                       'Free on disk': `${bytes(own.disk.freeBytes)} (needs ${bytes(own.disk.neededBytes)})`,
                       Store: own.disk.damage ?? (own.lost === null ? 'no damage found' : `its ${own.lost} is lost`),
                       Writes: seen.raftOk ? 'a majority is connected' : 'no majority is connected',
-                      Votes: seen.bftOk ? 'a quorum is connected' : 'no quorum is connected',
+                      Votes: hasTooFewVoters() ? 'need four voters' : seen.bftOk ? 'a quorum is connected' : 'no quorum is connected',
                       Release: `${own.version}, state version ${own.stateVersion}`,
                     }}
                   />

@@ -2,7 +2,7 @@ import { drawBallots } from '../../sim/picture/ballots.ts';
 import type { Vote } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
 import { useRead, useReading } from '../data/reading.ts';
-import { lacksBallot, nameOf, status, votes, waiting } from '../data/readings.ts';
+import { hasTooFewVoters, lacksBallot, nameOf, status, votes, waiting } from '../data/readings.ts';
 import { get, Refusal } from '../data/request.ts';
 import { BallotActions } from '../parts/actions.tsx';
 import { Card, Command, Empty, Facts, Heading, Loaded, Pill, Table, Text, toneOf } from '../parts/basics.tsx';
@@ -46,8 +46,12 @@ export function Decisions() {
         <Loaded read={read}>
           {({ items: all }) =>
             all.length === 0 ? (
-              <Empty title="No votes yet" command="quorate vote open release:1.4 --open-for 10m">
+              <Empty
+                title="No votes yet"
+                command={hasTooFewVoters() ? 'quorate member token' : 'quorate vote open release:1.4 --open-for 10m'}
+              >
                 The members vote, and the outcome holds even if some of them lie.
+                {hasTooFewVoters() && ' That needs four voters; a token lets another node join.'}
               </Empty>
             ) : (
               <ul class="votes">
