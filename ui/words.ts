@@ -45,6 +45,9 @@ export const cost = (usage: Readonly<Record<string, number>> = {}): string =>
 
 export const sentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}${text.endsWith('.') ? '' : '.'}`;
 
+/** Cuts an id that a node has made up. */
+export const shortId = (id: string): string => (/^[0-9a-f]{32}$/.test(id) ? `${id.slice(0, 8)}…` : id);
+
 export const spaced = (name: string): string => name.replaceAll('_', ' ');
 
 /** Quotes a word for the shell, so that a copied command runs nothing that a stranger wrote. */

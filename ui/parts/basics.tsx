@@ -4,7 +4,7 @@ import type { Page, Task } from '../data/answers.ts';
 import { linkTo, linkWith, place } from '../data/place.ts';
 import type { Read } from '../data/reading.ts';
 import { connection, nowMs } from '../data/stream.ts';
-import { ago, elapsed, sentence, spaced } from '../words.ts';
+import { ago, elapsed, sentence, shortId, spaced } from '../words.ts';
 
 interface Parent {
   readonly children?: ComponentChildren;
@@ -218,8 +218,8 @@ export const AgentLink = ({ id }: { readonly id: string | undefined }) =>
 
 export const TaskName = ({ task: { id, title, type } }: { readonly task: Pick<Task, 'id' | 'title' | 'type'> }) => (
   <div class="name">
-    <a href={linkTo('tasks', id)}>{title ?? id}</a>
-    <span class="quiet">{title === undefined ? type : `${id} · ${type}`}</span>
+    <a href={linkTo('tasks', id)}>{title ?? shortId(id)}</a>
+    <span class="quiet">{title === undefined ? type : `${shortId(id)} · ${type}`}</span>
   </div>
 );
 
@@ -239,7 +239,7 @@ export function Progress({ task: { progress, note } }: { readonly task: Task }) 
 export const firstTask = `quorate task submit greet --payload '"hello"'`;
 
 export const NoAgents = () => (
-  <Empty title="No agent has joined yet" command="quorate agent run --id worker-1 --exec cat">
+  <Empty title="No agent has joined yet" command="quorate agent run --id worker-1 --capabilities demo --exec cat">
     An agent claims tasks and works on them. Start one in a terminal.
   </Empty>
 );
