@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { failure, QuorateError } from '../core/errors.ts';
 import { Room } from '../intake/room.ts';
@@ -24,6 +25,9 @@ const maxOfConnection = 4;
 const maxUnsentBytes = 64 * 1024;
 const keepAliveMs = 15_000;
 
+/** A client of 2025 repeats this header of the answer to `initialize`. It only tells its requests from others. */
+const sessionHeader = 'mcp-session-id';
+
 /** MCP over HTTP. It keeps no session: each request says who asks, so any node can answer it. */
 export class McpPort {
   readonly #node: NodeService;
@@ -32,6 +36,8 @@ export class McpPort {
   readonly #inboxes = new Inboxes();
   readonly #open = new Room<string>(maxOpen, Infinity);
   readonly #ofConnection = new WeakMap<object, number>();
+  /** A client of 2025 cancels a request by a notification, and leaves its connection open. */
+  readonly #cancellable = new Map<string, McpResponse>();
 
   constructor(node: NodeService, routes: readonly Route[], access: Access) {
     this.#node = node;
@@ -56,17 +62,23 @@ export class McpPort {
       throw new QuorateError(failure('overloaded', 'this client has too many open MCP requests; wait for their answers'));
     count(1);
     const response = new McpResponse(request);
+    const session = request.header(sessionHeader);
+    const keyOf = (id: unknown): string => JSON.stringify([request.by, session, id]);
     let message: RpcMessage | undefined;
     try {
       message = rpcMessageOf(body);
+      if (message?.method === 'notifications/cancelled') this.#cancellable.get(keyOf(message.params['requestId']))?.cancel();
       if (message?.id === undefined) return { status: 202, contentType: 'text/plain', body: '' };
       checkHeaders(message, request.header);
+      if (message.method === 'initialize') request.reply().header(sessionHeader, randomUUID());
+      if (session !== undefined) this.#cancellable.set(keyOf(message.id), response);
       return response.end(200, { jsonrpc: '2.0', id: message.id, result: await answerRequest(door, message, response.exchange) });
     } catch (error) {
       const { status, body: refusal } = rpcFailure(message?.id, error);
       return response.end(status, refusal);
     } finally {
       response.close();
+      if (session !== undefined) this.#cancellable.delete(keyOf(message?.id));
       count(-1);
       this.#open.free(client, 0);
     }
@@ -80,6 +92,7 @@ class McpResponse {
   readonly #afterwards: (() => void)[] = [];
   #stream: ServerResponse | undefined;
   #timer: NodeJS.Timeout | undefined;
+  #isCancelled = false;
 
   readonly exchange = {
     signal: this.#abort.signal,
@@ -95,9 +108,15 @@ class McpResponse {
     signal.addEventListener('abort', abort);
   }
 
+  /** Ends the call. Its client will ignore the response, so nothing in that counts as sent. */
+  cancel(): void {
+    this.#isCancelled = true;
+    this.#abort.abort();
+  }
+
   end(status: number, body: McpResult): RouteAnswer {
     const onSent = (): void => {
-      for (const callback of this.#afterwards) callback();
+      if (!this.#isCancelled) for (const callback of this.#afterwards) callback();
     };
     const stream = this.#stream;
     if (stream === undefined) return { status, body, onEnded: (sent) => (sent === 'all' ? onSent() : undefined) };

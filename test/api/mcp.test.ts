@@ -1,6 +1,8 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Client } from '@modelcontextprotocol/client';
+import { Client as OldClient } from '@modelcontextprotocol/sdk/client/index.js';
+import { StreamableHTTPClientTransport as OldHttp } from '@modelcontextprotocol/sdk/client/streamableHttp.js';
 import { expect } from 'chai';
 import { json, post, until } from '../end-to-end/dev-cluster.ts';
 import { dataOf, joinAs, modernAt, poll, taskOf, tasksAt, type Use, useOf } from '../mcp/clients.ts';
@@ -198,6 +200,32 @@ describe('api: MCP', () => {
       expect(later['events']).to.deep.equal([]);
       expect(dataOf(await told)).to.nested.include({ 'events[0].kind': 'message', 'inbox[0].text': 'up' });
     });
+
+    for (const tool of ['wait', 'take_work'])
+      it(`ends a ${tool} that a client of 2025 has cancelled, so that it swallows no message and no work`, async () => {
+        const [name, old, abort] = [`quit-${tool}`, new OldClient({ name: 'old', version: '1' }), new AbortController()];
+        const transport: Omit<OldHttp, 'sessionId'> = new OldHttp(new URL('/mcp', local.base));
+        await old.connect(transport);
+        const agent = await joinAs(old, name, { capabilities: [name] });
+        const ended = async () =>
+          (await local.node.service.metrics())
+            .split('\n')
+            .filter((line) => line.includes(`{tool="${tool}"`))
+            .join();
+        const before = await ended();
+        await post(`${local.base}/v1/agents/${name}/messages`, { text: 'unread' });
+
+        const input = { me: agent.me, ...(tool === 'wait' ? { for: ['work'] } : {}) };
+        await old
+          .callTool({ name: tool, arguments: input }, undefined, { signal: abort.signal, onprogress: () => abort.abort() })
+          .catch(String);
+        await until('the call to end', async () => (await ended()) !== before || undefined);
+        await submit(name, { id: name });
+
+        expect((await agent('work', { work: name })).inbox.map(({ text }) => text)).to.deep.equal(['unread']);
+        expect((await anyone('work', { work: name })).work).to.include({ state: 'pending' });
+        await old.close();
+      });
 
     it('goes on as an MCP task, whose polls take one piece of work and never a second', async () => {
       const [tasks, agent] = [await tasksAt(local.base), await able('poller', 'j')];
