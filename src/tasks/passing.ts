@@ -1,4 +1,4 @@
-import { signatureOf, type StoredTask } from './task.ts';
+import { namedAgentOf, signatureOf, type StoredTask, type Task } from './task.ts';
 
 const agentPrefix = 'agent:';
 
@@ -6,7 +6,7 @@ const agentPrefix = 'agent:';
 export const agentNamedBy = (to: string): string | undefined => (to.startsWith(agentPrefix) ? to.slice(agentPrefix.length) : undefined);
 
 /** The task's needs with `to` in place of what an earlier release has added. */
-export function passedOn(task: StoredTask, to: string | undefined): Pick<StoredTask, 'requires' | 'extras' | 'signature'> {
+export function passedOn(task: Task, to: string | undefined): Pick<StoredTask, 'requires' | 'extras' | 'signature'> {
   const before = task.extras?.passedTo;
   const own = task.requires.filter((name) => before === undefined || !('capability' in before) || name !== before.capability);
   const agent = to === undefined ? undefined : agentNamedBy(to);
@@ -15,3 +15,7 @@ export function passedOn(task: StoredTask, to: string | undefined): Pick<StoredT
   const changed = { requires: passedTo?.capability === undefined ? own : [...own, passedTo.capability], extras };
   return { ...changed, signature: signatureOf({ ...task, ...changed }) };
 }
+
+/** The changes that open a task to all again, once the agent to which it was passed has lost it or given it back. */
+export const unnamed = (task: Task): Partial<ReturnType<typeof passedOn>> =>
+  namedAgentOf(task) === undefined ? {} : passedOn(task, undefined);

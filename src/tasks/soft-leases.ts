@@ -4,6 +4,7 @@ import { isAgentClosed, roomAt } from './gates/agent.ts';
 import { budgetGate } from './gates/budget.ts';
 import type { GateTables } from './gates/gate.ts';
 import { runningGate } from './gates/running.ts';
+import { unnamed } from './passing.ts';
 import { defaultSettings } from './queues.ts';
 import type { Task } from './task.ts';
 import type { Demand } from './workers.ts';
@@ -31,11 +32,12 @@ export function wantedOf(tables: GateTables, overdue: readonly Task[], demand: D
 
   const isAskedFor = (task: Task): boolean => {
     if (tables.queues.of(task).pause !== undefined) return false;
+    const lost = { ...task, ...unnamed(task) };
     for (const id of demand.keys()) {
       if (++lookups > maxLookups) return false;
       const [asked, agent, used] = [demand.get(id), tables.registry.get(id), slotsUsed.get(id) ?? 0];
       if (asked === undefined || agent === undefined || id === task.agent || asked.types?.has(task.type) === false) continue;
-      if (Math.min(asked.slots, roomAt(tables, agent, ts, false)) <= used || isAgentClosed(tables, task, agent, ts, false)) continue;
+      if (Math.min(asked.slots, roomAt(tables, agent, ts, false)) <= used || isAgentClosed(tables, lost, agent, ts, false)) continue;
       slotsUsed.set(id, used + 1);
       return true;
     }

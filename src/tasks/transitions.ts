@@ -4,9 +4,20 @@ import { countFailure, countSuccess, countTrial } from './breakers.ts';
 import type { EndedAttempt, StateEvent } from './events.ts';
 import { queueGates } from './gates/all.ts';
 import { earlierExclusionMs, maxExcluded, maxReturns } from './limits.ts';
+import { unnamed } from './passing.ts';
 import { deadDueTs, tooMany } from './retention.ts';
 import { emitQueue, type TaskMachine } from './task-machine.ts';
-import { byCreation, extended, historyItem, isHeld, isWaiting, signatureOf, type StoredTask, type TaskState } from './task.ts';
+import {
+  byCreation,
+  extended,
+  historyItem,
+  isHeld,
+  isWaiting,
+  namedAgentOf,
+  signatureOf,
+  type StoredTask,
+  type TaskState,
+} from './task.ts';
 import { settleUsage } from './usage.ts';
 
 type Changes = Partial<Omit<StoredTask, 'id' | 'createdIndex' | 'queue' | 'state' | 'history'>>;
@@ -129,6 +140,7 @@ export function lose(
   reason: 'lease_expired' | 'agent_down' | 'agent_gone' | 'agent_replaced',
 ): void {
   if (task.state === 'cancelling') return endCancelling(machine, task, reason);
+  if (namedAgentOf(task) !== undefined) machine.tasks.move(task, unnamed(task));
   if (reason === 'lease_expired' && isDrainOver(machine, task)) return giveBack(machine, task, { isSpared: true, charge: 0 }, 'drained');
   // It has not arrived. If it crashed its agent on the way, its node has said so (`RequeueTasks`).
   if (machine.version >= 3 && task.via !== undefined && (reason === 'agent_replaced' || reason === 'agent_gone'))

@@ -122,6 +122,20 @@ describe('api: MCP', () => {
       ]);
     });
 
+    for (const how of ['falls silent', 'hands it over to anyone'])
+      it(`is open to all again when the agent to which it was handed ${how}`, async () => {
+        const work = how.replaceAll(' ', '-');
+        const [giver, heir] = [await able(`${work}-1`, work), await able(`${work}-2`, work)];
+        await post(`${local.base}/v1/tasks`, { id: work, type: 'job', requires: [work], leaseMs: 500 });
+        await giver('take_work');
+        await giver('finish', { work, outcome: 'hand_over', to: `${work}-2` });
+        await heir('take_work');
+
+        if (how !== 'falls silent') await heir('finish', { work, outcome: 'hand_over' });
+
+        expect((await giver('take_work')).work?.id).to.equal(work);
+      });
+
     it('stays with a name that joins again, and the first session is told', async () => {
       const first = await able('twice', 'e');
       await anyone('write_note', { key: 'rules/team', text: 'be brief' });

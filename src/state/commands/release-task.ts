@@ -1,6 +1,6 @@
 import { isName } from '../../core/ids.ts';
 import { maxReleases, maxReturns, releaseCharge } from '../../tasks/limits.ts';
-import { agentNamedBy, passedOn } from '../../tasks/passing.ts';
+import { agentNamedBy, passedOn, unnamed } from '../../tasks/passing.ts';
 import { isHeld } from '../../tasks/task.ts';
 import { endCancelling, giveBack } from '../../tasks/transitions.ts';
 import { recordUsage } from '../../tasks/usage.ts';
@@ -48,7 +48,9 @@ export const releaseTask = command({
     const isFree = isDraining || (release.unsent === true && task.state === 'assigned');
     const charge = isFree ? 0 : isCounted && task.state === 'running' && !isUntouched ? releaseCharge : 1;
     const isSpared = task.releases + charge <= (isCounted ? maxReturns : maxReleases);
-    giveBack(machine, task, { isSpared, charge, ...(release.to === undefined ? {} : passedOn(task, release.to)) }, 'released');
+    const isGivenUp = task.state === 'running' && !isUntouched;
+    const needs = release.to === undefined ? (isGivenUp ? unnamed(task) : {}) : passedOn(task, release.to);
+    giveBack(machine, task, { isSpared, charge, ...needs }, 'released');
     return taskAccepted(task);
   },
 });
