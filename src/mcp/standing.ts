@@ -31,6 +31,7 @@ const holdingsSchema = z.object({
   index: z.number(),
   items: z.array(heldSchema),
   fence: z.number().optional(),
+  ready: z.string().optional(),
   news: z
     .object({
       began: z.string().optional(),
@@ -62,7 +63,7 @@ export const workPath = (id: string): string => `/v1/tasks/${segment(id)}`;
 export const holdingsOf = (
   ask: Asker,
   name: string,
-  query: { task?: string; after?: number; consistency?: 'local' } = {},
+  query: { task?: string; after?: number; ready?: 'true'; consistency?: 'local' } = {},
 ): Promise<Holdings> => ask.get(holdingsSchema, `${agentPath(name)}/tasks`, query);
 
 /** Renews the agent's registration and its lease. @throws QuorateError if this registration has ended. */

@@ -215,6 +215,33 @@ describe('api: MCP', () => {
       expect(dataOf(await told)).to.nested.include({ 'events[0].kind': 'message', 'inbox[0].text': 'up' });
     });
 
+    it('ends for the work of a silent colleague', async () => {
+      const waiter = await able('relief', 'p');
+      const body = JSON.stringify({ capabilities: ['p'], soft: true, ttlMs: 1000 });
+      const { generation } = (await json(`${local.base}/v1/agents/lost`, { method: 'PUT', body })) ?? {};
+      await post(`${local.base}/v1/tasks`, { id: 'p1', type: 'job', requires: ['p'], leaseMs: 500 });
+      await post(`${local.base}/v1/agents/lost/claims`, { generation, task: 'p1' });
+      const tasks = await tasksAt(local.base);
+
+      const id = await taskOf(tasks, 'wait', { me: waiter.me });
+
+      expect(await until('the wait to end', () => poll(tasks, id))).to.have.nested.property('events[0].work', 'p1');
+      expect((await waiter('take_work')).work?.id).to.equal('p1');
+    });
+
+    it('ends for work behind much that is for others, and not for work that was handed to another', async () => {
+      const [giver] = [await able('q-giver', 'q'), await able('q-heir', 'q')];
+      await submit('q', { id: 'q1' });
+      await giver('take_work');
+      await giver('finish', { work: 'q1', outcome: 'hand_over', to: 'q-heir' });
+      expect((await giver('wait', { seconds: 0 }))['events']).to.deep.equal([]);
+
+      await submit('for-others', ...Array.from({ length: 100 }, () => ({})));
+      await submit('q', { id: 'q2' });
+
+      expect(await giver('wait', { seconds: 0 })).to.have.nested.property('events[0].work', 'q2');
+    });
+
     for (const tool of ['wait', 'take_work'])
       it(`ends a ${tool} that a client of 2025 has cancelled, so that it swallows no message and no work`, async () => {
         const [name, old, abort] = [`quit-${tool}`, new OldClient({ name: 'old', version: '1' }), new AbortController()];

@@ -4,6 +4,10 @@ import { agentId, taskId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { Agent } from '../../registry/agent.ts';
 import { claimed } from '../../replica/requests/claims.ts';
+import { closedGates } from '../../tasks/gates/all.ts';
+import { isAgentClosed } from '../../tasks/gates/agent.ts';
+import { unnamed } from '../../tasks/passing.ts';
+import { leaseMsAt } from '../../tasks/soft-leases.ts';
 import type { Task } from '../../tasks/task.ts';
 import { claimedAnswer } from '../answers.ts';
 import { route, type Route } from '../route.ts';
@@ -18,6 +22,7 @@ const maxItems = 256;
 const query = z.strictObject({
   consistency,
   task: name.optional().describe('asks for `fence`'),
+  ready: z.literal('true').optional().describe('asks for `ready`'),
   after: z
     .string()
     .regex(/^\d{1,15}$/, 'must be a log index')
@@ -43,6 +48,7 @@ const answer = z.object({
   items: z.array(claimedAnswer.extend({ title: z.string().optional(), error: z.string().optional(), progress: z.number().optional() })),
   fence: index.optional().describe('of `task`, if its last assignment was to this registration'),
   news: news.optional(),
+  ready: z.string().optional().describe('a task that a claim could get now: a pending one, or that of a silent soft agent'),
 });
 
 /** For an agent that keeps no state, or has lost the answer to a claim. It needs no right to read other tasks. */
@@ -55,7 +61,7 @@ export const holdingsRoute = (node: NodeService): Route =>
     params: idParams,
     query,
     answers: { 200: answer },
-    handle: async ({ params: { id }, query: { task: asked, after, ...given }, read, check }) => {
+    handle: async ({ params: { id }, query: { task: asked, after, ready: isAsked, ...given }, read, check }) => {
       await read(given.consistency);
       check({ agent: id });
       const { registry, tasks, index: now } = node.state();
@@ -74,9 +80,36 @@ export const holdingsRoute = (node: NodeService): Route =>
       const last = task?.history.findLast((step) => step.state === 'assigned');
       const fence = last?.agent === id && last.index > generation ? task?.fence : undefined;
       const registration = { generation, state, capabilities, swarms };
-      return { body: { ...registration, index: now, items, fence, news: after === undefined ? undefined : newsOf(node, agent, after) } };
+      const ready = isAsked && readyFor(node, agent);
+      return {
+        body: { ...registration, index: now, items, fence, ready, news: after === undefined ? undefined : newsOf(node, agent, after) },
+      };
     },
   });
+
+/** Limit of the pending tasks, and of the held ones, that are searched for `ready`. */
+const maxSearched = 10_000;
+
+function readyFor(node: NodeService, agent: Agent): string | undefined {
+  const [state, ts] = [node.state(), node.logTs()];
+  const { registry, tasks, queues } = state;
+  const isAble = (task: Task): boolean => registry.satisfies(agent.id, task.requires, task.swarm);
+  const { items } = tasks.list({ state: 'pending', type: undefined, agent: undefined }, 0, maxSearched);
+  const open = items.find((task) => isAble(task) && closedGates(state, task, agent, ts).length === 0);
+  if (open !== undefined) return open.id;
+  // A soft lease ends only when someone claims. Only the leader knows it, so the holder's silence stands for it.
+  const isAbandoned = (task: Task): boolean => {
+    const holder = task.agent === undefined ? undefined : registry.get(task.agent);
+    if (holder?.soft !== true || task.state === 'cancelling' || queues.of(task).pause !== undefined) return false;
+    return (node.agent(holder.id)?.lastSeenMs ?? 0) > Math.max(holder.ttlMs, leaseMsAt(holder, task.leaseMs));
+  };
+  let looked = 0;
+  for (const task of tasks.held()) {
+    if (++looked > maxSearched) break;
+    if (isAble(task) && isAbandoned(task) && !isAgentClosed(state, { ...task, ...unnamed(task) }, agent, ts, false)) return task.id;
+  }
+  return undefined;
+}
 
 /** Limit of the pending tasks, and of the held ones, that are looked at. */
 const maxLooked = 100;

@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { hasCode, rest, unless } from '../cluster.ts';
+import { hasCode, rest } from '../cluster.ts';
 import { unreadOf } from '../inbox.ts';
 import { holdingsOf } from '../standing.ts';
 import { counted, type ToolCall, toolFields, waitingTool } from '../tool.ts';
-import { hasEnded, readyFor, recordOfWork } from './work.ts';
+import { hasEnded, recordOfWork } from './work.ts';
 
 const reasons = z
   .array(z.enum(['message', 'work', 'result', 'note', 'decision', 'reservation']))
@@ -17,7 +17,6 @@ const ticketSchema = z.object({
   ts: z.number(),
   /** The log index at which the wait began. */
   after: z.number(),
-  isDefault: z.boolean(),
 });
 type Ticket = z.infer<typeof ticketSchema>;
 
@@ -68,7 +67,7 @@ export const waitTool = waitingTool({
     const [index = call.joined().index, ts = Date.now()] = cursor?.split('.').map(Number) ?? [];
     const wanted: Ticket['for'] = given ?? ['message', work === undefined ? 'work' : 'result'];
     return {
-      ticket: { for: wanted, work, index, ts, after: call.joined().index, isDefault: given === undefined && work === undefined },
+      ticket: { for: wanted, work, index, ts, after: call.joined().index },
       seconds,
     };
   },
@@ -95,7 +94,7 @@ export const waitTool = waitingTool({
 });
 
 /** The conditions that hold now, however long ago they began: unread messages, ready work, and the named result. */
-async function presentFor({ for: wanted, work, after, isDefault }: Ticket, call: ToolCall): Promise<readonly Found[]> {
+async function presentFor({ for: wanted, work, after }: Ticket, call: ToolCall): Promise<readonly Found[]> {
   const [{ ask }, agent] = [call, call.joined()];
   const found: Found[] = [];
   if (wanted.includes('message'))
@@ -106,7 +105,7 @@ async function presentFor({ for: wanted, work, after, isDefault }: Ticket, call:
     if (number !== undefined) found.push({ kind: 'message', number });
   }
   if (wanted.includes('work') && agent.held === undefined) {
-    const [ready] = (await readyFor(ask, agent).catch(isDefault ? unless('forbidden') : unless())) ?? [];
+    const { ready } = await holdingsOf(ask, agent.name, { ready: 'true' });
     if (ready !== undefined) found.push({ kind: 'work', work: ready });
   }
   if (wanted.includes('result') && work !== undefined) {

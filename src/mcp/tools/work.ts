@@ -36,10 +36,6 @@ function hindranceOf(task: z.infer<typeof summarySchema>, agent: AgentStanding, 
   return types?.includes(task.type) === false ? `has the type ${task.type}` : task.waitsFor?.[0]?.detail;
 }
 
-/** The ids of the oldest tasks that the agent could take now. */
-export const readyFor = async (ask: Asker, agent: AgentStanding): Promise<readonly string[]> =>
-  (await waitingIn(ask, 'pending')).filter((task) => hindranceOf(task, agent) === undefined).map((task) => task.id);
-
 export async function whyNoWork(ask: Asker, agent: AgentStanding, types: readonly string[] | undefined): Promise<string> {
   const lists = await Promise.all(['pending', 'blocked', 'retry_wait'].map((state) => waitingIn(ask, state)));
   const counts = new Map<string, number>();
