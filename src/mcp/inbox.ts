@@ -54,6 +54,11 @@ export class Inboxes {
     await this.#marking.get(name);
   }
 
+  /** Puts a notice on the agent's next result. It replaces an equal one. */
+  notice(agent: string, text: string): void {
+    this.#heard = [{ agent, from: 'quorate', text }, ...this.#heard.filter((each) => each.agent !== agent || each.text !== text)];
+  }
+
   async open(ask: Asker, name: string): Promise<OpenedInbox> {
     // The tool has had its effect, so its result must not turn into an error.
     const { items = [], unread = 0, dropped = 0 } = (await unreadOf(ask, name).catch(ignoreFailure)) ?? {};

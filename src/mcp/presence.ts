@@ -4,7 +4,7 @@ import { Asker, hasCode, type McpCluster, unless } from './cluster.ts';
 import type { Inboxes } from './inbox.ts';
 import { agentPath, type AgentStanding, beatFor, type Me, renew } from './standing.ts';
 import type { McpIdentity, McpRegistration } from './tool.ts';
-import { generationSchema } from './tools/agents.ts';
+import { generationSchema, reservationsEnded } from './tools/agents.ts';
 
 const [beatMs, retryMs] = [10_000, 1000];
 
@@ -64,7 +64,10 @@ export class Presence implements McpIdentity {
       const body = { ...this.registration, resumes: me.generation };
       // With this key, renewals that overlap register once.
       const { generation } = await ask.write(generationSchema, 'PUT', agentPath(me.name), body, `mcp resume ${me.name} ${me.generation}`);
-      if (this.#me === me) this.#me = { name: me.name, generation };
+      if (this.#me === me) {
+        this.#me = { name: me.name, generation };
+        this.#inboxes.notice(me.name, `Your session was not heard for a while. ${reservationsEnded}`);
+      }
       return renew(ask, { name: me.name, generation });
     });
     if (agent.held !== undefined) this.#beatWithin(agent.held.leaseMs / 3);

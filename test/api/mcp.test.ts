@@ -136,6 +136,15 @@ describe('api: MCP', () => {
         expect((await giver('take_work')).work?.id).to.equal(work);
       });
 
+    it('is named by a join that has lost it, as are the reservations', async () => {
+      await submit('r', { id: 'r1' });
+      await (await able('changed', 'r'))('take_work');
+
+      const { content } = await client.callTool({ name: 'join', arguments: { name: 'changed', capabilities: [] } });
+
+      expect(JSON.stringify(content)).to.contain('Work r1 is no longer yours').and.to.contain('reserve again');
+    });
+
     it('stays with a name that joins again, and the first session is told', async () => {
       const first = await able('twice', 'e');
       await anyone('write_note', { key: 'rules/team', text: 'be brief' });

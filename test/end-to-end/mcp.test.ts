@@ -68,6 +68,16 @@ describe('end to end: MCP', function () {
   afterEach(() => Promise.all(clients.splice(0).map((client) => client.close())));
   after(() => cluster.down());
 
+  it('keeps the work of a bridge that joins again with other words', async () => {
+    const { use } = await oldBridge('again', '--name', 'again');
+    await use('join', { capabilities: ['again'] });
+    await submit({ id: 'again', requires: ['again'] });
+    const { work } = await use('take_work');
+
+    expect(await use('join', { capabilities: ['again'], note: 'new' })).to.have.nested.property('holding[0].fence', work?.fence);
+    await use('finish', { work: 'again', outcome: 'done' });
+  });
+
   it('shares 200 pieces of work between clients of both eras while leaders are killed: none twice, none lost', async () => {
     const modern = new Client({ name: 'new', version: '1' }, modernOnly);
     clients.push(modern);

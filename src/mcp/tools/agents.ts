@@ -31,6 +31,8 @@ export function nameFrom(words: readonly string[], isUnique = false): string {
   return [...parts, ...(isUnique ? [randomBytes(3).toString('hex')] : [])].join('-');
 }
 
+export const reservationsEnded = 'Any reservations that you had have ended: reserve again before you edit.';
+
 export const joinTool = mcpTool({
   name: 'join',
   description: 'Join the swarm, before taking work. Says what you can do, and returns work that you still hold.',
@@ -51,13 +53,18 @@ export const joinTool = mcpTool({
     const labels = { 'quorate.lease': 'ttl', ...(note === undefined ? {} : { note }) };
     const registration = { capabilities, swarms: swarm === undefined ? [] : [swarm], labels, soft: true, ttlMs: identity.ttlMs };
     const known = await before(name);
-    const isSame =
-      own?.name === name &&
-      own.generation === known?.generation &&
-      known.state === 'up' &&
-      JSON.stringify(identity.registration) === JSON.stringify(registration);
+    const isOwn = own?.name === name && own.generation === known?.generation && known.state === 'up';
+    const isSame = isOwn && JSON.stringify(identity.registration) === JSON.stringify(registration);
+    const work = known?.items[0]?.taskId;
+    // A new registration would offer the work to others while this session does it.
+    if (isOwn && !isSame && work !== undefined) {
+      const joined = await welcome(call, own, name, known.swarms[0]);
+      return { ...joined, text: `You are ${name} as before: nothing changes while you hold work ${work}. Finish it, then join again.` };
+    }
     const me = isSame ? own : await register(ask, name, registration, known?.items ?? []);
-    return welcome(call, me, await identity.onJoined(me, registration, call.client), swarm);
+    const joined = await welcome(call, me, await identity.onJoined(me, registration, call.client), swarm);
+    const lost = work === undefined || joined.data.holding.length > 0 ? '' : ` Work ${work} is no longer yours: stop working on it.`;
+    return { ...joined, text: `${joined.text}${lost}${isSame || known === undefined ? '' : ` ${reservationsEnded}`}` };
   },
 });
 
