@@ -23,6 +23,8 @@ const pieceBytes = 200;
 /** Time that requests may take in one turn of the event loop, plus the rest of the last one. */
 const turnMs = 20;
 
+const full = (): QuorateError => new QuorateError(failure('overloaded', 'this node has too many unanswered requests; retry later'));
+
 /** The client may continue at another node. */
 const stopping = new QuorateError(failure('unavailable', 'this node is stopping; ask another'));
 
@@ -95,7 +97,7 @@ export class OpenRequests {
         return;
       }
       body.off('data', onData);
-      body.emit('error', new QuorateError(failure('overloaded', 'this node has too many unanswered requests; retry later')));
+      body.emit('error', full());
     };
     body.on('data', onData);
     raw.once('close', () => {
@@ -103,6 +105,13 @@ export class OpenRequests {
       body.off('data', onData);
       this.#room.free(client, heldBytes, heldPieces);
     });
+  }
+
+  /** Counts what a body takes once it is parsed, for a request that may keep it for long. @throws QuorateError */
+  keep(client: string, { raw }: Pick<FastifyReply, 'raw'>, bytes: number): void {
+    if (bytes <= smallBodyBytes || raw.destroyed) return;
+    if (!this.#room.take(client, bytes)) throw full();
+    raw.once('close', () => this.#room.free(client, bytes));
   }
 
   /** Reserves room for a response until the client has read it, once. Returns false if there is none. */

@@ -42,7 +42,7 @@ import { treeRoutes } from './routes/trees.ts';
 import { voteRoutes } from './routes/votes.ts';
 import { noQuery } from './schemas.ts';
 import { attachStream } from './stream.ts';
-import { parseJson } from './text.ts';
+import { parsedBytesOf, parseJson } from './text.ts';
 
 export interface ApiOptions extends BrowserRules, AccessRules {
   readonly host: string;
@@ -70,6 +70,8 @@ interface Api {
 /** Longest path segment: a key of 1024 characters, percent-encoded. */
 const maxParamLength = 16_384;
 const maxIdempotencyKeyLength = 256;
+/** A body of this length takes less than 16 KiB, however it is nested. */
+const tinyBodyLength = 512;
 /** Time for writes in flight when the node stops, and then for sending the remaining responses. */
 const [writeGraceMs, closeGraceMs] = [2_000, 3_000];
 
@@ -150,7 +152,7 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
   boundRequests(app, open, guard, rules, clientOf);
   timeRequests(app, node);
   followDrain(app, drain);
-  acceptJson(app, turn);
+  const parsedBytes = acceptJson(app, turn);
   for (const each of routes) {
     app.route({
       method: each.method,
@@ -162,15 +164,17 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
               void callers.set(request, await access.admit(each.needs, bearerOf(request.headers.authorization))),
           }
         : {}),
-      handler: (request, reply) =>
-        serve(each, request, reply, {
+      handler: (request, reply) => {
+        open.keep(clientOf(request), reply, parsedBytes.get(request) ?? 0);
+        return serve(each, request, reply, {
           node,
           open,
           turn: () => turn(request),
           reserve: (bytes) => open.answer(clientOf(request), reply, bytes),
           firstAnswers,
           caller: callers.get(request) ?? anyone,
-        }),
+        });
+      },
     });
   }
   serveDashboard(app, rules);
@@ -238,8 +242,12 @@ function boundRequests(
   });
 }
 
-/** Parses every body as JSON in UTF-8, regardless of its content type. An empty body counts as no body. */
-function acceptJson(app: FastifyInstance, turn: (request: FastifyRequest) => Promise<void>): void {
+/**
+ * Parses every body as JSON in UTF-8, regardless of its content type. An empty body counts as no body. Returns the
+ * memory that the parsed bodies take, but for the tiny ones.
+ */
+function acceptJson(app: FastifyInstance, turn: (request: FastifyRequest) => Promise<void>): WeakMap<FastifyRequest, number> {
+  const parsedBytes = new WeakMap<FastifyRequest, number>();
   const utf8 = new TextDecoder('utf-8', { fatal: true });
   app.removeAllContentTypeParsers();
   app.addHook('onRequest', (request, _reply, next) => {
@@ -251,7 +259,9 @@ function acceptJson(app: FastifyInstance, turn: (request: FastifyRequest) => Pro
     const read = (): void => {
       if (body.length === 0) return done(null, undefined);
       try {
-        return done(null, parseJson(utf8.decode(body)));
+        const text = utf8.decode(body);
+        if (text.length > tinyBodyLength) parsedBytes.set(request, parsedBytesOf(text));
+        return done(null, parseJson(text));
       } catch (error) {
         const reason = error instanceof Error ? error.message : 'malformed';
         return done(Object.assign(new Error(`the body is not JSON: ${reason}`), { statusCode: 400 }));
@@ -260,6 +270,7 @@ function acceptJson(app: FastifyInstance, turn: (request: FastifyRequest) => Pro
     if (isQuick(body)) read();
     else void turn(request).then(read, done);
   });
+  return parsedBytes;
 }
 
 /** A list has many tasks or votes, even if its text is short. */

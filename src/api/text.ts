@@ -85,6 +85,21 @@ function depthOf(text: string): number {
   return deepest;
 }
 
+/**
+ * Roughly the memory that the lists and objects of this JSON take once it is parsed. That may be 30 times its length.
+ */
+export function parsedBytesOf(text: string): number {
+  let [bytes, isText] = [0, false];
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code === 0x22) isText = !isText;
+    else if (isText) at += code === 0x5c ? 1 : 0;
+    else if (code === 0x5b || code === 0x7b || code === 0x3a) bytes += 64;
+    else if (code === 0x2c) bytes += 16;
+  }
+  return bytes;
+}
+
 export const tagRule = `must be 1 to ${maxNameLength} characters, without commas, control characters, or white space at the start or end`;
 
 /** Types, capabilities, swarms and groups: any text without commas, which separate them in queries. */

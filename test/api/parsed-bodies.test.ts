@@ -1,0 +1,23 @@
+import { expect } from 'chai';
+import { localNode } from './local-node.ts';
+
+describe('api: parsed bodies', () => {
+  it('count with their memory, so that requests that wait cannot fill the heap', async () => {
+    const local = await localNode();
+    const leave = new AbortController();
+    const junk = `[${Array.from({ length: 5000 }, () => '['.repeat(100) + ']'.repeat(100)).join()}]`;
+    const meta = '{"io.modelcontextprotocol/protocolVersion":"2026-07-28","io.modelcontextprotocol/clientCapabilities":{}}';
+    const params = `{"notifications":{"resourceSubscriptions":["quorate://status"]},"_meta":${meta},"junk":${junk}}`;
+    const body = `{"jsonrpc":"2.0","id":1,"method":"subscriptions/listen","params":${params}}`;
+    const headers = { 'mcp-protocol-version': '2026-07-28', 'mcp-method': 'subscriptions/listen' };
+    const answers: Response[] = [];
+    try {
+      while (answers.length < 5) answers.push(await fetch(`${local.base}/mcp`, { method: 'POST', headers, body, signal: leave.signal }));
+
+      expect(answers.map(({ status }) => status)).to.deep.equal([200, 200, 200, 200, 429]);
+    } finally {
+      leave.abort();
+      await local.stop();
+    }
+  });
+});
