@@ -30,10 +30,21 @@ export function prefixOf(path: string): string {
   return wildcard < 0 ? plain : plain.slice(0, wildcard);
 }
 
+interface Entry {
+  readonly reservation: Reservation;
+  readonly prefix: string;
+}
+
+const byPrefix = (a: Entry, b: Entry): number =>
+  a.prefix === b.prefix ? a.reservation.fence - b.reservation.fence : a.prefix < b.prefix ? -1 : 1;
+
 /** The reservations of all agents. They are replaced, never changed. */
 export class Reservations {
   /** In order of their fences. */
-  readonly #byFence = new Map<number, { readonly reservation: Reservation; readonly prefix: string }>();
+  readonly #byFence = new Map<number, Entry>();
+  /** For conflicts. To compare 50 long patterns with all reservations would take seconds. */
+  readonly #sorted = new SortedList<Entry>(byPrefix);
+  readonly #ofPrefix = new Map<string, Set<Entry>>();
   readonly #byAgent = new Map<AgentId, Map<string, Reservation>>();
   readonly #byEnd = new SortedList<Reservation>((a, b) => a.untilTs - b.untilTs || a.fence - b.fence);
 
@@ -63,11 +74,18 @@ export class Reservations {
   /** The oldest reservation of another agent whose prefix covers this one's or is covered by it, unless both share. */
   conflictOf({ agent, path, isShared }: Wish): Reservation | undefined {
     const wanted = prefixOf(path);
-    for (const { reservation, prefix } of this.#byFence.values()) {
-      if (reservation.agent === agent || (isShared && reservation.isShared)) continue;
-      if (prefix.startsWith(wanted) || wanted.startsWith(prefix)) return reservation;
+    let oldest: Reservation | undefined;
+    const meet = ({ reservation }: Entry): void => {
+      if (reservation.fence > (oldest?.fence ?? Infinity) || (isShared && reservation.isShared)) return;
+      if (reservation.agent !== agent) oldest = reservation;
+    };
+    for (let length = 0; length < wanted.length; length++) this.#ofPrefix.get(wanted.slice(0, length))?.forEach(meet);
+    const [beyond] = this.#sorted.from(({ prefix }) => prefix < wanted || prefix.startsWith(wanted));
+    for (const entry of this.#sorted.from(({ prefix }) => prefix < wanted)) {
+      if (entry === beyond) break;
+      meet(entry);
     }
-    return undefined;
+    return oldest;
   }
 
   // Changes, only for `apply`.
@@ -75,17 +93,28 @@ export class Reservations {
   /** Adds a reservation, or replaces the one with its fence. */
   put(reservation: Reservation): void {
     const { fence, agent, path } = reservation;
-    const before = this.get(fence);
-    if (before !== undefined) this.#byEnd.delete(before);
+    const entry = { reservation, prefix: prefixOf(path) };
+    this.#unlist(fence);
+    this.#sorted.add(entry);
+    this.#ofPrefix.set(entry.prefix, (this.#ofPrefix.get(entry.prefix) ?? new Set<Entry>()).add(entry));
     this.#byEnd.add(reservation);
-    this.#byFence.set(fence, { reservation, prefix: prefixOf(path) });
+    this.#byFence.set(fence, entry);
     this.#byAgent.set(agent, (this.#byAgent.get(agent) ?? new Map<string, Reservation>()).set(path, reservation));
   }
 
   delete(reservation: Reservation): void {
-    this.#byEnd.delete(reservation);
+    this.#unlist(reservation.fence);
     this.#byFence.delete(reservation.fence);
     const own = this.#byAgent.get(reservation.agent);
     if (own?.delete(reservation.path) === true && own.size === 0) this.#byAgent.delete(reservation.agent);
+  }
+
+  #unlist(fence: number): void {
+    const entry = this.#byFence.get(fence);
+    if (entry === undefined) return;
+    this.#byEnd.delete(entry.reservation);
+    this.#sorted.delete(entry);
+    const same = this.#ofPrefix.get(entry.prefix);
+    if (same?.delete(entry) === true && same.size === 0) this.#ofPrefix.delete(entry.prefix);
   }
 }
