@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { type Failure, failure, type FailureCode, QuorateError } from '../core/errors.ts';
-import { Asker, hasCode, isPassing, type McpCluster } from './cluster.ts';
+import { Asker, hasCode, isPassing, type McpCluster, unless } from './cluster.ts';
 import { handleOf, textInHandle } from './handles.ts';
 import type { Inboxes } from './inbox.ts';
 import { type AgentStanding, holdingsOf, type Me } from './standing.ts';
@@ -216,7 +216,11 @@ const cancelled = new Set<string>();
 const maxCancelled = 1000;
 
 /** `tasks/cancel`. */
-export function cancelWait({ taskId }: McpWait): McpResult {
+export async function cancelWait({ cluster, identity }: McpDoor, { signal }: McpCaller, { taskId, me }: McpWait): Promise<McpResult> {
+  const agent = me === undefined ? undefined : await identity.find(me);
+  // The id gives no right: only a token that may speak for the agent ends its wait.
+  if (agent !== undefined)
+    await holdingsOf(new Asker(cluster, signal), agent.name, { consistency: 'local' }).catch(unless('unknown_agent'));
   const [oldest = ''] = cancelled.add(taskId);
   if (cancelled.size > maxCancelled) cancelled.delete(oldest);
   return {};

@@ -222,7 +222,7 @@ async function answerModern(door: McpDoor, message: RpcMessage, caller: McpCalle
   const wait = await waitIn(door, parsed(z.object({ taskId: z.string().max(16_384) }), params).taskId);
   if (wait === undefined) throw new RpcError(rpcCodes.params, 'there is no such task, or it has expired; call the tool again');
   // No task asks for input, so an update has nothing to change.
-  return method === 'tasks/get' ? pollWait(door, caller, wait) : method === 'tasks/cancel' ? cancelWait(wait) : {};
+  return method === 'tasks/get' ? pollWait(door, caller, wait) : method === 'tasks/cancel' ? cancelWait(door, caller, wait) : {};
 }
 
 /** Limit of the resources of one subscription, and of a session of the earlier era. */

@@ -12,6 +12,8 @@ let local: LocalNode;
 let client: Client;
 let anyone: Use;
 
+const [mcp, modern] = ['io.modelcontextprotocol/', '2026-07-28'];
+
 /** Each test has a capability of its own, so that no agent gets the work of another test. */
 const submit = (capability: string, ...items: Record<string, unknown>[]) =>
   anyone('submit_work', { items: items.map((item) => ({ type: 'job', requires: [capability], ...item })) });
@@ -437,6 +439,30 @@ describe('api: MCP', () => {
       expect((await mine('notes', { key: 'between' })).code).to.equal('forbidden');
       await mine('submit_work', { items: [{ id: 'm1', type: 'job' }] });
       expect((await anyone('work', { work: 'm1' })).work).to.include({ swarm: 'm' });
+    });
+
+    it("lets no token cancel the wait of another one's agent", async () => {
+      const [owner, other] = await Promise.all([1, 2].map(() => post(`${local.base}/v1/tokens`, { scopes: ['work'] })));
+      const ask = async (token: unknown, method: string, params: Record<string, unknown>) => {
+        const meta = { [`${mcp}protocolVersion`]: modern, [`${mcp}clientCapabilities`]: { extensions: { [`${mcp}tasks`]: {} } } };
+        const name = String(params['name'] ?? params['taskId']);
+        const headers = {
+          authorization: `Bearer ${String(token)}`,
+          'mcp-protocol-version': modern,
+          'mcp-method': method,
+          'mcp-name': name,
+        };
+        const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params: { ...params, _meta: meta } });
+        return (await fetch(`http://127.0.0.1:${port.port}/mcp`, { method: 'POST', headers, body })).text();
+      };
+      const field = (text: string, name: string) => new RegExp(`"${name}":"([^"]+)"`).exec(text)?.[1];
+      const me = field(await ask(owner?.['token'], 'tools/call', { name: 'join', arguments: { capabilities: [] } }), 'me');
+      const taskId = field(await ask(owner?.['token'], 'tools/call', { name: 'wait', arguments: { me, for: ['message'] } }), 'taskId');
+
+      expect(await ask(other?.['token'], 'tasks/cancel', { taskId })).to.contain('forbidden');
+      expect(field(await ask(owner?.['token'], 'tasks/get', { taskId }), 'status')).to.equal('working');
+      await ask(owner?.['token'], 'tasks/cancel', { taskId });
+      expect(field(await ask(owner?.['token'], 'tasks/get', { taskId }), 'status')).to.equal('cancelled');
     });
 
     it('gives no work to a call whose token was revoked while it waited', async () => {
