@@ -493,7 +493,7 @@ class Worker:
         self._held: dict[int, Context] = {}
         self._slot_is_free, self._must_beat = threading.Event(), threading.Event()
         self._has_run = self._is_stopping = self._is_drained = self._has_ended = False
-        self._drain_ends = math.inf
+        self._drain_ends = self._patience_ends = math.inf
         self._error: Exception | None = None
 
     def on(self, type: str) -> Callable[[Handler], Handler]:
@@ -563,6 +563,8 @@ class Worker:
     def _leave(self, grace: float) -> None:
         self._is_stopping = True
         end = _now() + grace
+        # Leaves a second to release the tasks. One that is held when the agent is removed loses an attempt.
+        self._patience_ends = end + 1
         self._try("POST", "/drain", {"generation": self._generation})
         for until in (end, end + 2):
             while self._held and _now() < until:
@@ -684,7 +686,9 @@ class Worker:
                     if ctx._is_due():
                         ctx._renew(self._nodes)
                     handler.join(_LOOK)
-                handler.join(_PATIENCE)
+                end = _now() + _PATIENCE
+                while handler.is_alive() and _now() < min(end, self._patience_ends):
+                    handler.join(_LOOK)
             if ctx._why is None:
                 verb, body = outcome[0]
             elif ctx._why == "cancelled":

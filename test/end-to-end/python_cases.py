@@ -213,6 +213,15 @@ def test_a_frozen_worker_completes_nothing_and_SIGTERM_returns_its_task():
     equal((client.task(task).state, client.task(task).attempt), ("pending", 1))
 
 
+def test_a_task_whose_handler_blocks_loses_no_attempt_when_the_worker_stops():
+    worker, begun = Worker(name="deaf"), []
+    worker.on("deaf")(lambda task, ctx: begun.append(ctx) or time.sleep(60))
+    with running(worker, grace=0):
+        task = client.submit("deaf", max_attempts=1).id
+        until(lambda: begun)
+    equal((client.task(task).state, client.task(task).attempt), ("pending", 0))
+
+
 def test_the_twins_for_asyncio_cancel_a_handler_and_keep_the_lease_of_one_that_blocks():
     async def main():
         worker, begun, ended = AsyncWorker(name="async", concurrency=2, ttl_ms=2000), asyncio.Event(), asyncio.Event()
