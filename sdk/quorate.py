@@ -40,7 +40,7 @@ import threading
 import time
 import uuid
 from collections.abc import Awaitable, Iterable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import CancelledError, ThreadPoolExecutor
 from functools import partial
 from typing import Any, Callable
 from urllib.parse import quote, urlencode, urlsplit
@@ -714,6 +714,9 @@ class Worker:
                 "result": self._await(_until_stopped(result, ctx)) if inspect.isawaitable(result) else result
             }
         except BaseException as error:
+            # `asyncio.run` cancels all that still runs when its program ends.
+            if self._is_stopping and isinstance(error, CancelledError):
+                ctx._stop("released")
             is_meant = isinstance(error, (Fatal, Retry))
             if not is_meant and ctx._why is None:
                 _log.exception("attempt %d of task %s failed", ctx.attempt, task.id)

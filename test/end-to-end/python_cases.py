@@ -222,6 +222,23 @@ def test_a_task_whose_handler_blocks_loses_no_attempt_when_the_worker_stops():
     equal((client.task(task).state, client.task(task).attempt), ("pending", 0))
 
 
+def test_a_task_loses_no_attempt_when_the_event_loop_of_its_worker_ends():
+    async def main():
+        worker, begun = AsyncWorker(name="beside"), asyncio.Event()
+        worker.on("beside")(lambda task, ctx: begin(begun))
+        work = asyncio.ensure_future(worker.run())
+        await begun.wait()
+        return work
+
+    async def begin(begun):
+        begun.set()
+        await asyncio.sleep(60)
+
+    task = client.submit("beside", max_attempts=1).id
+    asyncio.run(main())
+    equal((client.task(task).state, client.task(task).attempt), ("pending", 0))
+
+
 def test_the_twins_for_asyncio_cancel_a_handler_and_keep_the_lease_of_one_that_blocks():
     async def main():
         worker, begun, ended = AsyncWorker(name="async", concurrency=2, ttl_ms=2000), asyncio.Event(), asyncio.Event()
