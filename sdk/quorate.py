@@ -526,8 +526,19 @@ class Worker:
         is_main = threading.current_thread() is threading.main_thread()
         defaults = {signal.SIGTERM: signal.SIG_DFL, signal.SIGINT: signal.default_int_handler}
         taken = [number for number, default in defaults.items() if is_main and signal.getsignal(number) == default]
+
+        def stop(*_: object) -> None:
+            self.stop()
+
+        def restore_in_child() -> None:
+            """Otherwise `multiprocessing` can't terminate a process that a handler has forked, and waits for it."""
+            if signal.getsignal(signal.SIGTERM) is stop:
+                signal.signal(signal.SIGTERM, signal.SIG_DFL)
+
+        if taken and hasattr(os, "register_at_fork"):
+            os.register_at_fork(after_in_child=restore_in_child)
         for number in taken:
-            signal.signal(number, lambda *_: self.stop())
+            signal.signal(number, stop)
         try:
             yield
         finally:

@@ -3,6 +3,7 @@
 import ast
 import asyncio
 import contextlib
+import multiprocessing
 import os
 import signal
 import socket
@@ -237,6 +238,25 @@ def test_a_task_loses_no_attempt_when_the_event_loop_of_its_worker_ends():
     task = client.submit("beside", max_attempts=1).id
     asyncio.run(main())
     equal((client.task(task).state, client.task(task).attempt), ("pending", 0))
+
+
+def test_a_handler_can_terminate_a_process_that_it_has_forked():
+    worker, forking = Worker(name="forks"), multiprocessing.get_context("fork")
+
+    @worker.on("forks")
+    def fork(task, ctx):
+        worker.stop()
+        begun = forking.Event()
+        child = forking.Process(target=lambda: begun.set() or time.sleep(10))
+        child.start()
+        begun.wait()
+        child.terminate()
+        child.join()
+        return child.exitcode
+
+    task = client.submit("forks").id
+    worker.run(grace=30)
+    equal(client.task(task).result, -signal.SIGTERM)
 
 
 def test_the_twins_for_asyncio_cancel_a_handler_and_keep_the_lease_of_one_that_blocks():
