@@ -193,6 +193,14 @@ describe('agent run --preset', () => {
     expect(kept('cancelled.args')).to.contain('--max-budget-usd 2');
   });
 
+  it('counts a message once, also if the blocks of several subagents interleave', async () => {
+    startWorker('--preset', 'claude');
+
+    await submit('subagents', lines(...['a', 'b', 'a', 'b'].map((id) => claudeBlock(id, { type: 'tool_use', name: 'Read' }))));
+
+    expect(await ended('subagents')).to.deep.include({ usage: { tokens: 2402 } });
+  });
+
   it('refuses at once what could never work', async () => {
     const refusal = async (...flags: string[]) => (await run('agent', 'run', '--capabilities', 'code', ...flags)).err;
 

@@ -64,13 +64,13 @@ const claude: Preset = {
     ...own,
   ],
   reader(report) {
-    // Each block of a message is an event of its own, and repeats the message's usage.
-    let counted: string | undefined;
+    // Each block of a message is an event of its own, and repeats the message's usage. Those of subagents interleave.
+    const counted = new Set<string | undefined>();
     return (value) => {
       const { type, message, ...end } = claudeEvent.parse(value) ?? {};
       if (type === 'assistant') {
-        if (message?.id === undefined || message.id !== counted) report.tokens = sum([report.tokens, sumOf(message?.usage)]);
-        counted = message?.id;
+        if (message?.id === undefined || !counted.has(message.id)) report.tokens = sum([report.tokens, sumOf(message?.usage)]);
+        counted.add(message?.id);
         return message?.content?.flatMap((block) => block.text ?? (block.name === undefined ? [] : `> ${block.name}`)).join('\n');
       }
       if (type !== 'result') return undefined;
