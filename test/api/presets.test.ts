@@ -201,6 +201,16 @@ describe('agent run --preset', () => {
     expect(await ended('subagents')).to.deep.include({ usage: { tokens: 2402 } });
   });
 
+  it('does not take a run that --budget has stopped for a success, also if the tool exits with 0', async () => {
+    const output = lines({ type: 'text', part: { text: 'Let me see.' } }, opencodeStep('tool-calls'));
+    writeFileSync(join(folder, 'polite.steps'), output);
+    startWorker('--preset', 'opencode', '--budget', 'usd=0.1');
+
+    await submit('polite', '', { rest: "; trap 'exit 0' TERM; cat polite.steps; sleep 1000 & wait" });
+
+    expect((await ended('polite'))['error']).to.contain('has used 0.2 usd');
+  });
+
   it('refuses at once what could never work', async () => {
     const refusal = async (...flags: string[]) => (await run('agent', 'run', '--capabilities', 'code', ...flags)).err;
 

@@ -87,12 +87,15 @@ export class PresetRun implements Job {
   }
 
   outputOf({ exitCode, stderr }: SubprocessResult): Output {
+    const wasStopped = this.stop.aborted;
     // Gemini CLI prints its error to stderr.
     this.onStdout(exitCode === 0 ? '\n' : `\n${stderr}\n`);
     this.#chargeUnreported();
     const { name } = this.#choice;
     const { answer, error, isOver } = this.#report;
-    if (exitCode === 0 && error === undefined && (answer !== undefined || isOver === true))
+    // A tool that was stopped may exit with 0. Its last message is then no answer.
+    const hasAnswered = isOver === true || (answer !== undefined && !wasStopped);
+    if (exitCode === 0 && error === undefined && hasAnswered)
       return { stdout: answer ?? '', stdoutBytes: Buffer.byteLength(answer ?? ''), isText: true };
     const excess = this.#excess();
     // Another attempt would use as much again.
