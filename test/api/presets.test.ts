@@ -211,6 +211,14 @@ describe('agent run --preset', () => {
     expect((await ended('polite'))['error']).to.contain('has used 0.2 usd');
   });
 
+  it('gives the tool no file with which it could replace its usage', async () => {
+    startWorker('--preset', 'claude');
+
+    await submit('filed', formats.claude.success, { rest: `; echo '{"usd":0}' > "$QUORATE_USAGE_FILE"; exit 0` });
+
+    expect(await ended('filed')).to.deep.include({ usage: { tokens: 1234, usd: 0.4 } });
+  });
+
   it('refuses at once what could never work', async () => {
     const refusal = async (...flags: string[]) => (await run('agent', 'run', '--capabilities', 'code', ...flags)).err;
 

@@ -138,8 +138,10 @@ function presetJobs(preset: PresetChoice, client: QuorateClient, log: (text: str
 
 async function runWithFiles(job: Job, options: CommandWorkerOptions, task: WorkerTask, context: TaskContext): Promise<unknown> {
   const files = new TaskFiles(task);
+  // A preset reports the usage itself. A file could replace its figures, or leave no room for its units.
+  const hidden = job instanceof PresetRun ? { QUORATE_USAGE_FILE: undefined } : {};
   try {
-    return await runCommand(job, { ...options, env: { ...options.env, ...files.env } }, task, context);
+    return await runCommand(job, { ...options, env: { ...options.env, ...files.env, ...hidden } }, task, context);
   } finally {
     const flaw = files.close();
     if (flaw !== undefined) options.log(`task ${task.id}: its usage file is ignored: ${flaw}`);
