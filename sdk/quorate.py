@@ -613,7 +613,12 @@ class Worker:
     def _register(self) -> None:
         # With `resumes` the agent stays drained, and yields to a process that was started in place of this one.
         body = {**self._registration, **_fields(resumes=self._generation or None)}
-        answer = self._insist("PUT", "", body, _ANSWER)
+        try:
+            answer = self._insist("PUT", "", body, _ANSWER)
+        except QuorateError as error:
+            if error.code != "upgrade_unfinished":
+                raise
+            answer = self._insist("PUT", "", self._registration, _ANSWER)
         if answer is not None:
             self._generation, self._interval = answer.generation, answer.heartbeat_ms / 1000
             _log.info("agent %s registered, generation %d", self.name, self._generation)

@@ -30,7 +30,8 @@ import { failure, type Failure } from '../core/errors.ts';
  * breakers, seats, schedules, and a time for drains. Dead tasks are kept by queue. `RetryTask` needs no room.
  *
  * Version 4 adds `SendMessage`, `ReadMessages`, `ReservePaths`, `ReleaseReservation` and `PutHandleKey`. A soft agent
- * may have a time to live of 15 minutes. A task may have `baggage`.
+ * may have a time to live of 15 minutes. A task may have `baggage`. `RegisterAgent` can resume an earlier registration,
+ * and a drain outlasts the loss of its agent. A task that was passed to an agent is open to all once that one loses it.
  */
 export const newestVersion = 4;
 

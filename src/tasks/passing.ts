@@ -17,5 +17,5 @@ export function passedOn(task: Task, to: string | undefined): Pick<StoredTask, '
 }
 
 /** The changes that open a task to all again, once the agent to which it was passed has lost it or given it back. */
-export const unnamed = (task: Task): Partial<ReturnType<typeof passedOn>> =>
-  namedAgentOf(task) === undefined ? {} : passedOn(task, undefined);
+export const unnamed = (task: Task, version: number): Partial<ReturnType<typeof passedOn>> =>
+  version < 4 || namedAgentOf(task) === undefined ? {} : passedOn(task, undefined);

@@ -32,7 +32,7 @@ export function wantedOf(tables: GateTables, overdue: readonly Task[], demand: D
 
   const isAskedFor = (task: Task): boolean => {
     if (tables.queues.of(task).pause !== undefined) return false;
-    const lost = { ...task, ...unnamed(task) };
+    const lost = { ...task, ...unnamed(task, tables.version) };
     for (const id of demand.keys()) {
       if (++lookups > maxLookups) return false;
       const [asked, agent, used] = [demand.get(id), tables.registry.get(id), slotsUsed.get(id) ?? 0];

@@ -140,7 +140,7 @@ export function lose(
   reason: 'lease_expired' | 'agent_down' | 'agent_gone' | 'agent_replaced',
 ): void {
   if (task.state === 'cancelling') return endCancelling(machine, task, reason);
-  if (namedAgentOf(task) !== undefined) machine.tasks.move(task, unnamed(task));
+  if (namedAgentOf(task) !== undefined) machine.tasks.move(task, unnamed(task, machine.version));
   if (reason === 'lease_expired' && isDrainOver(machine, task)) return giveBack(machine, task, { isSpared: true, charge: 0 }, 'drained');
   // It has not arrived. If it crashed its agent on the way, its node has said so (`RequeueTasks`).
   if (machine.version >= 3 && task.via !== undefined && (reason === 'agent_replaced' || reason === 'agent_gone'))

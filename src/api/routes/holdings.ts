@@ -106,7 +106,8 @@ function readyFor(node: NodeService, agent: Agent): string | undefined {
   let looked = 0;
   for (const task of tasks.held()) {
     if (++looked > maxSearched) break;
-    if (isAble(task) && isAbandoned(task) && !isAgentClosed(state, { ...task, ...unnamed(task) }, agent, ts, false)) return task.id;
+    if (isAble(task) && isAbandoned(task) && !isAgentClosed(state, { ...task, ...unnamed(task, state.version) }, agent, ts, false))
+      return task.id;
   }
   return undefined;
 }

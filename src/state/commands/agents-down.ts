@@ -25,7 +25,7 @@ export const agentsDown = command({
     const lost = agents.flatMap(({ agent: id, generation }) => {
       const agent = registry.get(id);
       if (agent?.generation !== generation || agent.state === 'down') return [];
-      const drainEndsTs = machine.version >= 3 && agent.state === 'draining' ? machine.ts : undefined;
+      const drainEndsTs = machine.version >= 4 && agent.state === 'draining' ? machine.ts : undefined;
       return [registry.setState(id, 'down', drainEndsTs)];
     });
     const named = new Set(heirs.map(({ agent }) => agent));

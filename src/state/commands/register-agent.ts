@@ -44,7 +44,7 @@ export const registerAgent = command({
     ahead: since(2, whole(0, maxAhead)),
     soft: since(3, flag),
     /** The generation of a process that registers again. It yields to a later process, and keeps its drain. */
-    resumes: since(3, whole(0)),
+    resumes: since(4, whole(0)),
   },
   // Without `node`, because a repeat may go through another node.
   essence: ({ agent, capabilities, swarms, concurrency, weight, labels: given, ttlMs: ttl, role, group }) => [

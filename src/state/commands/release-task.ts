@@ -49,7 +49,7 @@ export const releaseTask = command({
     const charge = isFree ? 0 : isCounted && task.state === 'running' && !isUntouched ? releaseCharge : 1;
     const isSpared = task.releases + charge <= (isCounted ? maxReturns : maxReleases);
     const isGivenUp = task.state === 'running' && !isUntouched;
-    const needs = release.to === undefined ? (isGivenUp ? unnamed(task) : {}) : passedOn(task, release.to);
+    const needs = release.to === undefined ? (isGivenUp ? unnamed(task, machine.version) : {}) : passedOn(task, release.to);
     giveBack(machine, task, { isSpared, charge, ...needs }, 'released');
     return taskAccepted(task);
   },
