@@ -3,7 +3,7 @@ import { taskId } from '../../src/core/ids.ts';
 import { QueueStats } from '../../src/node/queue-stats.ts';
 import type { TraceSpan } from '../../src/node/telemetry/otlp.ts';
 import { TaskMetrics } from '../../src/node/telemetry/task-metrics.ts';
-import { isChosen, submitterOf, type TraceShares } from '../../src/node/telemetry/trace-context.ts';
+import { isChosen, submitterOf, traceparentOf, type TraceShares } from '../../src/node/telemetry/trace-context.ts';
 import { idSeedOf, spanIdOf, traceIdOf } from '../../src/node/telemetry/trace-ids.ts';
 import { Traces } from '../../src/node/telemetry/traces.ts';
 import { type Command, notYetKnown } from '../../src/state/commands.ts';
@@ -124,10 +124,21 @@ describe('node: traces', () => {
     });
 
   it('chooses about the share of tasks, and ignores a context that is not valid', () => {
-    const chosen = Array.from({ length: 5000 }, (_, i) => isChosen({ id: taskId(`t${i}`), extras: undefined }, 0.1));
+    const chosen = Array.from({ length: 5000 }, (_, i) => isChosen({ id: taskId(`t${i}`), createdTs: 1.8e12, extras: undefined }, 0.1));
 
     expect(chosen.filter(Boolean).length).to.be.within(430, 570);
     expect(submitterOf({ extras: { traceparent: `00-${'0'.repeat(32)}-${'b'.repeat(16)}-01` } })).to.equal(undefined);
+  });
+
+  it('chooses a task that begins a trace together with those that its agent submits', () => {
+    const parents = Array.from({ length: 100 }, (_, i) => ({ id: taskId(`t${i}`), createdTs: 1.8e12, extras: undefined }));
+
+    const children = parents.map((parent) => {
+      const traceparent = traceparentOf(parent, { fence: 1, attempt: 1 }, { ...everything, task: 0.5 });
+      return { id: taskId('child'), createdTs: 1.9e12, extras: { traceparent } };
+    });
+
+    expect(children.map((task) => isChosen(task, 0.5))).to.deep.equal(parents.map((task) => isChosen(task, 0.5)));
   });
 
   it('gives similar tasks and fences different ids', () => {

@@ -39,9 +39,9 @@ export function sendSpanOf(task: TracedTask): SpanName & { readonly seed: IdSeed
 export const isInShare = (subject: string, share: number): boolean => share >= 1 || (share > 0 && textHash(subject) / 2 ** 53 < share);
 
 /** Tasks of one trace are chosen together. */
-export function isChosen(task: Pick<Task, 'id' | 'extras'>, share: number): boolean {
+export function isChosen(task: TracedTask, share: number): boolean {
   const submitter = submitterOf(task);
-  return submitter?.isSampled === true || isInShare(submitter?.traceId ?? task.id, share);
+  return submitter?.isSampled === true || isInShare(submitter?.traceId ?? traceIdOf(idSeedOf(task.id, task.createdTs)), share);
 }
 
 /** The context of an attempt for its agent. It is sampled if a quick success of the attempt would be sent. */
