@@ -176,6 +176,24 @@ tests:
               summary: 'More than 5 % of the tasks of the queue q die.'
               runbook: docs/operations.md#workdies
 
+  # The first deaths come between two scrapes, so their series begins above 0 and never rises.
+  - interval: 1m
+    input_series:
+      - series: 'quorate_queue_ends_total{cluster="sick", instance="a", queue="q", state="dead"}'
+        values: _x20 100x20
+      - series: 'quorate_queue_ends_total{cluster="sick", instance="a", queue="q", state="succeeded"}'
+        values: 5000+1x40
+    alert_rule_test:
+      - eval_time: 26m
+        alertname: WorkDies
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: warning, queue: q }
+            exp_annotations:
+              summary: 'More than 5 % of the tasks of the queue q die.'
+              runbook: docs/operations.md#workdies
+      - eval_time: 36m
+        alertname: WorkDies
+
   - interval: 1m
     input_series:
       - series: 'quorate_agents{cluster="sick", instance="a", status="available"}'

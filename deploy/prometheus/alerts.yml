@@ -71,11 +71,17 @@ groups:
           summary: 'A task of the queue {{ $labels.queue }} has been ready for more than 10 minutes.'
           runbook: docs/operations.md#workwaits
 
+      # A series begins with its first ends, which increase() doesn't see. So one that is new counts as a whole.
       - alert: WorkDies
         expr: |
           max by (cluster, queue) (
-            sum without (state, reason) (rate(quorate_queue_ends_total{state="dead"}[15m]))
-            / sum without (state, reason) (rate(quorate_queue_ends_total{state=~"dead|succeeded"}[15m]))
+            sum without (state, reason) (
+              (quorate_queue_ends_total{state="dead"} unless quorate_queue_ends_total offset 15m)
+              or increase(quorate_queue_ends_total{state="dead"}[15m])
+            ) / sum without (state, reason) (
+              (quorate_queue_ends_total{state=~"dead|succeeded"} unless quorate_queue_ends_total offset 15m)
+              or increase(quorate_queue_ends_total{state=~"dead|succeeded"}[15m])
+            )
           ) > 0.05
         for: 5m
         labels: { severity: warning }
