@@ -124,6 +124,12 @@ describe('deployment files', () => {
       expect(node?.volumeMounts?.map(({ name }) => name)).to.deep.equal(['data']);
     });
 
+    it('takes variables from a Secret, so that no key of a collector has to be in the values', () => {
+      const { spec } = rendered('--set', 'envFrom[0].secretRef.name=keys').find(({ kind }) => kind === 'StatefulSet') ?? {};
+
+      expect(spec).to.nested.include({ 'template.spec.containers[0].envFrom[0].secretRef.name': 'keys' });
+    });
+
     it('says what a further pod lacks', () => {
       expect(initialize('work-3')).to.include({
         status: 1,

@@ -22,6 +22,8 @@ allowedHosts: []
 
 # Further variables of the nodes, such as QUORATE_METRICS_OPEN: 'true'. See docs/configuration.md.
 env: {}
+# For variables that are secret, such as OTEL_EXPORTER_OTLP_HEADERS and QUORATE_NOTIFY_URL: [{ secretRef: { name: … } }]
+envFrom: []
 
 service:
   type: ClusterIP

@@ -97,6 +97,7 @@ spec:
             {{- range $variable, $value := .Values.env }}
             - { name: {{ $variable }}, value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }} }
             {{- end }}
+          envFrom: {{- toYaml .Values.envFrom | nindent 12 }}
           ports:
             - { name: http, containerPort: 7401 }
             - { name: peer, containerPort: 7501 }
