@@ -152,6 +152,16 @@ describe('end to end: the dashboard in a browser', function () {
     await tab.check('keys', 'phone');
   });
 
+  it('offers no approval beside a payload that is cut', async () => {
+    await post(api('tasks'), { id: 'padded', type: 'code', approval: 'person', payload: `ls${' '.repeat(400)}; rm -r data` });
+    await tab.go('/decisions', /padded.*proof: log/);
+
+    expect(await tab.button('Approve').count()).to.equal(0);
+    await tab.page.getByRole('link', { name: 'Read all 414 characters' }).click();
+    await tab.sees('rm -r data');
+    await tab.button('Reject').click();
+  });
+
   it('follows a vote to its certificate, which the command on the page verifies', async () => {
     const id = String((await post(api('votes'), { subject: 'release:1.4', timeoutMs: 600_000 }))?.['id']);
     const { stdout } = await quorate('ui', id.slice(0, 8), '--no-open', '--endpoints', urlOf(own));

@@ -4,11 +4,14 @@ import { linkTo } from '../data/place.ts';
 import { useRead, useReading } from '../data/reading.ts';
 import { lacksBallot, votes, waiting } from '../data/readings.ts';
 import { get, isReadOnly, taskPath } from '../data/request.ts';
-import { sentence } from '../words.ts';
+import { number, sentence } from '../words.ts';
 import { GateActions } from './actions.tsx';
 import { Command } from './basics.tsx';
 
 const labels = { approval: 'Approval', agent: 'Question', after: 'Stuck', budget: 'Budget', outage: 'Outage', paused: 'Paused' };
+
+/** Most characters of a payload in a list. */
+const maxShown = 400;
 
 /** All that waits for a person: items of `/v1/waiting`, and votes without this node's ballot. */
 export function useNeeds(): { readonly items: readonly Waiting[]; readonly open: readonly Vote[]; readonly count: number } {
@@ -52,17 +55,26 @@ function TaskNeed({ item: { gate, title, detail, next }, id }: { readonly item: 
   const task = useRead(id, () => get<Task>(taskPath(id)), { on: [] }).data;
   const isVote = gate === 'approval' && task?.approval === 'vote';
   const payload = task?.payload ?? '';
+  const text = typeof payload === 'string' ? payload : JSON.stringify(payload);
+  const isCut = text.length > maxShown;
   const about = (
     <>
-      {gate === 'after' || payload === ''
-        ? sentence(detail)
-        : (typeof payload === 'string' ? payload : JSON.stringify(payload)).slice(0, 400)}
+      {gate === 'after' || text === '' ? sentence(detail) : <bdi>{isCut ? `${text.slice(0, maxShown)}…` : text}</bdi>}
       {task !== undefined && gate !== 'after' && <Proof isVote={isVote} />}
     </>
   );
+  // Nobody should approve what they have seen only the beginning of.
+  const actions =
+    gate === 'approval' && isCut ? (
+      <a class="button" href={linkTo('tasks', id)}>
+        Read all {number(text.length)} characters
+      </a>
+    ) : (
+      <GateActions id={id} gate={gate} />
+    );
   return (
     <Need label={labels[gate]} title={title ?? id} href={linkTo('tasks', id)} about={about}>
-      {isVote || isReadOnly ? next !== undefined && <Command text={next} /> : task !== undefined && <GateActions id={id} gate={gate} />}
+      {isVote || isReadOnly ? next !== undefined && <Command text={next} /> : task !== undefined && actions}
     </Need>
   );
 }
