@@ -22,12 +22,13 @@ export const oldestTasks = ({ tasks }: ClusterState, state: 'blocked' | 'pending
 
 export function waitingIn(state: ClusterState, ts: number): { readonly items: readonly WaitingItem[]; readonly isCut: boolean } {
   const items = [...state.queues.values()].flatMap((queue) => waitingAtQueue(state, queue, ts));
-  const [blocked, pending] = [oldestTasks(state, 'blocked'), oldestTasks(state, 'pending')];
-  for (const task of [...blocked.items, ...pending.items]) {
-    if (items.length >= maxItems) break;
-    items.push(...waitingAtTask(state, task, ts));
-  }
-  return { items: items.slice(0, maxItems), isCut: items.length >= maxItems || (blocked.next ?? pending.next) !== undefined };
+  const blocked = oldestTasks(state, 'blocked');
+  for (const tasks of [blocked.items, state.tasks.pending.questions()])
+    for (const task of tasks) {
+      if (items.length >= maxItems) break;
+      items.push(...waitingAtTask(state, task, ts));
+    }
+  return { items: items.slice(0, maxItems), isCut: items.length >= maxItems || blocked.next !== undefined };
 }
 
 export function waitingAtQueue(state: ClusterState, queue: Queue, ts: number): readonly WaitingItem[] {

@@ -30,7 +30,7 @@ export interface PendingGroup {
   readonly lanes: ReadonlyMap<number, SortedList<StoredTask>>;
 }
 
-export type PendingView = Pick<PendingTasks, 'groups' | 'countBefore' | 'served' | 'nextDueTs'>;
+export type PendingView = Pick<PendingTasks, 'groups' | 'countBefore' | 'served' | 'nextDueTs' | 'questions'>;
 
 interface Group extends PendingGroup {
   readonly lanes: Map<number, SortedList<StoredTask>>;
@@ -57,6 +57,12 @@ export class PendingTasks {
   readonly #delayed = new SortedList<StoredTask>(byTurn);
   /** Signatures of the tasks that were assigned last. */
   readonly #served = new AgingMap<string, true>();
+  readonly #questions = new Set<StoredTask>();
+
+  /** The tasks that only a person can take, so that they are found behind any backlog. */
+  questions(): Iterable<Task> {
+    return this.#questions;
+  }
 
   /** The groups of which tasks were assigned lately, the latest first. Agents are likely to take their next ones. */
   served(): readonly PendingGroup[] {
@@ -109,11 +115,13 @@ export class PendingTasks {
   }
 
   add(task: StoredTask, nowTs: number): void {
+    if (task.requires.includes('person')) this.#questions.add(task);
     if (task.notBeforeTs > nowTs) this.#delayed.add(task);
     else this.#addReady(task);
   }
 
   remove(task: StoredTask): void {
+    if (this.#questions.size > 0) this.#questions.delete(task);
     if (this.#delayed.size > 0 && this.#delayed.delete(task)) return;
     if (task.extras?.key === undefined) this.#removeFromLane(task);
     else this.keys.setReady(task, false);

@@ -239,4 +239,15 @@ describe('api: queues, gates and groups', () => {
       .and.not.have.property('maxAttempts');
     await client.schedules.delete('often');
   });
+
+  it('a question is listed however many tasks are pending before it', async () => {
+    const batch = Array.from({ length: 1000 }, () => ({ type: 'backlog' }));
+    await Promise.all(Array.from({ length: 20 }, () => call('POST', '/v1/tasks', batch)));
+    await client.tasks.submit({ id: 'late', type: 'question', requires: ['person'] });
+
+    const { body } = await call('GET', '/v1/waiting');
+
+    expect(JSON.stringify(body)).to.contain('quorate answer late');
+    expect(body.isCut).to.equal(false);
+  });
 });

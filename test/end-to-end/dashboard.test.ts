@@ -248,4 +248,13 @@ describe('end to end: the dashboard in a browser', function () {
     expect(await tab.button('Cancel').count()).to.equal(0);
     expect(await tab.page.evaluate(`fetch('/v1/tasks/ship', ${init}).then(({ status }) => status)`)).to.equal(403);
   });
+
+  it('says so if more may wait for a person than the node lists', async () => {
+    await post(
+      api('tasks'),
+      Array.from({ length: 1000 }, () => ({ type: 'code', approval: 'person' })),
+    );
+
+    await tab.go('/now', /Needs you.*There may be more/);
+  });
 });

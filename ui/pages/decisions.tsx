@@ -6,7 +6,7 @@ import { hasTooFewVoters, lacksBallot, nameOf, status, votes, waiting } from '..
 import { get, Refusal } from '../data/request.ts';
 import { BallotActions } from '../parts/actions.tsx';
 import { Card, Command, Empty, Facts, Heading, Loaded, Pill, Table, Text, toneOf } from '../parts/basics.tsx';
-import { keyOfWaiting, Proof, useNeeds, WaitingNeed } from '../parts/needs.tsx';
+import { keyOfWaiting, MoreNeeds, Proof, useNeeds, WaitingNeed } from '../parts/needs.tsx';
 import { Picture } from '../parts/picture.tsx';
 import { counted, number, quoted, spaced } from '../words.ts';
 
@@ -41,6 +41,7 @@ export function Decisions() {
             ))}
           </ul>
         )}
+        <MoreNeeds />
       </Card>
       <Card title="Votes" aside={read.data?.cursor === undefined ? undefined : 'open ones, and the newest'}>
         <Loaded read={read}>

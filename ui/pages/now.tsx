@@ -6,7 +6,7 @@ import { connection, reach } from '../data/stream.ts';
 import { AgentLink, Card, Empty, firstTask, Loaded, NoAgents, Progress, Since, Table, TaskName } from '../parts/basics.tsx';
 import { Charts } from '../parts/charts.tsx';
 import { healthOf } from '../parts/health.ts';
-import { keyOfWaiting, Need, useNeeds, VoteNeed, WaitingNeed } from '../parts/needs.tsx';
+import { keyOfWaiting, MoreNeeds, Need, useNeeds, VoteNeed, WaitingNeed } from '../parts/needs.tsx';
 import { cost, counted, number } from '../words.ts';
 
 const maxNeeds = 5;
@@ -76,6 +76,7 @@ function Needs() {
           )}
         </ul>
       )}
+      <MoreNeeds />
     </Card>
   );
 }

@@ -20,6 +20,14 @@ export function useNeeds(): { readonly items: readonly Waiting[]; readonly open:
   return { items, open, count: items.length + open.length };
 }
 
+/** The node looks only at the oldest blocked tasks, and lists only so many. */
+export const MoreNeeds = () =>
+  useReading(waiting).data?.isCut === true ? (
+    <p class="quiet">
+      There may be more: too many tasks wait to look at them all. <a href="#/tasks?state=blocked">See the blocked tasks</a>
+    </p>
+  ) : null;
+
 /** Says what proves a decision: the log of one honest cluster, or a certificate that anyone can check. */
 export const Proof = ({ isVote }: { readonly isVote: boolean }) => <span class="proof">proof: {isVote ? 'certificate' : 'log'}</span>;
 
@@ -63,7 +71,7 @@ function TaskNeed({ item: { gate, title, detail, next }, id }: { readonly item: 
       {task !== undefined && gate !== 'after' && <Proof isVote={isVote} />}
     </>
   );
-  // Nobody should approve what they have seen only the beginning of.
+  // No one should approve what they have seen only the beginning of.
   const actions =
     gate === 'approval' && isCut ? (
       <a class="button" href={linkTo('tasks', id)}>
