@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import * as z from 'zod';
-import { agentSchema, pageOf } from '../cli/answers.ts';
+import { pageOf } from '../cli/answers.ts';
 import { durationFrom, type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
@@ -52,8 +52,7 @@ export function addReservationCommands(program: Command, context: Context): void
     .option('--why <text>', 'the reason, for agents that want the same files')
     .action(async (paths: readonly string[], { ttl: ttlMs, ...flags }: TakeFlags, command: Command) => {
       const { http, printer } = openSession(command, context);
-      const { generation } = agentSchema.parse(await http.request('GET', `/v1/agents/${encodeURIComponent(flags.agent)}`));
-      const answer = await http.request('POST', '/v1/reservations', { body: { ...flags, generation, paths, ttlMs }, isRepeatable: true });
+      const answer = await http.request('POST', '/v1/reservations', { body: { ...flags, paths, ttlMs }, isRepeatable: true });
       const { granted, held } = reservedSchema.parse(answer);
       printer.rows(answer, granted, head, rowOf);
       const conflicts = held.map((one) => `${one.path}: ${one.by} holds ${one.as} until ${one.until}${one.why ? ` (${one.why})` : ''}`);

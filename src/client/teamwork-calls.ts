@@ -30,7 +30,8 @@ export interface MailboxRecord {
 
 export interface ReservationRequest {
   readonly agent: string;
-  readonly generation: number;
+  /** The present registration when absent. */
+  readonly generation?: number | undefined;
   readonly paths: readonly string[];
   /** An hour when absent; four at most. */
   readonly ttlMs?: number | undefined;

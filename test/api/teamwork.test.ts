@@ -103,6 +103,17 @@ describe('api: messages and reservations', () => {
     expect((await bob.reservations.take(wish)).granted.map(({ path }) => path)).to.deep.equal(wish.paths);
   });
 
+  it('the scope work is enough to reserve files, without asking for the generation', async () => {
+    const { token } = await call('POST', '/v1/tokens', { scopes: ['work'] });
+    const headers = { authorization: `Bearer ${token}` };
+    const take = (agent: string) => call('POST', '/v1/reservations', { agent, paths: ['own.md'] }, headers);
+    await call('PUT', '/v1/agents/cat', { capabilities: [] }, headers);
+
+    expect(await take('cat')).to.nested.include({ status: 200, 'granted[0].agent': 'cat' });
+    expect(await take('ann')).to.include({ code: 'forbidden' });
+    expect(await take('unknown')).to.include({ code: 'unknown_agent' });
+  });
+
   it('wrong requests name their field', async () => {
     const wish = { agent: 'ann', generation: generations.ann };
 

@@ -21,7 +21,7 @@ const fenceIn = (given: string): number => Math.min(Number(given.slice(1)), Numb
 
 const reserveBody = z.strictObject({
   agent: name,
-  generation: index,
+  generation: index.optional().describe('the registration that asks; the present one when absent'),
   paths: z.array(text.min(1).max(pathLength).refine(isPattern, patternRule)).min(1).max(most),
   ttlMs: z.number().int().min(minMs).max(maxMs).default(3_600_000),
   shared: z.boolean().default(false).describe('other agents may have shared reservations of the same files'),
@@ -67,8 +67,9 @@ export const reservationRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: reserveBody,
     answers: { 200: reservedAnswer },
-    handle: async ({ body: { agent, generation, paths, ttlMs, shared, why }, idempotencyKey, submit }) => {
-      await knowRegistration(node, generation);
+    handle: async ({ body: { agent, generation: given, paths, ttlMs, shared, why }, idempotencyKey, submit }) => {
+      await knowRegistration(node, given ?? Infinity);
+      const generation = given ?? node.state().registry.get(agentId(agent))?.generation ?? 0;
       const command = { op: 'ReservePaths', agent: agentId(agent), generation, paths, ttlMs, isShared: shared, why } as const;
       for (let round = 0; round < maxRounds; round++) {
         const before = node.state().index;
