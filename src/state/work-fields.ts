@@ -55,21 +55,20 @@ const backoff = { baseMs: whole(0, maxBackoffMs), factor: decimal(1, maxBackoffF
 
 export const usageField: Field<UsageReport> = json(1024, mapOf(maxUnits, unit, amount));
 
-export const optionsField: Field<TaskOptions> = json(
-  64 * 1024,
-  shape({
-    title: optional(text(1, maxNoteLength)),
-    labels: optional(mapOf(taskLabels.most, labelName, text(0, taskLabels.value))),
-    after: optional(where(arrayOf(1, maxAfter, name<TaskId>()), (ids) => new Set(ids).size === ids.length, 'names a task twice')),
-    afterFailure: optional(oneOf(['wait', 'cancel', 'run'])),
-    approval: optional(oneOf(['person', 'vote'])),
-    key: optional(tag),
-    inOrder: optional(flag),
-    correlation: optional(tag),
-    traceparent: optional(where(tag, (given) => traceparentPattern.test(given), 'is not in the form of W3C Trace Context')),
-    baggage: optional(where(text(1, maxBaggageLength), (given) => baggagePattern.test(given), 'is not in the form of W3C Baggage')),
-  }),
-);
+/** Without the log's limit of their text, which a schedule may exceed when it adds a key. */
+export const optionsShape: Field<TaskOptions> = shape({
+  title: optional(text(1, maxNoteLength)),
+  labels: optional(mapOf(taskLabels.most, labelName, text(0, taskLabels.value))),
+  after: optional(where(arrayOf(1, maxAfter, name<TaskId>()), (ids) => new Set(ids).size === ids.length, 'names a task twice')),
+  afterFailure: optional(oneOf(['wait', 'cancel', 'run'])),
+  approval: optional(oneOf(['person', 'vote'])),
+  key: optional(tag),
+  inOrder: optional(flag),
+  correlation: optional(tag),
+  traceparent: optional(where(tag, (given) => traceparentPattern.test(given), 'is not in the form of W3C Trace Context')),
+  baggage: optional(where(text(1, maxBaggageLength), (given) => baggagePattern.test(given), 'is not in the form of W3C Baggage')),
+});
+const optionsField = json(64 * 1024, optionsShape);
 
 /** The fields of a task for which its queue has defaults. */
 export const queuedFields = ['priority', 'maxAttempts', 'leaseMs', 'backoff'] as const;
@@ -172,15 +171,14 @@ const rule: Field<Rule> = shape({
 const expressionsIn = (rules: readonly Rule[]): number =>
   rules.flatMap(({ when }) => Object.values(when)).filter((condition) => typeof condition !== 'string').length;
 
-export const rulesField: Field<readonly Rule[]> = json(
-  1_000_000,
+/** Without the log's limit of their text, which grows when `1e3` is written as `1000`. */
+export const rulesShape: Field<readonly Rule[]> = where(
   where(
-    where(
-      arrayOf(0, ruleBounds.rules, rule),
-      (rules) => new Set(rules.map(({ id }) => id)).size === rules.length,
-      'two rules have the same id',
-    ),
-    (rules) => expressionsIn(rules) <= ruleBounds.expressions,
-    `the limit is ${ruleBounds.expressions} regular expressions`,
+    arrayOf(0, ruleBounds.rules, rule),
+    (rules) => new Set(rules.map(({ id }) => id)).size === rules.length,
+    'two rules have the same id',
   ),
+  (rules) => expressionsIn(rules) <= ruleBounds.expressions,
+  `the limit is ${ruleBounds.expressions} regular expressions`,
 );
+export const rulesField = json(1_000_000, rulesShape);

@@ -1,8 +1,11 @@
 import { agentId, nodeId, taskId } from '../../core/ids.ts';
 import { defaultQueue, historyItem, signatureOf, type StoredTask, type TaskExtras } from '../../tasks/task.ts';
 import type { Orphan } from '../../tasks/task-table.ts';
-import { optionsField } from '../work-fields.ts';
+import { json } from '../json-field.ts';
+import { optionsShape } from '../work-fields.ts';
 import { asAgent, asAmounts, asNumber, asText, RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
+
+const optionsField = json(Infinity, optionsShape);
 
 export function writeTask(task: StoredTask): SnapshotRecord {
   const { backoff, checkpoint } = task;

@@ -5,7 +5,7 @@ import { Flaw, group } from '../field.ts';
 import { json } from '../json-field.ts';
 import type { Machine } from '../machine.ts';
 import { type Schedule, scheduleFields } from '../schedules.ts';
-import { rulesField, settingsField } from '../work-fields.ts';
+import { rulesShape, settingsField } from '../work-fields.ts';
 import { asAgent, asAmounts, asText, type RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
 
 export const workKinds = ['queue', 'routes', 'seat', 'schedule'] as const;
@@ -13,6 +13,7 @@ export const workKinds = ['queue', 'routes', 'seat', 'schedule'] as const;
 export type WorkTables = Pick<Machine, 'queues' | 'rules' | 'seats' | 'schedules'>;
 
 const settings = json(Infinity, settingsField);
+const rulesField = json(Infinity, rulesShape);
 const schedule = group(scheduleFields);
 
 /** The records of queues, rules, seats and schedules as they are now. They may be read while the tables change. */
