@@ -11,6 +11,14 @@ export const keyOf = ({ queue, extras }: Task): string => `${queue} ${extras?.ke
 const byKey = (a: Task, b: Task): number => byText(a.queue, b.queue) || byText(a.extras?.key ?? '', b.extras?.key ?? '');
 const byKind = (a: StoredTask, b: StoredTask): number => byKey(a, b) || b.priority - a.priority || byText(a.signature, b.signature);
 
+/** The tasks of a free key that are in the lanes. */
+interface Offer {
+  /** The oldest of the line, if it is ready and has `inOrder`. */
+  readonly head: StoredTask | undefined;
+  /** The first ready one of each kind, in the order of the kinds. */
+  readonly firsts: readonly StoredTask[];
+}
+
 interface Lanes {
   add(task: StoredTask): void;
   remove(task: StoredTask): void;
@@ -28,7 +36,7 @@ export class KeyLines {
   readonly #ready = new SortedList<StoredTask>((a, b) => byKind(a, b) || byTurn(a, b));
   readonly #readyInOrder = new Set<StoredTask>();
   /** Those that are in the lanes, by key. */
-  readonly #offered = new Map<string, readonly StoredTask[]>();
+  readonly #offered = new Map<string, Offer>();
 
   constructor(lanes: Lanes) {
     this.#lanes = lanes;
@@ -56,33 +64,69 @@ export class KeyLines {
   setHeld(task: StoredTask, isHeld: boolean): void {
     if (isHeld) this.#holders.set(keyOf(task), task);
     else this.#holders.delete(keyOf(task));
-    this.#offer(task);
+    this.#offer(task, (firsts) => this.#filled(task, firsts));
   }
 
   setReady(task: StoredTask, isReady: boolean): void {
     const ready = task.extras?.inOrder === true ? this.#readyInOrder : this.#ready;
     if (isReady) ready.add(task);
     else ready.delete(task);
-    this.#offer(task);
+    if (ready !== this.#ready) this.#offer(task);
+    else this.#offer(task, (firsts) => (isReady ? withTask(firsts, task) : this.#without(firsts, task)));
   }
 
-  #offer(task: StoredTask): void {
+  /** Changes the offer of the task's key. To search for all kinds again would take seconds for 1,000 tasks. */
+  #offer(task: StoredTask, change = (firsts: Offer['firsts']) => firsts): void {
     const key = keyOf(task);
-    const before = this.#offered.get(key) ?? [];
-    const now = this.#holders.has(key) ? [] : this.#firstOfEachKind(task);
-    for (const each of before) if (!now.includes(each)) this.#lanes.remove(each);
-    for (const each of now) if (!before.includes(each)) this.#lanes.add(each);
-    if (now.length === 0) this.#offered.delete(key);
+    const before = this.#offered.get(key) ?? noOffer;
+    const now = this.#holders.has(key) ? noOffer : { head: this.#headOf(task), firsts: change(before.firsts) };
+    if (now.head === before.head && now.firsts === before.firsts) return;
+    const [were, are] = [tasksOf(before), tasksOf(now)];
+    for (const each of were) if (!are.includes(each)) this.#lanes.remove(each);
+    for (const each of are) if (!were.includes(each)) this.#lanes.add(each);
+    if (are.length === 0) this.#offered.delete(key);
     else this.#offered.set(key, now);
   }
 
-  #firstOfEachKind(task: StoredTask): readonly StoredTask[] {
+  #headOf(task: StoredTask): StoredTask | undefined {
     const oldest = this.lineOf(task).next().value;
-    const found = oldest !== undefined && this.#readyInOrder.has(oldest) ? [oldest] : [];
-    const after = (last: StoredTask | undefined): StoredTask | void =>
-      this.#ready.from((each) => (last === undefined ? byKey(each, task) < 0 : byKind(each, last) <= 0)).next().value;
-    for (let next = after(undefined); next !== undefined && byKey(next, task) === 0 && found.length < maxKinds; next = after(next))
+    return oldest !== undefined && this.#readyInOrder.has(oldest) ? oldest : undefined;
+  }
+
+  /** The next of its kind takes the task's place, or else another kind follows at the end. */
+  #without(firsts: Offer['firsts'], task: StoredTask): Offer['firsts'] {
+    const at = firsts.indexOf(task);
+    if (at < 0) return firsts;
+    const next = this.#ready.from((each) => byKind(each, task) < 0).next().value;
+    return next !== undefined && byKind(next, task) === 0 ? firsts.with(at, next) : this.#filled(task, firsts.toSpliced(at, 1));
+  }
+
+  /** Appends the kinds of the task's key that follow these. */
+  #filled(task: StoredTask, firsts: Offer['firsts']): Offer['firsts'] {
+    const found = [...firsts];
+    while (found.length < maxKinds) {
+      const last = found.at(-1);
+      const next = this.#ready.from((each) => (last === undefined ? byKey(each, task) < 0 : byKind(each, last) <= 0)).next().value;
+      if (next === undefined || byKey(next, task) !== 0) break;
       found.push(next);
+    }
     return found;
   }
+}
+
+const noOffer: Offer = { head: undefined, firsts: [] };
+
+const tasksOf = ({ head, firsts }: Offer): readonly StoredTask[] => (head === undefined ? firsts : [head, ...firsts]);
+
+/** The first of each kind, once this task is ready too. */
+function withTask(firsts: Offer['firsts'], task: StoredTask): Offer['firsts'] {
+  let at = 0;
+  for (let end = firsts.length; at < end; ) {
+    const middle = (at + end) >> 1;
+    if (byKind(firsts[middle] ?? task, task) < 0) at = middle + 1;
+    else end = middle;
+  }
+  const other = firsts[at];
+  if (other !== undefined && byKind(other, task) === 0) return byTurn(task, other) < 0 ? firsts.with(at, task) : firsts;
+  return at < maxKinds ? firsts.toSpliced(at, 0, task).slice(0, maxKinds) : firsts;
 }

@@ -1,0 +1,52 @@
+import { expect } from 'chai';
+import { newTask } from '../../src/state/admission.ts';
+import { KeyLines } from '../../src/tasks/key-lines.ts';
+import { newQueue } from '../../src/tasks/queues.ts';
+import type { StoredTask } from '../../src/tasks/task.ts';
+import { textHash } from '../../src/tasks/text-hash.ts';
+import { work } from '../state/work-log.ts';
+
+const taskOf = (index: number, kinds: number): StoredTask =>
+  newTask({ index, ts: 0 }, work(`t${index}`, { key: 'k', type: `${1000 + (index % kinds)}` }), newQueue('default'));
+
+describe('the line of a key', () => {
+  it('offers the first ready task of the first 64 kinds, however tasks come and go', () => {
+    const [offered, ready] = [new Set<StoredTask>(), new Set<StoredTask>()];
+    const lines = new KeyLines({ add: (task) => void offered.add(task), remove: (task) => void offered.delete(task) });
+    const tasks = Array.from({ length: 180 }, (_, k) => taskOf(k, 90));
+    const holder = taskOf(999, 1);
+    for (let step = 0; step < 1500; step++) {
+      const task = tasks[textHash(`${step}`) % tasks.length] ?? holder;
+      if (!ready.delete(task)) ready.add(task);
+      lines.setReady(task, ready.has(task));
+      const isHeld = step % 100 >= 95;
+      if (step % 100 === 95 || step % 100 === 0) lines.setHeld(holder, isHeld);
+      const firsts = new Map(tasks.toReversed().flatMap((each) => (ready.has(each) ? [[each.type, each.id] as const] : [])));
+      const expected = [...firsts.keys()].toSorted().slice(0, isHeld ? 0 : 64);
+      expect(
+        [...offered]
+          .map(({ id }) => id)
+          .toSorted()
+          .join(),
+      ).to.equal(
+        expected
+          .map((type) => `${firsts.get(type)}`)
+          .toSorted()
+          .join(),
+      );
+    }
+  });
+
+  it('compares a task with few others when it is added', () => {
+    const lines = new KeyLines({ add: () => {}, remove: () => {} });
+    let reads = 0;
+    for (let k = 500; k > 0; k--) {
+      const task = taskOf(k, 1000);
+      const { signature } = task;
+      Object.defineProperty(task, 'signature', { get: () => (++reads > 0 ? signature : '') });
+      lines.setLive(task, true);
+      lines.setReady(task, true);
+    }
+    expect(reads / 500).to.be.below(100);
+  });
+});
