@@ -19,6 +19,10 @@ export function approve(machine: TaskMachine, task: StoredTask, note: string | u
   onGateOpened(machine, task, 'approved', note);
 }
 
+/** As how many moves the end of a task counts: it leaves the edges of all its predecessors. */
+export const movesOfEnd = ({ version }: TaskMachine, { extras }: Task): number =>
+  version < 4 ? 1 : 1 + Math.floor((extras?.after?.length ?? 0) / 16);
+
 /** Tells at most `limit` tasks that a predecessor has ended, the oldest first. The rest stays due for a `Tick`. */
 export function passOnEnds(machine: TaskMachine, limit: number): void {
   const { tasks } = machine;
@@ -28,6 +32,7 @@ export function passOnEnds(machine: TaskMachine, limit: number): void {
     const { before, task } = edge;
     if (before.state !== 'succeeded' && task.extras?.afterFailure === 'cancel') {
       end(machine, task, 'cancelled', {}, 'predecessor_failed', before.id);
+      moved += movesOfEnd(machine, task) - 1;
     } else {
       tasks.open(edge);
       if (!isBlocked(machine, task)) onGateOpened(machine, task, 'unblocked');

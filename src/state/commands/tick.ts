@@ -3,7 +3,7 @@ import { deadDue, nextForgotten } from '../../tasks/retention.ts';
 import { done, type Machine } from '../machine.ts';
 import type { StoredTask } from '../../tasks/task.ts';
 import { become, end, purge } from '../../tasks/transitions.ts';
-import { passOnEnds } from '../../tasks/unblocking.ts';
+import { movesOfEnd, passOnEnds } from '../../tasks/unblocking.ts';
 import { expireMessages, expireReservations } from '../lapses.ts';
 import { command } from '../command.ts';
 
@@ -23,6 +23,7 @@ export const tick = command({
       const task = tasks.nextTimer(ts);
       if (task === undefined) break;
       moveDue(machine, task);
+      moved += movesOfEnd(machine, task) - 1;
     }
     passOnEnds(machine, limits.maxMovesPerTick);
     let dropped = 0;

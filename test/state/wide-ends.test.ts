@@ -1,0 +1,19 @@
+import { expect } from 'chai';
+import { taskId } from '../../src/core/ids.ts';
+import { WorkLog } from './work-log.ts';
+
+describe('tasks with many predecessors', () => {
+  for (const end of ['expired', 'cancelled'] as const)
+    it(`are ${end} in several Ticks`, () => {
+      const log = new WorkLog();
+      const after = Array.from({ length: 256 }, (_, k) => `p${k}`);
+      for (const id of after) log.submit(id);
+      for (let k = 0; k < 80; k++) log.submit(`s${k}`, { after, afterFailure: 'cancel', deadlineMs: 1000 });
+      if (end === 'expired') log.later(2000);
+      else log.must({ op: 'CancelTask', task: taskId('p0') });
+      log.must({ op: 'Tick' });
+      expect(log.state.tasks.counts().blocked).to.be.within(1, 79);
+      log.must({ op: 'Tick' });
+      expect(log.state.tasks.counts().blocked).to.equal(0);
+    });
+});
