@@ -66,6 +66,8 @@ export const taskLabels = { most: 16, name: 64, value: 256 };
 export const maxAfter = 256;
 /** Predecessors of all tasks in one command, which take some 50 ms to apply. */
 export const maxAfterInCommand = 20_000;
+/** Steps of the rules for all tasks in one command (`stepsFor`), which take some 50 ms. */
+export const maxRuleSteps = 5_000_000;
 /** A title, or what a person says with an approval or a pause. */
 export const maxNoteLength = 256;
 /** An amount of usage, or the limit of a budget. */

@@ -30,6 +30,8 @@ export class RuleTable {
   #compiled: readonly Compiled[] = [];
   /** The names that rules mention. */
   #names: readonly string[] = [];
+  /** For each name, the steps that a character of its value may take. */
+  #steps: readonly number[] = [];
   readonly #cache = new AgingMap<string, Rule | null>();
   /** Lookups of this process. They are no part of the state. */
   readonly lookups = { hits: 0, misses: 0 };
@@ -57,21 +59,38 @@ export class RuleTable {
     return rule;
   }
 
+  /** The most steps that it takes to find the rules for these tasks. It doesn't depend on what the cache has now. */
+  stepsFor(tasks: readonly Routed[]): number {
+    const seen = new Set<string>();
+    let steps = 0;
+    for (const task of tasks) {
+      const values = this.#names.map((name) => valueFor(task, name));
+      const key = JSON.stringify(values);
+      if (seen.has(key)) continue;
+      if (key.length <= maxCachedLength) seen.add(key);
+      for (const [at, value] of values.entries()) steps += (value?.length ?? 0) * (this.#steps[at] ?? 0);
+    }
+    return steps;
+  }
+
   /** Only for `apply`. If a regular expression is not valid, returns why and changes nothing. */
   replace(rules: readonly Rule[], version: LogIndex): string | undefined {
     const names = [...new Set(rules.flatMap(({ when }) => Object.keys(when)))];
     const compiled: Compiled[] = [];
+    const steps = new Map<string, number>();
     let totalSize = 0;
     for (const rule of rules) {
       const tests: [number, Test][] = [];
       for (const [name, condition] of Object.entries(rule.when)) {
         if (typeof condition === 'string') {
           tests.push([names.indexOf(name), testOfGlob(condition)]);
+          if (condition.includes('*')) steps.set(name, (steps.get(name) ?? 0) + 1);
           continue;
         }
         const expression = expressionOf(condition.re);
         if (typeof expression === 'string') return `rule ${rule.id}: the condition on ${name} ${expression}`;
         totalSize += expression.programSize();
+        steps.set(name, (steps.get(name) ?? 0) + expression.programSize());
         if (totalSize > maxTotalSize) return `the regular expressions up to rule ${rule.id} have more than ${maxTotalSize} instructions`;
         // Not `testExact`: it builds an automaton as it goes, and labels can make it build a state for each character.
         tests.push([names.indexOf(name), (value) => expression.matcher(value).matches()]);
@@ -79,6 +98,7 @@ export class RuleTable {
       compiled.push({ rule, tests });
     }
     [this.#version, this.#compiled, this.#names] = [version, compiled, names];
+    this.#steps = names.map((name) => steps.get(name) ?? 0);
     this.#cache.clear();
     return undefined;
   }

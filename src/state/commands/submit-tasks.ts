@@ -1,6 +1,6 @@
 import { maxTasksPerCommand } from '../../tasks/task.ts';
 import { admit } from '../admission.ts';
-import { maxAfterInCommand } from '../bounds.ts';
+import { maxAfterInCommand, maxRuleSteps } from '../bounds.ts';
 import { command } from '../command.ts';
 import { list } from '../field.ts';
 import { done, refused } from '../machine.ts';
@@ -17,6 +17,8 @@ export const submitTasks = command({
     const edges = tasks.reduce((sum, { options }) => sum + (options?.after?.length ?? 0), 0);
     if (edges > maxAfterInCommand)
       return refused('too_large', `the tied tasks have ${edges} names in after; the limit is ${maxAfterInCommand}; submit them in parts`);
+    if (machine.version >= 4 && machine.rules.stepsFor(tasks.filter(({ queue }) => queue === undefined)) > maxRuleSteps)
+      return refused('too_large', 'the rules would take too long for the tied tasks; name their queues, or submit them in parts');
     const added = admit(machine, tasks);
     return 'ok' in added ? added : done;
   },
