@@ -133,6 +133,14 @@ describe('api: A2A, with the official client', () => {
     expect((await cancel(ours.id, red)).status?.state).to.equal(TaskState.TASK_STATE_CANCELED);
   });
 
+  it('takes a field that is null for absent', async () => {
+    const message = { ...messageOf('nulls', {}), contextId: null, metadata: null };
+
+    const answer = await rpc('SendMessage', { message, configuration: { taskPushNotificationConfig: null } });
+
+    expect(answer).to.have.nested.property('result.task.id');
+  });
+
   it('needs no token on a node that asks for none', async () => {
     const open = await local.serve({});
     const other = await new ClientFactory().createFromUrl(`http://127.0.0.1:${open.port}`);

@@ -84,7 +84,8 @@ function Needs() {
 function Working() {
   const read = useReading(held);
   const page = useReading(agents).data;
-  const count = countIn(useReading(queues).data, heldStates);
+  const all = useReading(queues).data;
+  const [count, pending] = [countIn(all, heldStates), countIn(all, ['pending'])];
   const up = page?.items.filter((agent) => agent.status !== 'down') ?? [];
   const more = page?.cursor === undefined ? '' : 'at least ';
   const aside = (
@@ -100,6 +101,10 @@ function Working() {
             />
           ) : up.length === 0 ? (
             <NoAgents />
+          ) : pending > 0 ? (
+            <Empty title={`No agent works, with ${counted(pending, 'task')} pending`}>
+              The page of <a href={linkTo('tasks')}>each task</a> says why it waits.
+            </Empty>
           ) : (
             <Empty title="The agents wait for work" command={firstTask}>
               Submit a task, and watch it here.

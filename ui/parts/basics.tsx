@@ -216,9 +216,12 @@ export const Ago = ({ atMs }: { readonly atMs: number }) => <span class="figure"
 export const AgentLink = ({ id }: { readonly id: string | undefined }) =>
   id === undefined ? null : <a href={linkTo('agents', id)}>{id}</a>;
 
+/** A link with a blank title could not be seen. */
+export const shownTitle = (title: string | undefined): string | undefined => (title?.trim() === '' ? undefined : title);
+
 export const TaskName = ({ task: { id, title, type } }: { readonly task: Pick<Task, 'id' | 'title' | 'type'> }) => (
   <div class="name">
-    <a href={linkTo('tasks', id)}>{title ?? shortId(id)}</a>
+    <a href={linkTo('tasks', id)}>{shownTitle(title) ?? shortId(id)}</a>
     <span class="quiet">{title === undefined ? type : `${shortId(id)} · ${type}`}</span>
   </div>
 );

@@ -6,7 +6,7 @@ import { lacksBallot, votes, waiting } from '../data/readings.ts';
 import { get, isReadOnly, taskPath } from '../data/request.ts';
 import { number, sentence } from '../words.ts';
 import { GateActions } from './actions.tsx';
-import { Command } from './basics.tsx';
+import { Command, shownTitle } from './basics.tsx';
 
 const labels = { approval: 'Approval', agent: 'Question', after: 'Stuck', budget: 'Budget', outage: 'Outage', paused: 'Paused' };
 
@@ -81,7 +81,7 @@ function TaskNeed({ item: { gate, title, detail, next }, id }: { readonly item: 
       <GateActions id={id} gate={gate} />
     );
   return (
-    <Need label={labels[gate]} title={title ?? id} href={linkTo('tasks', id)} about={about}>
+    <Need label={labels[gate]} title={shownTitle(title) ?? id} href={linkTo('tasks', id)} about={about}>
       {isVote || isReadOnly ? next !== undefined && <Command text={next} /> : task !== undefined && actions}
     </Need>
   );

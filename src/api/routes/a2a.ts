@@ -52,7 +52,7 @@ export const a2aRoutes = (node: NodeService, asksTokens: boolean): Route[] => [
         const method = a2aMethods.get(request.method);
         if (method === undefined) throw lackOf(request.method);
         call.check({}, method.needs);
-        return { body: { jsonrpc: '2.0', id, result: await method.answer(node, request.params ?? {}, call) } };
+        return { body: { jsonrpc: '2.0', id, result: await method.answer(node, withoutNulls(request.params ?? {}), call) } };
       } catch (error) {
         const isOfParams = error instanceof QuorateError && ofParams.includes(error.code);
         const found = isOfParams ? new A2aError('INVALID_PARAMS', error.failure.detail) : error;
@@ -80,4 +80,11 @@ function lackOf(method: string): A2aError {
     isKnown ? 'UNSUPPORTED_OPERATION' : 'METHOD_NOT_FOUND',
     `${method} is not served; use ${[...a2aMethods.keys()].join(', ')}`,
   );
+}
+
+/** In ProtoJSON a field that is null is absent. Lists stay as they are, because a part's `data` is the client's own. */
+function withoutNulls(value: unknown, depth = 3): unknown {
+  if (depth === 0 || typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+  const fields = Object.entries(value).filter(([, field]) => field !== null);
+  return Object.fromEntries(fields.map(([name, field]) => [name, withoutNulls(field, depth - 1)]));
 }

@@ -53,7 +53,7 @@ describe('daemon: start, with something wrong', () => {
   it('names the key that is damaged', async () => {
     writeFileSync(join(node, 'key'), 'half a k');
 
-    const { code, err } = await run('start', '--data-dir', node);
+    const { code, err } = await run('start', '--data-dir', node, '--http-port', String(await freePorts(1)));
 
     expect(code).to.equal(1);
     expect(err).to.include(join(node, 'key')).and.to.include('restore the key');
