@@ -136,6 +136,8 @@ export const maxHistory = 32;
 export const maxExcluded = 3;
 /** How long a task avoids them in state version 1, in place of `exclusionMs`. */
 export const earlierExclusionMs = 30_000;
+/** How long a task avoids a soft agent that released it to anyone. Its colleagues ask seldom. */
+export const handOverMs = 30_000;
 /** How often an agent may return a task that it has begun without an attempt being counted. */
 export const maxReleases = 3;
 /**

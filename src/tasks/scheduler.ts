@@ -310,7 +310,7 @@ const hasTurnBefore = (a: Head, b: Head): boolean => (a.urgency === b.urgency ? 
  * another agent that is up could take the task. Without the time limit, a task could wait forever for an agent that
  * never claims work.
  */
-function isPassedOver(task: StoredTask, agent: Agent, ts: number, takers: () => Iterable<AgentId>): boolean {
+export function isPassedOver(task: StoredTask, agent: Agent, ts: number, takers: () => Iterable<AgentId>): boolean {
   if (ts >= task.exclusionEndsTs || !task.excluded.includes(agent.id)) return false;
   for (const id of takers()) if (!task.excluded.includes(id)) return true;
   return false;

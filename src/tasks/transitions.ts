@@ -191,7 +191,7 @@ export function loseAllOf(machine: TaskMachine, agent: AgentId, reason: 'agent_d
   for (const task of held.toSorted((a, b) => b.priority - a.priority || byCreation(a, b))) lose(machine, task, reason);
 }
 
-const remembered = (excluded: readonly AgentId[], agent: AgentId): readonly AgentId[] =>
+export const remembered = (excluded: readonly AgentId[], agent: AgentId): readonly AgentId[] =>
   [...excluded.filter((each) => each !== agent), agent].slice(-maxExcluded);
 
 export function emitTask({ events, index, ts }: TaskMachine, task: StoredTask, reason: string | undefined, ran?: EndedAttempt): void {

@@ -144,9 +144,9 @@ export class Workers {
   /** Whether the agent could take the group's tasks, now or once it has less to do. */
   #takes(agent: Agent, { type, requires, swarm }: PendingGroup): boolean {
     const { work, demand } = this.#facts;
-    // An agent that has never asked for tasks may be there for votes alone.
+    // An agent that has never asked for tasks may be there for votes alone. A soft one asks only once it is woken.
     const asked = demand.get(agent.id);
-    const isAsking = asked !== undefined && asked.types?.has(type) !== false && !isBackup(work, agent);
+    const isAsking = (asked !== undefined || agent.soft === true) && asked?.types?.has(type) !== false && !isBackup(work, agent);
     return isAsking && this.#mayWorkIn(swarm, agent) && work.registry.satisfies(agent.id, requires, swarm);
   }
 

@@ -138,6 +138,22 @@ describe('api: MCP', () => {
         expect((await giver('take_work')).work?.id).to.equal(work);
       });
 
+    it('goes to a colleague if it is handed to anyone, and back to the giver only if no other can take it', async () => {
+      const giver = await able('s-giver', 's');
+      const handOver = { work: 's1', outcome: 'hand_over' };
+      await submit('s', { id: 's1' });
+      await giver('take_work');
+      await giver('finish', handOver);
+      expect((await giver('take_work')).work?.id).to.equal('s1');
+      const heir = await able('s-heir', 's');
+
+      await giver('finish', handOver);
+
+      expect((await giver('take_work', { waitSeconds: 0 })).work).to.equal(undefined);
+      expect((await giver('wait', { seconds: 0 }))['events']).to.deep.equal([]);
+      expect((await heir('take_work')).work?.id).to.equal('s1');
+    });
+
     it('is named by a join that has lost it, as are the reservations', async () => {
       await submit('r', { id: 'r1' });
       await (await able('changed', 'r'))('take_work');

@@ -7,6 +7,7 @@ import { claimed } from '../../replica/requests/claims.ts';
 import { closedGates } from '../../tasks/gates/all.ts';
 import { isAgentClosed } from '../../tasks/gates/agent.ts';
 import { unnamed } from '../../tasks/passing.ts';
+import { isPassedOver } from '../../tasks/scheduler.ts';
 import { leaseMsAt } from '../../tasks/soft-leases.ts';
 import type { Task } from '../../tasks/task.ts';
 import { claimedAnswer } from '../answers.ts';
@@ -95,7 +96,11 @@ function readyFor(node: NodeService, agent: Agent): string | undefined {
   const { registry, tasks, queues } = state;
   const isAble = (task: Task): boolean => registry.satisfies(agent.id, task.requires, task.swarm);
   const { items } = tasks.list({ state: 'pending', type: undefined, agent: undefined }, 0, maxSearched);
-  const open = items.find((task) => isAble(task) && closedGates(state, task, agent, ts).length === 0);
+  const isAvoided = ({ id }: Task): boolean => {
+    const task = tasks.record(id);
+    return task !== undefined && isPassedOver(task, agent, ts, () => registry.able(task.requires, task.swarm));
+  };
+  const open = items.find((task) => isAble(task) && !isAvoided(task) && closedGates(state, task, agent, ts).length === 0);
   if (open !== undefined) return open.id;
   // A soft lease ends only when someone claims. Only the leader knows it, so the holder's silence stands for it.
   const isAbandoned = (task: Task): boolean => {

@@ -160,7 +160,9 @@ export const finishTool = mcpTool({
     for (const next of blocks.slice(0, maxSuccessors))
       if (((await recordOfWork(ask, next).catch(unless('unknown_task')))?.state ?? 'blocked') !== 'blocked') unblocked.push(next);
     const opened = unblocked.length === 0 ? '' : ` That unblocked ${unblocked.join(', ')}.`;
-    return { text: `Work ${work} is now ${state}.${opened}`, data: { state, unblocked }, next: 'take_work' };
+    const isOffered = outcome === 'hand_over' && input.to === undefined && state === 'pending';
+    const warning = isOffered ? ' If no colleague takes it, it comes back to you: then finish it as done or failed.' : '';
+    return { text: `Work ${work} is now ${state}.${opened}${warning}`, data: { state, unblocked }, next: 'take_work' };
   },
 });
 

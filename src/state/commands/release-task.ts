@@ -1,8 +1,8 @@
 import { isName } from '../../core/ids.ts';
-import { maxReleases, maxReturns, releaseCharge } from '../../tasks/limits.ts';
+import { handOverMs, maxReleases, maxReturns, releaseCharge } from '../../tasks/limits.ts';
 import { agentNamedBy, passedOn, unnamed } from '../../tasks/passing.ts';
 import { isHeld } from '../../tasks/task.ts';
-import { endCancelling, giveBack } from '../../tasks/transitions.ts';
+import { endCancelling, giveBack, remembered } from '../../tasks/transitions.ts';
 import { recordUsage } from '../../tasks/usage.ts';
 import { maxNameLength } from '../bounds.ts';
 import { command } from '../command.ts';
@@ -50,7 +50,13 @@ export const releaseTask = command({
     const isSpared = task.releases + charge <= (isCounted ? maxReturns : maxReleases);
     const isGivenUp = task.state === 'running' && !isUntouched;
     const needs = release.to === undefined ? (isGivenUp ? unnamed(task, machine.version) : {}) : passedOn(task, release.to);
-    giveBack(machine, task, { isSpared, charge, ...needs }, 'released');
+    const giver = task.agent === undefined ? undefined : machine.registry.get(task.agent);
+    // It asks for work again at once, and would get the same task until that has no attempt left.
+    const avoided =
+      machine.version >= 4 && giver?.soft === true && isGivenUp && release.to === undefined
+        ? { excluded: remembered(task.excluded, giver.id), exclusionEndsTs: machine.ts + handOverMs }
+        : {};
+    giveBack(machine, task, { isSpared, charge, ...needs, ...avoided }, 'released');
     return taskAccepted(task);
   },
 });
