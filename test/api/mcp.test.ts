@@ -154,6 +154,18 @@ describe('api: MCP', () => {
       expect((await heir('take_work')).work?.id).to.equal('s1');
     });
 
+    it('stays with its holder if it is handed to a name that no one has', async () => {
+      const [giver, heir] = [await able('t-giver', 't'), await able('t-heir', 't', { capabilities: ['t', 't-more'] })];
+      await submit('t', { id: 't1' });
+      await giver('take_work');
+      const handTo = (to: string) => giver('finish', { work: 't1', outcome: 'hand_over', to });
+
+      for (const to of ['t-hier', 'agent:t-hier']) expect(await handTo(to)).to.include({ code: 'not_found' });
+
+      expect(await handTo('t-more')).to.include({ state: 'pending' });
+      expect((await heir('take_work')).work?.id).to.equal('t1');
+    });
+
     it('is named by a join that has lost it, as are the reservations', async () => {
       await submit('r', { id: 'r1' });
       await (await able('changed', 'r'))('take_work');

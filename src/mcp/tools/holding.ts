@@ -172,6 +172,8 @@ async function endAttempt(input: z.infer<typeof finishInput>, fence: number, { n
   if (outcome === 'done') return ask.send(stateSchema, 'POST', `${path}/complete`, { ...report, result });
   if (outcome === 'failed') return ask.write(stateSchema, 'POST', `${path}/fail`, { ...report, error: reason ?? 'failed' }, key);
   const target = to === undefined ? undefined : await targetOf(to, ask);
+  // A repeat gets the first answer, even if the heir has left since.
+  if (target !== undefined && held?.taskId === work) await checkHeir(target, ask).catch(unless('forbidden'));
   // Before the release, because the next holder may have the work a moment after it.
   if (reason !== undefined && held?.taskId === work)
     await ask
@@ -185,4 +187,17 @@ async function targetOf(to: string, ask: Asker): Promise<string> {
   if (to.startsWith('agent:')) return to;
   const found = await ask.get(z.object({}), agentPath(to)).catch(unless('unknown_agent', 'invalid_argument', 'forbidden'));
   return found === undefined ? to : `agent:${to}`;
+}
+
+/** @throws QuorateError if no agent is meant. The work would wait, and its giver couldn't take it back. */
+async function checkHeir(target: string, ask: Asker): Promise<void> {
+  // People take work without being registered.
+  if (target === 'person') return;
+  const name = target.replace(/^agent:/, '');
+  const found =
+    name === target
+      ? (await ask.get(z.object({ items: z.array(z.unknown()) }), '/v1/agents', { all: name, limit: 1 })).items[0]
+      : await ask.get(z.object({}), agentPath(name)).catch(unless('unknown_agent'));
+  if (found === undefined)
+    throw new QuorateError(failure('not_found', `no agent has the name or capability ${name}, so you still hold the work`));
 }
