@@ -226,6 +226,17 @@ describe('api: MCP', () => {
       expect(await waiting).to.have.nested.property('events[0].kind', 'reservation');
       expect((await late('reserve', { paths: ['src/a.ts'] }))['held']).to.deep.equal([]);
     });
+
+    it('tells of a release between a refusal and the wait, and not of what the agent has reserved itself', async () => {
+      const [owner, late] = [await able('u-owner', 'u'), await able('u-late', 'u')];
+      await owner('reserve', { paths: ['u/a'] });
+      const { cursor } = await late('reserve', { paths: ['u/a', 'u/b'] });
+      await owner('reserve', { paths: ['u/a'], release: true });
+
+      const told = await late('wait', { for: ['reservation'], cursor, seconds: 0 });
+
+      expect(told).to.nested.include({ 'events[0].path': 'u/a', 'events[0].change': 'released' });
+    });
   });
 
   describe('waiting', () => {

@@ -43,7 +43,7 @@ export const reserveTool = mcpTool({
   }),
   async run({ paths, minutes = 60, shared, release, why }, call) {
     const { ask } = call;
-    const { name: agent, generation } = call.joined();
+    const { name: agent, generation, index } = call.joined();
     const body = { agent, generation, paths, ttlMs: Math.ceil(minutes * 60_000), shared, why };
     const take = () => ask.write(reservedSchema, 'POST', '/v1/reservations', body);
     if (release === true) {
@@ -56,11 +56,13 @@ export const reserveTool = mcpTool({
       return { text: `Released ${counted(own.length, 'path')}.`, data: { granted: [], held: [], released: own.map(({ path }) => path) } };
     }
     const { granted, held } = await take();
+    // From before the refusal, so that a wait misses no release after it.
+    const cursor = held.length === 0 ? undefined : `${index}.${Date.now()}`;
     const taken = held.map(({ path, by }) => `${path} (${by} has it)`).join(', ');
     return {
       text: `Reserved ${counted(granted.length, 'path')}.${held.length === 0 ? '' : ` Don't edit ${taken}.`}`,
-      data: { granted: granted.map(({ path, fence, until }) => ({ path, fence, until })), held },
-      next: held.length === 0 ? 'edit, then reserve with release' : 'edit other files, or wait for a reservation',
+      data: { granted: granted.map(({ path, fence, until }) => ({ path, fence, until })), held, cursor },
+      next: held.length === 0 ? 'edit, then reserve with release' : 'edit other files, or wait for a reservation with this cursor',
     };
   },
 });

@@ -60,7 +60,7 @@ export const waitTool = waitingTool({
       .string()
       .regex(/^\d{1,15}\.\d{1,15}$/)
       .optional()
-      .describe('of the last wait, to miss nothing'),
+      .describe('of the last wait or reserve, to miss nothing'),
   }),
   ticket: ticketSchema,
   async run({ for: given, work, seconds, cursor }, call) {
@@ -119,12 +119,14 @@ const isFromLog = ({ for: wanted, work }: Ticket): boolean =>
   wanted.some((each) => each !== 'message' && each !== 'work' && (each !== 'result' || work === undefined));
 
 /** An event as the answer has it; undefined unless the ticket asks for it. */
-function shown(event: LogEvent, ticket: Ticket): Found | undefined {
+function shown(event: LogEvent, ticket: Ticket, name: string): Found | undefined {
   const { kind, state, task } = event;
   if (kind === 'task')
     return ticket.for.includes('result') && ticket.work === undefined && hasEnded(event)
       ? { kind: 'result', work: task, state }
       : undefined;
+  // The agent knows what it has done itself.
+  if (kind === 'reservation' && event.agent === name && event['change'] !== 'expired' && event['change'] !== 'lost') return undefined;
   if (kind === 'key') return { kind: 'note', key: event['key'], version: event['version'] };
   // Votes are not in the log, so only their time tells the new ones.
   if (kind === 'vote')
@@ -153,7 +155,7 @@ async function eventsFor(ticket: Ticket, call: ToolCall, waitMs: number): Promis
   const following = ask.cluster.follow(isFromLog(ticket) ? index : agent.index, kinds, done.signal, (told) => {
     const { data: event } = eventSchema.safeParse(told);
     if (event === undefined || (events.length >= maxEvents && event.index > index)) return;
-    const found = shown(event, ticket);
+    const found = shown(event, ticket, agent.name);
     if (found !== undefined) {
       events.push(found);
       [index, ts] = [Math.max(index, event.index), event.kind === 'vote' ? Math.max(ts, event.ts ?? 0) : ts];
