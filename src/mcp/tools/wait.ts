@@ -20,15 +20,18 @@ const ticketSchema = z.object({
 });
 type Ticket = z.infer<typeof ticketSchema>;
 
-const eventSchema = z.looseObject({
-  kind: z.string(),
-  index: z.number(),
-  ts: z.number().optional(),
-  state: z.string().optional(),
-  task: z.string().optional(),
-  agent: z.string().optional(),
-});
-type LogEvent = z.infer<typeof eventSchema>;
+interface LogEvent {
+  readonly kind: string;
+  readonly index: number;
+  readonly ts?: number;
+  readonly state?: string;
+  readonly [field: string]: unknown;
+}
+
+/** Not a schema, which would copy each: an old cursor brings up to 40,000 events, which would stall a node. */
+const isEvent = (told: unknown): told is LogEvent =>
+  typeof told === 'object' && told !== null && 'kind' in told && 'index' in told && typeof told.index === 'number';
+
 type Found = Readonly<Record<string, unknown>>;
 
 const kindsOf = {
@@ -126,7 +129,7 @@ function shown(event: LogEvent, ticket: Ticket, name: string): Found | undefined
       ? { kind: 'result', work: task, state }
       : undefined;
   // The agent knows what it has done itself.
-  if (kind === 'reservation' && event.agent === name && event['change'] !== 'expired' && event['change'] !== 'lost') return undefined;
+  if (kind === 'reservation' && event['agent'] === name && event['change'] !== 'expired' && event['change'] !== 'lost') return undefined;
   if (kind === 'key') return { kind: 'note', key: event['key'], version: event['version'] };
   // Votes are not in the log, so only their time tells the new ones.
   if (kind === 'vote')
@@ -152,9 +155,8 @@ async function eventsFor(ticket: Ticket, call: ToolCall, waitMs: number): Promis
   const [woken, done] = [new AbortController(), new AbortController()];
   const wake = (): void => woken.abort();
   const kinds = [...new Set(ticket.for.flatMap((each) => kindsOf[each]))];
-  const following = ask.cluster.follow(isFromLog(ticket) ? index : agent.index, kinds, done.signal, (told) => {
-    const { data: event } = eventSchema.safeParse(told);
-    if (event === undefined || (events.length >= maxEvents && event.index > index)) return;
+  const following = ask.cluster.follow(isFromLog(ticket) ? index : agent.index, kinds, done.signal, (event) => {
+    if (!isEvent(event) || (events.length >= maxEvents && event.index > index)) return;
     const found = shown(event, ticket, agent.name);
     if (found !== undefined) {
       events.push(found);
