@@ -2,6 +2,7 @@ import { assert, defined } from '../core/assert.ts';
 import type { LogIndex, Term } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
 import type { Entry } from '../raft/messages.ts';
+import { maxRuleSteps } from '../state/bounds.ts';
 import type { SessionCommand } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import { Flaw } from '../state/field.ts';
@@ -11,6 +12,7 @@ import type { ClusterState } from '../state/state.ts';
 import { decodeEntry } from '../wire/commands.ts';
 import type { GuardedLog } from './certificates/guarded-log.ts';
 import type { ReplicaCounters } from './replica-options.ts';
+import { ruleStepsOf } from './rule-steps.ts';
 import type { Turns } from './turns.ts';
 
 export interface ApplierParts {
@@ -59,6 +61,8 @@ export class Applier {
   /** Entries after this index wait. */
   #limit: LogIndex = Infinity;
   #isDeferred = false;
+  /** Steps of the rules in this slice. */
+  #steps = 0;
   /** The commands of this leader's own entries, by their data. */
   readonly #proposed = new WeakMap<Uint8Array, readonly SessionCommand[]>();
 
@@ -160,7 +164,8 @@ export class Applier {
     const events: StateEvent[] = [];
     let commands = 0;
     let membersChanged = false;
-    while (this.#hasNext && Math.max(commands, events.length) < maxPerSlice) {
+    this.#steps = 0;
+    while (this.#hasNext && Math.max(commands, events.length) < maxPerSlice && this.#steps < maxRuleSteps) {
       const entry = defined(this.#backlog[this.#next], 'there is a next entry');
       assert(entry.index - entry.count === this.#index, 'entries are applied in order, each once');
       this.#next++;
@@ -208,6 +213,7 @@ export class Applier {
         if (command.isNewer) throw new Error(upgradeThis(`apply command ${index} of the log`, command.detail));
         continue;
       }
+      this.#steps += ruleStepsOf(this.#state, command.command);
       const from = events.length;
       this.#listener.onCommand(index, command, this.#state.apply(index, decoded.ts, command, events), events, from);
     }

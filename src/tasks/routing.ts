@@ -64,13 +64,16 @@ export class RuleTable {
     const seen = new Set<string>();
     let steps = 0;
     for (const task of tasks) {
-      const values = this.#names.map((name) => valueFor(task, name));
-      const key = JSON.stringify(values);
+      const key = JSON.stringify(this.#names.map((name) => valueFor(task, name)));
       if (seen.has(key)) continue;
       if (key.length <= maxCachedLength) seen.add(key);
-      for (const [at, value] of values.entries()) steps += (value?.length ?? 0) * (this.#steps[at] ?? 0);
+      steps += this.stepsForOne(task);
     }
     return steps;
+  }
+
+  stepsForOne(task: Routed): number {
+    return this.#names.reduce((steps, name, at) => steps + (valueFor(task, name)?.length ?? 0) * (this.#steps[at] ?? 0), 0);
   }
 
   /** Only for `apply`. If a regular expression is not valid, returns why and changes nothing. */

@@ -1,10 +1,12 @@
 import { expect } from 'chai';
 import { Applier } from '../../src/replica/applier.ts';
 import { GuardedLog } from '../../src/replica/certificates/guarded-log.ts';
+import { batchOf } from '../../src/replica/requests/batch.ts';
 import type { Entry } from '../../src/raft/messages.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { encodeEntry, encodeSessionCommand } from '../../src/wire/commands.ts';
+import { work } from '../state/work-log.ts';
 import { contextOf } from './support.ts';
 
 const command = (key: string): Uint8Array =>
@@ -57,6 +59,26 @@ class Bench {
 }
 
 describe('node: applier', () => {
+  it('gets tasks that take long to route in small entries, and applies one of them at a time', () => {
+    const { applier, jobs } = new Bench();
+    applier.state.rules.replace([{ id: 'r', when: { a: { re: `${'.*a'.repeat(30)}z` } }, to: 'default', by: undefined }], 1);
+    const waiting = Array.from({ length: 1000 }, (_, i) => {
+      const task = work(`t${i}`, { labels: { a: `${i}`.padEnd(256, 'a') } });
+      const sent = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: task };
+      return { sent, bytes: encodeSessionCommand(sent) };
+    });
+    const entries: Entry[] = [];
+    while (waiting.length > 0) {
+      const batch = batchOf(applier.state, Infinity, () => waiting.shift()).map(({ bytes }) => bytes);
+      entries.push({ term: 1, index: 1000 - waiting.length, count: batch.length, kind: 'command', data: encodeEntry(1, batch) });
+    }
+
+    applier.take(entries);
+
+    expect(applier.index).to.be.within(100, 250);
+    expect(jobs).to.have.length(1);
+  });
+
   it('applies what is committed at once, and a great deal of it in slices', () => {
     const bench = new Bench();
 

@@ -1,17 +1,23 @@
+import { maxRuleSteps } from '../../state/bounds.ts';
+import type { SessionCommand } from '../../state/commands.ts';
+import type { ClusterState } from '../../state/state.ts';
 import { maxCommandsPerEntry } from '../../wire/limits.ts';
+import { ruleStepsOf } from '../rule-steps.ts';
 
-/** Takes as many commands as fit, and at least one. */
-export function batchOf<Item extends { readonly bytes: Uint8Array }>(
+/** Takes as many commands as fit, and at least one. `state` has the rules that will route them. */
+export function batchOf<Item extends { readonly bytes: Uint8Array; readonly sent: SessionCommand }>(
+  state: Pick<ClusterState, 'rules'>,
   maxBytes: number,
   take: (isWanted: (item: Item) => boolean) => Item | undefined,
 ): readonly Item[] {
   const batch: Item[] = [];
-  let bytes = 0;
-  while (batch.length < maxCommandsPerEntry) {
+  let [bytes, steps] = [0, 0];
+  while (batch.length < maxCommandsPerEntry && steps < maxRuleSteps) {
     const item = take((next) => batch.length === 0 || bytes + next.bytes.length <= maxBytes);
     if (item === undefined) break;
     batch.push(item);
     bytes += item.bytes.length;
+    steps += ruleStepsOf(state, item.sent.command);
   }
   return batch;
 }

@@ -319,10 +319,10 @@ export class Pipeline {
 
   /** Passes on some commands of clients. Returns false if there are none, or too many on their way. */
   #passOn(leader: NodeId): boolean {
-    const { id, clock, outbox } = this.#context;
+    const { id, applier, clock, outbox } = this.#context;
     const nowMs = clock.monotonicMs();
     // A third node may have to relay the frame. A larger command goes alone.
-    const taken = batchOf<Pending>(leader === id ? maxEntryBytes : maxRelayedBytes / 2, (isWanted) => {
+    const taken = batchOf<Pending>(applier.state, leader === id ? maxEntryBytes : maxRelayedBytes / 2, (isWanted) => {
       const next = this.#window.isFull ? undefined : this.#clients.take(isWanted);
       if (next !== undefined) this.#notePassedOn(next, nowMs);
       return next;
@@ -341,7 +341,8 @@ export class Pipeline {
     const { raft, applier, clock } = this.#context;
     const proposed: Proposed[] = [];
     while (!this.#isRefused && this.#proposedIndex - applier.index < maxUnapplied) {
-      const taken = this.#refused.length > 0 ? this.#refused : batchOf<Queued>(maxEntryBytes, (isWanted) => this.#queue.take(isWanted));
+      const taken =
+        this.#refused.length > 0 ? this.#refused : batchOf<Queued>(applier.state, maxEntryBytes, (isWanted) => this.#queue.take(isWanted));
       if (taken.length === 0) break;
       this.#refused = [];
       const batch = taken.filter(({ pending }) => pending?.isOpen !== false);

@@ -1,0 +1,11 @@
+import type { Command } from '../state/commands.ts';
+import type { ClusterState } from '../state/state.ts';
+
+/**
+ * The most steps that routing takes when the command is applied. Entries and slices of them end at `maxRuleSteps`,
+ * because a thousand tasks with long labels would stop every node for seconds.
+ */
+export function ruleStepsOf({ rules }: Pick<ClusterState, 'rules'>, command: Command): number {
+  if (command.op === 'SubmitTask') return rules.stepsForOne(command);
+  return command.op === 'SubmitTasks' ? command.tasks.reduce((steps, task) => steps + rules.stepsForOne(task), 0) : 0;
+}
