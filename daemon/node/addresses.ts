@@ -82,11 +82,15 @@ export async function checkFree(addresses: readonly string[]): Promise<void> {
  * daemon could take the port of the next.
  */
 const benchPorts = { first: 10_000, end: 32_000 };
+/** The latest ranges that were returned. They look free until their nodes have started. */
+let given: readonly { readonly first: number; readonly end: number }[] = [];
 
 /** Returns the first of `size` consecutive free ports on loopback. */
 export async function freeRange(size: number): Promise<number> {
   for (;;) {
     const first = randomInt(benchPorts.first, benchPorts.end - size);
+    if (given.some((range) => first < range.end && range.first < first + size)) continue;
+    given = [...given.slice(-15), { first, end: first + size }];
     try {
       for (let i = 0; i < size; i++) await listenOnce('127.0.0.1', first + i);
       return first;
