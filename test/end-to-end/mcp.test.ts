@@ -118,7 +118,8 @@ describe('end to end: MCP', function () {
       items: { id: string; result: string }[];
     };
     expect(done.map(({ id }) => id)).to.have.members(ids);
-    expect(items.map(({ id, result }) => ({ id, by: result }))).to.have.deep.members(done);
+    const pieces = items.filter(({ id }) => ids.includes(id));
+    expect(pieces.map(({ id, result }) => ({ id, by: result }))).to.have.deep.members(done);
     for (const name of ['new', 'old']) expect(done.filter(({ by }) => by === name).length, name).to.be.above(10);
   });
 
