@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect } from 'chai';
@@ -56,10 +56,39 @@ describe('daemon: mcp install', () => {
     expect(read('.codex/config.toml')).to.contain('# mine');
   });
 
+  it('keeps what a person has added to the entry', async () => {
+    const added = { env: { A: 'b' }, timeout: 5 };
+    write('.claude.json', JSON.stringify({ mcpServers: { quorate: { type: 'http', url: 'old', ...added } } }));
+
+    await install('claude');
+
+    expect(JSON.parse(read('.claude.json'))).to.deep.equal({ mcpServers: { quorate: { ...bridge, ...added } } });
+  });
+
+  for (const end of ['\n', '\r\n'])
+    it(`keeps comments, strings and added settings in TOML whose lines end with ${JSON.stringify(end)}`, async () => {
+      const before = ['help = """', '[mcp_servers.quorate]', 'args = []', '[x]', '"""', "[mcp_servers.'quorate'] # ours"];
+      const after = ['command = "npx"', '[mcp_servers.quorate.env]', 'A = "b"', '', '# about the next', '[next]', 'args = 1', ''];
+      write('.codex/config.toml', [...before, 'args = [', '"#old", # why # so', ']', ...after].join(end));
+
+      await install('codex');
+
+      expect(read('.codex/config.toml')).to.equal([...before, 'args = [ "-y", "quorate", "mcp" ]', '# why # so', ...after].join(end));
+    });
+
+  it('leaves TOML alone whose entry it cannot change without harm', async () => {
+    for (const text of ['[mcp_servers]\nquorate = { url = "old" }\n', '[mcp_servers.quorate]\ncommand = "x"\nenv = { A = "b" }\n']) {
+      write('.codex/config.toml', text);
+
+      expect(await install('codex', '--http').catch(String)).to.contain('is unchanged');
+      expect(read('.codex/config.toml')).to.equal(text);
+    }
+  });
+
   it('leaves a file alone that it cannot read', async () => {
     write('.cursor/mcp.json', '{ // comment\n}');
 
     expect(await install('cursor').catch(String)).to.contain('is unchanged');
-    expect([read('.cursor/mcp.json'), existsSync(join(home, '.cursor/mcp.json.new'))]).to.deep.equal(['{ // comment\n}', false]);
+    expect([read('.cursor/mcp.json'), readdirSync(join(home, '.cursor'))]).to.deep.equal(['{ // comment\n}', ['mcp.json']]);
   });
 });

@@ -1,6 +1,6 @@
+import { randomUUID } from 'node:crypto';
 import { readFile, realpath, rename, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { parse, stringify } from 'smol-toml';
 import * as z from 'zod';
 import { codeOf } from '../../../src/core/errors.ts';
 import { toolsNamed } from '../../../src/mcp/tools.ts';
@@ -8,9 +8,9 @@ import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts'
 import { makeDirectory } from '../../cli/files.ts';
 import type { Session } from '../../cli/session.ts';
 import type { Environment } from '../../cli/settings.ts';
+import { type Entry, tokenVariables, withJson, withToml } from './client-files.ts';
 
 type Client = 'claude' | 'codex' | 'cursor' | 'vscode';
-type Entry = Readonly<Record<string, unknown>>;
 
 interface InstallFlags {
   readonly project?: boolean;
@@ -56,23 +56,8 @@ function entryOf(client: Client, flags: InstallFlags, { settings, context }: Ses
   const given = Object.entries(options).flatMap(([flag, value]) => (value === undefined ? [] : [`--${flag}`, value]));
   const [command, ...start] = flags.local === true ? [process.execPath, resolve(context.executable)] : ['npx', '-y', 'quorate'];
   // Codex passes on only the variables that are named.
-  const passed = client === 'codex' && hasToken ? { env_vars: ['QUORATE_TOKEN', 'QUORATE_TOKEN_FILE'] } : {};
+  const passed = client === 'codex' && hasToken ? { env_vars: tokenVariables } : {};
   return { ...(client === 'vscode' ? { type: 'stdio' } : {}), command, args: [...start, 'mcp', ...given], ...passed };
-}
-
-const fields = z.record(z.string(), z.unknown());
-
-function withJson(text: string, list: string, entry: Entry): string {
-  const all = fields.parse(text.trim() === '' ? {} : JSON.parse(text));
-  return `${JSON.stringify({ ...all, [list]: { ...fields.parse(all[list] ?? {}), quorate: entry } }, undefined, 2)}\n`;
-}
-
-/** Replaces only Quorate's tables, so that the comments of the file stay. */
-function withToml(text: string, entry: Entry): string {
-  const others = text.split(/^(?=[ \t]*\[)/m).filter((table) => !/^\s*\[mcp_servers\.("?)quorate\1[.\]]/.test(table));
-  const changed = `${others.join('').trimEnd()}\n\n${stringify({ mcp_servers: { quorate: entry } }).trim()}\n`.trimStart();
-  parse(changed);
-  return changed;
 }
 
 /** `mcp install`. */
@@ -93,8 +78,9 @@ export async function install(client: Client, flags: InstallFlags, session: Sess
       return undefined;
     });
     const mode = text === undefined ? (flags.project === true ? 0o644 : 0o600) : (await stat(path)).mode;
-    await writeFile(`${path}.new`, merged(text ?? ''), { mode });
-    await rename(`${path}.new`, path);
+    const draft = `${path}.${randomUUID()}`;
+    await writeFile(draft, merged(text ?? ''), { mode, flush: true });
+    await rename(draft, path);
   } catch (error) {
     const why = error instanceof z.ZodError ? 'it has another form' : messageOf(error).split('\n')[0];
     throw new CliError(exitCodes.error, `${named} is unchanged: ${why}`, 'add the entry above to it by hand', { cause: error });
