@@ -21,6 +21,8 @@ const heldSchema = z.object({
   after: z.array(z.unknown()).default([]),
   error: z.string().optional(),
   progress: z.number().optional(),
+  needs: z.array(z.string()).default([]),
+  swarm: z.string().optional(),
 });
 
 const holdingsSchema = z.object({

@@ -166,6 +166,19 @@ describe('api: MCP', () => {
       expect((await heir('take_work')).work?.id).to.equal('t1');
     });
 
+    it('stays with its holder if the heir cannot do it, whatever an earlier hand-over asked for', async () => {
+      const giver = await able('heirs-1', 'heirs', { capabilities: ['heirs', 'heirs-first'] });
+      const heir = await able('heirs-2', 'heirs');
+      await able('heirs-3', 'heirs-other');
+      await submit('heirs', { id: 'heirs' });
+      const handTo = async (to: string) => giver('take_work').then(() => giver('finish', { work: 'heirs', outcome: 'hand_over', to }));
+
+      for (const to of ['heirs-3', 'heirs-other']) expect((await handTo(to))['cause']).to.contain('lacks heirs');
+
+      for (const to of ['heirs-first', 'heirs-2']) expect(await handTo(to)).to.include({ state: 'pending' });
+      expect((await heir('take_work')).work?.id).to.equal('heirs');
+    });
+
     it('is named by a join that has lost it, as are the reservations', async () => {
       await submit('r', { id: 'r1' });
       await (await able('changed', 'r'))('take_work');

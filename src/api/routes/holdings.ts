@@ -6,7 +6,7 @@ import type { Agent } from '../../registry/agent.ts';
 import { claimed } from '../../replica/requests/claims.ts';
 import { closedGates } from '../../tasks/gates/all.ts';
 import { isAgentClosed } from '../../tasks/gates/agent.ts';
-import { unnamed } from '../../tasks/passing.ts';
+import { passedOn, unnamed } from '../../tasks/passing.ts';
 import { isPassedOver } from '../../tasks/scheduler.ts';
 import { leaseMsAt } from '../../tasks/soft-leases.ts';
 import type { Task } from '../../tasks/task.ts';
@@ -46,7 +46,15 @@ const answer = z.object({
   capabilities: z.array(z.string()),
   swarms: z.array(z.string()),
   index,
-  items: z.array(claimedAnswer.extend({ title: z.string().optional(), error: z.string().optional(), progress: z.number().optional() })),
+  items: z.array(
+    claimedAnswer.extend({
+      title: z.string().optional(),
+      error: z.string().optional(),
+      progress: z.number().optional(),
+      needs: z.array(z.string()).describe('what it requires, without the `to` of a release'),
+      swarm: z.string().optional(),
+    }),
+  ),
   fence: index.optional().describe('of `task`, if its last assignment was to this registration'),
   news: news.optional(),
   ready: z.string().optional().describe('a task that a claim could get now: a pending one, or that of a silent soft agent'),
@@ -76,6 +84,8 @@ export const holdingsRoute = (node: NodeService): Route =>
         title: task.extras?.title,
         error: task.error,
         progress: node.progressOf(task.id)?.progress,
+        needs: passedOn(task, undefined).requires,
+        swarm: task.swarm,
       }));
       const task = asked === undefined ? undefined : tasks.get(taskId(asked));
       const last = task?.history.findLast((step) => step.state === 'assigned');

@@ -173,7 +173,7 @@ async function endAttempt(input: z.infer<typeof finishInput>, fence: number, { n
   if (outcome === 'failed') return ask.write(stateSchema, 'POST', `${path}/fail`, { ...report, error: reason ?? 'failed' }, key);
   const target = to === undefined ? undefined : await targetOf(to, ask);
   // A repeat gets the first answer, even if the heir has left since.
-  if (target !== undefined && held?.taskId === work) await checkHeir(target, ask).catch(unless('forbidden'));
+  if (target !== undefined && held?.taskId === work) await checkHeir(target, held, ask).catch(unless('forbidden'));
   // Before the release, because the next holder may have the work a moment after it.
   if (reason !== undefined && held?.taskId === work)
     await ask
@@ -189,15 +189,28 @@ async function targetOf(to: string, ask: Asker): Promise<string> {
   return found === undefined ? to : `agent:${to}`;
 }
 
-/** @throws QuorateError if no agent is meant. The work would wait, and its giver couldn't take it back. */
-async function checkHeir(target: string, ask: Asker): Promise<void> {
+const heirSchema = z.object({ status: z.string(), capabilities: z.array(z.string()), swarms: z.array(z.string()) });
+/** Limit of the agents with a capability among which an heir is looked for. */
+const maxHeirs = 1000;
+
+/** @throws QuorateError if no agent that is meant could take the work. Its giver couldn't take it back. */
+async function checkHeir(target: string, { needs, swarm }: HeldWork, ask: Asker): Promise<void> {
   // People take work without being registered.
   if (target === 'person') return;
   const name = target.replace(/^agent:/, '');
-  const found =
+  const page = z.object({ items: z.array(heirSchema), cursor: z.string().optional() });
+  const { items, cursor } =
     name === target
-      ? (await ask.get(z.object({ items: z.array(z.unknown()) }), '/v1/agents', { all: name, limit: 1 })).items[0]
-      : await ask.get(z.object({}), agentPath(name)).catch(unless('unknown_agent'));
-  if (found === undefined)
+      ? await ask.get(page, '/v1/agents', { all: name, limit: maxHeirs })
+      : { items: [await ask.get(heirSchema, agentPath(name)).catch(unless('unknown_agent'))].filter((agent) => agent !== undefined) };
+  if (items.length === 0)
     throw new QuorateError(failure('not_found', `no agent has the name or capability ${name}, so you still hold the work`));
+  const hindrances = items.map(({ status, capabilities, swarms }) => {
+    if (status === 'down' || status === 'draining') return `is ${status}`;
+    if (swarm !== undefined && !swarms.includes(swarm)) return `is not in the swarm ${swarm}`;
+    return needs.filter((need) => !capabilities.includes(need)).map((need) => `lacks ${need}`)[0];
+  });
+  if (cursor !== undefined || hindrances.includes(undefined)) return;
+  const who = name === target ? `no agent with ${name} can take it: the first` : name;
+  throw new QuorateError(failure('not_found', `${who} ${hindrances[0]}, so you still hold the work`));
 }
