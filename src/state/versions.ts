@@ -33,7 +33,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * may have a time to live of 15 minutes. A task may have `baggage`. `RegisterAgent` can resume an earlier registration,
  * and a drain outlasts the loss of its agent. A task that was passed to an agent is open to all once that one loses it.
  * `SubmitTasks` limits the steps of the rules. A task with many predecessors counts as several moves when it ends.
- * A task avoids a soft agent that has released it to anyone.
+ * A task avoids a soft agent that has released it to anyone, and waits for a named agent only while that is up.
  */
 export const newestVersion = 4;
 

@@ -1,7 +1,7 @@
 import type { AgentId, TaskId } from '../core/ids.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { Registry } from '../registry/registry.ts';
-import { holdsSuspect } from './gates/agent.ts';
+import { holdsSuspect, isForOther } from './gates/agent.ts';
 import { closedGates, roomIn } from './gates/all.ts';
 import type { GateTables } from './gates/gate.ts';
 import { hasOutage } from './gates/outage.ts';
@@ -14,7 +14,7 @@ import type { Queue } from './queues.ts';
 import { type QueueTurns, SchedulerMemory } from './scheduler-memory.ts';
 import { strategies } from './strategies/all.ts';
 import type { Strategy } from './strategies/strategy.ts';
-import { byTurn, isSuspect, namedAgentOf, type StoredTask, type Task } from './task.ts';
+import { byTurn, isSuspect, type StoredTask, type Task } from './task.ts';
 import { type Demand, maxCrowds, needsOf, type RoundFacts, type Work, Workers } from './workers.ts';
 
 /** A waiting task gains one step of priority per interval, so that no task waits forever. */
@@ -199,7 +199,7 @@ class Round {
     let wasAvoided = false;
     const chosen = this.#take(line, task, group, (worker) => {
       const { agent } = worker;
-      if ((namedAgentOf(task) ?? agent.id) !== agent.id) return false;
+      if (isForOther(work, task, agent)) return false;
       if (isSuspect(task) && (this.#withSuspect.has(agent.id) || holdsSuspect(work, agent))) return false;
       const isAvoided = mayAvoid && isPassedOver(task, agent, ts, takers);
       wasAvoided ||= isAvoided;

@@ -179,6 +179,18 @@ describe('api: MCP', () => {
       expect((await heir('take_work')).work?.id).to.equal('heirs');
     });
 
+    it('is open to all again when the agent to which it was handed leaves without taking it', async () => {
+      const [giver] = [await able('left-1', 'left'), await able('left-2', 'left')];
+      await submit('left', { id: 'left' });
+      await giver('take_work');
+      await giver('finish', { work: 'left', outcome: 'hand_over', to: 'left-2' });
+      const taking = giver('take_work', { waitSeconds: 5 });
+
+      await fetch(`${local.base}/v1/agents/left-2`, { method: 'DELETE' });
+
+      expect((await taking).work?.id).to.equal('left');
+    });
+
     it('is named by a join that has lost it, as are the reservations', async () => {
       await submit('r', { id: 'r1' });
       await (await able('changed', 'r'))('take_work');

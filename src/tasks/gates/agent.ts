@@ -1,3 +1,4 @@
+import { agentId } from '../../core/ids.ts';
 import { type Agent, capacityOf } from '../../registry/agent.ts';
 import { isSuspect, namedAgentOf, type Task } from '../task.ts';
 import type { GateTables } from './gate.ts';
@@ -29,9 +30,15 @@ export function holdsSuspect({ tasks }: Pick<GateTables, 'tasks'>, { id }: Agent
   return false;
 }
 
+/** Whether the task was passed to another agent. It waits only for one that is up: others may never come back. */
+export function isForOther({ version, registry }: Tables, task: Task, { id }: Agent): boolean {
+  const named = namedAgentOf(task);
+  return named !== undefined && named !== id && (version < 4 || registry.get(agentId(named))?.state === 'up');
+}
+
 /** Whether the agent can't take the task now. */
 export const isAgentClosed = (tables: GateTables, task: Task, agent: Agent, ts: number, isPlain: boolean): boolean =>
   roomAt(tables, agent, ts, isPlain) < 1 ||
-  (namedAgentOf(task) ?? agent.id) !== agent.id ||
+  isForOther(tables, task, agent) ||
   !tables.registry.satisfies(agent.id, task.requires, task.swarm) ||
   (isSuspect(task) && holdsSuspect(tables, agent));

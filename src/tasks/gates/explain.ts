@@ -1,7 +1,7 @@
 import type { Agent } from '../../registry/agent.ts';
 import type { Queue } from '../queues.ts';
 import { isSuspect, isWaiting, namedAgentOf, type Task } from '../task.ts';
-import { holdsSuspect, isAgentClosed, isBackup, trialTsOf } from './agent.ts';
+import { holdsSuspect, isAgentClosed, isBackup, isForOther, trialTsOf } from './agent.ts';
 import { closedGates, type GateName, queueGates, taskGates } from './all.ts';
 import { type GateReason, type GateTables, spanText } from './gate.ts';
 
@@ -48,7 +48,7 @@ export function agentReasonOf(tables: GateTables, task: Task, ts: number): reado
 
 function hindranceOf(tables: GateTables, task: Task, agent: Agent, ts: number): string {
   const trialTs = trialTsOf(tables, agent) ?? 0;
-  if ((namedAgentOf(task) ?? agent.id) !== agent.id) return `other than ${namedAgentOf(task)}, to which it was passed`;
+  if (isForOther(tables, task, agent)) return `other than ${namedAgentOf(task)}, to which it was passed`;
   if (isBackup(tables, agent)) return 'as a backup';
   if (trialTs > ts) return `with an open breaker for ${spanText(trialTs - ts)} more`;
   return isSuspect(task) && holdsSuspect(tables, agent) ? 'with another task that was lost twice' : 'full';
