@@ -505,6 +505,16 @@ describe('api: MCP', () => {
       expect((await anyone('work', { work: 'm1' })).work).to.include({ swarm: 'm' });
     });
 
+    it("wakes the agent of a swarm's token only for work of that swarm", async () => {
+      const agent = await joinAs(await withToken({ scopes: ['work'], swarm: 'own' }), 'own-1', { capabilities: ['own'], swarm: 'own' });
+      const woken = async () => (await agent('wait', { for: ['work'], seconds: 0 }))['events'];
+
+      await submit('own', { id: 'of-none' });
+      expect(await woken()).to.deep.equal([]);
+      await post(`${local.base}/v1/tasks`, { id: 'of-own', type: 'job', requires: ['own'], swarm: 'own' });
+      expect(await woken()).to.deep.equal([{ kind: 'work', work: 'of-own' }]);
+    });
+
     it("lets no token cancel the wait of another one's agent", async () => {
       const [owner, other] = await Promise.all([1, 2].map(() => post(`${local.base}/v1/tokens`, { scopes: ['work'] })));
       const ask = async (token: unknown, method: string, params: Record<string, unknown>) => {

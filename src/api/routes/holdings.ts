@@ -98,13 +98,20 @@ export const holdingsRoute = (node: NodeService): Route =>
     },
   });
 
+/** Whether a task is for the agent. One whose token is for a swarm gets no tasks that are of no swarm. */
+function suitsOf(node: NodeService, { id, by }: Agent): (task: Task) => boolean {
+  const { registry, tokens } = node.state();
+  const isConfined = by !== undefined && tokens.get(by)?.swarm !== undefined;
+  return ({ requires, swarm }) => (swarm !== undefined || !isConfined) && registry.satisfies(id, requires, swarm);
+}
+
 /** Limit of the pending tasks, and of the held ones, that are searched for `ready`. */
 const maxSearched = 10_000;
 
 function readyFor(node: NodeService, agent: Agent): string | undefined {
   const [state, ts] = [node.state(), node.logTs()];
   const { registry, tasks, queues } = state;
-  const isAble = (task: Task): boolean => registry.satisfies(agent.id, task.requires, task.swarm);
+  const isAble = suitsOf(node, agent);
   const { items } = tasks.list({ state: 'pending', type: undefined, agent: undefined }, 0, maxSearched);
   const isAvoided = ({ id }: Task): boolean => {
     const task = tasks.record(id);
@@ -130,14 +137,15 @@ function readyFor(node: NodeService, agent: Agent): string | undefined {
 /** Limit of the pending tasks, and of the held ones, that are looked at. */
 const maxLooked = 100;
 
-function newsOf(node: NodeService, { id }: Agent, after: number): z.infer<typeof news> {
-  const { registry, tasks, messages } = node.state();
+function newsOf(node: NodeService, agent: Agent, after: number): z.infer<typeof news> {
+  const [{ id }, isAble] = [agent, suitsOf(node, agent)];
+  const { tasks, messages } = node.state();
   const own = node.eventsAfter(after).filter((event) => 'agent' in event && event.agent === id);
   const begun = own.find((event) => event.kind === 'task' && event.state === 'running' && event.progress === undefined);
   const told = own.find((event) => event.kind === 'message');
   const mayGetOne = (some: Iterable<Task>): boolean => {
     let looked = 0;
-    for (const task of some) if (++looked > maxLooked || registry.satisfies(id, task.requires, task.swarm)) return true;
+    for (const task of some) if (++looked > maxLooked || isAble(task)) return true;
     return false;
   };
   const pending = tasks.list({ state: 'pending', type: undefined, agent: undefined }, 0, maxLooked + 1).items;
