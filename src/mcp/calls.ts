@@ -109,7 +109,7 @@ class Call implements ToolCall {
 
   async result({ text, data, next, traceparent, baggage }: ToolOutcome, isError = false): Promise<McpResult> {
     const { agent } = this;
-    const { inbox = [], unread = 0, dropped, onSent } = agent === undefined ? {} : await this.#door.inboxes.open(this.ask, agent.name);
+    const { inbox = [], unread = 0, dropped, onSent } = agent === undefined ? {} : await this.#door.inboxes.open(this.ask, agent);
     if (onSent !== undefined) this.#caller.onSent(onSent);
     const usual = agent === undefined ? 'join, to take work' : agent.held === undefined ? 'take_work' : `finish work ${agent.held.taskId}`;
     const structuredContent = { ...data, inbox, moreUnread: unread || undefined, dropped: dropped || undefined, next: next ?? usual };

@@ -37,13 +37,13 @@ export class Inboxes {
   /** The marks that are on their way into the log, by agent. */
   readonly #marking = new Map<string, Promise<unknown>>();
   /** Broadcasts are not in the log: they come with heartbeats, once. */
-  #heard: { readonly agent: string; readonly from: string; readonly text: string }[] = [];
+  #heard: { readonly agent: string; readonly swarm?: string; readonly from: string; readonly text: string }[] = [];
 
   /** Keeps the agent's broadcasts. Resolves when a list of its messages has none that were shown already. */
   async onRenewed({ name, broadcasts }: Pick<AgentStanding, 'name' | 'broadcasts'>): Promise<void> {
     for (const { swarm, message } of broadcasts) {
       const text = typeof message === 'string' ? message : JSON.stringify(message);
-      this.#heard.push({ agent: name, from: `broadcast to ${String(swarm)}`, text });
+      this.#heard.push({ agent: name, swarm: String(swarm), from: `broadcast to ${String(swarm)}`, text });
     }
     if (broadcasts.length > 0) {
       let [own, length] = [0, 0];
@@ -59,10 +59,11 @@ export class Inboxes {
     this.#heard = [{ agent, from: 'quorate', text }, ...this.#heard.filter((each) => each.agent !== agent || each.text !== text)];
   }
 
-  async open(ask: Asker, name: string): Promise<OpenedInbox> {
+  async open(ask: Asker, { name, swarms }: Pick<AgentStanding, 'name' | 'swarms'>): Promise<OpenedInbox> {
     // The tool has had its effect, so its result must not turn into an error.
     const { items = [], unread = 0, dropped = 0 } = (await unreadOf(ask, name).catch(ignoreFailure)) ?? {};
-    const waiting = this.#heard.filter(({ agent }) => agent === name);
+    // An agent of another swarm, and so of another token, may have taken the name since.
+    const waiting = this.#heard.filter(({ agent, swarm }) => agent === name && (swarm === undefined || swarms.includes(swarm)));
     const heard = waiting.slice(0, maxShown - items.length);
     const inbox = [
       ...items.map(({ task, ...message }) => ({ ...message, work: task })),

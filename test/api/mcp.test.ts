@@ -515,6 +515,17 @@ describe('api: MCP', () => {
       expect(await woken()).to.deep.equal([{ kind: 'work', work: 'of-own' }]);
     });
 
+    it('shows no broadcast of another swarm to one who takes the name of an agent that has left', async () => {
+      const first = await joinAs(await withToken({ scopes: ['work'], swarm: 'green' }), 'green-1', { swarm: 'green' });
+      for (const message of ['1', '2', '3', '4']) await post(`${local.base}/v1/swarms/green/broadcast`, { message });
+      expect((await first('take_work', { waitSeconds: 0 })).inbox).to.have.length(3);
+      await json(`${local.base}/v1/agents/green-1`, { method: 'DELETE' });
+
+      const heir = useOf(await withToken({ scopes: ['work'], swarm: 'red' }));
+
+      expect(await heir('join', { name: 'green-1', capabilities: [], swarm: 'red' })).to.deep.include({ name: 'green-1', inbox: [] });
+    });
+
     it("lets no token cancel the wait of another one's agent", async () => {
       const [owner, other] = await Promise.all([1, 2].map(() => post(`${local.base}/v1/tokens`, { scopes: ['work'] })));
       const ask = async (token: unknown, method: string, params: Record<string, unknown>) => {
