@@ -28,6 +28,10 @@ export interface Work extends GateTables {
   readonly tokens: { get(id: string): { readonly swarm: string | undefined } | undefined };
 }
 
+/** An agent whose token is for one swarm gets no tasks that are of no swarm. */
+export const mayWorkIn = ({ tokens }: Pick<Work, 'tokens'>, swarm: string | undefined, { by }: Agent): boolean =>
+  swarm !== undefined || by === undefined || tokens.get(by)?.swarm === undefined;
+
 /** The facts for one round of the scheduler. */
 export interface RoundFacts {
   readonly work: Work;
@@ -96,7 +100,7 @@ export class Workers {
     }
     if (this.#asked !== undefined && !this.#asked.has(type) && !this.#asked.has(undefined)) return [];
     const name = `${strategy} ${needsOf(group)}`;
-    const admit = ({ agent }: Asking): boolean => this.#mayWorkIn(swarm, agent);
+    const admit = ({ agent }: Asking): boolean => mayWorkIn(this.#facts.work, swarm, agent);
     const crowd = this.#crowds.get(name) ?? this.#crowdOf(requires, swarm, strategy, admit);
     this.#crowds.set(name, crowd);
     return [type, undefined].flatMap((each) => crowd.get(each) ?? []);
@@ -136,18 +140,13 @@ export class Workers {
     return { agent, types: asked.types, load: agent.load + coming, free, given: memory.ofAgent(id) };
   }
 
-  /** An agent whose token is for one swarm gets no tasks that are of no swarm. */
-  #mayWorkIn(swarm: string | undefined, { by }: Agent): boolean {
-    return swarm !== undefined || by === undefined || this.#facts.work.tokens.get(by)?.swarm === undefined;
-  }
-
   /** Whether the agent could take the group's tasks, now or once it has less to do. */
   #takes(agent: Agent, { type, requires, swarm }: PendingGroup): boolean {
     const { work, demand } = this.#facts;
     // An agent that has never asked for tasks may be there for votes alone. A soft one asks only once it is woken.
     const asked = demand.get(agent.id);
     const isAsking = (asked !== undefined || agent.soft === true) && asked?.types?.has(type) !== false && !isBackup(work, agent);
-    return isAsking && this.#mayWorkIn(swarm, agent) && work.registry.satisfies(agent.id, requires, swarm);
+    return isAsking && mayWorkIn(work, swarm, agent) && work.registry.satisfies(agent.id, requires, swarm);
   }
 
   /** Agents that could take the group's tasks. Not all of them: one more than a task can avoid. */

@@ -10,6 +10,7 @@ import { passedOn, unnamed } from '../../tasks/passing.ts';
 import { isPassedOver } from '../../tasks/scheduler.ts';
 import { leaseMsAt } from '../../tasks/soft-leases.ts';
 import type { Task } from '../../tasks/task.ts';
+import { mayWorkIn } from '../../tasks/workers.ts';
 import { claimedAnswer } from '../answers.ts';
 import { route, type Route } from '../route.ts';
 import { idParams, schemaParts } from '../schemas.ts';
@@ -98,11 +99,10 @@ export const holdingsRoute = (node: NodeService): Route =>
     },
   });
 
-/** Whether a task is for the agent. One whose token is for a swarm gets no tasks that are of no swarm. */
-function suitsOf(node: NodeService, { id, by }: Agent): (task: Task) => boolean {
-  const { registry, tokens } = node.state();
-  const isConfined = by !== undefined && tokens.get(by)?.swarm !== undefined;
-  return ({ requires, swarm }) => (swarm !== undefined || !isConfined) && registry.satisfies(id, requires, swarm);
+/** Whether a task is for the agent. */
+function suitsOf(node: NodeService, agent: Agent): (task: Task) => boolean {
+  const state = node.state();
+  return ({ requires, swarm }) => mayWorkIn(state, swarm, agent) && state.registry.satisfies(agent.id, requires, swarm);
 }
 
 /** Limit of the pending tasks, and of the held ones, that are searched for `ready`. */

@@ -3,7 +3,7 @@ import { agentId, nodeId } from '../../../src/core/ids.ts';
 import { LeaderDuties } from '../../../src/replica/leader/leader-duties.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import type { Reply } from '../../../src/wire/questions.ts';
-import { registration } from '../../state/support.ts';
+import { registration, tokenCreation } from '../../state/support.ts';
 import { settings, WorkLog } from '../../state/work-log.ts';
 import { dutiesParts } from '../support.ts';
 
@@ -76,6 +76,18 @@ describe('replica: soft leases', () => {
     leader.pass(100);
 
     expect(states()).to.deep.equal(['running', 'pending']);
+  });
+
+  it("don't end for an agent whose token keeps it from their tasks", () => {
+    const { log, leader, states } = thinking();
+    log.must(tokenCreation({ scopes: ['work'], swarm: 'red' }));
+    const command = registration({ agent: agentId('red'), swarms: ['red'] });
+    log.state.apply(++log.index, log.ts, { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, by: 'ci', command }, log.events);
+
+    leader.claim('red', 1);
+    leader.pass(100);
+
+    expect([log.state.registry.get(agentId('red'))?.by, ...states()]).to.deep.equal(['ci', 'running', 'running']);
   });
 
   it('end for a task that waits for the key or for a place, and for a cancellation', () => {
