@@ -304,6 +304,31 @@ describe('api: MCP', () => {
       expect((await waiter('take_work')).work?.id).to.equal('p1');
     });
 
+    it('ends for the work of a colleague that this node has not heard since it started', async () => {
+      const unaware = await localNode(
+        {},
+        (service) =>
+          new Proxy(service, {
+            get: (real, key) => {
+              const value: unknown = key === 'agent' ? () => undefined : Reflect.get(real, key);
+              return typeof value === 'function' ? value.bind(real) : value;
+            },
+          }),
+      );
+      const agents = `${unaware.base}/v1/agents`;
+      const body = JSON.stringify({ capabilities: [], soft: true, ttlMs: 1000 });
+      try {
+        const { generation } = (await json(`${agents}/lost`, { method: 'PUT', body })) ?? {};
+        await json(`${agents}/relief`, { method: 'PUT', body: JSON.stringify({ capabilities: [], ttlMs: 60_000 }) });
+        await post(`${unaware.base}/v1/tasks`, { id: 'p2', type: 'job', leaseMs: 500 });
+        await post(`${agents}/lost/claims`, { generation, task: 'p2' });
+
+        expect(await until('ready work', async () => (await json(`${agents}/relief/tasks?ready=true`))?.['ready'])).to.equal('p2');
+      } finally {
+        await unaware.stop();
+      }
+    });
+
     it('ends for work behind much that is for others, and not for work that was handed to another', async () => {
       const [giver] = [await able('q-giver', 'q'), await able('q-heir', 'q')];
       await submit('q', { id: 'q1' });

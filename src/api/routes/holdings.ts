@@ -62,7 +62,7 @@ const answer = z.object({
 });
 
 /** For an agent that keeps no state, or has lost the answer to a claim. It needs no right to read other tasks. */
-export const holdingsRoute = (node: NodeService): Route =>
+export const holdingsRoute = (node: NodeService, startMs = performance.now()): Route =>
   route({
     method: 'GET',
     path: '/v1/agents/:id/tasks',
@@ -92,7 +92,7 @@ export const holdingsRoute = (node: NodeService): Route =>
       const last = task?.history.findLast((step) => step.state === 'assigned');
       const fence = last?.agent === id && last.index > generation ? task?.fence : undefined;
       const registration = { generation, state, capabilities, swarms };
-      const ready = isAsked && readyFor(node, agent);
+      const ready = isAsked && readyFor(node, agent, performance.now() - startMs);
       return {
         body: { ...registration, index: now, items, fence, ready, news: after === undefined ? undefined : newsOf(node, agent, after) },
       };
@@ -108,7 +108,8 @@ function suitsOf(node: NodeService, agent: Agent): (task: Task) => boolean {
 /** Limit of the pending tasks, and of the held ones, that are searched for `ready`. */
 const maxSearched = 10_000;
 
-function readyFor(node: NodeService, agent: Agent): string | undefined {
+/** `upMs` is the silence of an agent that this node has not heard since it started. */
+function readyFor(node: NodeService, agent: Agent, upMs: number): string | undefined {
   const [state, ts] = [node.state(), node.logTs()];
   const { registry, tasks, queues } = state;
   const isAble = suitsOf(node, agent);
@@ -123,7 +124,7 @@ function readyFor(node: NodeService, agent: Agent): string | undefined {
   const isAbandoned = (task: Task): boolean => {
     const holder = task.agent === undefined ? undefined : registry.get(task.agent);
     if (holder?.soft !== true || task.state === 'cancelling' || queues.of(task).pause !== undefined) return false;
-    return (node.agent(holder.id)?.lastSeenMs ?? 0) > Math.max(holder.ttlMs, leaseMsAt(holder, task.leaseMs));
+    return (node.agent(holder.id)?.lastSeenMs ?? upMs) > Math.max(holder.ttlMs, leaseMsAt(holder, task.leaseMs));
   };
   let looked = 0;
   for (const task of tasks.held()) {
