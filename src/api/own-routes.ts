@@ -1,4 +1,4 @@
-import { once } from 'node:events';
+import { once, setMaxListeners } from 'node:events';
 import * as z from 'zod';
 import { failure, failureCode, QuorateError } from '../core/errors.ts';
 import { systemTimers } from '../core/system-time.ts';
@@ -49,6 +49,8 @@ export class OwnRoutes {
     const node = this.#node;
     if (signal.aborted)
       throw signal.reason instanceof QuorateError ? signal.reason : new QuorateError(failure('aborted', 'the client has left'));
+    // Each command of a bulk submission listens to it.
+    setMaxListeners(0, signal);
     const place = this.#places.find(({ route, pattern }) => route.method === method && pattern.test(path));
     if (place === undefined) throw new QuorateError(failure('not_found', `unknown path ${path}`));
     const { route, pattern, name } = place;
