@@ -3,7 +3,7 @@ import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId, taskId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { Agent } from '../../registry/agent.ts';
-import { claimed } from '../../replica/requests/claims.ts';
+import { claimed, maxHandedLength } from '../../replica/requests/claims.ts';
 import { closedGates } from '../../tasks/gates/all.ts';
 import { isAgentClosed } from '../../tasks/gates/agent.ts';
 import { passedOn, unnamed } from '../../tasks/passing.ts';
@@ -80,7 +80,7 @@ export const holdingsRoute = (node: NodeService, startMs = performance.now()): R
       const { generation, state, capabilities, swarms } = agent;
       // A task that its node has yet to deliver may still go back to the queue.
       const held = [...tasks.assignedTo(agent.id)].filter(({ via }) => via === undefined).slice(0, maxItems);
-      const items = fitting(held, ({ payload, extras }) => payload.length + (extras?.after === undefined ? 0 : 65_536)).map((task) => ({
+      const items = fitting(held, maxHandedLength).map((task) => ({
         ...handedView(node.traced(claimed(task, node.logTs(), tasks))),
         title: task.extras?.title,
         error: task.error,

@@ -49,6 +49,10 @@ const maxResultsText = 64 * 1024;
 export const handedLength = ({ payload, baggage = '', after = [] }: HandedTask): number =>
   after.reduce((sum, { id, result = '' }) => sum + id.length + result.length + 64, payload.length + baggage.length);
 
+/** The same before the task is handed over, with the most that the results of its predecessors may take. */
+export const maxHandedLength = ({ payload, extras }: Task): number =>
+  payload.length + (extras?.baggage?.length ?? 0) + (extras?.after === undefined ? 0 : maxResultsText);
+
 interface Claim {
   /** Counts claims in the order in which they were opened. */
   readonly number: number;
@@ -279,7 +283,7 @@ export class Claims {
         if (task.generation !== generation || !this.#deliveries.isOpen(task)) continue;
         if (types !== undefined && !types.includes(task.type)) continue;
         tasks.push(task);
-        text += task.payload.length + (task.extras?.baggage?.length ?? 0) + (task.extras?.after === undefined ? 0 : maxResultsText);
+        text += maxHandedLength(task);
       }
       if (tasks.length === 0 || !this.#remove(claim)) continue;
       const handed = tasks.map((task) => claimed(task, this.#ts, this.#context.applier.state.tasks));
