@@ -46,6 +46,16 @@ describe('daemon: mcp install', () => {
     expect(JSON.parse(read('.claude.json'))).to.deep.equal({ theme: 'dark', mcpServers: { other: {}, quorate } });
   });
 
+  it('sends no header that a person has added to another host', async () => {
+    const text = '{"mcpServers": {"quorate": {"url": "https://prod/mcp", "headers": {"Authorization": "Bearer secret"}}}}';
+    write('.claude.json', text);
+
+    const err = await install('claude', '--http', '--endpoints', 'http://10.0.0.1:7401').catch(String);
+
+    expect(read('.claude.json')).to.equal(text);
+    expect(err).to.include('another host');
+  });
+
   it("replaces only its own table in Codex's file", async () => {
     write('.codex/config.toml', '# mine\nmodel = "m"\n[mcp_servers.quorate]\nurl = "old"\n[mcp_servers.quorate2]\nurl = "other"\n');
 

@@ -9,14 +9,20 @@ const names = z.array(z.unknown()).default([]);
 
 export const tokenVariables = ['QUORATE_TOKEN', 'QUORATE_TOKEN_FILE'];
 
+const credentialFields = ['headers', 'http_headers', 'env_http_headers', 'bearer_token_env_var'];
+const originOf = (url: unknown): string | undefined => (typeof url === 'string' && URL.canParse(url) ? new URL(url).origin : undefined);
+
 /** The new entry, with all that a person has added to the old one. */
 function mergedEntry(old: Record<string, unknown>, entry: Entry): Entry {
-  const { type: _type, command: _command, args: _args, url: _url, headers, env_vars: passed, ...added } = old;
+  const { type: _type, command: _command, args: _args, url, headers, env_vars: passed, ...added } = old;
   if (added['bearer_token_env_var'] === 'QUORATE_TOKEN') delete added['bearer_token_env_var'];
   const ownHeaders = Object.entries(fields.parse(headers)).filter(
     ([name, value]) => name !== 'Authorization' || !/^Bearer \$\{(env:)?QUORATE_TOKEN\}$/.test(String(value)),
   );
   if (ownHeaders.length > 0) added['headers'] = { ...fields.parse(entry['headers']), ...Object.fromEntries(ownHeaders) };
+  const [before, after] = [originOf(url), originOf(entry['url'])];
+  if (before !== undefined && after !== undefined && before !== after && credentialFields.some((name) => name in added))
+    throw new Error('the headers or token that were added to its entry would go to another host');
   const variables = names.parse(passed);
   if (variables.some((name) => !tokenVariables.includes(String(name))))
     added['env_vars'] = [...new Set([...variables, ...names.parse(entry['env_vars'])])];
