@@ -15,7 +15,7 @@ import { type QueueTurns, SchedulerMemory } from './scheduler-memory.ts';
 import { strategies } from './strategies/all.ts';
 import type { Strategy } from './strategies/strategy.ts';
 import { byTurn, isSuspect, type StoredTask, type Task } from './task.ts';
-import { type Demand, maxCrowds, needsOf, type RoundFacts, type Work, Workers } from './workers.ts';
+import { type Demand, maxCrowds, needsOf, type RoundFacts, Workers } from './workers.ts';
 
 /** A waiting task gains one step of priority per interval, so that no task waits forever. */
 const agingMs = 30_000;
@@ -81,7 +81,7 @@ interface Candidates {
  * depend on the number of tasks.
  */
 export function schedule(
-  work: Work,
+  work: GateTables,
   demand: Demand,
   ts: number,
   inFlight: RoundFacts['inFlight'],
@@ -278,7 +278,7 @@ function affordable(groups: Iterable<PendingGroup>, registry: Registry, demand: 
 }
 
 /** True if a registered agent can do one of the pending tasks. Cheap, however many agents have open claims. */
-export function hasWork({ registry, tasks }: Pick<Work, 'registry' | 'tasks'>): boolean {
+export function hasWork({ registry, tasks }: Pick<GateTables, 'registry' | 'tasks'>): boolean {
   for (const group of tasks.pending.groups()) if (canBeDone(registry, group)) return true;
   return tasks.pending.served().some((group) => canBeDone(registry, group));
 }

@@ -1,12 +1,13 @@
 import type { AgentId } from '../core/ids.ts';
 import type { Agent } from '../registry/agent.ts';
-import { isAgentClosed, roomAt } from './gates/agent.ts';
+import { isAgentClosed, mayWorkIn, roomAt } from './gates/agent.ts';
 import { budgetGate } from './gates/budget.ts';
 import { runningGate } from './gates/running.ts';
 import { unnamed } from './passing.ts';
 import { defaultSettings } from './queues.ts';
 import type { Task } from './task.ts';
-import { type Demand, mayWorkIn, type Work } from './workers.ts';
+import type { GateTables } from './gates/gate.ts';
+import type { Demand } from './workers.ts';
 
 /**
  * The lease of a task at this agent. The default is made for programs, so a soft agent may ask for its time to live
@@ -24,7 +25,7 @@ const maxLookups = 10_000;
  * Of the tasks whose soft lease has run out, those that something could use: an able agent asks for the task, or
  * another task waits for its key, its place in the queue or its reserve. No more than can be used, in the given order.
  */
-export function wantedOf(tables: Work, overdue: readonly Task[], demand: Demand, ts: number): readonly Task[] {
+export function wantedOf(tables: GateTables, overdue: readonly Task[], demand: Demand, ts: number): readonly Task[] {
   /** Slots of agents, and places of queues, that tasks of this call will fill. */
   const [slotsUsed, placesFreed] = [new Map<AgentId, number>(), new Map<string, number>()];
   let lookups = 0;

@@ -1,6 +1,6 @@
 import type { AgentId, TaskId } from '../core/ids.ts';
 import type { Agent } from '../registry/agent.ts';
-import { isBackup, roomAt } from './gates/agent.ts';
+import { isAble, isBackup, mayWorkIn, roomAt } from './gates/agent.ts';
 import type { GateTables } from './gates/gate.ts';
 import { maxExcluded } from './limits.ts';
 import type { PendingGroup } from './pending-tasks.ts';
@@ -22,19 +22,9 @@ export interface DemandEntry {
 /** Open claims, from the leader's memory. */
 export type Demand = Pick<ReadonlyMap<AgentId, DemandEntry>, 'size' | 'has' | 'get' | 'keys'>;
 
-/** The state that the scheduler reads. */
-export interface Work extends GateTables {
-  /** The tokens that registered the agents. */
-  readonly tokens: { get(id: string): { readonly swarm: string | undefined } | undefined };
-}
-
-/** An agent whose token is for one swarm gets no tasks that are of no swarm. */
-export const mayWorkIn = ({ tokens }: Pick<Work, 'tokens'>, swarm: string | undefined, { by }: Agent): boolean =>
-  swarm !== undefined || by === undefined || tokens.get(by)?.swarm === undefined;
-
 /** The facts for one round of the scheduler. */
 export interface RoundFacts {
-  readonly work: Work;
+  readonly work: GateTables;
   readonly demand: Demand;
   readonly ts: number;
   /** Proposed assignments that are not applied yet. They count towards the limits of agents and queues. */
@@ -141,12 +131,12 @@ export class Workers {
   }
 
   /** Whether the agent could take the group's tasks, now or once it has less to do. */
-  #takes(agent: Agent, { type, requires, swarm }: PendingGroup): boolean {
+  #takes(agent: Agent, group: PendingGroup): boolean {
     const { work, demand } = this.#facts;
     // An agent that has never asked for tasks may be there for votes alone. A soft one asks only once it is woken.
     const asked = demand.get(agent.id);
-    const isAsking = (asked !== undefined || agent.soft === true) && asked?.types?.has(type) !== false && !isBackup(work, agent);
-    return isAsking && mayWorkIn(work, swarm, agent) && work.registry.satisfies(agent.id, requires, swarm);
+    const isAsking = (asked !== undefined || agent.soft === true) && asked?.types?.has(group.type) !== false && !isBackup(work, agent);
+    return isAsking && isAble(work, group, agent);
   }
 
   /** Agents that could take the group's tasks. Not all of them: one more than a task can avoid. */

@@ -4,7 +4,7 @@ import { refusalOf } from '../../src/state/commands.ts';
 import { agentReasonOf } from '../../src/tasks/gates/explain.ts';
 import { approvalPayload } from '../../src/tasks/gates/approval.ts';
 import { accountsOf } from '../../src/tasks/gates/budget.ts';
-import { a1, a2 } from './support.ts';
+import { a1, a2, registration, tokenCreation } from './support.ts';
 import { settings, work, WorkLog } from './work-log.ts';
 
 const opening = (id: string, gate: 'after' | 'approval', open = true) =>
@@ -372,6 +372,22 @@ describe('state: the gate agent', () => {
     log.must({ op: 'RetryTask', task: taskId('t') });
     expect(log.gatesOf('t', a1), 'a retry forgets it').to.deep.equal([]);
     expect(refusalOf({ op: 'ReleaseTask', ...log.holding('t'), to: 'agent:' }, 3)?.code).to.equal('invalid_argument');
+  });
+
+  it('a task that was passed to an agent that cannot do it is open to the others', () => {
+    const log = new WorkLog();
+    log.must(tokenCreation({ scopes: ['work'], swarm: 'one' }));
+    log.applyBy('ci', registration({ agent: agentId('narrow'), capabilities: ['review'], swarms: ['one'] }));
+    log.join('unskilled');
+    log.join('a2', { capabilities: ['review'] });
+
+    for (const heir of ['narrow', 'unskilled']) {
+      log.submit(heir, { requires: ['review'] });
+      log.starts(heir, 'a2');
+      log.must({ op: 'ReleaseTask', ...log.holding(heir), to: `agent:${heir}` });
+
+      expect(log.gatesOf(heir, a2), heir).to.deep.equal([]);
+    }
   });
 
   it('an agent takes one task out of turn, if its gates are open', () => {

@@ -5,12 +5,11 @@ import type { NodeService } from '../../node/service.ts';
 import type { Agent } from '../../registry/agent.ts';
 import { claimed, maxHandedLength } from '../../replica/requests/claims.ts';
 import { closedGates } from '../../tasks/gates/all.ts';
-import { isAgentClosed } from '../../tasks/gates/agent.ts';
+import { isAble, isAgentClosed } from '../../tasks/gates/agent.ts';
 import { passedOn, unnamed } from '../../tasks/passing.ts';
 import { isPassedOver } from '../../tasks/scheduler.ts';
 import { leaseMsAt } from '../../tasks/soft-leases.ts';
 import type { Task } from '../../tasks/task.ts';
-import { mayWorkIn } from '../../tasks/workers.ts';
 import { claimedAnswer } from '../answers.ts';
 import { route, type Route } from '../route.ts';
 import { idParams, schemaParts } from '../schemas.ts';
@@ -99,12 +98,6 @@ export const holdingsRoute = (node: NodeService, startMs = performance.now()): R
     },
   });
 
-/** Whether a task is for the agent. */
-function suitsOf(node: NodeService, agent: Agent): (task: Task) => boolean {
-  const state = node.state();
-  return ({ requires, swarm }) => mayWorkIn(state, swarm, agent) && state.registry.satisfies(agent.id, requires, swarm);
-}
-
 /** Limit of the pending tasks, and of the held ones, that are searched for `ready`. */
 const maxSearched = 10_000;
 
@@ -112,13 +105,12 @@ const maxSearched = 10_000;
 function readyFor(node: NodeService, agent: Agent, upMs: number): string | undefined {
   const [state, ts] = [node.state(), node.logTs()];
   const { registry, tasks, queues } = state;
-  const isAble = suitsOf(node, agent);
   const { items } = tasks.list({ state: 'pending', type: undefined, agent: undefined }, 0, maxSearched);
   const isAvoided = ({ id }: Task): boolean => {
     const task = tasks.record(id);
     return task !== undefined && isPassedOver(task, agent, ts, () => registry.able(task.requires, task.swarm));
   };
-  const open = items.find((task) => isAble(task) && !isAvoided(task) && closedGates(state, task, agent, ts).length === 0);
+  const open = items.find((task) => isAble(state, task, agent) && !isAvoided(task) && closedGates(state, task, agent, ts).length === 0);
   if (open !== undefined) return open.id;
   // A soft lease ends only when someone claims. Only the leader knows it, so the holder's silence stands for it.
   const isAbandoned = (task: Task): boolean => {
@@ -129,7 +121,11 @@ function readyFor(node: NodeService, agent: Agent, upMs: number): string | undef
   let looked = 0;
   for (const task of tasks.held()) {
     if (++looked > maxSearched) break;
-    if (isAble(task) && isAbandoned(task) && !isAgentClosed(state, { ...task, ...unnamed(task, state.version) }, agent, ts, false))
+    if (
+      isAble(state, task, agent) &&
+      isAbandoned(task) &&
+      !isAgentClosed(state, { ...task, ...unnamed(task, state.version) }, agent, ts, false)
+    )
       return task.id;
   }
   return undefined;
@@ -139,14 +135,14 @@ function readyFor(node: NodeService, agent: Agent, upMs: number): string | undef
 const maxLooked = 100;
 
 function newsOf(node: NodeService, agent: Agent, after: number): z.infer<typeof news> {
-  const [{ id }, isAble] = [agent, suitsOf(node, agent)];
-  const { tasks, messages } = node.state();
+  const [{ id }, state] = [agent, node.state()];
+  const { tasks, messages } = state;
   const own = node.eventsAfter(after).filter((event) => 'agent' in event && event.agent === id);
   const begun = own.find((event) => event.kind === 'task' && event.state === 'running' && event.progress === undefined);
   const told = own.find((event) => event.kind === 'message');
   const mayGetOne = (some: Iterable<Task>): boolean => {
     let looked = 0;
-    for (const task of some) if (++looked > maxLooked || isAble(task)) return true;
+    for (const task of some) if (++looked > maxLooked || isAble(state, task, agent)) return true;
     return false;
   };
   const pending = tasks.list({ state: 'pending', type: undefined, agent: undefined }, 0, maxLooked + 1).items;

@@ -30,10 +30,20 @@ export function holdsSuspect({ tasks }: Pick<GateTables, 'tasks'>, { id }: Agent
   return false;
 }
 
-/** Whether the task was passed to another agent. It waits only for one that is up: others may never come back. */
-export function isForOther({ version, registry }: Tables, task: Task, { id }: Agent): boolean {
+/** An agent whose token is for one swarm gets no tasks that are of no swarm. */
+export const mayWorkIn = ({ tokens }: Pick<GateTables, 'tokens'>, swarm: string | undefined, { by }: Agent): boolean =>
+  swarm !== undefined || by === undefined || tokens.get(by)?.swarm === undefined;
+
+/** Whether the agent's capabilities, swarms and token suit the task. */
+export const isAble = (tables: GateTables, { requires, swarm }: Pick<Task, 'requires' | 'swarm'>, agent: Agent): boolean =>
+  mayWorkIn(tables, swarm, agent) && tables.registry.satisfies(agent.id, requires, swarm);
+
+/** Whether the task was passed to another agent. It waits only for one that is up and able: others may never be. */
+export function isForOther(tables: GateTables, task: Task, { id }: Agent): boolean {
   const named = namedAgentOf(task);
-  return named !== undefined && named !== id && (version < 4 || registry.get(agentId(named))?.state === 'up');
+  if (named === undefined || named === id) return false;
+  const heir = tables.registry.get(agentId(named));
+  return tables.version < 4 || (heir?.state === 'up' && isAble(tables, task, heir));
 }
 
 /** Whether the agent can't take the task now. */

@@ -11,6 +11,8 @@ export interface GateTables {
   readonly queues: Queues;
   readonly registry: Registry;
   readonly seats: Seats;
+  /** The tokens that registered the agents. */
+  readonly tokens: { get(id: string): { readonly swarm: string | undefined } | undefined };
 }
 
 /** Why a gate is closed, for people. */
