@@ -66,6 +66,15 @@ describe('daemon: mcp install', () => {
     expect(read('.codex/config.toml')).to.contain('# mine');
   });
 
+  it('keeps the flags of an earlier install that are not given again', async () => {
+    await install('claude', '--name', 'ada', '--endpoints', 'http://10.0.0.1:7401');
+
+    await install('claude', '--name', 'bob');
+
+    const args = [...bridge.args, '--name', 'bob', '--endpoints', 'http://10.0.0.1:7401'];
+    expect(JSON.parse(read('.claude.json'))).to.deep.equal({ mcpServers: { quorate: { ...bridge, args } } });
+  });
+
   it('keeps what a person has added to the entry', async () => {
     const added = { env: { A: 'b' }, timeout: 5 };
     write('.claude.json', JSON.stringify({ mcpServers: { quorate: { type: 'http', url: 'old', ...added } } }));

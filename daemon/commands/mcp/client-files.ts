@@ -12,9 +12,18 @@ export const tokenVariables = ['QUORATE_TOKEN', 'QUORATE_TOKEN_FILE'];
 const credentialFields = ['headers', 'http_headers', 'env_http_headers', 'bearer_token_env_var'];
 const originOf = (url: unknown): string | undefined => (typeof url === 'string' && URL.canParse(url) ? new URL(url).origin : undefined);
 
+/** Flags of the bridge. Those of a group belong together: if one is given, the group is replaced. */
+const flagGroups = [['--name'], ['--tools'], ['--endpoints', '--context', '--ca']];
+
+/** The new arguments, and the old flags that they don't replace. */
+function mergedArgs(old: readonly unknown[], given: readonly unknown[]): unknown[] {
+  const kept = flagGroups.filter((group) => !group.some((flag) => given.includes(flag))).flat();
+  return [...given, ...kept.flatMap((flag) => (old.includes(flag) ? [flag, old[old.indexOf(flag) + 1]] : []))];
+}
+
 /** The new entry, with all that a person has added to the old one. */
 function mergedEntry(old: Record<string, unknown>, entry: Entry): Entry {
-  const { type: _type, command: _command, args: _args, url, headers, env_vars: passed, ...added } = old;
+  const { type: _type, command: _command, args, url, headers, env_vars: passed, ...added } = old;
   if (added['bearer_token_env_var'] === 'QUORATE_TOKEN') delete added['bearer_token_env_var'];
   const ownHeaders = Object.entries(fields.parse(headers)).filter(
     ([name, value]) => name !== 'Authorization' || !/^Bearer \$\{(env:)?QUORATE_TOKEN\}$/.test(String(value)),
@@ -26,6 +35,7 @@ function mergedEntry(old: Record<string, unknown>, entry: Entry): Entry {
   const variables = names.parse(passed);
   if (variables.some((name) => !tokenVariables.includes(String(name))))
     added['env_vars'] = [...new Set([...variables, ...names.parse(entry['env_vars'])])];
+  if ('args' in entry) added['args'] = mergedArgs(names.parse(args), names.parse(entry['args']));
   return { ...entry, ...added };
 }
 
