@@ -72,6 +72,8 @@ export class Gossip {
   readonly #store: Store;
   readonly #antiEntropy: AntiEntropy;
   readonly #budgets: Budgets<NodeId>;
+  /** Pay for what peers pass on and repair. A liar can cause that, so it must not stop a peer's link. */
+  readonly #chores: Budgets<NodeId>;
   readonly #clock = new HybridClock();
   readonly #outbox: UpdateOutbox;
   readonly #reunion = new Reunion();
@@ -94,13 +96,14 @@ export class Gossip {
     this.#self = self;
     this.#sealer = sealer;
     this.#budgets = budgets;
+    this.#chores = budgets.aside();
     this.refusals = new Refusals(budgets);
     this.#mayWrite = mayWrite ?? (() => true);
     this.#pace = new FlushPace(flushMs ?? 10);
     this.#counter = counterOf(boot, 0);
     this.#outbox = new UpdateOutbox(this.#counter);
     this.#store = new Store(this.#members.has);
-    this.#antiEntropy = new AntiEntropy(this.#store, random, budgets, now.ms);
+    this.#antiEntropy = new AntiEntropy(this.#store, random, this.#chores, now.ms);
     this.#heardMs = now.ms;
   }
 
@@ -240,11 +243,9 @@ export class Gossip {
    */
   step(from: NodeId, message: GossipMessage, now: Moment): GossipVerdict {
     if (!this.#members.has(from)) return this.refusals.ignore('stranger');
-    let verdict = taken;
-    const isServed = this.#budgets.serve(from, 0, () => {
-      verdict = this.#take(from, message, now);
-    });
-    return isServed ? verdict : this.refusals.ignore('flood');
+    let verdict: GossipVerdict | undefined;
+    if (this.#budgets.admits(from)) this.#chores.serve(from, 0, () => void (verdict = this.#take(from, message, now)));
+    return verdict ?? this.refusals.ignore('flood');
   }
 
   #take(from: NodeId, message: GossipMessage, now: Moment): GossipVerdict {
@@ -308,7 +309,7 @@ export class Gossip {
     // Others may have invented as many starts as they may bring.
     if (!this.#store.streams.hasRoomFor({ node: origin, counter: high }, 2 * gossipLimits.starts)) return this.refusals.ignore('full');
     if (!this.#budgets.admits(origin)) return this.refusals.ignore('flood');
-    this.#budgets.charge(prices.signature);
+    this.#chores.charge(prices.signature);
     if (!this.#sealer.isGenuine(batch)) return this.refusals.reject('forged', from);
     const updates = this.#sealer.open(batch);
     if (updates === undefined || !isOfHeader(updates, batch.header)) return this.refusals.reject('malformed', origin);
@@ -409,13 +410,13 @@ export class Gossip {
 
   #takeDelta(from: NodeId, message: DeltaMessage, now: Moment): GossipVerdict {
     let repaired = 0;
-    for (const [, { vector }] of message.entries) this.#budgets.charge(prices.update + prices.dot * vector.length);
+    for (const [, { vector }] of message.entries) this.#chores.charge(prices.update + prices.dot * vector.length);
     for (const [key, entry] of message.entries) {
       const fair = this.#fairPart(key, entry);
       if (fair === undefined) this.counters.spoofed++;
       else if (this.#takeEntry(from, key, fair, now)) repaired++;
     }
-    if (message.whole !== 0) this.#budgets.charge(prices.key * this.#store.size);
+    if (message.whole !== 0) this.#chores.charge(prices.key * this.#store.size);
     for (const key of goneFrom(from, this.#store, message, this.#members.has)) {
       this.#reunion.onTaken(from, key, this.#store.get(key), undefined, now.unixMs);
       this.#store.delete(key);
@@ -423,7 +424,7 @@ export class Gossip {
       repaired++;
     }
     this.counters.repaired += repaired;
-    this.#budgets.charge(prices.dot * message.ranges.length);
+    this.#chores.charge(prices.dot * message.ranges.length);
     const mentioned = latestIn(message.entries);
     const told = message.ranges.filter(({ node, after, upTo }) => this.#store.streams.haveOf(node, bootOf(upTo)) >= after);
     for (const range of told) {
@@ -435,8 +436,8 @@ export class Gossip {
       from,
       told.map(({ node, upTo }) => ({ node, counter: upTo })),
     );
-    // A peer with much to say has budget left for votes and probes. The next question is due soon.
-    if (message.isPart && !this.#budgets.isOverdrawn) this.#messages.push(this.#antiEntropy.askOn(from));
+    // Otherwise the answer would be refused. The next question is due soon anyway.
+    if (message.isPart && !this.#chores.isOverdrawn) this.#messages.push(this.#antiEntropy.askOn(from));
     return taken;
   }
 

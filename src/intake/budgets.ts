@@ -8,6 +8,8 @@ export const prices = {
   /** To receive a frame, and each KiB of it. */
   frame: 10,
   kibibyte: 1,
+  /** A frame of the partition watch: to look at the node's whole situation, and often to answer. */
+  watched: 40,
   /** A KiB of small values instead, such as numbers, the ids of nodes and the items of a proposal. */
   listedKibibyte: 20,
   /** To decode a value of msgpack. A frame can have one in each byte. */
@@ -64,6 +66,11 @@ export class Budgets<Sender> {
     this.#clock = clock;
     this.#perSecond = perSecond;
     this.#onRefused = onRefused;
+  }
+
+  /** Further budgets of half the size, for work that third parties can cause. A refusal there has no consequences. */
+  aside(): Budgets<Sender> {
+    return new Budgets(this.#clock, this.#perSecond / 2);
   }
 
   /** True if the sender has something left; otherwise it is refused. */

@@ -360,7 +360,15 @@ export class Voting {
   /** For metrics. */
   get counters(): VoteCounters {
     const framesRefused = this.#links.refused + this.#unread.framesDropped;
-    return { ...this.#ended, open: this.#open.size, framesRefused, recordsRefused: this.#intake.refused, lies: this.#evidence.noticed };
+    const { decided, noConsensus } = this.#ended;
+    return {
+      decided,
+      noConsensus,
+      open: this.#open.size,
+      framesRefused,
+      recordsRefused: this.#intake.refused,
+      lies: this.#evidence.noticed,
+    };
   }
 
   #tellEnd(certificate: Certificate): void {

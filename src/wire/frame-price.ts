@@ -8,6 +8,6 @@ import { isPartitionFrame } from './partition.ts';
  * byte. The updates in a batch of gossip have a price of their own.
  */
 export function priceOfUrgent(frame: Uint8Array): number {
-  const kibibyte = isPartitionFrame(frame) ? prices.listedKibibyte : prices.kibibyte;
-  return priceOf(frame, kibibyte) + prices.value * countValues(frame, isGossipFrame(frame) ? gossipHeadBytes : 1);
+  const price = isPartitionFrame(frame) ? prices.watched + priceOf(frame, prices.listedKibibyte) : priceOf(frame);
+  return price + prices.value * countValues(frame, isGossipFrame(frame) ? gossipHeadBytes : 1);
 }

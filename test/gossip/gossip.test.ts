@@ -4,6 +4,7 @@ import type { SealedBatch } from '../../src/gossip/batch.ts';
 import type { Dot } from '../../src/gossip/dot.ts';
 import { gossipLimits } from '../../src/gossip/limits.ts';
 import type { Moment } from '../../src/gossip/gossip.ts';
+import { Budgets } from '../../src/intake/budgets.ts';
 import type { DeltaMessage, GossipMessage } from '../../src/gossip/messages.ts';
 import { Circle, at, dot, n1, n2, n3, sibling, text } from './support.ts';
 
@@ -424,16 +425,26 @@ describe('gossip: which node may write what', () => {
     expect(circle.suspects).to.deep.equal([]);
   });
 
-  it('answers a peer a few hundred questions a second, and others too', () => {
+  it('answers a peer about a hundred questions a second, and others too', () => {
     const circle = new Circle([n1, n2, n3]);
     circle.write(n1, 'k', 'v');
     const ask = (from: NodeId) => circle.step(n1, from, { type: 'need', have: [dot(n1, 0)] }).type;
 
     const verdicts = Array.from({ length: 1000 }, () => ask(n2));
 
-    expect(verdicts.filter((type) => type === 'taken')).to.have.lengthOf(244);
-    expect(circle.messages(n1)).to.have.lengthOf(244);
+    expect(verdicts.filter((type) => type === 'taken')).to.have.lengthOf(122);
+    expect(circle.messages(n1)).to.have.lengthOf(122);
     expect(ask(n3)).to.equal('taken');
+  });
+
+  it("spends nothing of a peer's own budget on repairs, which a liar can cause", () => {
+    const circle = new Circle([n1, n2]);
+    const budgets = new Budgets<NodeId>({ monotonicMs: () => 0 });
+    circle.start(n1, [n1, n2], { boot: 1, budgets });
+
+    for (let i = 0; i < 1000; i++) circle.step(n1, n2, { type: 'need', have: [] });
+
+    expect(budgets.admits(n2)).to.equal(true);
   });
 
   it('makes a lost peer pay for each range that it claims, however few values come with them', () => {
@@ -448,7 +459,7 @@ describe('gossip: which node may write what', () => {
       () => circle.step(n1, n2, { type: 'delta', ranges, entries: [], whole: 0, isPart: false }).type,
     );
 
-    expect(verdicts.filter((type) => type === 'taken')).to.have.lengthOf(31);
+    expect(verdicts.filter((type) => type === 'taken')).to.have.lengthOf(16);
   });
 
   it('makes a peer pay for each key that it has compared, however short its question', () => {
@@ -460,7 +471,7 @@ describe('gossip: which node may write what', () => {
       () => circle.step(n1, n2, { type: 'delta', ranges: [], entries: [], whole: 1, isPart: false }).type,
     );
 
-    expect(verdicts.filter((type) => type === 'taken')).to.have.lengthOf(13);
+    expect(verdicts.filter((type) => type === 'taken')).to.have.lengthOf(7);
   });
 
   it('does not believe what a batch says of another node if it is far ahead, but asks', () => {
