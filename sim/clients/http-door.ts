@@ -6,8 +6,7 @@ import { agentRoutes } from '../../src/api/routes/agents.ts';
 import { kvRoutes } from '../../src/api/routes/kv.ts';
 import { taskRoutes } from '../../src/api/routes/tasks.ts';
 import { parseJson } from '../../src/api/text.ts';
-import { assert } from '../../src/core/assert.ts';
-import { QuorateError } from '../../src/core/errors.ts';
+import { type Failure, failure, QuorateError } from '../../src/core/errors.ts';
 import type { NodeService } from '../../src/node/service.ts';
 
 export interface HttpRequest {
@@ -38,11 +37,11 @@ export class HttpDoor {
   readonly #places: readonly Place[];
   readonly #open = new OpenRequests();
 
-  constructor(node: NodeService) {
+  constructor(node: NodeService, moreRoutes: readonly Route[] = []) {
     this.#node = node;
-    this.#places = [...kvRoutes(node), ...agentRoutes(node), ...taskRoutes(node)].map((route) => ({
+    this.#places = [...kvRoutes(node), ...agentRoutes(node), ...taskRoutes(node), ...moreRoutes].map((route) => ({
       route,
-      pattern: new RegExp(`^${route.path.replace(/:(\w+)/g, '(?<$1>[^/]+)')}$`),
+      pattern: new RegExp(`^${route.path.replace(/:(\w+)/g, '(?<$1>[^/]+)').replace('*', '(?<rest>.+)')}$`),
     }));
   }
 
@@ -54,9 +53,11 @@ export class HttpDoor {
   async answer({ method, url, headers, body, signal: left }: HttpRequest): Promise<HttpResponse> {
     if (url.pathname === '/livez' || url.pathname === '/readyz') return { status: 200, text: '{}' };
     const found = this.#places.find(({ route, pattern }) => route.method === method && pattern.test(url.pathname));
-    assert(found !== undefined, `simulated clients use the routes of keys, agents and tasks, not ${method} ${url.pathname}`);
+    if (found === undefined) return refusal(failure('invalid_argument', `simulated nodes don't serve ${method} ${url.pathname}`));
     const { groups = {} } = found.pattern.exec(url.pathname) ?? {};
-    const params = Object.fromEntries(Object.entries(groups).map(([name, text]) => [name, decodeURIComponent(text)]));
+    const params = Object.fromEntries(
+      Object.entries(groups).map(([name, text]) => [name === 'rest' ? '*' : name, decodeURIComponent(text)]),
+    );
     const parts = { params, query: Object.fromEntries(url.searchParams), body: body === undefined ? undefined : parseJson(body) };
     const response = Object.assign(new EventEmitter(), { destroyed: false, writableFinished: false });
     const signal = this.#open.signalOf(response, found.route.isWait);
@@ -80,11 +81,15 @@ export class HttpDoor {
       return { status: answer.status ?? 200, text, onEnded: answer.onEnded };
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
-      const problem = problemOf(error.failure);
-      return { status: problem.status, text: JSON.stringify(problem) };
+      return refusal(error.failure);
     } finally {
       response.writableFinished = true;
       response.emit('close');
     }
   }
+}
+
+function refusal(why: Failure): HttpResponse {
+  const problem = problemOf(why);
+  return { status: problem.status, text: JSON.stringify(problem) };
 }

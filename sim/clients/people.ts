@@ -1,7 +1,5 @@
-import { ClientConnection } from '../../src/api/connection.ts';
 import { parseJson } from '../../src/api/text.ts';
 import { QuorateClient } from '../../src/client/client.ts';
-import type { HttpAnswer, HttpInit } from '../../src/client/secure-fetch.ts';
 import type { Surroundings } from '../../src/client/surroundings.ts';
 import { Worker } from '../../src/client/worker.ts';
 import { defined } from '../../src/core/assert.ts';
@@ -18,8 +16,9 @@ import type { Observer } from '../invariants/observer.ts';
 import { Violation } from '../violation.ts';
 import { Customers } from './customers.ts';
 import type { HttpDoor } from './http-door.ts';
+import { Lines } from './lines.ts';
 import { runPlainAgent } from './plain-agent.ts';
-import { type Travel, VirtualSocket } from './virtual-socket.ts';
+import type { VirtualSocket } from './virtual-socket.ts';
 
 /** The interface of one life of a node for its clients. */
 export interface Door {
@@ -72,8 +71,7 @@ interface Errand {
 export class People {
   readonly #parts: PeopleParts;
   readonly #errands = new Map<string, Errand>();
-  /** The clients' ends of their connections, by node. */
-  readonly #sockets = new Map<number, Set<VirtualSocket>>();
+  readonly #lines: Lines;
   readonly #customers: Customers;
   #workers = 0;
   #isOpen = true;
@@ -81,6 +79,7 @@ export class People {
 
   constructor(parts: PeopleParts) {
     this.#parts = parts;
+    this.#lines = new Lines(parts);
     this.#customers = new Customers({
       client: () => this.#client(),
       call: (what, call) => this.#call(what, call),
@@ -105,14 +104,9 @@ export class People {
     this.#isOpen = false;
   }
 
-  /**
-   * Called when a node's process has ended. A killed process resets its connections; a machine without power doesn't,
-   * and its clients must detect it.
-   */
+  /** Called when a node's process has ended. */
   onCrash(node: number): void {
-    const sockets = this.#sockets.get(node) ?? [];
-    this.#sockets.delete(node);
-    if (this.#below(2) === 0) for (const socket of sockets) this.#after(1, () => socket.breakOff());
+    this.#lines.onCrash(node);
   }
 
   /** How much happened. */
@@ -215,7 +209,7 @@ export class People {
         const late = new AbortController();
         this.#after(timeoutMs, () => late.abort());
         const init = { method, headers: {}, body: JSON.stringify(body), signal: late.signal };
-        const answer = await this.#fetch(new URL(path, url), init).catch(() => undefined);
+        const answer = await this.#lines.fetch(new URL(path, url), init).catch(() => undefined);
         return answer?.ok === true ? parseJson(await answer.text()) : undefined;
       },
       work: async (task, maxMs) => {
@@ -319,52 +313,15 @@ export class People {
       after: (ms, job) => cancellable(job, (later) => this.#after(ms, later)),
       defer: (job) => this.#after(0, job),
       connect: (url) => {
-        const socket = this.#connect(new URL(url));
+        const socket = this.#lines.connect(new URL(url));
         onConnect(socket);
         return socket;
       },
-      fetch: (url, init) => this.#fetch(new URL(url), init),
+      fetch: (url, init) => this.#lines.fetch(new URL(url), init),
       now: () => queue.nowUs / 1000,
       id: () => `id-${++this.#ids}`,
       random: () => random.below(1000) / 1000,
     };
-  }
-
-  /** The request is answered by the life of the node that received it, or never. */
-  #fetch(url: URL, { method, headers, body, signal }: HttpInit): Promise<HttpAnswer> {
-    return new Promise((resolve, reject) => {
-      signal.addEventListener('abort', () => reject(new Error('aborted')));
-      this.#after(1, () => {
-        const door = this.#parts.doorOf(nodeOf(url.href));
-        if (door === undefined) return reject(new Error('connection refused'));
-        const reply = async (): Promise<void> => {
-          const { status, text, onEnded } = await door.http.answer({ method, url, headers, body, signal });
-          // Late, so that faults often come between the answer and what the node does next.
-          if (onEnded !== undefined) door.timers.after(this.#below(500), () => onEnded(signal.aborted ? 'part' : 'all'));
-          door.timers.defer(() =>
-            this.#after(1, () => resolve({ ok: status < 300, status, body: null, text: () => Promise.resolve(text) })),
-          );
-        };
-        return door.timers.defer(() => void reply());
-      });
-    });
-  }
-
-  #connect({ href, pathname }: URL): VirtualSocket {
-    const node = nodeOf(href);
-    const { queue } = this.#parts;
-    const travel: Travel = (from, job) => {
-      from.arrivesUs = Math.max(from.arrivesUs + 1, queue.nowUs + 200 + this.#below(800));
-      queue.after(from.arrivesUs - queue.nowUs, job);
-    };
-    const socket = VirtualSocket.connect(travel, () => {
-      const door = this.#parts.doorOf(node);
-      if (door === undefined || pathname !== '/v1/stream') return undefined;
-      const { service, timers, logger } = door;
-      this.#sockets.set(node, (this.#sockets.get(node) ?? new Set()).add(socket));
-      return { enter: (job) => timers.defer(job), accept: (far) => void new ClientConnection(far, service, logger, timers) };
-    });
-    return socket;
   }
 
   #pause(ms: number, signal?: AbortSignal): Promise<void> {
@@ -397,5 +354,3 @@ export function cancellable(job: () => void, later: (job: () => void) => void): 
 
 /** The URL of a node's client port, by the node's number from 0. */
 export const urlOf = (node: number): string => `http://n${node + 1}:7401`;
-
-const nodeOf = (url: string): number => Number(/n(\d+):/.exec(url)?.[1]) - 1;

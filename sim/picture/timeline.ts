@@ -83,7 +83,8 @@ export function drawWork(lanes: readonly { readonly name: string; readonly bars:
   return picture(width, top + 20, `Work of ${lanes.length} agents since ${time(fromMs)}`, drawTicks(window, left, 0, top) + drawn.join(''));
 }
 
-function drawTicks({ fromMs, toMs, width, time }: Window, left: number, top: number, bottom: number): string {
+/** Draws the lines and times of the axis. */
+export function drawTicks({ fromMs, toMs, width, time }: Window, left: number, top: number, bottom: number): string {
   const scale = (width - 2 - left) / (toMs - fromMs);
   const stepMs = tickStepsMs.find((each) => each * scale >= 84) ?? toMs - fromMs;
   const ticks: string[] = [];

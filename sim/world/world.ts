@@ -304,11 +304,16 @@ export class World implements MachineWorld {
 
   /** Runs events up to this virtual time, and checks the invariants after each. */
   runUntil(untilUs: number): void {
-    while (this.queue.step(untilUs)) {
-      // Only users of the client library wait for promises.
-      if (this.people !== undefined) runMicrotasks();
-      this.#check();
-    }
+    while (this.step(untilUs));
+  }
+
+  /** Runs the next event, and checks the invariants. Returns false if none is due up to this virtual time. */
+  step(untilUs: number): boolean {
+    if (!this.queue.step(untilUs)) return false;
+    // Only users of the client library wait for promises.
+    if (this.people !== undefined) runMicrotasks();
+    this.#check();
+    return true;
   }
 
   /** Records that a fault begins and lasts this long. */

@@ -4,6 +4,7 @@ import { WebSocket } from 'ws';
 import type { Timers } from '../core/clock.ts';
 import type { StreamSocket } from '../wire/stream.ts';
 import { systemTimers } from '../core/system-time.ts';
+import type { TaskHandler } from './handler.ts';
 import { type HttpAnswer, type HttpInit, secureFetch } from './secure-fetch.ts';
 import type { ClientTls } from './types.ts';
 
@@ -32,6 +33,8 @@ export interface Surroundings extends Timers {
   id(): string;
   /** A random number in [0, 1), so that many clients don't act at the same moment. */
   random(): number;
+  /** Returns what a worker calls in place of this handler. A simulator aims its faults by it. */
+  watched?(handler: TaskHandler): TaskHandler;
 }
 
 /** How long a node may take to accept a connection. */

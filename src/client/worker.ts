@@ -100,7 +100,7 @@ export class Worker {
 
   /** The type `*` handles all tasks that have no handler of their own. */
   onTask(type: string, handler: TaskHandler): this {
-    this.#handlers.set(type, handler);
+    this.#handlers.set(type, this.#surroundings.watched?.(handler) ?? handler);
     // The open claim doesn't ask for this type.
     this.#withdraw();
     if (this.#generation > 0) void this.#claimLoop();

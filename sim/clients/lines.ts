@@ -1,0 +1,86 @@
+import { ClientConnection } from '../../src/api/connection.ts';
+import type { HttpAnswer, HttpInit } from '../../src/client/secure-fetch.ts';
+import type { Timers } from '../../src/core/clock.ts';
+import type { Logger } from '../../src/core/logger.ts';
+import type { Random } from '../../src/core/random.ts';
+import type { NodeService } from '../../src/node/service.ts';
+import type { EventQueue } from '../event-queue.ts';
+import type { HttpDoor } from './http-door.ts';
+import { type Travel, VirtualSocket } from './virtual-socket.ts';
+
+/** The parts of one life of a node that its clients reach. */
+interface Answering {
+  readonly service: NodeService;
+  readonly http: Pick<HttpDoor, 'answer'>;
+  readonly timers: Timers;
+  readonly logger: Logger;
+}
+
+export interface LinesParts {
+  readonly queue: EventQueue;
+  readonly random: Random;
+  /** Returns undefined while the node is down. */
+  doorOf(node: number): Answering | undefined;
+}
+
+/** The network between users of the client library and the nodes: streams over virtual sockets, and HTTP. */
+export class Lines {
+  readonly #parts: LinesParts;
+  /** The clients' ends of their connections, by node. */
+  readonly #sockets = new Map<number, Set<VirtualSocket>>();
+
+  constructor(parts: LinesParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Called when a node's process has ended. A killed process resets its connections; a machine without power doesn't,
+   * and its clients must detect it.
+   */
+  onCrash(node: number): void {
+    const { queue, random } = this.#parts;
+    const sockets = this.#sockets.get(node) ?? [];
+    this.#sockets.delete(node);
+    if (random.below(2) === 0) for (const socket of sockets) queue.after(1000, () => socket.breakOff());
+  }
+
+  /** The request is answered by the life of the node that received it, or never. */
+  fetch(url: URL, { method, headers, body, signal }: HttpInit): Promise<HttpAnswer> {
+    const { queue, random } = this.#parts;
+    return new Promise((resolve, reject) => {
+      signal.addEventListener('abort', () => reject(new Error('aborted')));
+      queue.after(1000, () => {
+        const door = this.#parts.doorOf(nodeOf(url.href));
+        if (door === undefined) return reject(new Error('connection refused'));
+        const reply = async (): Promise<void> => {
+          const { status, text, onEnded } = await door.http.answer({ method, url, headers, body, signal });
+          // Late, so that faults often come between the answer and what the node does next.
+          if (onEnded !== undefined) door.timers.after(random.below(500), () => onEnded(signal.aborted ? 'part' : 'all'));
+          door.timers.defer(() =>
+            queue.after(1000, () => resolve({ ok: status < 300, status, body: null, text: () => Promise.resolve(text) })),
+          );
+        };
+        return door.timers.defer(() => void reply());
+      });
+    });
+  }
+
+  connect({ href, pathname }: URL): VirtualSocket {
+    const node = nodeOf(href);
+    const { queue, random } = this.#parts;
+    const travel: Travel = (from, job) => {
+      from.arrivesUs = Math.max(from.arrivesUs + 1, queue.nowUs + 200 + random.below(800));
+      queue.after(from.arrivesUs - queue.nowUs, job);
+    };
+    const socket = VirtualSocket.connect(travel, () => {
+      const door = this.#parts.doorOf(node);
+      if (door === undefined || socket.isCut || pathname !== '/v1/stream') return undefined;
+      const { service, timers, logger } = door;
+      this.#sockets.set(node, (this.#sockets.get(node) ?? new Set()).add(socket));
+      return { enter: (job) => timers.defer(job), accept: (far) => void new ClientConnection(far, service, logger, timers) };
+    });
+    return socket;
+  }
+}
+
+const nodeOf = (url: string): number => Number(/n(\d+):/.exec(url)?.[1]) - 1;
