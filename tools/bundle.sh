@@ -15,3 +15,5 @@ esbuild daemon/main.ts daemon/commands/bench/gossip-hosts.ts daemon/commands/ben
 rm -rf dist/ui
 esbuild ui/main.tsx ui/style.css --bundle --format=esm --target=es2023 --minify \
   --entry-names=[name]-[hash] --outdir=dist/ui --log-level=warning
+# The simulator's page, in dist/ui/sim.
+node dist/tools/bundle-sim.js

@@ -15,7 +15,7 @@ import { SplitPage, Splits } from './pages/splits.tsx';
 import { TaskPage } from './pages/task.tsx';
 import { Tasks } from './pages/tasks.tsx';
 import { notice } from './parts/actions.tsx';
-import { Command, Heading, textIn } from './parts/basics.tsx';
+import { Brand, Command, Heading, textIn } from './parts/basics.tsx';
 import { healthOf } from './parts/health.ts';
 import { useNeeds } from './parts/needs.tsx';
 import { clock, sentence } from './words.ts';
@@ -93,14 +93,7 @@ function Top({ title, skip }: { readonly title: string; readonly skip: () => voi
       <button type="button" class="skip" onClick={skip}>
         Skip to the content
       </button>
-      <a class="brand" href={linkTo('now')}>
-        <svg viewBox="0 0 24 24" aria-hidden="true">
-          <circle cx="12" cy="6" r="5" />
-          <circle cx="5.5" cy="17.5" r="5" />
-          <circle cx="18.5" cy="17.5" r="5" opacity="0.35" />
-        </svg>
-        Quorate
-      </a>
+      <Brand href={linkTo('now')} />
       <nav aria-label="Pages">
         {dashboardPages.map((name) => (
           <a href={linkTo(name)} aria-current={name === place.value.page ? 'page' : undefined}>
@@ -108,6 +101,7 @@ function Top({ title, skip }: { readonly title: string; readonly skip: () => voi
             {name === 'decisions' && count > 0 && <b>{count > 99 ? '99+' : count}</b>}
           </a>
         ))}
+        <a href="sim/">Simulator</a>
       </nav>
       <Search />
       <span class={`live ${tone}`}>

@@ -1,6 +1,6 @@
 import { element, escape, seconds } from './markup.ts';
 import type { Recording } from './recording.ts';
-import type { Mark } from '../trace.ts';
+import { wordsOf } from './story.ts';
 import { drawSvg } from './svg.ts';
 
 /** Maximum number of rows in the list of events. */
@@ -32,36 +32,6 @@ ${table.join('\n')}
 </tbody></table>
 <script>${script}</script></body></html>
 `;
-}
-
-function wordsOf({ kind, x, y }: Mark, nodes: readonly string[]): string | undefined {
-  switch (kind) {
-    case 'frame':
-    case 'apply':
-      return undefined;
-    case 'cut':
-      return `no longer reaches ${nodes[x] ?? x}`;
-    case 'heal':
-      return 'all links work again';
-    case 'start':
-      return 'starts';
-    case 'crash':
-      return 'crashes';
-    case 'pause':
-      return 'is paused';
-    case 'resume':
-      return 'goes on';
-    case 'term':
-      return `is in term ${x}`;
-    case 'leader':
-      return `leads term ${x}`;
-    case 'clock':
-      return `has its clock moved by ${x} ms`;
-    case 'snapshot':
-      return `has taken ${x} snapshots and installed ${y} in this life`;
-    default:
-      return `${kind} ${x} ${y}`;
-  }
 }
 
 const pageStyle = `

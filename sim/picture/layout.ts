@@ -38,12 +38,21 @@ export interface Layout extends LaneLayout {
 const laneHeight = 54;
 const laneGap = 12;
 
-export function layoutOf({ nodes, endUs, violation }: Lives & { readonly violation?: object }): Layout {
-  const width = 1400;
-  const left = 72;
-  const right = width - 64;
+/** The width of a picture, and the room around its lanes. */
+interface Margins {
+  readonly width: number;
+  readonly left: number;
+  readonly right: number;
+  readonly top: number;
+}
+
+const standalone: Margins = { width: 1400, left: 72, right: 64, top: 112 };
+
+export function layoutOf({ nodes, endUs, violation }: Lives & { readonly violation?: object }, margins = standalone): Layout {
+  const { width, left, top } = margins;
+  const right = width - margins.right;
   // The flag of a violation needs a row of its own.
-  const lanesTop = violation === undefined ? 112 : 150;
+  const lanesTop = violation === undefined ? top : top + 38;
   const lanesBottom = lanesTop + nodes.length * (laneHeight + laneGap) - laneGap;
   const commitTop = lanesBottom + 18;
   const commitHeight = 84;

@@ -50,7 +50,7 @@ export function browserGuard(
     if (ui === 'read-only' && method !== 'GET' && method !== 'HEAD' && (site === 'same-origin' || (origin ?? '') === own?.origin))
       return problem(403, 'forbidden', 'the dashboard of this node is read-only; set ui = "on", or use the command line');
     // A link in a chat, or on the dashboard of another node. The page holds no data, and does nothing by itself.
-    if (origin === undefined && method === 'GET' && destination === 'document' && (url === '/ui' || url === '/ui/')) return undefined;
+    if (origin === undefined && method === 'GET' && destination === 'document' && /^\/ui(\/sim)?\/?$/.test(url ?? '')) return undefined;
     if (origin === undefined ? site !== 'cross-site' : origin === own?.origin || allowedOrigins.includes(origin)) return undefined;
     const page = origin === undefined ? 'another site' : `the origin ${origin}`;
     return problem(403, 'foreign_origin', `pages of ${page} may not use this node; http-allowed-origins lists the allowed origins`);

@@ -37,10 +37,7 @@ describe('api: the guard for browsers', () => {
       return guard({ method: 'GET', url, headers } as IncomingMessage)?.status;
     };
 
-    expect([statusOf('/ui/', 'document'), statusOf('/ui/', 'iframe'), statusOf('/v1/status', 'document')]).to.deep.equal([
-      undefined,
-      403,
-      403,
-    ]);
+    expect(['/ui/', '/ui/sim/', '/v1/status'].map((url) => statusOf(url, 'document'))).to.deep.equal([undefined, undefined, 403]);
+    expect(statusOf('/ui/', 'iframe')).to.equal(403);
   });
 });

@@ -32,7 +32,7 @@ export class Reading<T> {
   #users = 0;
   #isStale = false;
   #isBusy = false;
-  #timer: number | undefined;
+  #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(load: () => Promise<T>, occasions: Occasions<T>) {
     this.#load = load;

@@ -87,7 +87,7 @@ async function readStream(stop: AbortSignal): Promise<void> {
   // One index back, because progress has the index of the last entry.
   const from = Math.max(0, appliedIndex - maxPastCommands, Math.min(lastIndex, appliedIndex) - 1);
   const silence = new AbortController();
-  const watch = (): number => setTimeout(() => silence.abort(), maxSilenceMs);
+  const watch = (): ReturnType<typeof setTimeout> => setTimeout(() => silence.abort(), maxSilenceMs);
   let timer = watch();
   try {
     const { body } = await send(withQuery('/v1/events', { from, kinds: kinds.join(',') }), {

@@ -23,6 +23,17 @@ export const toneOf = (state: string): string => Object.entries(statesByTone).fi
 
 export const Pill = ({ state }: { readonly state: string }) => <span class={`pill ${toneOf(state)}`}>{spaced(state)}</span>;
 
+export const Brand = ({ href }: { readonly href: string }) => (
+  <a class="brand" href={href}>
+    <svg viewBox="0 0 24 24" aria-hidden="true">
+      <circle cx="12" cy="6" r="5" />
+      <circle cx="5.5" cy="17.5" r="5" />
+      <circle cx="18.5" cy="17.5" r="5" opacity="0.35" />
+    </svg>
+    Quorate
+  </a>
+);
+
 /** The top of a page. `back` names the page that lists such things. */
 export function Heading({
   title,

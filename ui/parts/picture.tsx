@@ -6,10 +6,14 @@ import { styleSheet } from '../../sim/picture/style.ts';
 import { workStyle } from '../../sim/picture/timeline.ts';
 import { linkTo } from '../data/place.ts';
 
-// The policy forbids style elements, so the styles of the pictures come as an object. The page's own rules go first.
-const sheet = new CSSStyleSheet();
-sheet.replaceSync(`@layer pictures{.picture{${[styleSheet, splitStyle, matrixStyle, ballotsStyle, workStyle].join('')}}}`);
-document.adoptedStyleSheets = [sheet];
+/** The policy forbids style elements, so the styles of the pictures come as objects. The page's own rules go first. */
+export function addPictureStyle(...styles: readonly string[]): void {
+  const sheet = new CSSStyleSheet();
+  sheet.replaceSync(`@layer pictures{.picture{${styles.join('')}}}`);
+  document.adoptedStyleSheets = [...document.adoptedStyleSheets, sheet];
+}
+
+addPictureStyle(styleSheet, splitStyle, matrixStyle, ballotsStyle, workStyle);
 
 /**
  * Shows a picture of `sim/picture` in the width that there is. This is the only place where a string becomes markup.
