@@ -37,8 +37,8 @@ describe('package', () => {
   const fileOf = (entry: string): string => join(root, exports[entry]?.default ?? '');
   const namesOf = async (specifier: string): Promise<string[]> => Object.keys((await import(specifier)) as object).toSorted();
 
-  it('has three entries', () => {
-    expect(Object.keys(exports)).to.deep.equal(['.', './node', './verify']);
+  it('has four entries', () => {
+    expect(Object.keys(exports)).to.deep.equal(['.', './node', './verify', './testing']);
   });
 
   it('quorate: the client, its worker and their errors', async () => {
@@ -68,10 +68,11 @@ describe('package', () => {
       expect(loadedBy(join(root, 'dist/daemon', file)).packages, file).to.deep.equal(small);
   });
 
-  it('quorate/verify and quorate/node are there', async function () {
+  it('quorate/verify, quorate/testing and quorate/node are there', async function () {
     // Loads a whole server, perhaps on a busy machine.
     this.timeout(60_000);
     expect(await namesOf('quorate/verify')).to.include('verifyCertificate');
+    expect(await namesOf('quorate/testing')).to.deep.equal(['SimulationFailure', 'simulate']);
     expect(await namesOf('quorate/node')).to.include.members(['startNode', 'startApi', 'createClient']);
   });
 });

@@ -54,9 +54,20 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   'smol-toml': ['daemon'],
   yaml: ['daemon'],
   'node:fs': ['src/storage', 'src/transport', 'src/api', 'src/client', 'src/node', 'daemon', 'sim', 'tools'],
-  'node:crypto': ['src/mcp', 'src/crypto', 'src/api', 'src/client', 'src/node', 'daemon'],
+  'node:crypto': ['src/mcp', 'src/crypto', 'src/api', 'src/client', 'src/node', 'daemon', 'sim/testing'],
   'node:zlib': ['src/storage', 'src/wire'],
-  'node:': ['src/mcp', 'src/storage', 'src/transport', 'src/api', 'src/client', 'src/node', 'daemon', 'sim/clients', 'tools'],
+  'node:': [
+    'src/mcp',
+    'src/storage',
+    'src/transport',
+    'src/api',
+    'src/client',
+    'src/node',
+    'daemon',
+    'sim/clients',
+    'sim/testing',
+    'tools',
+  ],
 };
 
 interface Import {
@@ -166,7 +177,7 @@ describe('tidiness', () => {
   it('imports each name from the file that defines it: only the entries of the package export those of others', () => {
     const passing = files.filter((file) => /^export [^=;]* from '/m.test(textOf(file)));
 
-    expect(passing).to.have.members(['src/index.ts', 'src/client/index.ts', 'src/verify/index.ts']);
+    expect(passing).to.have.members(['src/index.ts', 'src/client/index.ts', 'src/verify/index.ts', 'sim/testing/index.ts']);
   });
 
   it('names no file that is gone', () => {
@@ -193,7 +204,7 @@ describe('tidiness', () => {
   it('keeps clocks, timers and promises out of the pure folders', () => {
     const pure = files.filter(
       (file) =>
-        /^(src\/(core|raft|byzantine|gossip|registry|detector|partition|intake|tasks|state|voting|wire|replica)|sim(?!\/clients))\//.test(
+        /^(src\/(core|raft|byzantine|gossip|registry|detector|partition|intake|tasks|state|voting|wire|replica)|sim(?!\/(clients|testing)))\//.test(
           file,
         ) && !/^src\/core\/(dates|polyfill|system-time)\.ts$/.test(file),
     );

@@ -40,7 +40,7 @@ export const allInvariants = (facts: Facts): readonly Invariant[] => [
   new SnapshotMatchesLog(facts),
   new SameLogSameState(),
   new AuditsAgree(facts),
-  new Dedupe(),
+  new Dedupe(facts.hasGuests !== true),
   new UnknownHasAReason(),
   new AnsweredInTime(),
   new OneHolderPerFence(),

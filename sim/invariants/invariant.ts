@@ -43,6 +43,8 @@ export interface NodeView {
 
 /** Facts shared by all invariants. They are updated before the invariants are called. */
 export interface Facts {
+  /** True if the clients are not the simulator's own, and write what they like. */
+  readonly hasGuests?: boolean | undefined;
   readonly agreed: AgreedLog;
   /** The disks of all nodes, running or not. */
   readonly disks: ReadonlyMap<NodeId, Disk>;

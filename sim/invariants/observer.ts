@@ -58,12 +58,12 @@ export class Observer {
   readonly attackers = new Set<NodeId>();
   readonly #tell: ReturnType<typeof audiences>;
 
-  constructor(nodes: readonly NodeId[], founders: readonly NodeId[], more: readonly Invariant[]) {
+  constructor(nodes: readonly NodeId[], founders: readonly NodeId[], more: readonly Invariant[], hasGuests = false) {
     this.#nodes = new Map(nodes.map((id) => [id, new Watched(id)]));
     this.#agreed = new AgreedLog(configurationOf(founders));
     const disks = new Map([...this.#nodes].map(([id, { disk }]) => [id, disk]));
     this.#tell = audiences([
-      ...allInvariants({ agreed: this.#agreed, disks, rewritten: this.#rewritten, attackers: this.attackers }),
+      ...allInvariants({ agreed: this.#agreed, disks, rewritten: this.#rewritten, attackers: this.attackers, hasGuests }),
       ...more,
     ]);
   }

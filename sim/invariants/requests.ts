@@ -19,6 +19,12 @@ export class Dedupe implements Invariant {
    */
   readonly #sessions = new Map<number, LogIndex>();
   readonly #requests = new Map<string, LogIndex>();
+  readonly #areValuesUnique: boolean;
+
+  /** @param areValuesUnique false if clients may repeat values: then only their sessions identify commands. */
+  constructor(areValuesUnique = true) {
+    this.#areValuesUnique = areValuesUnique;
+  }
 
   onCommand({ id }: NodeView, { index, command, effects, isFirst }: Deed): void {
     if (!isFirst || effects.length === 0) return;
@@ -33,7 +39,7 @@ export class Dedupe implements Invariant {
       this.#sessions.set(name, index);
     }
     const request = requestOf(command);
-    if (request === undefined) return;
+    if (request === undefined || !this.#areValuesUnique) return;
     const known = this.#requests.get(request);
     hold(known === undefined, this.name, () => `${id} applies ${request} at ${known} and at ${index}`);
     this.#requests.set(request, index);

@@ -29,7 +29,8 @@ export function drawRunLanes(recording: Recording, layout: Layout): string {
   ].join('\n');
 }
 
-const definitions = element(
+/** The pattern of a pause. */
+export const definitions = element(
   'defs',
   {},
   element(

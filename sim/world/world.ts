@@ -77,6 +77,8 @@ export interface WorldOptions extends Listeners {
   readonly invariants?: readonly Invariant[];
   /** Adds an invariant that every run breaks. */
   readonly canary?: boolean | undefined;
+  /** True if the clients are a user's. They may repeat values, fall silent without a fault, and set all clocks. */
+  readonly hasGuests?: boolean;
 }
 
 /** A cluster of machines over a virtual clock and network, with its clients and faults. The seed decides all events. */
@@ -143,10 +145,10 @@ export class World implements MachineWorld {
     const ids = options.ids ?? Array.from({ length: nodes }, (_, i) => nodeId(`n${i + 1}`));
     this.indices = ids.map((_, i) => i);
     const { canary, onTla, invariants = [] } = options;
-    this.observer = new Observer(ids, ids.slice(0, founders), [
+    const more = [
       this.history,
       ...((options.plan.clients.tenants ?? 0) > 0 ? [this.work] : []),
-      new LogTimeIsSound(() => startUnixMs + this.queue.nowUs / 1000),
+      ...(options.hasGuests === true ? [] : [new LogTimeIsSound(() => startUnixMs + this.queue.nowUs / 1000)]),
       ...treatment({
         nowUs: () => this.queue.nowUs,
         madeUs: (ts) => Math.min(this.queue.nowUs, (ts - startUnixMs) * 1000),
@@ -157,7 +159,8 @@ export class World implements MachineWorld {
       ...invariants,
       ...(canary === true ? [new Canary()] : []),
       ...(onTla === undefined ? [] : [new TlaTrace(() => this.queue.nowUs, onTla)]),
-    ]);
+    ];
+    this.observer = new Observer(ids, ids.slice(0, founders), more, options.hasGuests);
     this.machines = this.#makeMachines(ids);
     const operator = (purpose: number): Operator =>
       new Operator({
@@ -327,6 +330,7 @@ export class World implements MachineWorld {
   /** True if no fault has had an effect since then. Effects, such as an election, last for `aftermathUs`. */
   #isCalmSince(sinceUs: number): boolean {
     const { lossChance, tailChance } = this.network.faults;
+    if (this.#options.hasGuests === true) return false;
     return this.attackers.isIdle && lossChance === 0 && tailChance === 0 && sinceUs > this.#troubledUntilUs + aftermathUs;
   }
 

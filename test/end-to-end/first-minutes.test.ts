@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -82,5 +82,78 @@ describe('end to end: the package, installed in an empty folder', function () {
     await writeFile(join(app, 'program.js'), program);
 
     expect(await run(process.execPath, 'program.js')).to.equal('hello\n');
+  });
+
+  describe('quorate/testing', () => {
+    /** Runs a program of this project's dependencies in the app, and returns its exit code and output. */
+    const outcomeOf = (seeds: number, ...args: string[]): Promise<{ readonly code?: number; readonly stdout: string }> =>
+      execute(process.execPath, args, { cwd: app, env: { ...process.env, NO_COLOR: '1', QUORATE_SEEDS: String(seeds) } }).catch(
+        (error: unknown) => error as { readonly code: number; readonly stdout: string },
+      );
+    const tool = (path: string): string => join(root, 'node_modules', path);
+    const passes = async (...args: string[]): Promise<string> => {
+      const { code, stdout } = await outcomeOf(1, ...args);
+      expect(code, stdout).to.equal(undefined);
+      return stdout;
+    };
+
+    before(async () => {
+      await cp(join(root, 'examples/testing'), app, { recursive: true });
+      for (const name of ['chai', 'vitest']) await symlink(tool(name), join(app, 'node_modules', name));
+    });
+
+    it('runs the example for mocha', async () => {
+      expect(await passes(tool('mocha/bin/mocha.js'), 'mocha.test.js')).to.include('1 passing');
+    });
+
+    it('runs the example for node:test', async () => {
+      expect(await passes('--test', '--test-reporter=tap', 'node.test.js')).to.include('# pass 1');
+    });
+
+    it('runs the example for vitest, and the first one of its page fails as it says', async () => {
+      const [, example = ''] = /```ts\n([^`]*)```/.exec(await readFile(join(root, 'docs/testing.md'), 'utf8')) ?? [];
+      await writeFile(join(app, 'page.test.ts'), example);
+      const flags = ['--globals', '--no-isolate', '--maxWorkers=1', '--testTimeout=120000', '--reporter=tap-flat'];
+
+      const { code, stdout } = await outcomeOf(2, tool('vitest/vitest.mjs'), 'run', ...flags, 'page.test', 'vitest.test');
+
+      const [, picture = ''] = /Picture: +(\S+\.svg)/.exec(stdout) ?? [];
+      expect(code).to.equal(1);
+      expect(stdout)
+        .to.match(/^ok \d - vitest\.test\.js/m)
+        .and.match(/^not ok \d - page\.test\.ts/m);
+      expect(stdout).to.match(/seed (\d) fails: expected 2 to be 1[^]*QUORATE_SEED=\1 [^]*faults: \['after order-1 [^']*'\]/);
+      expect(await readFile(picture, 'utf8')).to.match(/^<svg[^]*worker-1[^]*order-1 returned/);
+    }).timeout(180_000);
+
+    it('has complete types', async () => {
+      const program = `
+        import { simulate, SimulationFailure, type Simulation } from 'quorate/testing';
+        const { calls } = await simulate({ faults: 'none' }, async ({ client, worker, run, until, real }: Simulation) => {
+          worker({ concurrency: 2 }).onTask('charge', async ({ id }, { fence }) => id.length + fence);
+          const { value } = await until(() => client.kv.get('key'), '1 min');
+          (await real(async () => value)).toUpperCase();
+          // @ts-expect-error
+          await run('3 weeks');
+          // @ts-expect-error
+          await client.tasks.submit({});
+        });
+        console.log(calls.toFixed(), SimulationFailure.prototype.seed.toFixed());`;
+      await writeFile(join(app, 'typed.ts'), program);
+      const flags = [
+        '--noEmit',
+        '--strict',
+        '--module',
+        'nodenext',
+        '--target',
+        'es2023',
+        '--types',
+        'node',
+        '--typeRoots',
+        tool('@types'),
+      ];
+
+      expect(await passes(tool('typescript/bin/tsc'), ...flags, 'typed.ts')).to.equal('');
+    });
   });
 });

@@ -1,0 +1,151 @@
+import type { WorkerTask } from '../../src/client/handler.ts';
+import { defined } from '../../src/core/assert.ts';
+import type { Random } from '../../src/core/random.ts';
+import { formatAction, ScenarioError } from '../plan/plan-text.ts';
+import { schedule } from '../world/steps.ts';
+import type { World } from '../world/world.ts';
+import type { Aim, Program } from './program.ts';
+import { type AimedBlow, type Blow, readScript, type Script } from './script.ts';
+import type { Story } from './story.ts';
+
+export interface FaultsParts {
+  readonly world: World;
+  readonly story: Story;
+  /** The processes that faults may hit. */
+  readonly programs: ReadonlyMap<string, Program>;
+  /** Called with a line of the script that can't be carried out. */
+  readonly onWrong: (error: Error) => void;
+}
+
+/** Drawn faults come in waves. Those of the nodes begin within `stormMs`, and the rest of a wave is calm. */
+const [waveMs, stormMs] = [30_000, 8000];
+/** Longer than the default lease and time to live, so that the cluster takes the task away. */
+const longMs = 11_000;
+
+/**
+ * Carries out a script of faults, and draws faults. Drawn ones are written down as lines of a script, which can be
+ * shrunk and replayed. They are few enough that a correct worker finishes a short task within a wave, and within the
+ * default number of attempts: in any `waveMs` at most two hit processes, and only one of them is long.
+ */
+export class Faults {
+  /** The drawn faults that have begun. */
+  readonly drawn: string[] = [];
+  /** The aimed lines of the script that have not struck yet. */
+  readonly waiting = new Set<AimedBlow>();
+  count = 0;
+  readonly #parts: FaultsParts;
+  /** Calls of handlers, by the id and by the type of their task. */
+  readonly #calls = new Map<string, number>();
+  /** For lines that are added during the run: the calls before them don't count. */
+  readonly #callsBefore = new Map<AimedBlow, number>();
+  #random: Random | undefined;
+  /** One of so many first tasks of a type is hit. */
+  #odds = 1;
+  #recent: readonly { readonly atMs: number; readonly isLong: boolean }[] = [];
+  readonly #hit = new Set<string>();
+
+  constructor(parts: FaultsParts) {
+    this.#parts = parts;
+  }
+
+  /** Its times count from now. */
+  add({ plan, timed, aimed }: Script): void {
+    const { world, story, programs, onWrong } = this.#parts;
+    for (const { atMs, forMs, action } of plan.steps)
+      world.queue.after(atMs * 1000, () => {
+        this.count++;
+        story.tell('cluster', `fault: ${formatAction(action)}${forMs === 0 ? '' : ` for ${forMs / 1000} s`}`);
+      });
+    schedule(world, plan);
+    for (const blow of timed)
+      world.queue.after(blow.atMs * 1000, () => {
+        const program = programs.get(blow.name);
+        const known = [...programs.keys()].join(', ') || 'none';
+        if (program === undefined) onWrong(new ScenarioError(`'${blow.line}' names no worker or program; there are: ${known}`));
+        else this.#strike(program, blow);
+      });
+    for (const blow of aimed) {
+      this.waiting.add(blow);
+      this.#callsBefore.set(blow, this.#calls.get(blow.task) ?? 0);
+    }
+  }
+
+  /** Draws faults from now on. Each seed has its own mixture (swarm testing, Groce et al. 2012). */
+  draw(random: Random): void {
+    this.#random = random;
+    this.#odds = oneOf(random, [1, 1, 2, 8]);
+    this.#wave(random);
+  }
+
+  aimsAt(program: Program, { id, type }: WorkerTask): readonly Aim[] {
+    for (const name of new Set([id, type])) this.#calls.set(name, (this.#calls.get(name) ?? 0) + 1);
+    if (this.#parts.programs.get(program.name) !== program) return [];
+    const isDue = (blow: AimedBlow): boolean =>
+      (blow.task === id || blow.task === type) && this.#calls.get(blow.task) === blow.call + (this.#callsBefore.get(blow) ?? 0);
+    const aims = [...this.waiting].filter(isDue).map((blow): Aim => {
+      this.waiting.delete(blow);
+      return { wait: blow.wait, strike: () => this.#strike(program, blow) };
+    });
+    const random = this.#random;
+    // Ever rarer, so that the first task is hit as often as one of the hundredth to the two hundredth.
+    if (random === undefined || this.#hit.has(id) || random.below(4 * this.#odds * (this.#calls.get(type) ?? 1)) > 2) return aims;
+    const call = this.#calls.get(id) ?? 1;
+    const strike = (wait: number | undefined): void => {
+      const task = `${id}${call === 1 ? '' : ` call ${call}`}`;
+      const when = wait === undefined ? `after ${task}` : `during ${task} wait ${wait}`;
+      if (this.#strikeDrawn(random, program, when, 'worker')) this.#hit.add(id);
+    };
+    return [...aims, { wait: oneOf(random, [1, 1, 2, 2, 3, 4 + random.below(8), Infinity, Infinity]), strike }];
+  }
+
+  #strike(program: Program, blow: Blow): void {
+    this.count++;
+    program.strike(blow);
+  }
+
+  /** Returns false if processes have had enough faults for now. */
+  #strikeDrawn(random: Random, program: Program, when: string, name: string): boolean {
+    const atMs = this.#parts.story.now();
+    this.#recent = this.#recent.filter((each) => atMs - each.atMs < waveMs);
+    if (this.#recent.length >= 2 || program.life.isOver) return false;
+    const isLong = !this.#recent.some((each) => each.isLong) && random.below(2) === 0;
+    const kind = oneOf(random, isLong ? (['pause', 'disconnect'] as const) : (['kill', 'kill', 'kill', 'crash', 'disconnect'] as const));
+    const forMs = (isLong ? longMs : 100) + 100 * random.below(20);
+    this.#recent = [...this.#recent, { atMs, isLong }];
+    this.drawn.push(`${when} for ${forMs / 1000}s ${kind} ${name}`);
+    this.#strike(program, { kind, forMs });
+    return true;
+  }
+
+  #wave(random: Random): void {
+    const { world, story, programs } = this.#parts;
+    const at = (ms: number, job: (when: string) => void): void =>
+      world.queue.after(ms * 1000, () => job(`at ${Math.round(story.now()) / 1000}s`));
+    // As often within the first 20 ms as within the last 6 s: many tests do all their work at once.
+    const soon = (): number => Math.round(stormMs ** (random.below(1000) / 1000));
+    for (let left = random.below(4), atMs = soon(); left > 0 && atMs < stormMs; left--) {
+      const forMs = 200 + 100 * random.below(29);
+      const fault = `for ${forMs / 1000}s ${drawNodeFault(random, world.size)}`;
+      at(atMs, (when) => {
+        this.drawn.push(`${when} ${fault}`);
+        this.add(readScript([fault], world.size));
+      });
+      atMs += forMs + soon();
+    }
+    if (random.below(4) === 0)
+      at(soon(), (when) => {
+        const program = programs.size === 0 ? undefined : oneOf(random, [...programs.values()]);
+        if (program !== undefined) this.#strikeDrawn(random, program, when, program.name);
+      });
+    at(waveMs, () => this.#wave(random));
+  }
+}
+
+function drawNodeFault(random: Random, nodes: number): string {
+  const one = random.below(2) === 0 ? 'leader' : `n${1 + random.below(nodes)}`;
+  const alone = ['crash all', `pause ${one}`, `slow ${one} ${50 + 10 * random.below(30)}ms`];
+  const together = [`crash ${one}`, `kill ${one}`, `split ${one} | others`, `cut ${one} > others`, 'shatter'];
+  return oneOf(random, nodes < 3 ? alone : [...alone, ...together]);
+}
+
+const oneOf = <T>(random: Random, items: readonly T[]): T => defined(items[random.below(items.length)], 'there is a choice');

@@ -1,0 +1,40 @@
+import type { HttpAnswer, HttpInit } from '../../src/client/secure-fetch.ts';
+import { mayPass } from '../../src/client/session.ts';
+import { replyOf } from '../../src/client/stream-connection.ts';
+import { decodeReplies } from '../../src/wire/stream.ts';
+import type { Stage } from './life.ts';
+
+const retryUs = 100_000;
+
+/**
+ * The network of the test's own client, which waits out faults. A node that can't serve looks like a lost connection,
+ * so the client tries again until its timeout. Otherwise each test would have to retry its own calls.
+ */
+export const patientLines = ({ lines, queue, endpoints }: Stage): Stage['lines'] => ({
+  connect(url) {
+    const socket = lines.connect(url);
+    const emit = socket.emit.bind(socket);
+    socket.emit = (event: string, ...args: unknown[]) => {
+      if (event !== 'message' || !hasRefusal(args[0])) return emit(event, ...args);
+      socket.snap();
+      return true;
+    };
+    return socket;
+  },
+
+  async fetch(url: URL, init: HttpInit): Promise<HttpAnswer> {
+    for (let at = endpoints.indexOf(url.origin); !init.signal.aborted; at = (at + 1) % endpoints.length) {
+      const answer = await lines.fetch(new URL(`${url.pathname}${url.search}`, endpoints[at]), init).catch(() => undefined);
+      if (answer !== undefined && answer.status !== 503 && answer.status !== 504) return answer;
+      await new Promise<void>((resolve) => queue.after(retryUs, resolve));
+    }
+    throw new Error('aborted');
+  },
+});
+
+const hasRefusal = (message: unknown): boolean =>
+  message instanceof Buffer &&
+  (decodeReplies(message) ?? []).some((reply) => {
+    const answer = reply[0] === 0 ? undefined : replyOf(reply);
+    return answer?.ok === false && mayPass.has(answer.failure.code);
+  });

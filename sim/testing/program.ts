@@ -1,0 +1,175 @@
+import type { QuorateClient } from '../../src/client/client.ts';
+import type { TaskHandler, WorkerTask } from '../../src/client/handler.ts';
+import { isTemporary } from '../../src/client/task-runner.ts';
+import { Worker } from '../../src/client/worker.ts';
+import { runAt, type Place } from './ambient.ts';
+import { Life, type Stage } from './life.ts';
+import type { Blow } from './script.ts';
+import { type Story, wordsOf } from './story.ts';
+import type { SimulatedAgent, SimulatedWorker } from './types.ts';
+
+/** A fault that waits for a call of a handler to begin its `wait`th wait, or else to end. */
+export interface Aim {
+  readonly wait: number;
+  /** @param wait undefined at the end of the call. */
+  strike(wait: number | undefined): void;
+}
+
+export interface ProgramParts {
+  readonly stage: Stage;
+  readonly story: Story;
+  /** Returns the faults for a call of a handler. */
+  aimsAt(program: Program, task: WorkerTask): readonly Aim[];
+}
+
+/** Time after which a supervisor starts a program again that could not reach the cluster. */
+const supervisorMs = 1000;
+
+const faultWords = { kill: 'killed', crash: 'without power', pause: 'paused', disconnect: 'disconnected' } as const;
+
+/** A user's process through all its lives, with a supervisor that starts it again. It watches its handlers. */
+export class Program {
+  readonly name: string;
+  readonly #parts: ProgramParts;
+  readonly #main: (client: QuorateClient) => unknown;
+  readonly #timeoutMs: number | undefined;
+  #lives = 0;
+  /** True once it must not start again. */
+  isRetired = false;
+  /** Called when a life has ended. */
+  onEnded = (): void => {};
+  life: Life;
+
+  constructor(parts: ProgramParts, name: string, main: (client: QuorateClient) => unknown, timeoutMs?: number) {
+    this.name = name;
+    this.#parts = parts;
+    this.#main = main;
+    this.#timeoutMs = timeoutMs;
+    this.life = this.#newLife();
+  }
+
+  start(): void {
+    const { life } = this;
+    const { stage, story } = this.#parts;
+    const run = async (): Promise<void> => {
+      try {
+        await this.#main(life.client);
+      } catch (error) {
+        if (life.isOver || this.isRetired) return;
+        if (!isTemporary(error)) return stage.onUncaught({ host: life, who: this.name }, 'an error', error);
+        story.tell(this.name, `exits: ${wordsOf(error)}`);
+        this.#end(true, supervisorMs);
+      }
+    };
+    life.enter(() => void run());
+  }
+
+  strike({ kind, forMs }: Blow): void {
+    const { stage, story } = this.#parts;
+    if (this.life.isOver) return;
+    story.tell(this.name, `is ${faultWords[kind]}${kind === 'kill' ? ', and down' : ''} for ${forMs / 1000} s`);
+    story.add(this.name, faultWords[kind], forMs);
+    if (kind === 'pause' || kind === 'disconnect') stage.queue.after(forMs * 1000, this.life[kind]());
+    else this.#end(kind === 'kill', forMs);
+  }
+
+  #end(resets: boolean, forMs: number): void {
+    const { stage, story } = this.#parts;
+    this.life.end(resets);
+    for (const call of story.running) if (call.who === this.name) story.end(call, 'other');
+    this.onEnded();
+    stage.queue.after(forMs * 1000, () => {
+      if (this.isRetired) return;
+      story.tell(this.name, 'starts again');
+      this.life = this.#newLife();
+      this.start();
+    });
+  }
+
+  #newLife(): Life {
+    return new Life({
+      stage: this.#parts.stage,
+      who: this.name,
+      prefix: `${this.name.slice(0, 32)}-${++this.#lives}`,
+      timeoutMs: this.#timeoutMs,
+      watched: (handler, life) => (task, context) => this.#call(life, handler, [task, context]),
+    });
+  }
+
+  async #call(life: Life, handler: TaskHandler, [task, context]: Parameters<TaskHandler>): Promise<unknown> {
+    const { stage, story } = this.#parts;
+    // The library may have had promise jobs left when a fault hit another handler.
+    await new Promise<void>((resolve) => life.enter(resolve));
+    const tell = (text: string): void => story.tell(this.name, text, task.id);
+    const call = story.add(this.name, task.id);
+    let aims = this.#parts.aimsAt(this, task);
+    let [waits, waitedAtMs] = [0, -1];
+    const strike = (wait: number | undefined): void => {
+      const due = aims.filter((aim) => wait === undefined || aim.wait === wait);
+      aims = aims.filter((aim) => !due.includes(aim));
+      for (const aim of due) aim.strike(wait);
+    };
+    const onWait = (): void => {
+      // One call of the client sets several timers.
+      if (life.now() === waitedAtMs) return;
+      waitedAtMs = life.now();
+      strike(++waits);
+    };
+    const place: Place = { host: life, who: `the handler of ${task.id}`, onWait };
+    tell(`begins ${task.id} (attempt ${context.attempt}, fence ${context.fence})`);
+    context.signal.addEventListener('abort', () => tell(`aborts the signal of ${task.id}: ${wordsOf(context.signal.reason)}`));
+    try {
+      const result = await runAt(place, () => handler(task, context));
+      story.end(call, 'success');
+      tell(`returns from ${task.id}`);
+      return result;
+    } catch (error) {
+      story.end(call, 'failure');
+      tell(`throws in ${task.id}: ${wordsOf(error)}`);
+      // The worker would only fail the attempt, and the test might pass.
+      if (isAssertion(error)) stage.onUncaught(place, 'a failed assertion', error);
+      throw error;
+    } finally {
+      stage.check(place.who);
+      strike(undefined);
+      await new Promise<void>((resolve) => life.enter(resolve));
+    }
+  }
+}
+
+/** True for the errors of node:assert, chai, vitest and jest. */
+const isAssertion = (error: unknown): boolean => error instanceof Error && (error.name === 'AssertionError' || 'matcherResult' in error);
+
+/** Runs a production worker as the program that `launch` starts. */
+export function workerOf(
+  agent: SimulatedAgent & { readonly id: string },
+  story: Story,
+  launch: (main: (client: QuorateClient) => unknown) => Program,
+): SimulatedWorker {
+  const handlers = new Map<string, TaskHandler>();
+  let current: Worker | undefined;
+  let drained: Promise<void> | undefined;
+  const program = launch((client) => {
+    const onError = (error: unknown): void => story.tell(agent.id, `reports: ${wordsOf(error)}`);
+    current = new Worker({ client, agent: { ...agent, capabilities: agent.capabilities ?? [] }, onError });
+    for (const [type, handler] of handlers) current.onTask(type, handler);
+    return current.start();
+  });
+  const worker: SimulatedWorker = {
+    id: agent.id,
+    onTask(type, handler) {
+      if (typeof handler !== 'function') throw new TypeError("onTask takes a type and a handler: onTask('charge', async (task) => …)");
+      handlers.set(type, handler);
+      program.life.enter(() => current?.onTask(type, handler));
+      return worker;
+    },
+    drain: (options) =>
+      (drained ??= new Promise((resolve) => {
+        program.isRetired = true;
+        program.onEnded = resolve;
+        if (program.life.isOver) resolve();
+        program.life.enter(() => void current?.drain(options).then(resolve));
+      })),
+  };
+  return worker;
+}

@@ -1,0 +1,59 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { defined } from '../../src/core/assert.ts';
+import { RealWaitError } from './ambient.ts';
+import { SimulationFailure } from './failure.ts';
+import type { Settings } from './options.ts';
+import { drawTrial } from './picture.ts';
+import { wordsOf } from './story.ts';
+import type { Trial } from './trial.ts';
+
+export interface Finding {
+  /** The failed run with the fewest faults. */
+  readonly trial: Trial;
+  readonly faults: readonly string[];
+  /** Number of faults that the failure doesn't need. */
+  readonly dropped: number;
+  /** False if the same seed took another course the second time. */
+  readonly repeats: boolean;
+}
+
+/** Makes the error for a failed run, and saves its picture. */
+export function failureOf({ pictures }: Settings, seed: number, { trial, faults, dropped, repeats }: Finding): SimulationFailure {
+  const { blame, error, where } = defined(trial.mishap, 'the run has failed');
+  const reason = `${where === undefined ? '' : `${where}: `}${wordsOf(error)}`;
+  const headline =
+    blame === 'quorate' ? `seed ${seed} found a bug in Quorate, not in your code: ${reason}` : `seed ${seed} fails: ${reason}`;
+  const isReal = error instanceof RealWaitError;
+  const { path, trouble } = pictures === false || isReal ? {} : save(pictures, seed, trial, headline);
+  const unfinished = blame === 'test' && !isReal ? trial.story.unfinished() : '';
+  const script = `{ seed: ${seed}, faults: [${faults.map((line) => `'${line}'`).join(', ')}] }`;
+  const notes = [
+    unfinished === '' ? '' : `Not finished at ${(trial.nowMs / 1000).toFixed(3)} s: ${unfinished}. settle() waits for all work.`,
+    repeats ? '' : unrepeatable,
+    blame === 'quorate' ? 'Please report it, with this message and the test.' : '',
+    `Replay:   QUORATE_SEED=${seed} npm test`,
+    dropped === 0 ? '' : `Shrunk:   ${script} (shown above; ${dropped} of ${dropped + faults.length} faults were not needed)`,
+    dropped === 0 && faults.length > 0 && !isReal ? `Faults:   ${script}` : '',
+    (path ?? trouble) === undefined ? '' : `Picture:  ${path ?? `not saved: ${trouble}`}`,
+  ];
+  const message = [headline, '', ...trial.story.table(), '', ...notes.filter((note) => note !== ''), ''].join('\n');
+  return new SimulationFailure(message, { seed, blame, faults, picture: path, cause: error });
+}
+
+const unrepeatable =
+  'This failure is not repeatable: a seed took another course the second time. Declare all state within the test, ' +
+  'or reset it there, and take time and random numbers from Date, performance.now, Math.random or randomUUID.';
+
+function save(folder: string, seed: number, trial: Trial, headline: string): { readonly path?: string; readonly trouble?: string } {
+  // The hash keeps the pictures of different tests apart.
+  const path = resolve(folder, `seed-${seed}-${trial.world.trace.hash().slice(0, 8)}.svg`);
+  const svg = drawTrial(trial, headline);
+  try {
+    mkdirSync(folder, { recursive: true });
+    writeFileSync(path, svg);
+    return { path };
+  } catch (error) {
+    return { trouble: wordsOf(error) };
+  }
+}

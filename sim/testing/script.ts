@@ -1,0 +1,92 @@
+import { parsePlan, ScenarioError } from '../plan/plan-text.ts';
+import type { Plan } from '../plan/plan.ts';
+
+/** `kill` resets the connections of a process; after `crash`, a loss of power, the nodes have to detect its silence. */
+export const processFaults = ['kill', 'crash', 'pause', 'disconnect'] as const;
+export type ProcessFault = (typeof processFaults)[number];
+
+export interface Blow {
+  readonly kind: ProcessFault;
+  readonly forMs: number;
+}
+
+/** A fault of the process whose handler has a task. */
+export interface AimedBlow extends Blow {
+  readonly line: string;
+  /** The id or the type of the task. */
+  readonly task: string;
+  /** Counts the calls of handlers with such tasks, from 1. */
+  readonly call: number;
+  /** Strikes when the handler begins this wait, from 1, or else when it ends. */
+  readonly wait: number;
+}
+
+export interface TimedBlow extends Blow {
+  readonly line: string;
+  readonly atMs: number;
+  readonly name: string;
+}
+
+export interface Script {
+  /** The cluster and its faults. */
+  readonly plan: Plan;
+  readonly timed: readonly TimedBlow[];
+  readonly aimed: readonly AimedBlow[];
+}
+
+/** The faults that any cluster survives. The others of the scenario language need certificates or audits. */
+const nodeFaults = 'split cut bridge clog shatter ambush crash kill stop pause fail full lose slow clock drift transfer'.split(' ');
+/** Time for which a line with `every` repeats. */
+const repeatSeconds = 3600;
+/** Bytes of log after which a node takes a snapshot. The few of a scenario would only slow a test down. */
+const snapshotBytes = 1_000_000;
+
+const seconds = String.raw`(\d{1,5}(?:\.\d+)?)s`;
+const blow = String.raw`for ${seconds} (${processFaults.join('|')})`;
+const timedLine = new RegExp(String.raw`^at ${seconds} ${blow} (\S+)$`);
+const aimedLine = new RegExp(String.raw`^(after|during) (\S+)(?: call ([1-9]\d*))?(?: wait ([1-9]\d*))? ${blow} worker$`);
+
+/** True for the words that name nodes in a script. */
+export const namesNodes = (word: string): boolean => /^(n\d+|leader|follower|others|all)$/.test(word);
+
+/** Reads lines of the scenario language, and those that hit processes (docs/testing.md). @throws ScenarioError */
+export function readScript(lines: readonly string[], nodes: number): Script {
+  const [timed, aimed, others]: [TimedBlow[], AimedBlow[], string[]] = [[], [], []];
+  for (const line of lines) {
+    const words = line.trim().replaceAll(/\s+/g, ' ').replace(/^for /, 'at 0s for ');
+    const [, at, length, kind, name] = timedLine.exec(words) ?? [];
+    if (name !== undefined && !namesNodes(name)) timed.push({ line, atMs: msOf(at), name, ...blowOf(kind, length) });
+    else if (/^(after|during) /.test(words)) aimed.push(readAimed(words, line));
+    else others.push(words);
+  }
+  return { plan: readPlan(others, nodes), timed, aimed };
+}
+
+const msOf = (text = ''): number => Math.round(1000 * Number(text));
+const blowOf = (kind = '', length = ''): Blow => ({ kind: processFaults.find((each) => each === kind) ?? 'kill', forMs: msOf(length) });
+
+function readAimed(words: string, line: string): AimedBlow {
+  const [, when, task, call = '1', wait, length, kind] = aimedLine.exec(words) ?? [];
+  if (task === undefined || (when === 'after' && wait !== undefined))
+    throw refusal(line, `write 'after TASK for 1s kill worker' or 'during TASK wait 2 for 12s pause worker'`);
+  return { line, task, call: Number(call), wait: when === 'after' ? Infinity : Number(wait ?? 1), ...blowOf(kind, length) };
+}
+
+function readPlan(lines: readonly string[], nodes: number): Plan {
+  const header = [`nodes ${nodes}`, `seconds ${repeatSeconds}`, `snapshot ${snapshotBytes}`, 'clients'];
+  const fixed = lines.find((line) => /^(nodes|clients)\b/.test(line));
+  if (fixed !== undefined) throw refusal(fixed, 'the option nodes sets the size of the cluster, and the test is its only client');
+  try {
+    const plan = parsePlan([...header, ...lines].join('\n'));
+    const odd = plan.steps.find(({ action }) => !nodeFaults.includes(action.kind));
+    if (odd !== undefined) throw new ScenarioError(`${odd.action.kind} is not for tests of workers; use ${nodeFaults.join(', ')}`);
+    return plan;
+  } catch (error) {
+    const [, number, why] = (error instanceof ScenarioError ? /^line (\d+): (.*)/.exec(error.message) : null) ?? [];
+    if (why === undefined) throw error;
+    const forms = `faults are 'random', 'none', or lines such as 'at 2s for 3s crash leader' and 'at 2s for 3s kill worker-1'`;
+    throw refusal(lines[Number(number) - header.length - 1] ?? '', `${why}; ${forms}`);
+  }
+}
+
+const refusal = (line: string, why: string): ScenarioError => new ScenarioError(`'${line}' is not a fault: ${why}`);

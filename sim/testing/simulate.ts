@@ -1,0 +1,88 @@
+import type { Invariant } from '../invariants/invariant.ts';
+import { ScenarioError } from '../plan/plan-text.ts';
+import { placeHere, RealWaitError } from './ambient.ts';
+import { type Settings, settingsOf } from './options.ts';
+import { type Finding, failureOf } from './report.ts';
+import { wordsOf } from './story.ts';
+import { Trial } from './trial.ts';
+import type { SimulatedTest, SimulateOptions, SimulationSummary } from './types.ts';
+
+/** Runs the test with these faults, by default with the current seed. */
+type Replay = (faults: Settings['faults'], seed?: number) => Promise<Trial>;
+
+/** Bounds of shrinking. They count runs and simulated time, so that the result is the same on every machine. */
+const [maxShrinkRuns, maxShrinkMs] = [12, 300_000];
+
+/** The last run that was asked for. Tests that run at the same time take turns, seed by seed. */
+let lastRun: Promise<unknown> = Promise.resolve();
+
+/**
+ * Runs a test against a simulated cluster that fails, once for each seed (docs/testing.md).
+ *
+ * @throws SimulationFailure with the first seed that fails.
+ */
+export async function simulate(options: SimulateOptions, test: SimulatedTest): Promise<SimulationSummary> {
+  if (typeof options !== 'object' || options === null || typeof test !== 'function')
+    throw new TypeError('simulate takes options and a test: simulate({ seeds: 20 }, async ({ client, worker, run }) => …)');
+  if (placeHere() !== undefined) throw new Error('simulate was called within a simulation; call it from the test itself');
+  return search(settingsOf(options, process.env), test);
+}
+
+/** @param invariants makes further invariants of the cluster. */
+export async function search(settings: Settings, test: SimulatedTest, invariants?: () => readonly Invariant[]): Promise<SimulationSummary> {
+  const [first, last] = settings.seed === undefined ? [1, settings.seeds] : [settings.seed, settings.seed];
+  const sums = { seeds: 0, simulatedMs: 0, faults: 0, calls: 0 };
+  let unused: readonly string[] | undefined;
+  for (let seed = first; seed <= last; seed++) {
+    const replay: Replay = (faults, chosen = seed) => {
+      const run = lastRun.then(() => new Trial({ ...settings, seed: chosen, faults, invariants: invariants?.() }).play(test));
+      lastRun = Promise.allSettled([run]);
+      return run;
+    };
+    const trial = await replay(settings.faults);
+    if (trial.mishap !== undefined) throw failureOf(settings, seed, await examine(settings, seed, trial, replay));
+    sums.seeds++;
+    sums.simulatedMs += Math.round(trial.nowMs);
+    sums.faults += trial.faults.count;
+    sums.calls += trial.story.calls;
+    unused = [...trial.faults.waiting].map(({ line }) => line).filter((line) => unused?.includes(line) ?? true);
+  }
+  const [line] = unused ?? [];
+  if (line !== undefined) throw new ScenarioError(`'${line}' never happened: no worker or program made that call with such a task`);
+  return sums;
+}
+
+/** Checks that the failure repeats, and drops the faults that it doesn't need. A replay of one seed runs only once. */
+async function examine(settings: Settings, seed: number, found: Trial, replay: Replay): Promise<Finding> {
+  const all = settings.faults === 'random' ? found.faults.drawn : settings.faults;
+  let best: Finding = { trial: found, faults: all, dropped: 0, repeats: true };
+  if (settings.seed !== undefined || found.mishap?.error instanceof RealWaitError) return best;
+  const again = await replay(settings.faults);
+  if (again.mishap?.error instanceof RealWaitError) return { ...best, trial: again };
+  if (courseOf(again) !== courseOf(found)) return { ...best, repeats: false };
+  let runs = Math.min(maxShrinkRuns, Math.floor(maxShrinkMs / Math.max(1, found.nowMs)));
+  const attempt = async (faults: readonly string[]): Promise<boolean> => {
+    if (faults.length === best.faults.length || runs-- <= 0) return false;
+    const trial = await replay(faults);
+    if (originOf(trial) !== originOf(found)) return false;
+    best = { ...best, trial, faults, dropped: all.length - faults.length };
+    return true;
+  };
+  // Most bugs of workers need no fault of a node.
+  const aimed = all.filter((line) => /^(after|during) /.test(line));
+  await attempt(aimed);
+  for (let at = best.faults.length - 1; at >= 0; at--) await attempt(best.faults.toSpliced(at, 1));
+  // A test that needs no fault to fail may have kept state from the seed before, which then fails too.
+  const keepsState = seed > 1 && best.faults.length === 0 && (await replay(settings.faults, seed - 1)).mishap !== undefined;
+  return { ...best, repeats: !keepsState };
+}
+
+/** Equal for two runs that have failed in the same way, perhaps with other values in the message. */
+function originOf({ mishap }: Trial): string | undefined {
+  if (mishap === undefined) return undefined;
+  const { blame, error } = mishap;
+  const frames = error instanceof Error ? (error.stack?.match(/^ +at .*/gm) ?? []).filter((frame) => !frame.includes('node:')) : [];
+  return [blame, ...frames.slice(0, 2)].join('\n');
+}
+
+const courseOf = ({ mishap, world, story }: Trial): string => JSON.stringify([wordsOf(mishap?.error), world.trace.hash(), story.lines]);

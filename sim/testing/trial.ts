@@ -1,0 +1,282 @@
+import { clearTimeout, setTimeout } from 'node:timers';
+import type { QuorateClient } from '../../src/client/client.ts';
+import { namePattern } from '../../src/core/ids.ts';
+import { Lines } from '../clients/lines.ts';
+import { urlOf } from '../clients/people.ts';
+import type { Invariant } from '../invariants/invariant.ts';
+import type { Mark } from '../trace.ts';
+import { World } from '../world/world.ts';
+import { Ambient, placeHere, type Place, RealWaitError } from './ambient.ts';
+import { doorsOf } from './doors.ts';
+import { Faults } from './faults.ts';
+import { replaceGlobals, wait } from './globals.ts';
+import type { Stage } from './life.ts';
+import { dayMs, millisecondsOf, type Settings } from './options.ts';
+import { patientLines } from './patient-lines.ts';
+import { Program, type ProgramParts, workerOf } from './program.ts';
+import { namesNodes, readScript, type Script } from './script.ts';
+import { Story, wordsOf } from './story.ts';
+import type { Duration, SimulatedTest, Simulation } from './types.ts';
+
+export interface TrialOptions extends Pick<Settings, 'nodes' | 'faults' | 'limitMs'> {
+  readonly seed: number;
+  readonly invariants?: readonly Invariant[] | undefined;
+}
+
+/** The reason for which a run has failed. */
+export interface Mishap {
+  readonly blame: 'test' | 'quorate';
+  readonly error: unknown;
+  /** Its origin, if the test itself didn't throw it: `an unhandled rejection in worker-1`. */
+  readonly where?: string;
+}
+
+/** Random streams of the world that it doesn't use itself. */
+const streams = { lines: 1001, processes: 1002, faults: 1003 } as const;
+/** Events after which the event loop runs at the latest, so that a test runner's timeout can fire. */
+const maxBatch = 5000;
+/** Longest wait for the first leader. The test begins then, with or without one. */
+const foundingUs = 60_000_000;
+/** The test's own calls outlast drawn faults. */
+const testTimeoutMs = 60_000;
+/** Interval at which `until` checks its condition. */
+const lookMs = 50;
+/** Real time that `real` may take, and for which a failed run listens for real I/O that a handler may still await. */
+const [maxRealMs, lateMs] = [30_000, 200];
+const maxPrograms = 1000;
+const maxMarks = 50_000;
+
+/** Taken before a test or a simulation replaces them. */
+const [realTimeout, clearRealTimeout] = [setTimeout, clearTimeout];
+
+/** One run of a test, with one seed and its faults. Only one runs at a time, because it replaces globals. */
+export class Trial {
+  readonly story = new Story(() => this.nowMs);
+  readonly world: World;
+  readonly faults: Faults;
+  /** The events of the nodes that a picture shows, with times from the beginning of the test. */
+  readonly marks: Mark[] = [];
+  mishap: Mishap | undefined;
+  readonly #options: TrialOptions;
+  readonly #script: Script;
+  readonly #ambient = new Ambient((error) => this.#fail({ blame: 'test', error }));
+  readonly #lines: Lines;
+  readonly #stage: Stage;
+  readonly #parts: ProgramParts;
+  readonly #programs = new Map<string, Program>();
+  #startUs = Infinity;
+  #deadlineMs: number;
+  /** A job of `real` whose turn has come. */
+  #real: (() => Promise<void>) | undefined;
+  #isOver = false;
+  #isClosed = false;
+  #workers = 0;
+
+  constructor(options: TrialOptions) {
+    const { seed, nodes, faults, limitMs, invariants = [] } = options;
+    this.#options = options;
+    this.#deadlineMs = limitMs;
+    this.#script = readScript(faults === 'random' ? [] : faults, nodes);
+    const { story } = this;
+    const onMark = (mark: Mark): void => this.#onMark(mark);
+    const world = new World({ seed, plan: this.#script.plan, invariants: [story, ...invariants], onMark, hasGuests: true });
+    const { queue } = world;
+    const doorOf = doorsOf(world, (error) => this.#fail({ blame: 'quorate', error }));
+    this.world = world;
+    this.faults = new Faults({ world, story, programs: this.#programs, onWrong: (error) => this.#fail({ blame: 'test', error }) });
+    this.#lines = new Lines({ queue, random: world.stream(streams.lines), doorOf });
+    this.#stage = {
+      queue,
+      lines: this.#lines,
+      endpoints: world.indices.map(urlOf),
+      random: world.stream(streams.processes),
+      check: (who) => this.#ambient.check(who),
+      onUncaught: ({ who }, how, error) => this.#fail({ blame: 'test', error, where: `${how} in ${who}` }),
+    };
+    this.#parts = { stage: this.#stage, story, aimsAt: (program, task) => this.faults.aimsAt(program, task) };
+  }
+
+  /** Simulated time since the test began. */
+  get nowMs(): number {
+    return Math.max(0, this.world.queue.nowUs - this.#startUs) / 1000;
+  }
+
+  async play(test: SimulatedTest): Promise<this> {
+    const restore = replaceGlobals(this.#ambient, {
+      onUncaught: (place, how, error) => this.#stage.onUncaught(place, how, error),
+      onWarning: ({ who }, warning) => this.story.tell(who, `reports: ${wordsOf(warning)}`),
+    });
+    try {
+      this.#ambient.begin();
+      this.#begin(test);
+      await this.#drive();
+    } catch (error) {
+      // The test's own code runs in its processes, which catch all that it throws.
+      this.#fail({ blame: 'quorate', error });
+    } finally {
+      this.#isClosed = true;
+      for (const { life } of this.#programs.values()) life.isOver = true;
+      restore();
+      this.#ambient.end();
+    }
+    return this;
+  }
+
+  #begin(test: SimulatedTest): void {
+    const { world } = this;
+    world.start();
+    while (world.leader === undefined && world.step(foundingUs));
+    this.#startUs = world.queue.nowUs;
+    this.faults.add(this.#script);
+    if (this.#options.faults === 'random') this.faults.draw(world.stream(streams.faults));
+    const main = async (): Promise<void> => {
+      try {
+        await test(this.#simulation(program));
+      } catch (error) {
+        this.#fail({ blame: 'test', error });
+      }
+      this.#ambient.check('the test');
+      this.#isOver = true;
+    };
+    const stage = { ...this.#stage, lines: patientLines(this.#stage) };
+    const program = new Program({ ...this.#parts, stage }, 'test', main, testTimeoutMs);
+    program.start();
+    this.#watchLimit();
+  }
+
+  async #drive(): Promise<void> {
+    const ambient = this.#ambient;
+    for (await ambient.settle(); !this.#isOver; await ambient.settle()) {
+      ambient.isStirred = false;
+      for (let left = maxBatch; left > 0 && !ambient.isStirred && !this.#isOver && this.#real === undefined; left--)
+        this.world.step(Infinity);
+      const real = this.#real;
+      this.#real = undefined;
+      if (real === undefined) continue;
+      await ambient.settle();
+      await real();
+    }
+    const isWaiting = this.story.running.size > 0 && this.mishap?.blame === 'test' && !(this.mishap.error instanceof RealWaitError);
+    if (isWaiting) await ambient.rest(new Promise((resolve) => realTimeout(resolve, lateMs)));
+  }
+
+  #watchLimit(): void {
+    const leftMs = Math.min(this.#deadlineMs, dayMs + this.#options.limitMs) - this.nowMs;
+    if (leftMs >= 0) return this.world.queue.after(Math.ceil(leftMs * 1000) + 1000, () => this.#watchLimit());
+    const error = new Error(
+      `the test has not ended after ${Math.round(this.nowMs / 1000)} s of simulated time; if it needs longer, raise limit`,
+    );
+    return this.#fail({ blame: 'test', error });
+  }
+
+  /** The first reason counts. A real wait explains all others, so it replaces them. */
+  #fail(mishap: Mishap): void {
+    if (this.#isClosed) return;
+    this.#isOver = true;
+    if (this.mishap === undefined || (mishap.error instanceof RealWaitError && !(this.mishap.error instanceof RealWaitError)))
+      this.mishap = mishap;
+  }
+
+  #onMark(mark: Mark): void {
+    if (mark.kind === 'frame' || mark.kind === 'apply') return;
+    if (mark.kind === 'crash') this.#lines.onCrash(mark.node);
+    if (mark.kind === 'leader') this.story.tell('cluster', `n${mark.node + 1} leads`);
+    if (this.marks.length < maxMarks) this.marks.push({ ...mark, atUs: this.nowMs * 1000 });
+  }
+
+  #simulation({ life }: Program): Simulation {
+    const { story } = this;
+    const sleep = async (duration: Duration, signal?: AbortSignal): Promise<void> =>
+      wait(this.#place().host, millisecondsOf(duration), signal);
+    return {
+      seed: this.#options.seed,
+      client: new Proxy(life.client, {
+        get: (_target, key) => {
+          const { client } = this.#place().host;
+          const value: unknown = Reflect.get(client, key);
+          return typeof value === 'function' && key !== 'constructor' ? value.bind(client) : value;
+        },
+      }),
+      worker: (agent = {}) => {
+        const id = agent.id ?? `worker-${++this.#workers}`;
+        return workerOf({ ...agent, id }, story, (main) => this.#launch(id, main));
+      },
+      program: (name, main) => void this.#launch(name, main),
+      run: async (duration) => sleep(this.#allow(duration)),
+      sleep,
+      until: (condition, within) => this.#until(condition, within, () => `the condition ${String(condition).slice(0, 200)} did not hold`),
+      settle: async (within) =>
+        void (await this.#until(
+          () => story.unfinished() === '',
+          within,
+          () => 'the work did not end',
+        )),
+      fault: (line) => this.faults.add(readScript([line], this.#options.nodes)),
+      real: (job) => this.#doReal(job),
+      now: () => this.nowMs,
+    };
+  }
+
+  #place(): Place {
+    if (this.#isClosed) throw new Error('this simulation has ended; await all its calls within the test');
+    const place = placeHere();
+    if (place === undefined) throw new Error('only simulated code can use the simulation, not a job of real()');
+    return place;
+  }
+
+  #launch(name: string, main: (client: QuorateClient) => unknown): Program {
+    if (typeof name !== 'string' || !namePattern.test(name) || typeof main !== 'function')
+      throw new TypeError("a worker or program needs a name of letters, digits and ._:@-, as in program('billing', (client) => …)");
+    if (this.#programs.has(name) || namesNodes(name) || name === 'test') throw new TypeError(`the name ${name} is taken; choose another`);
+    if (this.#programs.size >= maxPrograms) throw new RangeError(`${name} is one process too many; the limit is ${maxPrograms}`);
+    const program = new Program(this.#parts, name, main);
+    this.#programs.set(name, program);
+    program.start();
+    return program;
+  }
+
+  /** A long wait that the test asks for doesn't count towards its limit. */
+  #allow(duration: Duration): number {
+    const ms = millisecondsOf(duration);
+    if (ms >= 60_000) this.#deadlineMs += ms;
+    return ms;
+  }
+
+  async #until<T>(condition: () => T | PromiseLike<T>, within: Duration | undefined, what: () => string): Promise<Truthy<T>> {
+    const { host } = this.#place();
+    const ms = within === undefined ? 120_000 : this.#allow(within);
+    for (const endMs = this.nowMs + ms; ; await wait(host, lookMs)) {
+      const value = await condition();
+      if (isTruthy(value)) return value;
+      if (this.nowMs >= endMs) throw new Error(`${what()} within ${ms / 1000} s of simulated time`);
+    }
+  }
+
+  /** Jobs run one at a time, each at a moment of its own, so that their order is always the same. */
+  async #doReal<T>(job: () => T | PromiseLike<T>): Promise<T> {
+    const { host, who } = this.#place();
+    const { result } = await new Promise<{ result: Promise<T> }>((resolve) =>
+      host.after(1, () => {
+        this.#real = async () => {
+          const begun = (async () => job())();
+          if (await this.#ambient.rest(endsInTime(begun))) host.after(0, () => resolve({ result: begun }));
+          else this.#fail({ blame: 'test', error: new RealWaitError(`${who} has waited in real() for ${maxRealMs / 1000} s`) });
+        };
+      }),
+    );
+    return result;
+  }
+}
+
+type Truthy<T> = Exclude<T, false | null | undefined>;
+const isTruthy = <T>(value: T): value is Truthy<T> => Boolean(value);
+
+const endsInTime = (job: Promise<unknown>): Promise<boolean> =>
+  new Promise((resolve) => {
+    const timer = realTimeout(resolve, maxRealMs, false);
+    const end = (): void => {
+      clearRealTimeout(timer);
+      resolve(true);
+    };
+    job.then(end, end);
+  });

@@ -1,0 +1,78 @@
+import type { QuorateClient } from '../../src/client/client.ts';
+import type { TaskHandler } from '../../src/client/handler.ts';
+import type { AgentRegistration } from '../../src/client/types.ts';
+
+/** Simulated time: milliseconds, or a text such as `'250 ms'`, `'30 s'`, `'10 min'` or `'1 h'`. */
+export type Duration = number | `${number}${'' | ' '}${'ms' | 's' | 'm' | 'min' | 'h'}`;
+
+export interface SimulateOptions {
+  /** Nodes of the cluster, 1 to 15; 3 when absent. */
+  readonly nodes?: number | undefined;
+  /** The test runs once with each seed from 1 to this; 20 when absent. `QUORATE_SEEDS` takes precedence. */
+  readonly seeds?: number | undefined;
+  /** Runs only this seed, once, to replay a failure. `QUORATE_SEED` takes precedence. */
+  readonly seed?: number | undefined;
+  /**
+   * `'random'` (the default) draws faults of nodes and workers from the seed. A script names them, one in each line:
+   * `['at 2s for 3s crash leader', 'after order-1 for 1s kill worker']`.
+   */
+  readonly faults?: 'random' | 'none' | (string & {}) | readonly string[] | undefined;
+  /**
+   * Simulated time after which a test that hasn't ended fails; 5 minutes when absent. A minute or more that you pass to
+   * `run`, `until` or `settle` comes on top.
+   */
+  readonly limit?: Duration | undefined;
+  /** Folder for the picture of a failure, or false for no picture; `.quorate/failures` when absent. */
+  readonly pictures?: string | false | undefined;
+}
+
+/** The agent of a worker. Its `id` is `worker-1`, `worker-2` and so on when absent, and it has no capabilities. */
+export type SimulatedAgent = Partial<AgentRegistration>;
+
+/** A production `Worker` in a process of its own. It starts by itself, and again after its process was killed. */
+export interface SimulatedWorker {
+  readonly id: string;
+  /** The type `*` handles all tasks that have no handler of their own. */
+  onTask(type: string, handler: TaskHandler): SimulatedWorker;
+  /** Drains the worker. It doesn't start again. */
+  drain(options?: { readonly deadlineMs?: number }): Promise<void>;
+}
+
+/** One run of a test: a new cluster, and the means to use it. */
+export interface Simulation {
+  readonly seed: number;
+  /** The production client. In a handler it is that of the worker's process, and fails with it. */
+  readonly client: QuorateClient;
+  readonly worker: (agent?: SimulatedAgent) => SimulatedWorker;
+  /**
+   * Runs your own start-up code as a process that faults can hit. After a kill `main` runs again with a new client, so
+   * what it has declared is lost.
+   */
+  readonly program: (name: string, main: (client: QuorateClient) => unknown) => void;
+  /** Lets this much simulated time pass. */
+  readonly run: (duration: Duration) => Promise<void>;
+  /** Waits in simulated time, for handlers. Rejects with the signal's reason if that aborts. */
+  readonly sleep: (duration: Duration, signal?: AbortSignal) => Promise<void>;
+  /** Lets time pass until `condition` is truthy, and returns its value. Rejects after 2 minutes by default. */
+  readonly until: <T>(condition: () => T | PromiseLike<T>, within?: Duration) => Promise<Exclude<T, false | null | undefined>>;
+  /** Lets time pass until all tasks and all handlers have ended. Rejects after 2 minutes by default. */
+  readonly settle: (within?: Duration) => Promise<void>;
+  /** Adds a line of a script of faults, with times from now: `fault('for 3s crash leader')`. */
+  readonly fault: (line: string) => void;
+  /** Runs real I/O, such as a query of a test database. Simulated time stands still until it has ended. */
+  readonly real: <T>(job: () => T | PromiseLike<T>) => Promise<T>;
+  /** Simulated milliseconds since the test began. */
+  readonly now: () => number;
+}
+
+/** A test. It runs many times, so it has to declare or reset all its state itself. */
+export type SimulatedTest = (simulation: Simulation) => unknown;
+
+/** Sums over all runs of a test that has passed. */
+export interface SimulationSummary {
+  readonly seeds: number;
+  readonly simulatedMs: number;
+  readonly faults: number;
+  /** Calls of handlers. */
+  readonly calls: number;
+}

@@ -1,0 +1,62 @@
+import { expect } from 'chai';
+import { simulate } from '../../../sim/testing/index.ts';
+import { failureOf } from '../testing/support.ts';
+
+describe('quorate/testing with drawn faults', () => {
+  it('lets a correct worker pass, and answers every call of the test', async () => {
+    const summary = await simulate({ seeds: 6 }, async ({ client, worker, sleep, settle, now }) => {
+      const done = new Set<string>();
+      worker({ concurrency: 2 }).onTask('job', async ({ id }, { signal }) => void done.add(await sleep(300, signal).then(() => id)));
+
+      while (now() < 3000) {
+        const { id } = await client.tasks.submit({ type: 'job' });
+        await client.kv.put(`jobs/${id}`, (await client.tasks.get(id)).state);
+        await sleep(400);
+      }
+      await settle();
+
+      for await (const { id, state } of client.tasks.list()) expect([state, done.has(id)]).to.deep.equal(['succeeded', true]);
+    });
+
+    expect(summary.faults).to.be.at.least(6);
+  });
+
+  it('finds a worker that marks its work as done too early, and the shrunk faults replay it', async () => {
+    const test: Parameters<typeof simulate>[1] = async ({ client, worker, sleep, settle }) => {
+      const sent: string[] = [];
+      worker().onTask('mail', async ({ id }) => {
+        if ((await client.kv.get(id)) !== undefined) return;
+        await client.kv.put(id, 'sent');
+        await sleep(50);
+        sent.push(id);
+      });
+      await client.tasks.submitAll(['a', 'b', 'c'].map((id) => ({ id, type: 'mail' })));
+      await settle();
+      expect(sent).to.have.length(3);
+    };
+
+    const { seed, faults, cause } = await failureOf({ seed: undefined, seeds: 50, faults: 'random' }, test);
+
+    expect(faults).to.have.length(1);
+    expect(String((await failureOf({ seed, faults }, test)).cause)).to.equal(String(cause));
+  });
+
+  it('serves the calls of the client that use HTTP', () =>
+    simulate({ nodes: 1, seeds: 1, faults: 'none' }, async ({ client, worker, until }) => {
+      const drained = worker({ id: 'ada' }).onTask('job', async (_task, context) => context.output('hello'));
+      const watch = client.kv.watch('a/b');
+      await watch.next();
+
+      await client.queues.set('mail', { maxRunning: 1 });
+      await client.tasks.submit({ id: 'a', type: 'job', queue: 'mail', approval: 'person' });
+      await client.tasks.approve('a');
+      await client.kv.put('a/b', 'c');
+
+      expect((await watch.next()).value).to.include({ value: 'c' });
+      expect(await client.tasks.result('a')).to.include({ state: 'succeeded', queue: 'mail' });
+      expect(await client.tasks.output('a')).to.include({ text: 'hello' });
+      expect((await client.status()).members).to.be.an('array');
+      await drained.drain();
+      await until(async () => (await client.agents.list().next()).done);
+    }));
+});

@@ -1,0 +1,230 @@
+import { randomUUID } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import timers from 'node:timers';
+import { setTimeout as pause } from 'node:timers/promises';
+import { expect } from 'chai';
+import { type SimulatedTest, type SimulateOptions, type Simulation, simulate, type SimulationFailure } from '../../../sim/testing/index.ts';
+import { settingsOf } from '../../../sim/testing/options.ts';
+import { search } from '../../../sim/testing/simulate.ts';
+import { hold } from '../../../sim/violation.ts';
+import { createWorker, FatalTaskError, type TaskHandler } from '../../../src/client/index.ts';
+import { errorOf, failureOf, small } from './support.ts';
+
+/** A test that gives one task to a worker with this handler. */
+const oneTask =
+  (handlerOf: (simulation: Simulation) => TaskHandler): SimulatedTest =>
+  async (simulation) => {
+    simulation.worker({ ttlMs: 1000 }).onTask('job', handlerOf(simulation));
+    await simulation.client.tasks.submit({ id: 'job-1', type: 'job', leaseMs: 1000, backoff: { baseMs: 10, factor: 1, maxMs: 10 } });
+    await simulation.settle();
+  };
+
+const realSetTimeout = setTimeout;
+
+describe('quorate/testing', () => {
+  describe('faults of workers', () => {
+    const stepsWith = async (fault: string): Promise<string> => {
+      const steps: string[] = [];
+      const test = oneTask(({ sleep, client }) => async (_task, { signal }) => {
+        steps.push('begin');
+        await sleep(200);
+        steps.push(signal.aborted ? 'aborted' : 'effect');
+        await client.kv.put('done', 'yes');
+        steps.push('end');
+      });
+      await simulate({ ...small, faults: fault }, test);
+      return steps.join(' ');
+    };
+
+    for (const [fault, steps] of [
+      ['none', 'begin effect end'],
+      ['during job for 0.1s kill worker', 'begin begin effect end'],
+      ['during job-1 wait 2 for 0.1s crash worker', 'begin effect begin effect end'],
+      ['after job-1 for 0.1s kill worker', 'begin effect end begin effect end'],
+      ['after job-1 for 2s disconnect worker', 'begin effect end begin effect end'],
+      ['during job-1 for 2s pause worker', 'begin aborted end begin effect end'],
+      ['at 0.1s for 0.1s kill worker-1', 'begin begin effect end'],
+    ] as const)
+      it(`${fault}: ${steps}`, async () => expect(await stepsWith(fault)).to.equal(steps));
+
+    it('starts a killed program again, without its memory', async () => {
+      const seen: number[] = [];
+
+      await simulate(small, async ({ program, client, fault, settle }) => {
+        program('counter', (own) => {
+          let calls = 0;
+          return createWorker({ client: own, agent: { id: 'counter', capabilities: [] } })
+            .onTask('job', async () => seen.push(++calls))
+            .start();
+        });
+        fault('after job call 2 for 0.1s kill worker');
+        for (const id of ['a', 'b']) await client.tasks.submit({ id, type: 'job' }).then(() => settle());
+      });
+
+      expect(seen).to.deep.equal([1, 2, 1]);
+    });
+  });
+
+  describe('handlers', () => {
+    it('fail their attempt by throwing, as in production', () =>
+      simulate(small, async (simulation) => {
+        await oneTask(() => async (_task, { attempt }) => {
+          throw attempt === 1 ? new Error('once more') : new FatalTaskError('no use');
+        })(simulation);
+
+        expect(await simulation.client.tasks.get('job-1')).to.include({ state: 'dead', attempt: 2, error: 'no use' });
+      }));
+
+    for (const [words, handler] of [
+      ['a failed assertion in the handler of job-1', async () => expect(1).to.equal(2)],
+      ['an unhandled rejection in the handler of job-1: lost', async () => void Promise.reject(new Error('lost'))],
+      ['an uncaught exception in worker-1', async () => void setTimeout(() => JSON.parse('{'), 1)],
+      ['an uncaught exception in the handler of job-1', async () => process.nextTick(() => JSON.parse('{'))],
+      ['the handler of job-1 waits for a file', () => readFile(import.meta.filename)],
+      ['the handler of job-1 waits for a real timer', () => new Promise((resolve) => realSetTimeout(resolve, 1))],
+      ['the handler of job-1 has waited for something outside', () => crypto.subtle.digest('SHA-256', new Uint8Array(1)).then(() => 1)],
+    ] as const)
+      it(`fail the test with: ${words}`, async () => {
+        const { message, blame } = await failureOf(
+          {},
+          oneTask(() => handler),
+        );
+
+        expect(message).to.include(`seed 1 fails: ${words}`);
+        expect(blame).to.equal('test');
+      });
+
+    it('do real I/O in real(), while simulated time stands still', () =>
+      simulate(small, async ({ real, now }) => {
+        expect(await real(() => readFile(import.meta.filename, 'utf8'))).to.include('stands still');
+        expect(await errorOf(real(() => readFile('/no/such/file')))).to.include({ code: 'ENOENT' });
+        expect(now()).to.equal(2);
+      }));
+  });
+
+  describe('time and chance', () => {
+    it('are simulated in the globals', () =>
+      simulate(small, async ({ now, run }) => {
+        const [dateMs, monotonicMs, signal] = [Date.now(), performance.now(), AbortSignal.timeout(700)];
+        let ticks = 0;
+        const interval = setInterval(() => ++ticks === 3 && clearInterval(interval), 100);
+
+        await new Promise((resolve) => setTimeout(resolve, 500));
+        expect(await errorOf(pause(3_600_000, undefined, { signal }))).to.include({ name: 'AbortError' });
+        await run('0.3 s');
+
+        expect([now(), new Date().getTime() - dateMs, Math.round(performance.now() - monotonicMs), ticks]).to.deep.equal([
+          1000, 1000, 1000, 3,
+        ]);
+      }));
+
+    it('follow from the seed, also in tests that run at the same time', async () => {
+      const valuesOf = async (seed: number): Promise<unknown[]> => {
+        const values: unknown[] = [];
+        await simulate(
+          { ...small, seed },
+          oneTask(() => async () => values.push(Math.random(), randomUUID(), crypto.randomUUID(), Date.now())),
+        );
+        return values;
+      };
+
+      const [first, other, again] = await Promise.all([1, 2, 1].map(valuesOf));
+
+      expect(first).to.deep.equal(again).and.not.deep.equal(other);
+    });
+
+    it('stay real for other code, and no global stays changed', async () => {
+      const owners = [globalThis, process, timers, Date, Math, performance, console, crypto, AbortSignal];
+      const look = () => [
+        pause,
+        randomUUID,
+        ...owners.flatMap((owner) =>
+          Object.values(Object.getOwnPropertyDescriptors(owner))
+            .map(({ value }: PropertyDescriptor): unknown => value)
+            .filter((value) => typeof value === 'function'),
+        ),
+      ];
+      const [before, beganMs] = [look(), Date.now()];
+      let inside = (): void => {};
+      const outside = new Promise<void>((resolve) => (inside = resolve)).then(() => Date.now());
+
+      await failureOf({}, () => {
+        inside();
+        throw new Error('fails');
+      });
+
+      expect(await outside).to.be.at.least(beganMs);
+      expect(look()).to.have.ordered.members(before);
+    });
+
+    it('end a test that waits without end', async () => {
+      expect((await failureOf({ limit: '1 s' }, () => new Promise(() => {}))).message).to.include('has not ended after 1 s');
+      const { message } = await failureOf({}, ({ client, settle }) => client.tasks.submit({ id: 'a', type: 'b' }).then(() => settle(100)));
+      expect(message).to.include('the work did not end within 0.1 s').and.include('a is pending');
+    });
+  });
+
+  describe('failures', () => {
+    it('are shrunk to the faults that they need', async () => {
+      const faults = ['at 0s for 0.1s slow n1 5ms', 'after job for 0.1s kill worker', 'at 0.05s clock n1 10ms'];
+
+      const failure = await failureOf({ seed: undefined, faults }, async (simulation) => {
+        let calls = 0;
+        await oneTask(() => async () => calls++)(simulation);
+        expect(calls).to.equal(1);
+      });
+
+      expect(failure.faults).to.deep.equal([faults[1]]);
+      expect(failure.cause).to.include({ actual: 2 });
+      expect(failure.message)
+        .to.match(/returns from job-1\n.*worker-1 +is killed[^]*QUORATE_SEED=1 /)
+        .and.not.include('not repeatable');
+    });
+
+    it('are called not repeatable if the test keeps state', async () => {
+      let runs = 0;
+
+      expect((await failureOf({ seed: undefined }, () => expect(++runs).to.equal(1))).message).to.include('not repeatable');
+      runs = 0;
+      expect((await failureOf({ seed: undefined }, () => expect(++runs > 1).to.equal(false))).message).to.include('not repeatable');
+    });
+
+    it('blame Quorate if one of its invariants breaks', async () => {
+      const broken = { name: 'planted', onCommand: () => hold(false, 'planted', () => 'no command may be applied') };
+
+      const failure = await errorOf(
+        search(
+          settingsOf(small, {}),
+          ({ client }) => client.kv.put('a', 'b').catch(() => {}),
+          () => [broken],
+        ),
+      );
+
+      expect(failure).to.include({ blame: 'quorate' });
+      expect((failure as SimulationFailure).message).to.include('seed 1 found a bug in Quorate, not in your code: planted');
+    });
+  });
+
+  describe('options', () => {
+    it('yield to the environment', () => {
+      expect(settingsOf({ seed: 1, seeds: 2 }, { QUORATE_SEED: '17', QUORATE_SEEDS: '500' })).to.include({ seed: 17, seeds: 500 });
+      expect(() => settingsOf({}, { QUORATE_SEED: 'x' })).to.throw("QUORATE_SEED is 'x'");
+    });
+
+    for (const [options, words] of [
+      [{ node: 3 }, 'simulate has no option node'],
+      [{ nodes: 0 }, 'from 1 to 15'],
+      [{ limit: '3 weeks' }, 'is not a duration'],
+      [{ faults: true }, "write 'random', 'none', or lines"],
+      [{ faults: 'randum' }, "'randum' is not a fault"],
+      [{ faults: 'after job kill worker' }, "write 'after TASK for 1s kill worker'"],
+      [{ faults: 'at 1s for 1s crash n2' }, 'there is no n2'],
+      [{ faults: 'at 1s for 1s corrupt n1' }, 'corrupt is not for tests of workers'],
+      [{ faults: 'at 0s for 1s kill wroker' }, 'names no worker or program'],
+      [{ faults: 'after jbo for 1s kill worker' }, 'never happened'],
+    ] as const)
+      it(`are refused: ${words}`, async () => {
+        expect(String(await errorOf(simulate({ ...small, ...options } as SimulateOptions, ({ run }) => run(1))))).to.include(words);
+      });
+  });
+});
