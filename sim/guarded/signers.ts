@@ -10,7 +10,7 @@ import type { Proposal } from '../../src/byzantine/proposal.ts';
 import { byzantineQuorum } from '../../src/byzantine/quorum.ts';
 import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import { nodeHashes, type SigningKey, signingKey } from '../../src/crypto/node.ts';
-import { simulatedSign, simulatedVerify } from '../world/simulated-votes.ts';
+import { simulatedSign, simulatedVerify } from '../world/vote-keys.ts';
 
 export const rules: EpochRules = { hashes: nodeHashes, verify: simulatedVerify, keyOf: publicKeyOf, guardMembership: true };
 

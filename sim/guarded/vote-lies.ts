@@ -12,7 +12,7 @@ import type { Voting } from '../../src/voting/votes.ts';
 import { wordOf } from '../votes/frames/watcher.ts';
 import { Liar } from '../votes/liar.ts';
 import type { Forge } from '../votes/seals.ts';
-import { macKeyOf, simulatedHashes as hashes, simulatedSign } from '../world/simulated-votes.ts';
+import { macKeyOf, simulatedHashes as hashes, simulatedSign } from '../world/vote-keys.ts';
 import type { Minutes } from './minutes.ts';
 
 /**

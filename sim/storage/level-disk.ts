@@ -3,12 +3,14 @@ import type { SeededRandom } from '../../src/core/random.ts';
 import { decodeSlots } from '../../src/storage/guard.ts';
 import { entryIndex, entryKey, headKey, kinds } from '../../src/storage/keys.ts';
 import { emptyDisk } from '../../src/storage/memory-store.ts';
-import { lossOf, type OpenedStore, type Opening, openStore } from '../../src/storage/opening.ts';
+import { lossOf, type OpenedStore, openStore } from '../../src/storage/opening.ts';
 import { decodeHead, type Head, termOf } from '../../src/storage/records.ts';
 import { call, type Routine, runRoutine } from '../../src/storage/routine.ts';
+import { markerName, openingIn, openingText, startsName } from '../../src/storage/start-files.ts';
 import { Damage, damaged, type Kept, mayBeginAnew } from '../../src/storage/storage-error.ts';
 import { hold } from '../violation.ts';
 import { rewriteOne } from './damage.ts';
+import { SideFiles } from './side-files.ts';
 import type { Durable, OpenedDisk, SimulatedDisk } from './simulated-disk.ts';
 import { VirtualDisk } from './virtual-disk.ts';
 import { type Timing, VirtualEngine } from './virtual-engine.ts';
@@ -26,6 +28,7 @@ interface UnseenDamage {
 
 /** A disk with the production store, including its records, guard, recovery and handling of damage. */
 export class LevelDisk implements SimulatedDisk {
+  readonly files = new SideFiles();
   readonly #node: NodeId;
   readonly #random: SeededRandom;
   #disk = new VirtualDisk();
@@ -35,10 +38,8 @@ export class LevelDisk implements SimulatedDisk {
   #engine: VirtualEngine | undefined;
   /** True once a store was opened here. */
   #hasLived = false;
-  /** Stands for the file `started` of a data directory. */
-  #isMarked = false;
-  /** The contents of that file. */
-  #last: Opening | undefined;
+  /** The marker as the last opening wrote it. A node changes it if it finds that its files are an older copy. */
+  #marker: string | undefined;
   #damage: UnseenDamage | undefined;
   /** Chooses the entry that rots while the process runs. */
   #rot: SeededRandom | undefined;
@@ -104,11 +105,20 @@ export class LevelDisk implements SimulatedDisk {
     if (random !== undefined) this.spoil(random);
   }
 
-  /** Every other time without a trace, as if only the node's key and settings had been put on a new disk. */
+  /**
+   * Every other time without a trace, as if only the node's key and settings had been put on a new disk. Half of these
+   * keep the count of starts, which stands for a start in a later hour: the clock then gives a higher number.
+   */
   lose(): void {
     this.#hasLived = true;
-    this.#isMarked = (this.#head()?.sequence ?? 0) % 2 === 0;
-    if (!this.#isMarked) this.#last = undefined;
+    const way = (this.#head()?.sequence ?? 0) % 4;
+    const { texts } = this.files;
+    if (way % 2 === 0) this.#mark();
+    else {
+      texts.delete(markerName);
+      this.files.roster = undefined;
+    }
+    if (way === 3) texts.delete(startsName);
     this.#damage = undefined;
     this.#disk.erase();
   }
@@ -118,6 +128,19 @@ export class LevelDisk implements SimulatedDisk {
     this.#damage = { durable: { ...this.durable, isWhole: false }, sequence: this.#head()?.sequence ?? 0 };
     this.#disk = this.#older;
     this.#older = undefined;
+  }
+
+  copy(): () => void {
+    const [disk, putFilesBack] = [this.#disk.copy(), this.files.copy()];
+    return () => {
+      [this.#disk, this.#older, this.#stopped, this.#damage] = [disk, undefined, undefined, undefined];
+      putFilesBack();
+    };
+  }
+
+  /** Notes that there was a store. */
+  #mark(): void {
+    if (!this.files.texts.has(markerName)) this.files.texts.set(markerName, '');
   }
 
   /** A damaged disk isn't damaged further: the store makes no promise for two faults at once. */
@@ -165,8 +188,8 @@ export class LevelDisk implements SimulatedDisk {
   *#open(engine: VirtualEngine): Routine<OpenedDisk> {
     const { store, state, votes, life, boot } = yield* this.#openOrBeginAnew(engine);
     this.#hasLived = true;
-    this.#isMarked = true;
-    this.#last = { life, boot };
+    this.#marker = openingText({ life, boot });
+    this.files.texts.set(markerName, this.#marker);
     this.#older = this.#stopped;
     const chunks: Uint8Array[] = [];
     while (state.snapshot !== undefined && chunks.length < state.snapshot.chunks) {
@@ -196,10 +219,12 @@ export class LevelDisk implements SimulatedDisk {
       const refusal = error instanceof Damage ? damaged(`of ${this.#node}`, error.message, error) : error;
       // A single node could not be repaired, but no plan damages one.
       if (!mayBeginAnew(refusal, false)) throw refusal;
-      hold(this.#damage !== undefined, 'no-damage-by-itself', () => String(refusal));
-      this.#isMarked = true;
+      const isForsaken = this.files.texts.get(markerName) !== this.#marker;
+      hold(this.#damage !== undefined || isForsaken, 'no-damage-by-itself', () => String(refusal));
+      const durable = { ...this.durable, isWhole: false };
+      this.#mark();
       this.#disk.erase();
-      this.#damage = { ...this.#damage, sequence: 0 };
+      this.#damage = { durable, sequence: 0 };
       return yield* this.#openStore(engine, error instanceof Damage ? error.kept : undefined);
     }
   }
@@ -210,9 +235,9 @@ export class LevelDisk implements SimulatedDisk {
     return yield* openStore(engine, {
       directory: `of ${this.#node}`,
       identity: { clusterId: 'simulated', nodeId: this.#node },
-      rejoining: lossOf(this.#isMarked, false, nonce),
+      rejoining: lossOf(this.files.texts.has(markerName), false, nonce),
       kept,
-      last: this.#last,
+      last: openingIn(this.files.texts.get(markerName)),
     });
   }
 

@@ -1,11 +1,14 @@
 import type { SeededRandom } from '../../src/core/random.ts';
 import { type DiskImage, emptyDisk, MemoryStore } from '../../src/storage/memory-store.ts';
+import { markerName, openingIn, openingText } from '../../src/storage/start-files.ts';
 import { rewriteOne } from './damage.ts';
+import { SideFiles } from './side-files.ts';
 import type { Durable, OpenedDisk, SimulatedDisk } from './simulated-disk.ts';
 import type { Timing } from './virtual-engine.ts';
 
 /** A disk with the store in memory: faster, but without the production store's records. */
 export class MemoryDisk implements SimulatedDisk {
+  readonly files = new SideFiles();
   readonly #random: SeededRandom;
   #image: DiskImage = emptyDisk;
   #store: MemoryStore | undefined;
@@ -25,7 +28,10 @@ export class MemoryDisk implements SimulatedDisk {
   }
 
   open({ later }: Timing, ready: (opened: OpenedDisk) => void): void {
+    // Like the production store, it begins from scratch if it is older than its marker.
+    if (this.#image.boot < (openingIn(this.files.texts.get(markerName))?.boot ?? 0)) this.lose();
     const store = new MemoryStore(this.#image, later);
+    this.files.texts.set(markerName, openingText({ life: 1, boot: store.boot }));
     this.#store = store;
     ready({ store, state: store.state, chunks: this.#image.snapshot?.chunks ?? [], votes: this.#image.votes });
   }
@@ -56,6 +62,14 @@ export class MemoryDisk implements SimulatedDisk {
   /** There are no older copies, so all data is lost. */
   revert(): void {
     this.lose();
+  }
+
+  copy(): () => void {
+    const [image, putFilesBack] = [this.#image, this.files.copy()];
+    return () => {
+      this.#image = image;
+      putFilesBack();
+    };
   }
 
   /** There are no records to damage, so all data is lost. */

@@ -2,6 +2,7 @@ import type { SeededRandom } from '../../src/core/random.ts';
 import type { HardState } from '../../src/raft/messages.ts';
 import { StorageError } from '../../src/storage/storage-error.ts';
 import type { Checkable, RaftStore, StoredState, VoteRecord, VoteStore } from '../../src/storage/store.ts';
+import type { SideFiles } from './side-files.ts';
 import type { Timing } from './virtual-engine.ts';
 
 /** An injected failure of a disk, as opposed to a bug. */
@@ -31,6 +32,7 @@ export interface Durable {
 /** The disk of a simulated node, with one of two kinds of stores. It outlives the node's processes. */
 export interface SimulatedDisk {
   readonly durable: Durable;
+  readonly files: SideFiles;
   /** The term of the durable entry that ends at `index`. */
   termAt(index: number): number | undefined;
   /**
@@ -50,6 +52,8 @@ export interface SimulatedDisk {
   lose(random: SeededRandom): void;
   /** Replaces the data by an older copy, from before the last start. */
   revert(random: SeededRandom): void;
+  /** Copies the store and the files beside it. The returned function puts them back, once. */
+  copy(): () => void;
   /** Flips a bit somewhere. */
   flip(random: SeededRandom): void;
   /** Damages an entry, if there is one. */

@@ -8,8 +8,10 @@ import type { Position } from '../../src/raft/messages.ts';
 import type { Guard } from '../../src/replica/certificates/guard.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { ticksPerHeartbeat } from '../../src/replica/replica-options.ts';
+import { runRoutine } from '../../src/storage/routine.ts';
+import { nextBoot } from '../../src/storage/start-files.ts';
 import type { Voting } from '../../src/voting/votes.ts';
-import { type Door, urlOf } from '../clients/people.ts';
+import type { Door } from '../clients/people.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { Observer } from '../invariants/observer.ts';
 import { DiskFailure, isDiskFailure, type OpenedDisk, type SimulatedDisk } from '../storage/simulated-disk.ts';
@@ -18,11 +20,10 @@ import { hold } from '../violation.ts';
 import type { noFaults } from './fault-counts.ts';
 import { MachineClock } from './machine-clock.ts';
 import { ofOtherVersion } from './network.ts';
-import { heartbeatMs, NodeProcess, type NodeSettings } from './node-process.ts';
+import { heartbeatMs, NodeProcess, type NodeSettings, type ProcessParts } from './node-process.ts';
+import { Processor } from './processor.ts';
 
 const tickUs = (heartbeatMs * 1000) / ticksPerHeartbeat;
-/** Maximum number of jobs that wait for a paused process; further frames are lost. */
-const maxHeld = 10_000;
 /** Time after which a supervisor restarts a process that ended. */
 const supervisorUs = 300_000;
 const unknownKey = 'corrupt';
@@ -40,6 +41,8 @@ export interface MachineWorld {
   /** True once all faults have ended. */
   readonly isHealed: boolean;
   send(from: number, to: number, frame: Uint8Array): void;
+  /** True unless the link is cut in a direction. */
+  mayConnect(a: number, b: number): boolean;
   /** Draws the duration of a disk write that begins now. */
   drawWriteUs(): number;
   /** Returns the guard that verifies certificates for the node; a new one for each start. */
@@ -82,15 +85,9 @@ export class Machine {
   /** When the last frame from each node reached this machine. */
   readonly #reachedUs = new Map<NodeId, number>();
   #process: NodeProcess | undefined;
-  /** True while its store is being opened. */
-  #isStarting = false;
-  #isPaused = false;
+  /** Exists from a start on, while the store is being opened too. */
+  #processor: Processor | undefined;
   #steadySinceUs = 0;
-  /** Incremented by each start and each crash. */
-  #life = 0;
-  #starts = 0;
-  /** Jobs that wait for a paused node to resume. */
-  #held: (() => void)[] = [];
   /** Virtual microseconds between two ticks. */
   #tickUs = tickUs;
   /** Minimum duration of a write. */
@@ -115,17 +112,17 @@ export class Machine {
   // Views.
 
   get replica(): Replica | undefined {
-    return this.#process?.replica;
+    return this.#process?.node.replica;
   }
 
   /** Undefined in a world without certificates, and while the node is in no epoch. */
   get votes(): Voting | undefined {
-    return this.#process?.votes;
+    return this.#process?.node.votes;
   }
 
   /** The partition state that the node reports of itself. */
   get standing(): PartitionState | undefined {
-    return this.#process?.partition.standing.state;
+    return this.#process?.node.partition.state;
   }
 
   /** The interface for clients in this life of the node. */
@@ -138,12 +135,12 @@ export class Machine {
   }
 
   get isPaused(): boolean {
-    return this.#isPaused;
+    return this.#processor?.isPaused === true;
   }
 
   /** Start of the current run without a pause; Infinity during a pause. */
   get steadySinceUs(): number {
-    return this.#isPaused ? Infinity : this.#steadySinceUs;
+    return this.isPaused ? Infinity : this.#steadySinceUs;
   }
 
   /** True if its disk has lost no vote and no entry that the node ever acknowledged. */
@@ -175,69 +172,65 @@ export class Machine {
   // The process.
 
   start(): void {
-    if (this.isUp || this.#isStarting) return;
-    const { queue, trace } = this.#world;
-    const life = ++this.#life;
-    const alive = (job: () => void) => (): void => {
-      if (this.#life !== life) return;
-      if (this.#isPaused) {
-        this.#held.push(job);
-        return;
-      }
-      this.#world.onTouched(this.index);
-      job();
-    };
-    trace.event('start', this.index);
-    this.#isStarting = true;
-    const later = (job: () => void): void => queue.after(this.#slowUs + this.#world.drawWriteUs(), alive(job));
-    const soon = (job: () => void): void => queue.after(1, alive(job));
+    if (this.#processor !== undefined) return;
+    const processor = new Processor(this.#world.queue, () => this.#world.onTouched(this.index));
+    this.#processor = processor;
+    this.#world.trace.event('start', this.index);
+    const later = (job: () => void): void => processor.after(this.#slowUs + this.#world.drawWriteUs(), job);
+    const soon = (job: () => void): void => processor.after(1, job);
     // A node whose disk fails stops, like the real process.
     const onFatal = (error: unknown): void => {
-      if (!isDiskFailure(error) && !(this.#disk.isRotten && codeOf(error) === 'damaged')) throw error;
-      soon(() => this.#endAfterDiskFailure(this.#disk.isRotten));
+      const isDamage = codeOf(error) === 'damaged' && (this.#disk.isRotten || this.#process?.node.startCount.isOlderCopy === true);
+      if (!isDiskFailure(error) && !isDamage) throw error;
+      soon(() => this.#endAfterDiskFailure(isDamage || this.#disk.isRotten));
     };
-    const after = (job: () => void, ms: number): void => queue.after(Math.max(1, Math.round(ms * 1000)), alive(job));
-    this.#disk.open({ later, soon }, (opened) => this.#begin(opened, after, onFatal), onFatal);
+    const files = this.#disk.files.openedBy(later);
+    const begin = (opened: OpenedDisk): void =>
+      runRoutine(nextBoot(files, this.#clock.unixMs()), (outcome) =>
+        'value' in outcome ? this.#begin(opened, processor, { ...outcome.value, files, onFatal }) : onFatal(outcome.error),
+      );
+    this.#disk.open({ later, soon }, begin, onFatal);
   }
 
   /** Runs the node once its disk is open. */
-  #begin(opened: OpenedDisk, after: (job: () => void, ms: number) => void, onFatal: (error: Error) => void): void {
+  #begin(opened: OpenedDisk, processor: Processor, start: Pick<ProcessParts, 'boot' | 'lastBoot' | 'files' | 'onFatal'>): void {
     const { queue, trace, observer, machines } = this.#world;
     const { index, id, settings, random, partitionRandom, gossipRandom } = this.#parts;
-    const life = this.#life;
-    this.#isStarting = false;
+    const randoms = { replica: random, partition: partitionRandom(), gossip: gossipRandom(), store: { below: () => 0 } };
     this.#steadySinceUs = queue.nowUs;
     const process = new NodeProcess(
       {
+        ...start,
         index,
         id,
         settings,
-        boot: ++this.#starts,
         clock: this.#clock,
-        random,
-        partitionRandom: partitionRandom(),
-        gossipRandom: gossipRandom(),
+        randomOf: (part) => randoms[part],
+        roster: this.#disk.files.roster,
+        onRoster: (roster) => {
+          this.#disk.files.roster = roster;
+        },
         guard: this.#world.guardOf(id),
         trace,
         observer,
-        after,
+        after: (job, ms) => processor.after(Math.max(1, Math.round(ms * 1000)), job),
         send: (to, frame) => this.#send(to, frame),
-        onFatal,
         quietMs: (peer) => (this.#clock.nowUs - (this.#reachedUs.get(peer) ?? 0)) / 1000,
         approvalOf: (action, mayAsk) => this.#world.approvalOf(id, action, mayAsk),
         isVoter: (node) => machines.some(({ id: other, replica }) => votes(this.replica, other) && votes(replica, node)),
-        urlOf: (node) => urlOf(this.#peer(node)?.index ?? 0),
         upIds: () => machines.filter(({ isUp }) => isUp).map((machine) => machine.id),
       },
       opened,
     );
     this.#process = process;
-    const tick = (): void => {
-      if (this.#life !== life) return;
-      if (!this.#isPaused) process.tick();
-      queue.after(this.#tickUs, tick);
-    };
-    queue.after(random.below(tickUs), tick);
+    processor.every(
+      random.below(tickUs),
+      () => this.#tickUs,
+      (lateUs) => {
+        process.node.tick(lateUs / 1000);
+        if (process.connections.openCount < machines.length - 1) for (const peer of machines) this.#connect(peer);
+      },
+    );
   }
 
   #peer(id: NodeId): Machine | undefined {
@@ -251,13 +244,27 @@ export class Machine {
 
   // Frames.
 
+  /** Opens a connection to the peer, if there is none and frames pass both ways. */
+  #connect(peer: Machine): void {
+    const [here, there] = [this.#process, peer.#process];
+    if (here === undefined || there === undefined || peer === this || peer.isPaused || here.connections.isOpen(peer.id)) return;
+    if (!this.#world.mayConnect(this.index, peer.index) || [here.reach(), there.reach()].includes(false)) return;
+    const [mine, theirs] = [here.connections.open(peer.id), there.connections.open(this.id)];
+    for (const frame of mine) peer.receive(this, this.#asReadBy(peer, frame));
+    for (const frame of theirs) this.receive(peer, peer.#asReadBy(this, frame));
+  }
+
+  #asReadBy(peer: Machine, frame: Uint8Array): Uint8Array {
+    return this.#skew === peer.#skew ? frame : ofOtherVersion(frame);
+  }
+
   #send(id: NodeId, frame: Uint8Array): void {
     const to = this.#peer(id);
     const allowance = this.#allowance;
     // A frame for a member that has no machine yet is lost.
     if (to === undefined) return;
     if (allowance === undefined) {
-      this.#world.send(this.index, to.index, this.#skew === to.#skew ? frame : ofOtherVersion(frame));
+      this.#world.send(this.index, to.index, this.#asReadBy(to, frame));
     } else if (--allowance.left >= 0) {
       this.#world.send(this.index, to.index, frame);
     } else if (allowance.left === -1) {
@@ -272,20 +279,16 @@ export class Machine {
   /** Handles a frame of another machine that has passed the network. */
   receive(from: Machine, frame: Uint8Array): void {
     const process = this.#process;
-    if (process === undefined) return;
+    if (process?.connections.hasMet(from.id) !== true) return;
     this.#world.trace.event('frame', this.index, from.index, frame.length);
     this.#reachedUs.set(from.id, this.#clock.nowUs);
-    const job = (): void => {
-      if (this.#process === process) process.onFrame(from.id, frame);
-    };
-    // A paused process finds up to `maxHeld` frames in its sockets when it resumes.
-    if (!this.#isPaused) job();
-    else if (this.#held.length < maxHeld) this.#held.push(job);
+    if (this.#processor?.isFull === false) this.#processor.run(() => process.onFrame(from.id, frame));
   }
 
   /** Called when a connection to the peer broke. */
   loseLink(peer: NodeId): void {
-    this.#process?.loseLink(peer);
+    const process = this.#process;
+    if (process !== undefined) this.#processor?.run(() => process.connections.close(peer));
   }
 
   /** Lets this node send this many more frames. The next one is lost, and `spent` is called. */
@@ -297,7 +300,7 @@ export class Machine {
 
   /** Ends the process at once. With a power loss, each write in flight reaches the disk or not. */
   crash({ isPowerLost = true } = {}): void {
-    if (!this.isUp && !this.#isStarting) return;
+    if (this.#processor === undefined) return;
     const { counts, trace } = this.#world;
     counts.crashes++;
     trace.event('crash', this.index);
@@ -306,30 +309,25 @@ export class Machine {
     if (isPowerLost) this.#disk.crash();
     else this.#disk.kill();
     this.#process = undefined;
-    this.#isStarting = false;
-    this.#isPaused = false;
-    this.#held = [];
+    this.#processor.end();
+    this.#processor = undefined;
     this.#allowance = undefined;
-    this.#life++;
     this.#world.onEnded(this);
   }
 
   pause(): void {
-    if (!this.isUp || this.#isPaused) return;
+    if (!this.isUp || this.isPaused) return;
     this.#world.counts.pauses++;
     this.#world.trace.event('pause', this.index);
-    this.#isPaused = true;
+    this.#processor?.pause();
   }
 
   resume(): void {
-    if (!this.#isPaused) return;
+    if (!this.isPaused) return;
     const { queue, trace } = this.#world;
     trace.event('resume', this.index);
     this.#steadySinceUs = queue.nowUs;
-    this.#isPaused = false;
-    // The tick that is due comes once the sockets are read (`everyTick`).
-    const tick = (): void => this.#process?.partition.tick();
-    for (const job of [...this.#held.splice(0), tick]) queue.after(1, job);
+    this.#processor?.resume();
   }
 
   /** Restarts the node as another version of the program, or as this one for 0. */

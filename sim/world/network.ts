@@ -45,6 +45,10 @@ export class VirtualNetwork {
     this.#link(from, to).cuts++;
   }
 
+  isCut(from: number, to: number): boolean {
+    return this.#link(from, to).cuts > 0;
+  }
+
   join(from: number, to: number): void {
     const link = this.#link(from, to);
     link.cuts = Math.max(0, link.cuts - 1);

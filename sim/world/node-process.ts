@@ -2,36 +2,24 @@ import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import type { Clock, Timers } from '../../src/core/clock.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import type { LogFields, Logger } from '../../src/core/logger.ts';
-import type { SeededRandom } from '../../src/core/random.ts';
-import { Budgets } from '../../src/intake/budgets.ts';
-import { partitionView } from '../../src/node/partition/partition-ports.ts';
-import { Partition } from '../../src/node/partition/partition.ts';
-import { votesBeside } from '../../src/node/replica-votes.ts';
-import { StoreCheck } from '../../src/node/store-check.ts';
+import { Assembly } from '../../src/node/assembly.ts';
+import type { AssemblyOptions, AssemblyPorts } from '../../src/node/assembly-ports.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
 import type { NodeKeys } from '../../src/replica/audit/log-head.ts';
 import type { Guard } from '../../src/replica/certificates/guard.ts';
-import { Promotions } from '../../src/replica/leader/promotions.ts';
-import { Replica } from '../../src/replica/replica.ts';
-import { type ReplicaOptions, type ReplicaPorts, ticksPerHeartbeat } from '../../src/replica/replica-options.ts';
+import type { ReplicaOptions } from '../../src/replica/replica-options.ts';
 import { restoreState } from '../../src/replica/snapshots/snapshots.ts';
 import { ClusterState } from '../../src/state/state.ts';
-import type { VoteEpochs } from '../../src/voting/vote-epochs.ts';
-import { isVoteFrame } from '../../src/voting/vote-links.ts';
-import type { Voting } from '../../src/voting/votes.ts';
-import { priceOfUrgent } from '../../src/wire/frame-price.ts';
-import { isGossipFrame } from '../../src/wire/gossip.ts';
-import { isPartitionFrame } from '../../src/wire/partition.ts';
+import type { SmallFiles, Start } from '../../src/storage/start-files.ts';
 import { HttpDoor } from '../clients/http-door.ts';
-import { cancellable, type Door } from '../clients/people.ts';
-import { serviceOf } from '../clients/service.ts';
+import { cancellable, type Door, urlOf } from '../clients/people.ts';
 import type { Observer } from '../invariants/observer.ts';
 import type { Plan } from '../plan/plan.ts';
 import type { OpenedDisk } from '../storage/simulated-disk.ts';
 import type { Trace } from '../trace.ts';
-import { SimulatedGossip } from './simulated-gossip.ts';
 import { simulatedKeys } from './simulated-keys.ts';
-import { simulatedAgreementKey, simulatedHashes, simulatedSign, simulatedVerify } from './simulated-votes.ts';
+import { VirtualConnections } from './virtual-connections.ts';
+import { simulatedAgreementKey, simulatedHashes, simulatedSign, simulatedVerify } from './vote-keys.ts';
 
 export const heartbeatMs = 100;
 /** Small, so that a snapshot is written, sent and installed in many pieces while the log goes on. */
@@ -40,6 +28,8 @@ const storeCheckMs = 1000;
 
 /** Settings of one node. */
 export interface NodeSettings extends Pick<ReplicaOptions, 'snapshotBytes' | 'appendBytes' | 'readMode' | 'auditEveryMs'> {
+  /** Of all machines. */
+  readonly ids: readonly NodeId[];
   readonly founders: readonly NodeId[];
   readonly stateVersion: number | undefined;
   readonly hasVotes: boolean;
@@ -52,6 +42,7 @@ export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number): N
     ? { snapshotBytes: snapshotBytes * 2 ** (index % 3), appendBytes: Math.max(1, Math.floor(appendBytes / 8 ** (index % 3))) }
     : { snapshotBytes, appendBytes };
   return {
+    ids,
     founders: ids.slice(0, plan.founders),
     readMode: reads,
     auditEveryMs: auditMs,
@@ -61,127 +52,144 @@ export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number): N
   };
 }
 
-export interface ProcessParts {
+export interface ProcessParts extends Start, Pick<AssemblyPorts, 'randomOf' | 'onRoster' | 'onFatal'>, Pick<AssemblyOptions, 'roster'> {
   readonly index: number;
   readonly id: NodeId;
   readonly settings: NodeSettings;
-  /** The number of this start, as a node counts them on its disk. */
-  readonly boot: number;
   readonly clock: Clock;
-  readonly random: SeededRandom;
-  readonly partitionRandom: SeededRandom;
-  readonly gossipRandom: SeededRandom;
+  readonly files: SmallFiles;
   readonly guard: Guard;
   readonly trace: Trace;
   readonly observer: Observer;
   /** Runs a job in this process, unless it has ended by then. */
   readonly after: (job: () => void, ms: number) => void;
   send(to: NodeId, frame: Uint8Array): void;
-  onFatal(error: Error): void;
   /** Time since the last frame of the peer reached the machine, read or not. */
   quietMs(peer: NodeId): number;
+  /** Stands for the votes in a world without any. */
   approvalOf(action: GuardedAction, mayAsk: boolean): string | undefined;
   /** True if a running node that this one knows as a voter says so. Real nodes ask each other over HTTP. */
   isVoter(node: NodeId): boolean;
-  urlOf(id: NodeId): string;
   /** The ids of all running nodes. */
   upIds(): readonly NodeId[];
 }
 
-/** The production node on a simulated machine, from one start of its process to its end. */
+const nameOf = (index: number): string => `n${index + 1}`;
+
+function optionsOf({ index, id, settings, guard, roster, boot, lastBoot }: ProcessParts): AssemblyOptions {
+  const { ids, founders, snapshotBytes, appendBytes, readMode, auditEveryMs } = settings;
+  // No node joins by a token here, so the genesis has the addresses of all machines.
+  const members = ids.map((nodeId, at) => ({ nodeId, name: nameOf(at), http: urlOf(at), peer: `${nameOf(at)}:7400` }));
+  return {
+    replica: {
+      id,
+      founding: configurationOf(founders),
+      clusterId: 'simulated',
+      clusterTag: 7,
+      heartbeatMs,
+      electionTimeoutMs: 10 * heartbeatMs,
+      chunkBytes: snapshotChunkBytes,
+      requestTimeoutMs: 5000,
+      guard,
+      snapshotBytes,
+      appendBytes,
+      readMode,
+      auditEveryMs,
+    },
+    name: nameOf(index),
+    version: 'simulated',
+    genesis: { version: 1, clusterId: 'simulated', members },
+    roster,
+    boot,
+    lastBoot,
+    gossip: { carrier: 'mesh' },
+    autoApprove: ['membership'],
+    storeCheckMs,
+  };
+}
+
+/** A disk and a memory that never fill up. */
+const boundless: AssemblyPorts['disk'] = {
+  status: { freeBytes: Infinity, neededBytes: 0, isShort: false, damage: null, damagedStores: 0 },
+  shortage: 0,
+  detail: '',
+  memoryShortage: 0,
+  memoryDetail: '',
+  refusalOf: () => undefined,
+};
+
+/**
+ * The production `Assembly` on a simulated machine, from one start of its process to its end. It only supplies the
+ * ports, and tells the observer what happens.
+ */
 export class NodeProcess {
-  readonly replica: Replica;
-  readonly partition: Partition;
+  readonly node: Assembly;
+  readonly connections: VirtualConnections;
   /** The interface for clients. */
   readonly door: Door;
   readonly #parts: ProcessParts;
-  readonly #gossip: SimulatedGossip;
-  readonly #epochs: VoteEpochs | undefined;
-  readonly #budgets: Budgets<NodeId>;
+  #count: 'due' | 'begun' | 'done' = 'due';
   /** The term, role and snapshot count that the trace last recorded. */
   #told: { readonly term: number; readonly isLeader: boolean; readonly snapshots: number } = { term: 0, isLeader: false, snapshots: 0 };
 
-  constructor(parts: ProcessParts, opened: OpenedDisk) {
+  constructor(parts: ProcessParts, { store, state: stored, chunks, votes }: OpenedDisk) {
     this.#parts = parts;
-    this.#budgets = new Budgets(parts.clock);
-    const { id, boot, clock, observer, gossipRandom: random, after } = parts;
-    observer.starting(id, opened.state);
-    const replica = this.#makeReplica(opened);
-    this.replica = replica;
+    const { id, settings, clock, files, observer, after } = parts;
     const timers: Timers = { after: (ms, job) => cancellable(job, (later) => after(later, ms)), defer: (job) => after(job, 0) };
-    const service = serviceOf({ replica, clock, timers, urlOf: (node) => parts.urlOf(node) });
-    this.door = { service, timers, http: new HttpDoor(service), logger: this.#logger };
-    observer.started(id, replica);
-    this.#gossip = new SimulatedGossip({
-      replica,
-      boot,
-      send: (to, frame) => this.#transmit(to, frame),
-      onRow: (row) => this.partition.onGossip(row),
-      defer: after,
-      clock,
-      random,
-      budgets: this.#budgets,
-      logger: this.#logger,
+    const logger = this.#logger;
+    observer.starting(id, stored);
+    const node = new Assembly(
+      optionsOf(parts),
+      {
+        clock,
+        timers,
+        randomOf: (part) => parts.randomOf(part),
+        logger,
+        store,
+        watchedStore: observer.watch(id, store),
+        files,
+        onRoster: (roster) => parts.onRoster(roster),
+        disk: boundless,
+        keys: this.#keys,
+        isNodeId: () => true,
+        voteKeys: settings.hasVotes ? this.#voteKeys : undefined,
+        metrics: { text: () => Promise.resolve(''), onRequest() {}, onToolCall() {} },
+        traced: (task) => task,
+        onFatal: (error) => parts.onFatal(error),
+        checks: this.#checks(),
+      },
+      { stored, votes, state: stored.snapshot === undefined ? new ClusterState({}, settings.stateVersion) : restoreState(chunks) },
+    );
+    this.node = node;
+    this.door = { service: node.service, timers, http: new HttpDoor(node.service), logger };
+    observer.started(id, node.replica);
+    this.connections = new VirtualConnections({
+      send: (to, frame) => parts.send(to, frame),
+      onLink: (peer, up) => node.onLink(peer, up),
+      defer: (job) => timers.defer(job),
     });
-    this.partition = this.#makePartition();
-    if (parts.settings.hasVotes) this.#epochs = this.#makeEpochs(opened);
-    new StoreCheck({
-      store: opened.store,
-      replica,
-      everyMs: storeCheckMs,
-      clock,
-      timers,
-      random: { below: () => 0 },
-      logger: this.#logger,
-      onDamage: (error) => parts.onFatal(error),
-    }).start();
-    replica.events.subscribe((events) => this.partition.onEvents(events));
+    node.connect(this.connections);
+    node.start();
   }
 
-  get votes(): Voting | undefined {
-    return this.#epochs?.current;
-  }
-
-  tick(): void {
-    this.replica.tick();
-    this.partition.tick();
-    this.#epochs?.follow();
-    this.votes?.tick();
+  /** Called when a peer is within reach. Returns true once the node has counted this start, and so may connect. */
+  reach(): boolean {
+    if (this.#count !== 'due') return this.#count === 'done';
+    this.#count = 'begun';
+    this.node.startCount.count(() => {
+      this.#count = 'done';
+    });
+    return false;
   }
 
   onFrame(from: NodeId, frame: Uint8Array): void {
-    this.replica.heard(from);
-    this.partition.heard(from);
-    if (isPartitionFrame(frame)) {
-      this.#budgets.serve(from, priceOfUrgent(frame), () => this.partition.onFrame(from, frame));
-      return;
-    }
-    if (!isGossipFrame(frame)) {
-      this.#deliver(from, frame);
-      return;
-    }
-    this.#budgets.serve(from, priceOfUrgent(frame), () => {
-      const { counters } = this.#gossip.driver;
-      const before = counters.malformed + counters.forged;
-      this.#gossip.driver.onFrame(from, frame);
-      this.#parts.observer.gossiped(this.replica.id, from, counters.malformed + counters.forged - before);
-    });
-  }
-
-  #deliver(from: NodeId, frame: Uint8Array): void {
-    if (this.#epochs !== undefined && isVoteFrame(frame)) this.votes?.onFrame(from, frame);
-    else this.replica.onFrame(from, frame);
-  }
-
-  /** Called when a connection to the peer broke. */
-  loseLink(peer: NodeId): void {
-    this.replica.onLink(peer, false);
-    this.partition.onLink(peer, false);
+    this.node.onHeard(from, false);
+    this.node.onFrame(from, frame);
   }
 
   /** Records a new term, the end of a leadership, and snapshots in the trace. `World` records new leaders. */
   tell(): void {
-    const { raft, counters } = this.replica;
+    const { raft, counters } = this.node.replica;
     const { trace, index } = this.#parts;
     const told = this.#told;
     const isLeader = raft.role === 'leader';
@@ -192,72 +200,10 @@ export class NodeProcess {
     this.#told = { term: raft.term, isLeader, snapshots };
   }
 
-  #makeReplica({ store, state, chunks }: OpenedDisk): Replica {
-    const { id, settings, clock, random, guard, observer, after } = this.#parts;
-    const { founders, stateVersion, hasVotes, ...options } = settings;
-    const promotions = new Promotions({ votes: () => this.#epochs?.newest, hashes: simulatedHashes, clock, logger: this.#logger });
-    return new Replica(
-      {
-        id,
-        founding: configurationOf(founders),
-        clusterId: 'simulated',
-        clusterTag: 7,
-        heartbeatMs,
-        electionTimeoutMs: 10 * heartbeatMs,
-        chunkBytes: snapshotChunkBytes,
-        requestTimeoutMs: 5000,
-        guard,
-        ...options,
-      },
-      {
-        send: (to, frame) => {
-          this.#parts.send(to, frame);
-          this.partition.relay(to, frame);
-        },
-        store: observer.watch(id, store),
-        clock,
-        random,
-        keys: this.#keys,
-        mayLead: (candidate) => this.partition.mayLead(candidate),
-        isVoter: (node) => this.#parts.isVoter(node),
-        campaignDelay: () => this.partition.campaignDelay,
-        logger: this.#logger,
-        defer: (job) => after(job, 0),
-        onFatal: (error) => this.#parts.onFatal(error),
-        onHeard: (agent) => this.#gossip.heard(agent),
-        onMembers: () => this.#gossip.followMembers(),
-        approvalOf: (action, mayAsk) => (hasVotes ? promotions : this.#parts).approvalOf(action, mayAsk),
-        ...this.#checks(),
-      },
-      state,
-      state.snapshot === undefined ? new ClusterState({}, stateVersion) : restoreState(chunks),
-    );
-  }
-
-  #makeEpochs({ store, votes }: OpenedDisk): VoteEpochs {
-    const { id, clock, guard, after } = this.#parts;
-    return votesBeside(
-      {
-        replica: this.replica,
-        guard,
-        autoApprove: ['membership'],
-        send: (to, frame) => {
-          this.#transmit(to, frame);
-          this.partition.relay(to, frame);
-        },
-        budgets: this.#budgets,
-        store,
-        clock,
-        logger: this.#logger,
-        hashes: simulatedHashes,
-        verify: simulatedVerify,
-        sign: simulatedSign(id),
-        createKey: () => simulatedAgreementKey(`${id} ${clock.monotonicMs()}`),
-        defer: after,
-        onFatal: (error) => this.#parts.onFatal(error),
-      },
-      votes,
-    );
+  get #voteKeys(): AssemblyPorts['voteKeys'] {
+    const { id, clock } = this.#parts;
+    const createKey = () => simulatedAgreementKey(`${id} ${clock.monotonicMs()}`);
+    return { hashes: simulatedHashes, verify: simulatedVerify, sign: simulatedSign(id), createKey };
   }
 
   get #keys(): NodeKeys {
@@ -272,79 +218,45 @@ export class NodeProcess {
     };
   }
 
-  #checks(): Partial<ReplicaPorts> {
-    const { observer, trace, id, index } = this.#parts;
+  #checks(): NonNullable<AssemblyPorts['checks']> {
+    const parts = this.#parts;
+    const { observer, trace, id, index } = parts;
     const checks = observer.checks(id);
     return {
-      ...checks,
-      onConfiguration: (at, configuration) => {
-        checks.onConfiguration(at, configuration);
-        this.#gossip.followMembers(at);
+      replica: {
+        ...checks,
+        onStep: (from, message, roleBefore) => {
+          trace.note(index, () => `${message.type} from ${from} ${shown(message)}`);
+          checks.onStep(from, message, roleBefore);
+        },
+        onCommand: (at, sent, result, effects) => {
+          trace.note(index, () => `command ${at} ${shown(sent.command)} ${shown(result)}`);
+          checks.onCommand(at, sent, result, effects);
+        },
+        onApplied: (entry) => {
+          trace.event('apply', index, entry.index, entry.term);
+          trace.bytes(entry.data);
+          checks.onApplied(entry);
+        },
+        isVoter: (node) => parts.isVoter(node),
+        ...(!parts.settings.hasVotes && { approvalOf: (action, mayAsk) => parts.approvalOf(action, mayAsk) }),
       },
-      onStep: (from, message, roleBefore) => {
-        trace.note(index, () => `${message.type} from ${from} ${shown(message)}`);
-        checks.onStep(from, message, roleBefore);
+      partition: {
+        onLost: (peer, isTorn) => observer.linkLost(id, peer, parts.quietMs(peer), isTorn),
+        onSettled: (at) => {
+          trace.event('healed', index, at);
+          observer.healed(id, at, parts.upIds());
+        },
       },
-      onCommand: (at, sent, result, effects) => {
-        trace.note(index, () => `command ${at} ${shown(sent.command)} ${shown(result)}`);
-        checks.onCommand(at, sent, result, effects);
-      },
-      onApplied: (entry) => {
-        trace.event('apply', index, entry.index, entry.term);
-        trace.bytes(entry.data);
-        checks.onApplied(entry);
-      },
+      onGossip: (from, refused) => observer.gossiped(id, from, refused),
     };
   }
 
-  #makePartition(): Partition {
-    const { id, index, boot, clock, partitionRandom: random, trace, observer } = this.#parts;
-    const { replica } = this;
-    const keys = simulatedKeys(id);
-    return new Partition(
-      {
-        self: id,
-        boot,
-        lastBoot: boot - 1,
-        clusterTag: 7,
-        heartbeatMs,
-        tickMs: heartbeatMs / ticksPerHeartbeat,
-        graceMs: 100 * heartbeatMs,
-      },
-      {
-        send: (to, frame) => this.#transmit(to, frame),
-        // The links of this network need no connection: frames pass unless they are cut.
-        dial() {},
-        onRelayed: (from, frame) => this.#deliver(from, frame),
-        resign: () => replica.resign(),
-        onUnheard: (isUnheard) => replica.links.onUnheard(isUnheard),
-        campaignSoon: () => replica.campaignSoon(),
-        transferTo: (to) => replica.requests.ask({ kind: 'transfer', from: id, to }, undefined, () => {}),
-        publish: (row) => this.#gossip.tellRow(row),
-        keys: { ...keys, verify: this.#budgets.paid(keys.verify) },
-        gossip: this.#gossip.driver,
-        view: () => partitionView(replica, [id]),
-        clock,
-        random,
-        logger: this.#logger,
-        onLost: (peer, isTorn) => observer.linkLost(id, peer, this.#parts.quietMs(peer), isTorn),
-        onSettled: (at) => {
-          trace.event('healed', index, at);
-          observer.healed(id, at, this.#parts.upIds());
-        },
-      },
-    );
-  }
-
-  /** Sends a frame of a part of the node other than the replica. */
-  #transmit(to: NodeId, frame: Uint8Array): void {
-    this.replica.spoke(to);
-    this.#parts.send(to, frame);
-  }
-
-  /** Discards what a node logs, but reports warnings and errors to the observer. */
+  /** Discards what a node logs, but reports warnings and errors to the observer. A removed node rightly warns. */
   get #logger(): Logger {
-    const warn = (_fields: LogFields, message: string): void => this.#parts.observer.warned(this.#parts.id, message);
+    const warn = (_fields: LogFields, message: string): void => {
+      if (!message.startsWith('this node was removed')) this.#parts.observer.warned(this.#parts.id, message);
+    };
     return { debug() {}, info() {}, warn, error: warn };
   }
 }

@@ -429,6 +429,10 @@ export class World implements MachineWorld {
     for (const sent of this.#options.onSend?.(this.machine(from), frame) ?? [frame]) this.network.send(from, to, sent);
   }
 
+  mayConnect(a: number, b: number): boolean {
+    return !this.network.isCut(a, b) && !this.network.isCut(b, a);
+  }
+
   drawWriteUs(): number {
     const { minWriteUs, maxWriteUs } = this.#disks;
     return minWriteUs + this.#diskRandom.below(maxWriteUs - minWriteUs + 1);

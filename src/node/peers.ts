@@ -1,10 +1,10 @@
 import type { Sign } from '../byzantine/crypto.ts';
+import type { Timers } from '../core/clock.ts';
 import type { NodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
 import type { MemberEvent } from '../replica/event-log.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { MemberInfo } from '../state/members.ts';
-import { isPeerId } from '../transport/identity.ts';
 import type { PeerTransport, TransportMember } from '../transport/libp2p-transport.ts';
 import { AddressBook, type OwnView } from './address-book.ts';
 import { type CurrentMember, type Genesis, infoOf, type Roster } from './genesis.ts';
@@ -20,6 +20,9 @@ interface PeersPorts {
   /** Must save the roster durably for the next start. */
   readonly onRoster: (roster: Roster) => void;
   readonly sign: Sign;
+  /** True for an id that a node can have. */
+  readonly isNodeId: (text: string) => boolean;
+  readonly timers: Pick<Timers, 'after'>;
   readonly logger: Logger;
 }
 
@@ -32,13 +35,13 @@ export class Peers {
   readonly #book: AddressBook;
   /** Members that have moved: the address where this node looked for them, and the host that `--join` named. */
   readonly #moved = new Map<NodeId, { readonly from: string; readonly host: string }>();
-  #transport: PeerTransport | undefined;
+  #transport: Pick<PeerTransport, 'setMembers'> | undefined;
   #linked: readonly TransportMember[] = [];
   /** The members last passed to `onRoster`, as text. */
   #kept: string;
   #isRemoved = false;
   readonly #removalListeners: (() => void)[] = [];
-  #farewell: NodeJS.Timeout | undefined;
+  #cancelFarewell = (): void => {};
 
   constructor(ports: PeersPorts) {
     const { genesis, roster = foundersOf(genesis) } = ports;
@@ -61,14 +64,14 @@ export class Peers {
   answers = 0;
 
   /** Manages the transport's links from now on. */
-  connect(transport: PeerTransport): void {
+  connect(transport: Pick<PeerTransport, 'setMembers'>): void {
     this.#transport = transport;
     this.#linked = this.dialable();
     this.follow();
   }
 
   stop(): void {
-    clearTimeout(this.#farewell);
+    this.#cancelFarewell();
   }
 
   /** The newest known members. */
@@ -93,7 +96,7 @@ export class Peers {
   /** The other members and their peer addresses. */
   dialable(): readonly TransportMember[] {
     // A record without a valid peer id is skipped, because no node can have that id.
-    const peers = this.#book.peers(this.#ports.replica.id, this.#ownView()).filter((member) => isPeerId(member.nodeId));
+    const peers = this.#book.peers(this.#ports.replica.id, this.#ownView()).filter((member) => this.#ports.isNodeId(member.nodeId));
     return peers.map(({ nodeId, peer, dialOnly }) => {
       const moved = this.#moved.get(nodeId);
       return { nodeId, ...address(peer), ...(moved?.from === peer && { host: moved.host }), dialOnly };
@@ -164,11 +167,11 @@ export class Peers {
     const leaving = this.#linked.filter(({ nodeId }) => peers.every((peer) => peer.nodeId !== nodeId));
     this.#linked = [...peers, ...leaving];
     transport.setMembers(this.#linked);
-    clearTimeout(this.#farewell);
-    this.#farewell = setTimeout(() => {
+    this.#cancelFarewell();
+    this.#cancelFarewell = this.#ports.timers.after(this.#ports.farewellMs, () => {
       this.#linked = this.dialable();
       transport.setMembers(this.#linked);
-    }, this.#ports.farewellMs);
+    });
   }
 
   #all(): ReadonlyMap<NodeId, MemberInfo> {

@@ -11,7 +11,7 @@ interface ReplicaVotesParts extends Omit<VotePorts, 'isReachable' | 'onNews'> {
   readonly autoApprove: readonly string[];
 }
 
-/** Makes the votes of a node, which follow the epochs in its log. The simulator runs the same code. */
+/** Makes the votes of a node, which follow the epochs in its log. */
 export function votesBeside({ replica, guard, autoApprove, ...ports }: ReplicaVotesParts, records: readonly VoteRecord[]): VoteEpochs {
   const { clock } = ports;
   return new VoteEpochs(

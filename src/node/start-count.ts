@@ -1,19 +1,23 @@
 import type { Logger } from '../core/logger.ts';
-import { countBoot, forsakeCopy } from '../storage/node-store.ts';
+import { runRoutine } from '../storage/routine.ts';
+import { countBoot, forsakeCopy, type SmallFiles } from '../storage/start-files.ts';
 import { damaged } from '../storage/storage-error.ts';
 
 interface StartCountOptions {
-  readonly dataDir: string;
+  readonly files: SmallFiles;
   /** The number of this start. */
   readonly boot: number;
   readonly logger: Logger;
   readonly onFatal: (error: Error) => void;
 }
 
+const errorOf = (thrown: unknown): Error => (thrown instanceof Error ? thrown : new Error(String(thrown)));
+
 /** Counts this start on disk, unless the others show that the data directory is an older copy. Then it must end. */
 export class StartCount {
   readonly #options: StartCountOptions;
-  #counted = Promise.resolve();
+  #isCounting = false;
+  #afterCount: (() => void) | undefined;
   /** True once this node must promise nothing more: it may contradict what it has forgotten. */
   isOlderCopy = false;
 
@@ -21,13 +25,19 @@ export class StartCount {
     this.#options = options;
   }
 
-  /** Called before the first link. */
-  count(): Promise<void> {
-    const { dataDir, boot, onFatal } = this.#options;
-    // Otherwise `forsakeCopy` counts it.
-    if (!this.isOlderCopy) this.#counted = countBoot(dataDir, boot);
-    this.#counted.catch(onFatal);
-    return this.#counted;
+  /** Called before the first link, which waits for `done`. */
+  count(done: (error: Error | undefined) => void): void {
+    const { files, boot, onFatal } = this.#options;
+    // Then `forsakeCopy` counts it.
+    if (this.isOlderCopy) return done(undefined);
+    this.#isCounting = true;
+    return runRoutine(countBoot(files, boot), (outcome) => {
+      const error = 'value' in outcome ? undefined : errorOf(outcome.error);
+      this.#isCounting = false;
+      if (error === undefined) this.#afterCount?.();
+      else onFatal(error);
+      done(error);
+    });
   }
 
   /**
@@ -37,9 +47,14 @@ export class StartCount {
   onOlderCopy(seen: number, voters: number): void {
     if (this.isOlderCopy) return;
     this.isOlderCopy = true;
-    const { dataDir, boot, logger, onFatal } = this.#options;
+    const { files, boot, logger, onFatal } = this.#options;
     const last = Math.max(seen, boot);
     logger.error({ last }, 'the data directory is an older copy, see docs/backup.md; this node starts again, and the others repair it');
-    this.#counted.then(() => forsakeCopy(dataDir, last, voters > 2)).then(() => onFatal(damaged(dataDir, 'it is an older copy')), onFatal);
+    const forsake = (): void =>
+      runRoutine(forsakeCopy(files, last, voters > 2), (outcome) =>
+        onFatal('value' in outcome ? damaged(files.pathOf(''), 'it is an older copy') : errorOf(outcome.error)),
+      );
+    if (this.#isCounting) this.#afterCount = forsake;
+    else forsake();
   }
 }

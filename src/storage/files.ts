@@ -1,10 +1,12 @@
 import { constants } from 'node:fs';
-import { type FileHandle, open, rename, rm, statfs } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { type FileHandle, open, readFile, rename, rm, statfs } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { callbackify } from 'node:util';
 import { emptyBytes } from '../core/bytes.ts';
 import { codeOf } from '../core/errors.ts';
 import type { AppendOptions } from './engine.ts';
+import type { SmallFiles } from './start-files.ts';
 import { Damage } from './storage-error.ts';
 
 /**
@@ -31,6 +33,20 @@ export async function writeDurably(path: string, data: string | Uint8Array, mode
   }
   await syncPath(dirname(path));
 }
+
+/** The text of a file; undefined if there is none. */
+export const readIfThere = (path: string): Promise<string | undefined> =>
+  readFile(path, 'utf8').catch((error: unknown) => {
+    if (codeOf(error) === 'ENOENT') return undefined;
+    throw error;
+  });
+
+/** The small files in a data directory. */
+export const filesIn = (dataDir: string): SmallFiles => ({
+  read: (name, done) => callbackify(readIfThere)(join(dataDir, name), (error, text) => done(error ?? undefined, text)),
+  write: (name, text, done) => callbackify(() => writeDurably(join(dataDir, name), text))((error) => done(error ?? undefined)),
+  pathOf: (name) => join(dataDir, name),
+});
 
 /** A small file that is written durably in the background. If several contents wait, only the latest is written. */
 export class LatestFile {

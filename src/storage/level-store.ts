@@ -9,7 +9,7 @@ import { decodeSlots } from './guard.ts';
 import { type Database, LevelEngine, snapshotsDirectory } from './level-engine.ts';
 import { checkList, checkTables } from './leveldb-files.ts';
 import { type OpenedStore, type OpenOptions, openStore } from './opening.ts';
-import { type Routine, runRoutine } from './routine.ts';
+import { promiseOf } from './routine.ts';
 import { Damage, damaged, StorageError } from './storage-error.ts';
 
 /**
@@ -34,18 +34,13 @@ export async function openLevelStore(
     guard = await GuardFiles.open(directory);
     await syncPath(directory);
     await syncPath(dirname(directory));
-    return await promised(open(new LevelEngine({ directory, db, guard, logger, release }), options));
+    return await promiseOf(open(new LevelEngine({ directory, db, guard, logger, release }), options));
   } catch (error) {
     await guard?.close();
     await db?.close();
     throw openingError(options.directory, error);
   }
 }
-
-const promised = <T>(routine: Routine<T>): Promise<T> =>
-  new Promise((resolve, reject) => {
-    runRoutine(routine, (outcome) => ('value' in outcome ? resolve(outcome.value) : reject(outcome.error)));
-  });
 
 async function openDatabase(directory: string): Promise<Database> {
   const path = join(directory, 'db');

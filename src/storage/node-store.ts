@@ -3,12 +3,13 @@ import { dirname, join } from 'node:path';
 import { codeOf } from '../core/errors.ts';
 import type { Logger } from '../core/logger.ts';
 import { isCertainLoss } from '../raft/rejoin.ts';
-import { syncPath, writeDurably } from './files.ts';
+import { readIfThere, syncPath, writeDurably } from './files.ts';
 import { snapshotsDirectory } from './level-engine.ts';
 import { openingError, lockDirectory, openLevelStore } from './level-store.ts';
 import { hasGapInLog, hasTwoLists } from './leveldb-salvage.ts';
 import { lossOf, openIntactPart, type OpenedStore, type Opening, type OpenOptions } from './opening.ts';
 import type { StoreIdentity } from './records.ts';
+import { markerName, openingIn, openingText, startsName } from './start-files.ts';
 import { Damage, type Kept, mayBeginAnew, StorageError } from './storage-error.ts';
 import { copyStore, startBytes } from './store-copy.ts';
 
@@ -54,7 +55,7 @@ async function openLocked(
   release: () => Promise<void>,
 ): Promise<OpenedStore> {
   const directory = join(dataDir, 'store');
-  const marker = join(dataDir, 'started');
+  const marker = join(dataDir, markerName);
   const open = async (kept?: Kept): Promise<OpenedStore> => {
     const { hadStore, last } = await readMarker(marker);
     await tryOnCopy({ directory, identity, last }, isAlone);
@@ -128,7 +129,7 @@ async function placeCopy(dataDir: string, directory: string, isAlone: boolean): 
   if (await isThere(join(directory, 'db'))) {
     // The copy gets old as soon as the store is used. A node without its store is repaired by the others.
     await rm(copyOf(directory), { recursive: true, force: true });
-  } else if ((await readMarker(join(dataDir, 'started'))).hadStore) {
+  } else if ((await readMarker(join(dataDir, markerName))).hadStore) {
     await rename(copyOf(directory), directory).catch(() => {
       if (isAlone) throw lost(dataDir);
     });
@@ -298,23 +299,14 @@ function unrepaired(dataDir: string, error: StorageError): StorageError {
   return new StorageError('damaged', `${error.message.replace(/\.$/, '')}, and ${alone}: ${steps.join('; ')}.`, { cause: error });
 }
 
-const openingText = ({ life, boot }: Opening): string => `${life} ${boot}\n`;
-
 /** Files that a start creates once there is a store. A copy of the directory may have only some of them. */
-const traces = ['started', 'gossip-boot', 'seal.key'];
+const traces = [markerName, startsName, 'seal.key'];
 
-/**
- * Reads the marker beside the store: whether there was a store, and its last opening. Release 0.1.0 left the file
- * empty.
- */
+/** Reads the marker beside the store: whether there was a store, and its last opening. */
 async function readMarker(path: string): Promise<{ readonly hadStore: boolean; readonly last: Opening | undefined }> {
-  const text = await readFile(path, 'utf8').catch((error: unknown) => {
-    if (codeOf(error) === 'ENOENT') return undefined;
-    throw error;
-  });
-  const [, life, boot] = /^(\d{1,15}) (\d{1,10})\n$/.exec(text ?? '') ?? [];
+  const last = openingIn(await readIfThere(path));
   const found = await Promise.all(traces.map((name) => isThere(join(dirname(path), name))));
-  return { hadStore: found.includes(true), last: life === undefined ? undefined : { life: Number(life), boot: Number(boot) } };
+  return { hadStore: found.includes(true), last };
 }
 
 async function moveAside(dataDir: string, directory: string, logger: Logger | undefined): Promise<string> {
@@ -378,51 +370,4 @@ const damagedName = (number: number): string => `store.damaged-${number}`;
 export async function damagedStores(dataDir: string): Promise<readonly number[]> {
   const names = await readdir(dataDir);
   return names.flatMap((name) => /^store\.damaged-(\d{1,9})$/.exec(name)?.slice(1).map(Number) ?? []).toSorted((a, b) => a - b);
-}
-
-/** The file is named after gossip, which needed it first. */
-const startsName = 'gossip-boot';
-/** Reached in the year 2084. Gossip has numbers up to 2^21, so a clock in the far future leaves half of them. */
-const maxClockBoot = 1_000_000;
-
-/**
- * Returns the number of this start, higher than those of all earlier ones that have linked. It lies outside the store,
- * so that it survives the loss of the store.
- *
- * An old copy of the file would repeat numbers. So the number is never less than the hours since 1970. If that isn't
- * enough, the other nodes notice (`forsakeCopy`).
- *
- * @returns Also the number of the last start that linked. Another one above it was made by a node with later files.
- * @throws Error if the file has no valid number.
- */
-export async function nextBoot(dataDir: string, unixMs: number): Promise<{ readonly boot: number; readonly lastBoot: number }> {
-  const path = join(dataDir, startsName);
-  const text = await readFile(path, 'utf8').catch((error: unknown) => {
-    if (codeOf(error) === 'ENOENT') return undefined;
-    throw error;
-  });
-  if (text !== undefined && !/^\d{1,7}\n$/.test(text))
-    throw new Error(`${path} doesn't contain the number of starts; delete it, and the node counts on from the clock`);
-  const last = Number(text ?? 0);
-  const boot = Math.max(last + 1, Math.min(Math.floor(unixMs / 3_600_000), maxClockBoot));
-  return { boot, lastBoot: text === undefined ? boot - 1 : last };
-}
-
-/**
- * Notes the number of this start, before another node can see it. Otherwise gossip would give two writes the same name,
- * and the next start's rows would look older than this one's. A start that reaches no other node isn't counted: it
- * can't learn that its files are an older copy, and would hide that from the next one.
- */
-export const countBoot = (dataDir: string, boot: number): Promise<void> => writeDurably(join(dataDir, startsName), `${boot}\n`);
-
-/**
- * Prepares the next start of a node whose files were put back from a copy. It gets a number higher than `last`. It
- * treats the store as lost if other nodes can repair it: the node has forgotten votes and acknowledgements.
- */
-export async function forsakeCopy(dataDir: string, last: number, canBeRepaired: boolean): Promise<void> {
-  const marker = join(dataDir, 'started');
-  const { last: opening } = await readMarker(marker);
-  // First: with the new number alone, a crash here would hide from the next start that the store is old.
-  if (canBeRepaired && opening !== undefined) await writeDurably(marker, openingText({ ...opening, boot: opening.boot + 1 }));
-  await countBoot(dataDir, last);
 }

@@ -39,3 +39,6 @@ export function runRoutine<T>(
   };
   next();
 }
+
+export const promiseOf = <T>(routine: Routine<T>): Promise<T> =>
+  new Promise((resolve, reject) => runRoutine(routine, (outcome) => ('value' in outcome ? resolve(outcome.value) : reject(outcome.error))));

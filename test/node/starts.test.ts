@@ -2,12 +2,14 @@ import { expect } from 'chai';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { countBoot, forsakeCopy, nextBoot } from '../../src/storage/node-store.ts';
+import { filesIn } from '../../src/storage/files.ts';
+import { promiseOf } from '../../src/storage/routine.ts';
+import { countBoot, forsakeCopy, nextBoot } from '../../src/storage/start-files.ts';
 
 /** A start that links. */
 async function next(directory: string, unixMs: number): Promise<number> {
-  const { boot } = await nextBoot(directory, unixMs);
-  await countBoot(directory, boot);
+  const { boot } = await promiseOf(nextBoot(filesIn(directory), unixMs));
+  await promiseOf(countBoot(filesIn(directory), boot));
   return boot;
 }
 
@@ -26,10 +28,10 @@ describe('node: the count of starts', () => {
   it("leaves out a start that reaches no other node, which can't have learned that its files are an older copy", async () => {
     await next(directory, 0);
 
-    const first = await nextBoot(directory, 7 * 3_600_000);
+    const first = await promiseOf(nextBoot(filesIn(directory), 7 * 3_600_000));
 
     expect(first).to.deep.equal({ boot: 7, lastBoot: 1 });
-    expect(await nextBoot(directory, 8 * 3_600_000)).to.deep.equal({ boot: 8, lastBoot: 1 });
+    expect(await promiseOf(nextBoot(filesIn(directory), 8 * 3_600_000))).to.deep.equal({ boot: 8, lastBoot: 1 });
   });
 
   it('is higher than before an old copy of the directory was put back', async () => {
@@ -46,9 +48,9 @@ describe('node: the count of starts', () => {
   it('skips the numbers of later starts that others have seen', async () => {
     await next(directory, 0);
 
-    await forsakeCopy(directory, 7, false);
+    await promiseOf(forsakeCopy(filesIn(directory), 7, false));
 
-    expect(await nextBoot(directory, 0)).to.deep.equal({ boot: 8, lastBoot: 7 });
+    expect(await promiseOf(nextBoot(filesIn(directory), 0))).to.deep.equal({ boot: 8, lastBoot: 7 });
   });
 
   it('leaves numbers for later starts when the clock is far in the future', async () => {
@@ -59,7 +61,7 @@ describe('node: the count of starts', () => {
     it(`is not guessed when the file holds ${JSON.stringify(text)}`, async () => {
       await writeFile(join(directory, 'gossip-boot'), text);
 
-      const error = await nextBoot(directory, 0).catch((reason: unknown) => reason);
+      const error = await promiseOf(nextBoot(filesIn(directory), 0)).catch((reason: unknown) => reason);
 
       expect(String(error)).to.include('contain the number of starts');
     });

@@ -5,7 +5,10 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { isCertainLoss, uncertainLoss } from '../../src/raft/rejoin.ts';
 import { openLevelStore } from '../../src/storage/level-store.ts';
-import { forsakeCopy, openNodeStore, openToRead } from '../../src/storage/node-store.ts';
+import { filesIn } from '../../src/storage/files.ts';
+import { openNodeStore, openToRead } from '../../src/storage/node-store.ts';
+import { promiseOf } from '../../src/storage/routine.ts';
+import { forsakeCopy } from '../../src/storage/start-files.ts';
 import { StorageError } from '../../src/storage/storage-error.ts';
 import { entry, identity, n1, noise, save, settled } from './support.ts';
 
@@ -456,7 +459,7 @@ describe('storage: the store of a node', function () {
     // The second file can't be written.
     await mkdir(join(dataDir, 'gossip-boot.new'));
 
-    await forsakeCopy(dataDir, 7, true).catch(() => {});
+    await promiseOf(forsakeCopy(filesIn(dataDir), 7, true)).catch(() => {});
     const { store, state } = await openOnce();
     await store.close();
 

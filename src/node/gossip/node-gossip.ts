@@ -1,6 +1,7 @@
-import { randomInt } from 'node:crypto';
+import type { Clock, Timers } from '../../core/clock.ts';
 import type { NodeId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
+import type { Random } from '../../core/random.ts';
 import { members } from '../../raft/configuration.ts';
 import type { Budgets } from '../../intake/budgets.ts';
 import { Inbox } from '../../intake/inbox.ts';
@@ -11,7 +12,6 @@ import type { NodeKeys } from '../../replica/audit/log-head.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { AgentGossip } from './agent-gossip.ts';
 import { GossipDriver, type GossipSettings } from './driver.ts';
-import { runLater, systemClock } from '../../core/system-time.ts';
 
 interface NodeGossipParts {
   readonly boot: number;
@@ -21,11 +21,17 @@ interface NodeGossipParts {
   readonly budgets: Budgets<NodeId>;
   readonly replica: Replica;
   /** Undefined until it has started. */
-  readonly transport: () => PeerTransport | undefined;
+  readonly transport: () => Pick<PeerTransport, 'pubsub'> | undefined;
   readonly send: (to: NodeId, frame: Uint8Array) => void;
   readonly nameOf: (node: NodeId) => string | undefined;
   /** Another node's row arrived. */
   readonly onRow: (row: Uint8Array) => void;
+  /** A frame was read, and so many things in it were malformed or forged. */
+  readonly onRead: (from: NodeId, refused: number) => void;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly defer: (job: () => void, ms: number) => void;
+  readonly random: Random;
   readonly logger: Logger;
 }
 
@@ -38,17 +44,18 @@ const sweepMs = 10_000;
  */
 export class NodeGossip {
   readonly driver: GossipDriver;
+  readonly #parts: NodeGossipParts;
   readonly #replica: Replica;
   readonly #agents: AgentGossip;
-  readonly #budgets: Budgets<NodeId>;
   readonly #inbox: Inbox<NodeId>;
   #epoch = 1;
-  #timer: NodeJS.Timeout | undefined;
+  #cancelSweep = (): void => {};
   #unsubscribe = (): void => {};
 
-  constructor({ boot, keys, clusterTag, settings, budgets, replica, transport, send, nameOf, onRow, logger }: NodeGossipParts) {
+  constructor(parts: NodeGossipParts) {
+    const { boot, keys, clusterTag, settings, budgets, replica, transport, send, nameOf, onRow, clock, defer, random, logger } = parts;
+    this.#parts = parts;
     this.#replica = replica;
-    this.#budgets = budgets;
     this.#inbox = new Inbox(budgets, replica.counters);
     this.#agents = new AgentGossip({
       self: replica.id,
@@ -57,7 +64,7 @@ export class NodeGossip {
       isMember: (node) => members(replica.raft.configuration).includes(node),
       onBeat: (agent, generation, sign) => replica.liveness.beat(agent, generation, sign),
       onRow,
-      clock: systemClock,
+      clock,
     });
     this.driver = new GossipDriver({
       ...keys,
@@ -73,17 +80,17 @@ export class NodeGossip {
         return started.pubsub(options, changes);
       },
       mayWrite: this.#agents.mayWrite,
-      clock: systemClock,
-      random: { below: (bound) => randomInt(bound) },
+      clock,
+      random,
       logger,
-      defer: runLater,
+      defer,
       onChanged: (changed) => this.#agents.onChanged(this.driver, changed),
     });
   }
 
   start(): void {
     this.followMembers();
-    this.#timer = setInterval(() => this.#agents.sweep(this.driver), sweepMs);
+    this.#sweepLater();
     this.#unsubscribe = this.#replica.events.subscribe((events) => {
       // News that arrived before the registration was ignored, so it is read again.
       for (const event of events) if (event.kind === 'agent' && event.state === 'up') this.#agents.hear(this.driver, event.agent);
@@ -91,23 +98,34 @@ export class NodeGossip {
   }
 
   async stop(): Promise<void> {
-    clearInterval(this.#timer);
+    this.#cancelSweep();
     this.#unsubscribe();
     await this.driver.stop();
   }
 
   onFrame(from: NodeId, frame: Uint8Array): void {
-    if (this.#inbox.isEmpty) setImmediate(() => this.#read());
+    if (this.#inbox.isEmpty) this.#parts.timers.defer(() => this.#read());
     this.#inbox.put(from, frame);
   }
 
   /** A few milliseconds at a time: one read of a socket may bring all that a member's budget allows for a second. */
   #read(): void {
-    this.#inbox.read(systemClock, (from, frame) => {
-      this.#budgets.charge(priceOfUrgent(frame));
+    const { clock, budgets, onRead } = this.#parts;
+    const { counters } = this.driver;
+    this.#inbox.read(clock, (from, frame) => {
+      const before = counters.malformed + counters.forged;
+      budgets.charge(priceOfUrgent(frame));
       this.driver.onFrame(from, frame);
+      onRead(from, counters.malformed + counters.forged - before);
     });
-    if (!this.#inbox.isEmpty) setImmediate(() => this.#read());
+    if (!this.#inbox.isEmpty) this.#parts.timers.defer(() => this.#read());
+  }
+
+  #sweepLater(): void {
+    this.#cancelSweep = this.#parts.timers.after(sweepMs, () => {
+      this.#agents.sweep(this.driver);
+      this.#sweepLater();
+    });
   }
 
   /** The configuration of the log entry at `index` is in force. */

@@ -1,15 +1,17 @@
-import { randomInt } from 'node:crypto';
+import type { Clock } from '../../core/clock.ts';
 import type { NodeId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
+import type { Random } from '../../core/random.ts';
 import type { PartitionState } from '../../partition/partition-state.ts';
 import { members } from '../../raft/configuration.ts';
 import type { NodeKeys } from '../../replica/audit/log-head.ts';
 import { ticksPerHeartbeat } from '../../replica/replica-options.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { systemClock } from '../../core/system-time.ts';
-import { type PartitionView, partitionView, type SplitGossip } from './partition-ports.ts';
+import { type PartitionPorts, type PartitionView, partitionView, type SplitGossip } from './partition-ports.ts';
 import { type NameOf, type PartitionStatus, partitionStatus, splitView } from './partition-views.ts';
 import { Partition } from './partition.ts';
+
+export type PartitionChecks = Pick<PartitionPorts, 'onLost' | 'onSettled'>;
 
 interface NodePartitionPorts {
   readonly replica: Replica;
@@ -29,11 +31,14 @@ interface NodePartitionPorts {
   readonly nameOf: NameOf;
   /** The names under which attached agents may know this node. */
   ownNames(): readonly string[];
+  readonly clock: Clock;
+  readonly random: Random;
   readonly logger: Logger;
+  readonly checks: PartitionChecks | undefined;
 }
 
 /**
- * A daemon's partition detection: a `Partition` with real time and the measured delay of the event loop. Its reports
+ * A node's partition detection: a `Partition` beside a replica, with the measured delay of the event loop. Its reports
  * use the nodes' names.
  */
 export class NodePartition {
@@ -58,7 +63,7 @@ export class NodePartition {
   ) {
     this.#ports = ports;
     const { boot, lastBoot, clusterTag, heartbeatMs, electionTimeoutMs } = options;
-    const { replica, logger } = ports;
+    const { replica, clock, random, logger } = ports;
     this.protocol = new Partition(
       {
         self: replica.id,
@@ -84,13 +89,14 @@ export class NodePartition {
         onStanding: (standing, sides, report) => {
           if (report !== undefined) this.counts.healSeconds += report.durationMs / 1000;
           if (report !== undefined) this.counts.heals++;
-          const at = { index: replica.appliedIndex, ts: Date.now() };
+          const at = { index: replica.appliedIndex, ts: clock.unixMs() };
           replica.events.note({ kind: 'partition', ...at, ...standing, sides, report });
         },
         view: () => partitionView(replica, ports.ownNames(), ports.votes()),
-        clock: systemClock,
-        random: { below: (bound) => randomInt(bound) },
+        clock,
+        random,
         logger,
+        ...ports.checks,
       },
     );
   }

@@ -1,0 +1,93 @@
+import type { EventQueue } from '../event-queue.ts';
+
+/** Maximum number of jobs that wait; further frames are lost, as with a full socket. */
+const maxWaiting = 10_000;
+
+/**
+ * The event loop of one simulated process. It runs one job at a time. Jobs wait in order while the process is paused,
+ * or busy with the time that earlier jobs took. After `end` it runs none.
+ */
+export class Processor {
+  readonly #queue: EventQueue;
+  readonly #onJob: () => void;
+  #waiting: (() => void)[] = [];
+  #busyUntilUs = 0;
+  #isPaused = false;
+  #isWaking = false;
+  #hasEnded = false;
+
+  /** @param onJob called before each job of `after`. Only these can run a turn of the node. */
+  constructor(queue: EventQueue, onJob: () => void) {
+    this.#queue = queue;
+    this.#onJob = onJob;
+  }
+
+  get isPaused(): boolean {
+    return this.#isPaused;
+  }
+
+  get isFull(): boolean {
+    return this.#waiting.length >= maxWaiting;
+  }
+
+  run(job: () => void): void {
+    if (this.#hasEnded) return;
+    if (!this.#isPaused && this.#waiting.length === 0 && this.#queue.nowUs >= this.#busyUntilUs) return job();
+    this.#waiting.push(job);
+    return this.#wake();
+  }
+
+  after(delayUs: number, job: () => void): void {
+    const touching = (): void => {
+      this.#onJob();
+      job();
+    };
+    this.#queue.after(delayUs, () => this.run(touching));
+  }
+
+  /**
+   * Like `everyTick`: a timer that is late runs its job once, after all that has arrived meanwhile. The job is told how
+   * late it was.
+   */
+  every(firstUs: number, periodUs: () => number, job: (lateUs: number) => void): void {
+    const dueUs = this.#queue.nowUs + firstUs;
+    const fire = (): void => {
+      const lateUs = this.#queue.nowUs - dueUs;
+      this.every(periodUs(), periodUs, job);
+      if (this.#waiting.length === 0) job(lateUs);
+      else this.#waiting.push(() => job(lateUs));
+    };
+    this.#queue.after(firstUs, () => this.run(fire));
+  }
+
+  /** Keeps the process busy for this much longer. */
+  spend(us: number): void {
+    if (us > 0) this.#busyUntilUs = Math.max(this.#busyUntilUs, this.#queue.nowUs) + us;
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#wake();
+  }
+
+  end(): void {
+    this.#hasEnded = true;
+    this.#isPaused = false;
+    this.#waiting = [];
+  }
+
+  /** Each waiting job is an event of its own, so that the invariants are checked after it. */
+  #wake(): void {
+    if (this.#isWaking || this.#isPaused || this.#waiting.length === 0) return;
+    this.#isWaking = true;
+    this.#queue.after(Math.max(0, Math.ceil(this.#busyUntilUs - this.#queue.nowUs)), () => {
+      this.#isWaking = false;
+      if (!this.#isPaused) this.#waiting.shift()?.();
+      this.#wake();
+    });
+  }
+}

@@ -1,0 +1,76 @@
+import type { Clock, Timers } from '../core/clock.ts';
+import type { NodeId } from '../core/ids.ts';
+import type { Logger } from '../core/logger.ts';
+import type { Random } from '../core/random.ts';
+import type { NodeKeys } from '../replica/audit/log-head.ts';
+import type { Guard } from '../replica/certificates/guard.ts';
+import type { ReplicaOptions, ReplicaPorts } from '../replica/replica-options.ts';
+import type { ClusterState } from '../state/state.ts';
+import type { SmallFiles, Start } from '../storage/start-files.ts';
+import type { Checkable, RaftStore, StoredState, VoteRecord, VoteStore } from '../storage/store.ts';
+import type { PeerTransport } from '../transport/libp2p-transport.ts';
+import type { VotePorts } from '../voting/context.ts';
+import type { DiskSpace } from './disk-space.ts';
+import type { Genesis, Roster } from './genesis.ts';
+import type { GossipSettings } from './gossip/driver.ts';
+import type { Metrics } from './metrics.ts';
+import type { StatusParts } from './node-status.ts';
+import type { PartitionChecks } from './partition/node-partition.ts';
+import type { NodeService } from './service.ts';
+
+export interface AssemblyOptions extends Start {
+  readonly replica: ReplicaOptions & { readonly guard: Guard };
+  readonly name: string;
+  readonly version: string;
+  readonly genesis: Genesis;
+  /** The latest `onRoster`, or what a joining node received. */
+  readonly roster: Roster | undefined;
+  readonly gossip: GossipSettings;
+  readonly autoApprove: readonly string[];
+  readonly storeCheckMs: number;
+}
+
+/** The contents of the store at the start. No closure may name it, because it has the whole log. */
+export interface StoreContents {
+  readonly stored: StoredState;
+  readonly state: ClusterState;
+  readonly votes: readonly VoteRecord[];
+}
+
+/** The connections to the other members. They report to the assembly's `onFrame`, `onHeard` and `onLink`. */
+export type Connections = Pick<PeerTransport, 'send' | 'flush' | 'linkVersion' | 'rest' | 'redial' | 'setMembers' | 'pubsub'>;
+
+/** All that differs between a daemon and a simulated machine. */
+export interface AssemblyPorts {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** A simulation gives each part its own numbers, so that a change of one leaves the others alone. */
+  randomOf(part: 'replica' | 'partition' | 'gossip' | 'store'): Random;
+  readonly logger: Logger;
+  readonly store: RaftStore & VoteStore & Checkable;
+  /** The same store, for the replica. Its writes are measured or checked. */
+  readonly watchedStore: RaftStore;
+  readonly files: SmallFiles;
+  /** Must save the roster durably for the next start. */
+  onRoster(roster: Roster): void;
+  readonly disk: StatusParts['disk'] & Pick<DiskSpace, 'shortage'>;
+  readonly keys: NodeKeys;
+  /** True for an id that a node can have. */
+  isNodeId(text: string): boolean;
+  /** The cryptography of votes. Without it the node holds none: ids like `n1` have no key in them. */
+  readonly voteKeys: Pick<VotePorts, 'hashes' | 'verify' | 'sign' | 'createKey'> | undefined;
+  readonly metrics: Pick<Metrics, 'text' | 'onRequest' | 'onToolCall'>;
+  readonly traced: NodeService['traced'];
+  /** The node can't continue: its disk failed or is damaged, or an invariant broke. */
+  onFatal(error: Error): void;
+  /** For the simulator. */
+  readonly checks?: {
+    readonly replica: Pick<
+      ReplicaPorts,
+      'onConfiguration' | 'onApplied' | 'onCommand' | 'onGuarded' | 'onStep' | 'onInstalled' | 'isVoter' | 'approvalOf'
+    >;
+    readonly partition: PartitionChecks;
+    /** A frame of gossip was read, and so many things in it were malformed or forged. */
+    onGossip(from: NodeId, refused: number): void;
+  };
+}

@@ -1,0 +1,358 @@
+import type { NodeId } from '../core/ids.ts';
+import { Budgets } from '../intake/budgets.ts';
+import { Promotions } from '../replica/leader/promotions.ts';
+import { Replica } from '../replica/replica.ts';
+import type { VoteRecord } from '../storage/store.ts';
+import type { VoteEpochs } from '../voting/vote-epochs.ts';
+import { isVoteFrame } from '../voting/vote-links.ts';
+import type { Voting } from '../voting/votes.ts';
+import { isBroadcastFrame } from '../wire/broadcast.ts';
+import { priceOfUrgent } from '../wire/frame-price.ts';
+import { isGossipFrame } from '../wire/gossip.ts';
+import { isOutputFrame } from '../wire/output.ts';
+import { isPartitionFrame } from '../wire/partition.ts';
+import type { AssemblyOptions, AssemblyPorts, Connections, StoreContents } from './assembly-ports.ts';
+import { Broadcasts, recipientsAt } from './broadcasts.ts';
+import { NodeGossip } from './gossip/node-gossip.ts';
+import { LocalService } from './local-service.ts';
+import { NodePartition } from './partition/node-partition.ts';
+import { MemberWatch, Peers } from './peers.ts';
+import { votesBeside } from './replica-votes.ts';
+import { StartCount } from './start-count.ts';
+import { StoreCheck } from './store-check.ts';
+
+/**
+ * A node without its sockets, files and clocks: a `Replica`, and beside it the parts that use the same links, such as
+ * votes, gossip and partition detection. Each frame goes to the part that it is for.
+ *
+ * `Node` runs it in a daemon, and the simulator on a virtual machine. Neither connects any of these parts itself.
+ */
+export class Assembly {
+  readonly replica: Replica;
+  /** For the HTTP API and the stream. */
+  readonly service: LocalService;
+  readonly peers: Peers;
+  readonly partition: NodePartition;
+  readonly gossip: NodeGossip;
+  readonly storeCheck: StoreCheck;
+  readonly startCount: StartCount;
+  readonly #options: AssemblyOptions;
+  readonly #ports: AssemblyPorts;
+  /** For all frames but those of the replica, which has its own: votes and gossip can't hold up heartbeats. */
+  readonly #budgets: Budgets<NodeId>;
+  readonly #epochs: VoteEpochs | undefined;
+  readonly #broadcasts: Broadcasts;
+  readonly #memberWatch = new MemberWatch();
+  #hasNewMembers = true;
+  #connections: Connections | undefined;
+
+  constructor(options: AssemblyOptions, ports: AssemblyPorts, contents: StoreContents) {
+    this.#options = options;
+    this.#ports = ports;
+    const { clock, files, logger } = ports;
+    this.#budgets = new Budgets<NodeId>(clock, undefined, (peer) => this.#connections?.rest(peer));
+    this.startCount = new StartCount({ files, boot: options.boot, logger, onFatal: (error) => ports.onFatal(error) });
+    this.replica = this.#makeReplica(contents);
+    this.storeCheck = this.#makeStoreCheck();
+    this.peers = this.#makePeers();
+    this.gossip = this.#makeGossip();
+    this.partition = this.#makePartition();
+    this.#epochs = this.#makeEpochs(contents.votes);
+    this.#broadcasts = this.#makeBroadcasts();
+    this.service = this.#makeService();
+  }
+
+  /** Undefined if this node is not a member of the epoch. */
+  get votes(): Voting | undefined {
+    return this.#epochs?.current;
+  }
+
+  /** Sends on these connections from now on, and tells them who the members are. */
+  connect(connections: Connections): void {
+    this.#connections = connections;
+    this.peers.connect(connections);
+  }
+
+  /** From now on, call `tick` `ticksPerHeartbeat` times in a heartbeat. */
+  start(): void {
+    this.storeCheck.start();
+    this.gossip.start();
+    this.partition.start();
+  }
+
+  /**
+   * Call it once each time the timer fires, however late: a paused process must not conclude that all others were
+   * silent (Lifeguard).
+   */
+  tick(lateMs: number): void {
+    this.replica.tick();
+    this.partition.tick(lateMs);
+    this.#epochs?.follow();
+    this.votes?.tick();
+    this.#followMembers();
+  }
+
+  /** Resolves when nothing is sent any more. */
+  stop(): Promise<void> {
+    this.storeCheck.stop();
+    this.partition.stop();
+    this.peers.stop();
+    this.replica.stop();
+    this.#epochs?.stop();
+    return this.gossip.stop();
+  }
+
+  onFrame(from: NodeId, frame: Uint8Array): void {
+    if (isPartitionFrame(frame)) return this.#serve(from, frame, this.partition.protocol);
+    if (isGossipFrame(frame)) this.gossip.onFrame(from, frame);
+    else if (isBroadcastFrame(frame)) this.#serve(from, frame, this.#broadcasts);
+    else if (isOutputFrame(frame)) this.#serve(from, frame, this.service.outputs);
+    else this.#deliver(from, frame);
+  }
+
+  onHeard(from: NodeId, isRest: boolean): void {
+    this.replica.heard(from, isRest);
+    this.partition.protocol.heard(from);
+  }
+
+  onLink(peer: NodeId, up: boolean): void {
+    this.replica.onLink(peer, up);
+    this.partition.protocol.onLink(peer, up);
+    this.votes?.onLink(peer, up);
+    this.gossip.driver.onLink(peer, up);
+  }
+
+  /** Passes on a frame that doesn't wait for a turn, unless its sender has spent its budget. */
+  #serve(from: NodeId, frame: Uint8Array, part: { onFrame(from: NodeId, frame: Uint8Array): void }): void {
+    const isServed = this.#budgets.serve(from, priceOfUrgent(frame), () => part.onFrame(from, frame));
+    if (!isServed) this.replica.counters.framesDropped++;
+  }
+
+  /** Handles a frame that may also have been relayed by a third node. */
+  #deliver(from: NodeId, frame: Uint8Array): void {
+    if (isVoteFrame(frame)) this.votes?.onFrame(from, frame);
+    else this.replica.onFrame(from, frame);
+  }
+
+  #send(to: NodeId, frame: Uint8Array): void {
+    this.#transmit(to, frame);
+    this.partition.protocol.relay(to, frame);
+  }
+
+  #transmit(to: NodeId, frame: Uint8Array): void {
+    if (this.startCount.isOlderCopy) return;
+    this.replica.spoke(to);
+    this.#connections?.send(to, frame);
+  }
+
+  /** Runs the job after `ms` milliseconds; below 1, after the work that the event loop already has. */
+  readonly #later = (job: () => void, ms: number): void => {
+    const { timers } = this.#ports;
+    if (ms < 1) timers.defer(job);
+    else timers.after(ms, job);
+  };
+
+  /** Called between turns, because a turn appends its own events, which have lower indices. */
+  #followMembers(): void {
+    const { raft, appliedIndex: index, appliedTerm, events } = this.replica;
+    // A leader counts once it has committed an entry.
+    const leader = appliedTerm === raft.term ? raft.leader : undefined;
+    if (!this.#hasNewMembers && (leader ?? this.#memberWatch.leader) === this.#memberWatch.leader) return;
+    this.#hasNewMembers = false;
+    const news = this.#memberWatch.follow(this.peers.members(), leader);
+    const ts = this.#ports.clock.unixMs();
+    if (news.length > 0) events.append(news.map((one) => ({ kind: 'member', index, ts, term: raft.term, ...one })));
+  }
+
+  #makeReplica({ stored, state }: StoreContents): Replica {
+    const ports = this.#ports;
+    const { clock, timers, keys, voteKeys, disk, logger, checks } = ports;
+    const promotions = voteKeys && new Promotions({ votes: () => this.#epochs?.newest, hashes: voteKeys.hashes, clock, logger });
+    return new Replica(
+      this.#options.replica,
+      {
+        send: (to, frame) => this.#send(to, frame),
+        flush: () => this.#connections?.flush(),
+        linkVersion: (to) => this.#connections?.linkVersion(to),
+        store: ports.watchedStore,
+        clock,
+        random: ports.randomOf('replica'),
+        keys,
+        mayLead: (candidate) => this.partition.protocol.mayLead(candidate),
+        isVoter: (node) => this.peers.isVoter(node),
+        campaignDelay: () => this.partition.protocol.campaignDelay,
+        logger,
+        defer: (job) => timers.defer(job),
+        onFatal: (error) => ports.onFatal(error),
+        onDamage: (error) => this.storeCheck.onDamage(error),
+        diskShortage: () => disk.shortage,
+        memoryShortage: () => disk.memoryShortage,
+        onMembers: () => {
+          this.peers.follow();
+          this.gossip.followMembers();
+          this.#hasNewMembers = true;
+        },
+        onHeard: (agent) => this.gossip.heard(agent),
+        onRefused: (peer) => this.#connections?.rest(peer),
+        approvalOf: (action, mayAsk) => promotions?.approvalOf(action, mayAsk),
+        ...checks?.replica,
+        onConfiguration: (index, configuration) => {
+          checks?.replica.onConfiguration?.(index, configuration);
+          this.gossip.onConfiguration(index);
+        },
+      },
+      stored,
+      state,
+    );
+  }
+
+  #makeStoreCheck(): StoreCheck {
+    const ports = this.#ports;
+    const { store, clock, timers, logger } = ports;
+    return new StoreCheck({
+      store,
+      replica: this.replica,
+      everyMs: this.#options.storeCheckMs,
+      clock,
+      timers,
+      random: ports.randomOf('store'),
+      logger,
+      onDamage: (error) => ports.onFatal(error),
+    });
+  }
+
+  #makePeers(): Peers {
+    const ports = this.#ports;
+    const { genesis, roster, replica } = this.#options;
+    return new Peers({
+      genesis,
+      roster,
+      replica: this.replica,
+      farewellMs: replica.electionTimeoutMs,
+      onRoster: (next) => ports.onRoster(next),
+      sign: ports.keys.sign,
+      isNodeId: (text) => ports.isNodeId(text),
+      timers: ports.timers,
+      logger: ports.logger,
+    });
+  }
+
+  #makeGossip(): NodeGossip {
+    const { boot, gossip, replica } = this.#options;
+    const { keys, clock, timers, logger, checks } = this.#ports;
+    return new NodeGossip({
+      boot,
+      keys,
+      clusterTag: replica.clusterTag,
+      settings: gossip,
+      budgets: this.#budgets,
+      replica: this.replica,
+      transport: () => this.#connections,
+      send: (to, frame) => this.#transmit(to, frame),
+      nameOf: (node) => this.peers.nameOf(node),
+      onRow: (row) => this.partition.protocol.onGossip(row),
+      onRead: (from, refused) => checks?.onGossip(from, refused),
+      clock,
+      timers,
+      defer: this.#later,
+      random: this.#ports.randomOf('gossip'),
+      logger,
+    });
+  }
+
+  #makePartition(): NodePartition {
+    const { name, boot, lastBoot } = this.#options;
+    const { id, clusterTag, heartbeatMs, electionTimeoutMs } = this.#options.replica;
+    const { keys, clock, logger, checks } = this.#ports;
+    return new NodePartition(
+      { boot, lastBoot, clusterTag, heartbeatMs, electionTimeoutMs },
+      {
+        replica: this.replica,
+        send: (to, frame) => this.#transmit(to, frame),
+        dial: (peer) => this.#connections?.redial(peer),
+        deliver: (from, frame) => this.#deliver(from, frame),
+        publish: (row) => this.gossip.tellRow(row),
+        onOlderCopy: (seen, members) => this.startCount.onOlderCopy(seen, Math.min(members, this.replica.raft.configuration.voters.length)),
+        keys: { ...keys, verify: this.#budgets.paid(keys.verify) },
+        votes: () => this.votes?.counters,
+        gossip: this.gossip.driver,
+        nameOf: (node) => this.peers.nameOf(node) ?? node,
+        ownNames: () => [name, this.peers.nameOf(id) ?? name, this.peers.infoOf(id)?.http ?? ''],
+        clock,
+        random: this.#ports.randomOf('partition'),
+        logger,
+        checks: checks?.partition,
+      },
+    );
+  }
+
+  #makeEpochs(records: readonly VoteRecord[]): VoteEpochs | undefined {
+    const ports = this.#ports;
+    const { voteKeys, store, clock, logger } = ports;
+    if (voteKeys === undefined) return undefined;
+    return votesBeside(
+      {
+        ...voteKeys,
+        replica: this.replica,
+        guard: this.#options.replica.guard,
+        autoApprove: this.#options.autoApprove,
+        send: (to, frame) => this.#send(to, frame),
+        budgets: this.#budgets,
+        store,
+        clock,
+        logger,
+        defer: this.#later,
+        onFatal: (error) => ports.onFatal(error),
+      },
+      records,
+    );
+  }
+
+  #makeBroadcasts(): Broadcasts {
+    const { replica } = this;
+    const { id, links, liveness } = replica;
+    return new Broadcasts({
+      clusterTag: this.#options.replica.clusterTag,
+      heard: () => {
+        const others = this.peers.members().flatMap(({ nodeId }) => (nodeId === id ? [] : nodeId));
+        return others.filter((node) => links.isReachable(node, this.#ports.clock.monotonicMs()));
+      },
+      agentsOf: (address) => recipientsAt(replica.state, address),
+      isHere: (agent) => {
+        const known = replica.state.registry.get(agent);
+        if (known === undefined || known.state === 'down') return false;
+        // Until an agent is first heard, it belongs to the node where it registered.
+        const by = liveness.sign(known)?.by;
+        return by === undefined ? known.node === this.#options.name : by === id;
+      },
+      send: (to, frame) => this.#transmit(to, frame),
+      defer: this.#later,
+    });
+  }
+
+  #makeService(): LocalService {
+    const { peers, replica, partition } = this;
+    const { genesis, name, version } = this.#options;
+    const { disk, metrics, traced, clock, timers } = this.#ports;
+    return new LocalService({
+      genesis,
+      // The cluster's name for the node, because a moved node may have another one in its settings.
+      get name() {
+        return peers.nameOf(replica.id) ?? name;
+      },
+      clusterId: genesis.clusterId,
+      version,
+      replica,
+      peers,
+      partition,
+      disk,
+      metrics,
+      traced,
+      broadcasts: this.#broadcasts,
+      send: (to, frame) => this.#transmit(to, frame),
+      clock,
+      timers,
+      votes: () => this.votes,
+    });
+  }
+}
