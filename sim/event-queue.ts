@@ -6,12 +6,16 @@ interface Item {
   readonly run: () => void;
 }
 
+const isBefore = (a: Item, b: Item): boolean => a.atUs < b.atUs || (a.atUs === b.atUs && a.order < b.order);
+
 /**
  * Jobs ordered by virtual time. Jobs of the same time run in the order in which they were added, so that a seed replays
  * a run.
  */
 export class EventQueue {
-  readonly #heap = new Heap<Item>((a, b) => a.atUs < b.atUs || (a.atUs === b.atUs && a.order < b.order));
+  readonly #heap = new Heap<Item>(isBefore);
+  /** Jobs that are due a microsecond after they were added, as most are. They come in order, and so need no heap. */
+  readonly #soon: Item[] = [];
   #order = 0;
   #nowUs = 0;
 
@@ -21,14 +25,19 @@ export class EventQueue {
   }
 
   after(delayUs: number, run: () => void): void {
-    this.#heap.push({ atUs: this.#nowUs + delayUs, order: this.#order++, run });
+    const item = { atUs: this.#nowUs + delayUs, order: this.#order++, run };
+    if (delayUs === 1) this.#soon.push(item);
+    else this.#heap.push(item);
   }
 
   /** Advances the time to the next job and runs it. Returns false if no job is due up to `untilUs`. */
   step(untilUs: number): boolean {
-    const next = this.#heap.first;
+    const later = this.#heap.first;
+    const soon = this.#soon.at(0);
+    const next = soon !== undefined && (later === undefined || isBefore(soon, later)) ? soon : later;
     if (next === undefined || next.atUs > untilUs) return false;
-    this.#heap.pop();
+    if (next === soon) this.#soon.shift();
+    else this.#heap.pop();
     this.#nowUs = next.atUs;
     next.run();
     return true;

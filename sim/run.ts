@@ -2,11 +2,12 @@ import { InvariantError } from '../src/core/assert.ts';
 import type { Replica } from '../src/replica/replica.ts';
 import { isJoint, members } from '../src/raft/configuration.ts';
 import { Court } from './guarded/court.ts';
-import type { Plan } from './plan/plan.ts';
+import type { Plan, Step } from './plan/plan.ts';
+import type { Machine } from './world/machine.ts';
 import { schedule } from './world/steps.ts';
 import { useAgain } from './world/still-usable.ts';
 import type { Listeners } from './trace.ts';
-import { Violation } from './violation.ts';
+import { countEvaluations, hold, Violation } from './violation.ts';
 import { World } from './world/world.ts';
 
 /**
@@ -37,6 +38,15 @@ export interface RunResult {
   /** The name of the invariant that was violated first. */
   readonly invariant: string | undefined;
   readonly counts: RunCounts;
+  /** How often each invariant was evaluated. With 0 it proves nothing about this run. */
+  readonly evaluations: Readonly<Record<string, number>>;
+  /**
+   * Virtual time from the end of the faults until all healed members followed one leader. If a core healed before the
+   * others, the longer of the two times. Undefined if the cluster didn't become whole.
+   */
+  readonly leaderMs: number | undefined;
+  /** The same until the cluster was whole: all tasks finished, all states equal and all nodes healthy. */
+  readonly healMs: number | undefined;
   /** Wall-clock duration in milliseconds, if it was measured. */
   readonly wallMs?: number;
   /** Messages by the role that received them and the role after: `candidate AppendEntries follower`. */
@@ -89,7 +99,7 @@ export interface RunCounts {
 }
 
 /** Virtual time that a healed cluster has to elect a leader, catch up and finish its tasks, or at least one more. */
-const healMs = 60_000;
+const patienceMs = 60_000;
 
 /**
  * The same under attack: three rounds in which each of seven voters has its turn to stand
@@ -112,6 +122,8 @@ export function run(options: RunOptions): RunResult {
   let verdict: Verdict = 'ok';
   let violation: string | undefined;
   let invariant: string | undefined;
+  let times: HealTimes | undefined;
+  const evaluations = countEvaluations(world.observer.invariants);
   try {
     world.start();
     world.workload.start(plan.clients);
@@ -121,7 +133,7 @@ export function run(options: RunOptions): RunResult {
     world.runUntil(plan.faultyMs * 1000);
     world.workload.drain();
     world.people?.drain();
-    ({ verdict, violation } = heal(world));
+    ({ verdict, violation, times } = heal(world));
     if (verdict === 'ok') court?.voteAgain();
     world.endAttacks();
     if (verdict === 'stuck') invariant = 'liveness';
@@ -132,7 +144,7 @@ export function run(options: RunOptions): RunResult {
     verdict = error instanceof Violation ? 'unsafe' : 'crash';
     violation = wordsOf(error);
   }
-  return {
+  const result = {
     seed,
     scenario: options.scenario,
     verdict,
@@ -141,9 +153,27 @@ export function run(options: RunOptions): RunResult {
     violation,
     invariant,
     counts: countsOf(world, court),
+    evaluations: evaluations(),
+    leaderMs: times?.leaderMs,
+    healMs: times?.healMs,
     transitions: world.observer.transitions.names(),
     work: [...world.work.seen].toSorted(),
   };
+  return verdict === 'no-quorum' && lostDisks(world).length > 0 ? withDisksKept(options, result) : result;
+}
+
+const lostDisks = (world: World): readonly string[] => world.machines.filter(({ isWhole }) => !isWhole).map(({ id }) => id);
+
+/** Tests the excuse of a run that lacked disks: the same plan with `crash` in place of each loss must heal. */
+function withDisksKept({ seed, scenario, plan }: RunOptions, excused: RunResult): RunResult {
+  const steps = plan.steps.map((step): Step => {
+    const { action } = step;
+    const isLoss = action.kind === 'lose' || action.kind === 'flip' || action.kind === 'revert';
+    return isLoss ? { ...step, action: { kind: 'crash', who: action.who } } : step;
+  });
+  if (steps.every((step, i) => step === plan.steps[i])) return excused;
+  const { verdict, violation, invariant } = run({ seed, scenario, plan: { ...plan, steps } });
+  return isFailure(verdict) ? { ...excused, verdict, invariant, violation: `with crashes in place of lost disks: ${violation}` } : excused;
 }
 
 function countsOf(world: World, court: Court | undefined): RunCounts {
@@ -185,20 +215,30 @@ function wordsOf(error: unknown): string {
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }
 
-function heal(world: World): { readonly verdict: Verdict; readonly violation: string | undefined } {
+interface HealTimes {
+  readonly leaderMs: number;
+  readonly healMs: number;
+}
+
+function heal(world: World): { readonly verdict: Verdict; readonly violation: string | undefined; readonly times?: HealTimes | undefined } {
+  let times: HealTimes = { leaderMs: 0, healMs: 0 };
   let verdict: Verdict = 'ok';
   let violation: string | undefined;
   const core = drawCore(world);
   for (const healed of core.length < world.size ? [core, world.indices] : [core]) {
     const why = becomeWhole(world, healed);
-    if (why === undefined) continue;
+    if (typeof why !== 'string') {
+      times = { leaderMs: Math.max(times.leaderMs, why.leaderMs), healMs: Math.max(times.healMs, why.healMs) };
+      continue;
+    }
     violation = why;
     // A membership change in flight may have taken effect meanwhile. If it needs lost disks or nodes that are not
     // healed, no progress is possible, and the code is not at fault. The same holds if it needs an attacker's vote.
     if (world.canGoOn(healed.filter((node) => !world.attackers.has(node)))) return { verdict: 'stuck', violation };
     verdict = 'no-quorum';
+    violation = `${why}; lost disks: ${lostDisks(world).join(', ') || 'none'}`;
   }
-  return { verdict, violation };
+  return { verdict, violation, times: verdict === 'ok' ? times : undefined };
 }
 
 /**
@@ -217,19 +257,28 @@ function drawCore(world: World): readonly number[] {
   return core;
 }
 
-/** Ends all faults for the core. Returns the reason if the core doesn't recover in time. */
-function becomeWhole(world: World, core: readonly number[]): string | undefined {
+/** Ends all faults for the core. Returns how long it took to recover, or the reason if it didn't in time. */
+function becomeWhole(world: World, core: readonly number[]): HealTimes | string {
   const fromUs = world.queue.nowUs;
   world.heal(core);
-  const stepUs = 250_000;
+  // The times are exact to a tenth, or to 5 ms.
+  const nextUs = (atUs: number): number => atUs + 5000 * Math.min(50, Math.max(1, Math.floor((atUs - fromUs) / 50_000)));
   let why: string | undefined = 'never looked';
-  const patienceUs = 1000 * (world.attackers.isIdle ? healMs : attackedMs);
+  const patienceUs = 1000 * (world.attackers.isIdle ? patienceMs : attackedMs);
   let dueUs = fromUs + patienceUs;
   let open = Infinity;
-  for (let atUs = fromUs + stepUs; atUs <= dueUs && why !== undefined; atUs += stepUs) {
+  let [leaderMs, healMs] = [Infinity, 0];
+  for (let atUs = nextUs(fromUs); atUs <= dueUs && why !== undefined; atUs = nextUs(atUs)) {
     world.runUntil(atUs);
     why = notWhole(world, core);
     const leader = leaderOf(world);
+    healMs = (atUs - fromUs) / 1000;
+    if (
+      leader !== undefined &&
+      healMs < leaderMs &&
+      membersOf(world, leader, core).every(({ replica }) => replica?.raft.leader === leader.id)
+    )
+      leaderMs = healMs;
     const before = open;
     open = leader === undefined ? Infinity : openTasks(world, leader);
     // A single worker may have hundreds of tasks to finish, also some that were submitted since the faults ended.
@@ -238,7 +287,7 @@ function becomeWhole(world: World, core: readonly number[]): string | undefined 
   if (why !== undefined) return why;
   const leader = leaderOf(world);
   if (leader !== undefined) world.observer.whole(leader.state);
-  return undefined;
+  return { leaderMs, healMs };
 }
 
 const unfinished = 'tasks are not finished';
@@ -247,12 +296,14 @@ const openTasks = ({ workload, people }: World, leader: Replica): number => work
 
 const leaderOf = (world: World): Replica | undefined => (world.leader === undefined ? undefined : world.replica(world.leader));
 
+const membersOf = (world: World, leader: Replica, core: readonly number[]): readonly Machine[] =>
+  world.machines.filter(({ index, id }) => core.includes(index) && members(leader.raft.configuration).includes(id));
+
 function notWhole(world: World, core: readonly number[]): string | undefined {
   const leader = leaderOf(world);
   if (leader === undefined) return 'there is no leader';
-  const isMember = new Set(members(leader.raft.configuration));
   const replicas: Replica[] = [];
-  const machines = world.machines.filter(({ index, id }) => core.includes(index) && isMember.has(id));
+  const machines = membersOf(world, leader, core);
   for (const { id, replica } of machines) {
     if (replica === undefined) return `${id} is down`;
     if (replica.raft.leader !== leader.id) return `${replica.id} does not follow the leader ${leader.id}`;
@@ -266,9 +317,9 @@ function notWhole(world: World, core: readonly number[]): string | undefined {
   // Clients go on writing, so wait for a moment at which all nodes are at one index.
   if (replicas.some((replica) => replica.appliedIndex !== appliedIndex)) return 'nodes have not all applied the same entries';
   const ailing = machines.find(({ standing }) => standing !== 'healthy');
-  if (replicas.length === isMember.size && ailing !== undefined)
+  if (replicas.length === members(leader.raft.configuration).length && ailing !== undefined)
     return `${ailing.id} is ${ailing.standing} although all nodes are up and connected`;
   const hashes = new Set(replicas.map((replica) => replica.state.hash()));
-  if (hashes.size > 1) throw new Violation('same-log-same-state', `states differ at index ${appliedIndex}`);
+  hold(hashes.size <= 1, 'same-log-same-state', () => `states differ at index ${appliedIndex}`);
   return undefined;
 }

@@ -9,7 +9,25 @@ export class Violation extends Error {
   }
 }
 
+/** Evaluations by invariant. Runs are synchronous, so a process counts for one at a time. */
+let evaluations = new Map<string, { count: number }>();
+
+/** Counts an evaluation of the invariant. A check that never ran would look like one that passed. */
+export function evaluated(invariant: string): void {
+  const known = evaluations.get(invariant);
+  if (known === undefined) evaluations.set(invariant, { count: 1 });
+  else known.count++;
+}
+
+/** Begins a new count, with these invariants at 0. The returned function reads it, sorted by name. */
+export function countEvaluations(invariants: readonly string[]): () => Readonly<Record<string, number>> {
+  const own = new Map(invariants.map((name) => [name, { count: 0 }]));
+  evaluations = own;
+  return () => Object.fromEntries([...own].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([name, { count }]) => [name, count]));
+}
+
 /** Throws a `Violation` of the named invariant unless the condition holds. */
 export function hold(condition: boolean, invariant: string, detail: () => string): asserts condition {
+  evaluated(invariant);
   if (!condition) throw new Violation(invariant, detail());
 }

@@ -9,7 +9,7 @@ import type { Operation } from '../linearizability/history.ts';
 import { refutationOf } from '../linearizability/refutation.ts';
 import { type KeysInput, keysModel, type KeysOutput, type RegisterInput, type RegisterOutput } from '../linearizability/register.ts';
 import { type TaskInput, taskModel, type TaskOutput } from '../linearizability/task-queue.ts';
-import { hold, Violation } from '../violation.ts';
+import { evaluated, hold, Violation } from '../violation.ts';
 
 /** Far more than the history of some keys or a task needs: answers carry log indices, which leave few orders to try. */
 const maxVisited = 50_000;
@@ -125,6 +125,7 @@ export class ClientHistory implements Invariant {
   #judge<State, Input, Output>(object: string, model: Model<State, Input, Output>, history: readonly Operation<Input, Output>[]): void {
     const verdict = checkLinearizable(model, history, maxVisited);
     if (verdict.ok === 'gave-up') this.gaveUp++;
+    else evaluated(this.name);
     if (verdict.ok === false) throw new Violation(this.name, refutationOf(object, model, verdict));
   }
 

@@ -1,6 +1,6 @@
 import type { QuorateClient } from '../../src/client/client.ts';
 import { type FailureCode, QuorateError } from '../../src/core/errors.ts';
-import { Violation } from '../violation.ts';
+import { evaluated, Violation } from '../violation.ts';
 
 export interface CustomerPorts {
   readonly client: () => QuorateClient;
@@ -55,6 +55,7 @@ export class Customers {
       const isServedElsewhere = elections === before.elections && index > before.index;
       const isRefused = why instanceof QuorateError && why.code === refusal;
       refusals = isRefused && isServedElsewhere ? refusals + 1 : 0;
+      if (isServedElsewhere) evaluated('served-where-others-are');
       if (refusals >= maxRefusals)
         fail(
           new Violation('served-where-others-are', `${refusals} reads in a row ended with ${refusal}, although a leader commits writes`),
@@ -81,6 +82,7 @@ export class Customers {
       const given = await writer.kv.put('unwanted', '', { signal: AbortSignal.abort() }).catch((error: unknown) => error);
       const isGivenUp = given instanceof QuorateError && given.code === 'aborted';
       const found = await call('read the key of the aborted write', () => writer.kv.get('unwanted'));
+      evaluated('given-up-is-not-done');
       if (!isGivenUp || found !== undefined)
         fail(new Violation('given-up-is-not-done', 'a write that was aborted before it was sent took effect'));
     }
@@ -101,6 +103,7 @@ export class Customers {
   async #watch(client: QuorateClient, kind: 'task' | 'agent'): Promise<void> {
     for await (const event of client.events({ kinds: [kind] })) {
       if (event.kind === 'task' && ['succeeded', 'dead'].includes(event.state)) this.ended.add(event.task);
+      evaluated('watchers-hear-their-own');
       if (event.kind !== kind && event.kind !== 'gap')
         this.#ports.fail(new Violation('watchers-hear-their-own', `a watcher of ${kind} events got a ${event.kind} event`));
     }

@@ -13,7 +13,7 @@ import type { NodeService } from '../../src/node/service.ts';
 import { isTerminal } from '../../src/tasks/task.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { Observer } from '../invariants/observer.ts';
-import { Violation } from '../violation.ts';
+import { evaluated, hold, Violation } from '../violation.ts';
 import { Customers } from './customers.ts';
 import type { HttpDoor } from './http-door.ts';
 import { Lines } from './lines.ts';
@@ -157,6 +157,7 @@ export class People {
     const wait = client.tasks.get(errand.id, { waitMs: 4000, timeoutMs: 2000 });
     await this.#call(`wait for ${errand.id}`, () => wait);
     const why = await wait.catch((error: unknown) => error);
+    evaluated('errors-are-told');
     if (why instanceof QuorateError && why.code === 'aborted')
       this.#fail(new Violation('errors-are-told', `the wait for ${errand.id} ended as aborted, although its caller didn't abort it`));
   }
@@ -226,6 +227,7 @@ export class People {
   /** An agent works on the task until the signal aborts. */
   #begin(agent: string, task: string, signal: AbortSignal): Errand {
     const errand = defined(this.#errands.get(task), 'all tasks come from here');
+    evaluated('one-agent-at-a-time');
     if (errand.signal?.aborted === false)
       this.#fail(new Violation('one-agent-at-a-time', `${agent} began ${task} while another handler ran`));
     errand.signal = signal;
@@ -268,9 +270,10 @@ export class People {
   /** Makes a call that must be answered in time. Returns undefined if it failed. */
   async #call<T>(what: string, call: () => Promise<T>): Promise<T | undefined> {
     let isOpen = true;
+    evaluated(this.#parts.isCalm ? 'no-refusal-without-a-fault' : 'errors-are-told');
     // A client tries for its timeout, and then fails the call.
     this.#after(2 * timeoutMs + graceMs, () => {
-      if (isOpen) throw new Violation('answered-in-time', `${what} has no answer after ${2 * timeoutMs + graceMs} ms`);
+      hold(!isOpen, 'answered-in-time', () => `${what} has no answer after ${2 * timeoutMs + graceMs} ms`);
     });
     try {
       return await call();

@@ -109,7 +109,10 @@ export class AppliedIsCommitted implements Invariant {
 
   afterTurn({ id, replica }: NodeView): void {
     const { commitIndex } = replica.raft;
-    if (commitIndex < replica.appliedIndex)
-      hold(false, this.name, () => `${id} has applied ${replica.appliedIndex}, but its commit index is ${commitIndex}`);
+    hold(
+      commitIndex >= replica.appliedIndex,
+      this.name,
+      () => `${id} has applied ${replica.appliedIndex}, but its commit index is ${commitIndex}`,
+    );
   }
 }

@@ -2,7 +2,7 @@ import type { NodeId, Term } from '../../src/core/ids.ts';
 import { decodeConfigurationChange } from '../../src/raft/configuration-change.ts';
 import type { HardState, RaftMessage } from '../../src/raft/messages.ts';
 import type { SaveBatch, StoredState } from '../../src/storage/store.ts';
-import { hold, Violation } from '../violation.ts';
+import { hold } from '../violation.ts';
 import type { Disk } from './disk.ts';
 import type { Facts, Invariant, NodeView } from './invariant.ts';
 
@@ -56,10 +56,11 @@ export class OneVotePerTerm implements Invariant {
     // A node may have lost its disk after it sent its vote. The vote still counts. An attacker says what it likes.
     if (disk === undefined || disk.hardState.rejoining > 0 || this.#facts.attackers.has(from)) return;
     const { currentTerm, votedFor } = disk.hardState;
-    if (currentTerm > message.term || (currentTerm === message.term && votedFor === id)) return;
-    throw new Violation(
+    hold(
+      currentTerm > message.term || (currentTerm === message.term && votedFor === id),
       this.name,
-      `${id} counts the vote of ${from} in term ${message.term}, whose disk has a vote for ${votedFor ?? 'no one'} in term ${currentTerm}`,
+      () =>
+        `${id} counts the vote of ${from} in term ${message.term}, whose disk has a vote for ${votedFor ?? 'no one'} in term ${currentTerm}`,
     );
   }
 

@@ -108,8 +108,7 @@ export class ChainIsOfTheLog implements Invariant {
   afterTurn({ id, replica }: NodeView): void {
     const { rewritten } = this.#facts;
     const wronged = rewritten.has(id) ? undefined : replica.divergence.differing.find((peer) => !rewritten.has(peer));
-    if (wronged !== undefined)
-      hold(false, this.name, () => `${id} reports that the log of ${wronged} differs, but it was not tampered with`);
+    hold(wronged === undefined, this.name, () => `${id} reports that the log of ${wronged} differs, but it was not tampered with`);
   }
 
   #check(id: NodeId, index: LogIndex, chain: Uint8Array): void {

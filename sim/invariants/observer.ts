@@ -45,6 +45,8 @@ export type Checks = Required<Pick<ReplicaPorts, 'onApplied' | 'onConfiguration'
  */
 export class Observer {
   readonly transitions = new Transitions();
+  /** Names of the invariants that it calls. */
+  readonly invariants: readonly string[];
   /** Terms that had a leader. */
   elections = 0;
   /** Nodes that lost their disk, or found it damaged, and rejoined the cluster. */
@@ -62,10 +64,12 @@ export class Observer {
     this.#nodes = new Map(nodes.map((id) => [id, new Watched(id)]));
     this.#agreed = new AgreedLog(configurationOf(founders));
     const disks = new Map([...this.#nodes].map(([id, { disk }]) => [id, disk]));
-    this.#tell = audiences([
+    const all = [
       ...allInvariants({ agreed: this.#agreed, disks, rewritten: this.#rewritten, attackers: this.attackers, hasGuests }),
       ...more,
-    ]);
+    ];
+    this.invariants = all.map(({ name }) => name);
+    this.#tell = audiences(all);
   }
 
   get agreed(): AgreedLog {

@@ -51,11 +51,12 @@ export class HealedMeansEqual implements Invariant {
 
   onHealed(node: NodeView, index: LogIndex, voters: readonly NodeView[]): void {
     const term = node.replica.raft.termAt(index);
-    // Before the first entry, or compacted: every voter has it.
-    if (index === 0 || term === undefined) return;
+    if (index === 0) return;
     for (const { id, disk } of voters) {
+      // If the leader has compacted the entry, its term is unknown, and the length of the log must do.
+      const hasEntry = term === undefined ? disk.lastIndex >= index : disk.holds(index, term);
       hold(
-        disk.lost !== undefined || disk.snapshotIndex >= index || disk.holds(index, term),
+        disk.lost !== undefined || disk.snapshotIndex >= index || hasEntry,
         this.name,
         () => `${node.id} reports the split as healed up to ${index}, but ${id} has a log up to ${disk.lastIndex} only`,
       );

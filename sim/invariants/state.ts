@@ -1,6 +1,6 @@
 import type { LogIndex } from '../../src/core/ids.ts';
 import type { Entry, SnapshotMeta } from '../../src/raft/messages.ts';
-import type { CommandResult } from '../../src/state/results.ts';
+import { writeResult } from '../../src/state/snapshot/snapshot-fields.ts';
 import { hold } from '../violation.ts';
 import { fingerprint } from './agreed-log.ts';
 import type { Deed, Facts, Invariant, NodeView } from './invariant.ts';
@@ -36,8 +36,8 @@ export class StateMachineSafety implements Invariant {
   }
 }
 
-/** Whole states are hashed about once per this many indices, and after every installed snapshot. */
-const hashEvery = 1024;
+/** Whole states are hashed once per this many indices. States grow with the log, so long logs get longer intervals. */
+const hashEvery = (index: LogIndex): number => (index <= 1024 ? 64 : 1024);
 
 /**
  * The same log gives the same state (ARCHITECTURE.md, "Invariants"; Schneider 1990: replicas are deterministic state
@@ -47,18 +47,19 @@ const hashEvery = 1024;
 export class SameLogSameState implements Invariant {
   readonly name = 'same-log-same-state';
   /** Results by index. */
-  readonly #results: number[] = [];
+  readonly #results: string[] = [];
   readonly #hashes = new Map<LogIndex, string>();
 
   onCommand({ id }: NodeView, { index, result, effects }: Deed): void {
-    const print = printOf(result, effects.length);
+    const print = `${JSON.stringify(writeResult(result))} with ${effects.length} effects`;
     const known = this.#results[index];
     if (known === undefined) this.#results[index] = print;
-    else if (known !== print) hold(false, this.name, () => `the result of the command at ${index} differs on ${id}`);
+    else hold(known === print, this.name, () => `the result of the command at ${index} differs on ${id}: ${print}, not ${known}`);
   }
 
   onApplied(node: NodeView, { index, count }: Entry): void {
-    if (Math.floor(index / hashEvery) > Math.floor((index - count) / hashEvery)) this.#compare(node, index, node.replica.state);
+    const every = hashEvery(index);
+    if (Math.floor(index / every) > Math.floor((index - count) / every)) this.#compare(node, index, node.replica.state);
   }
 
   /**
@@ -76,18 +77,9 @@ export class SameLogSameState implements Invariant {
   #compare({ id }: NodeView, index: LogIndex, state: { hash(): string }): void {
     const hash = state.hash();
     const known = this.#hashes.get(index);
-    hold(known === undefined || known === hash, this.name, () => `the state of ${id} at ${index} differs from that of other nodes`);
-    this.#hashes.set(index, hash);
+    if (known === undefined) this.#hashes.set(index, hash);
+    else hold(known === hash, this.name, () => `the state of ${id} at ${index} differs from that of other nodes`);
   }
-}
-
-function printOf(result: CommandResult, effects: number): number {
-  const what = result.ok
-    ? result.value.kind === 'key'
-      ? result.value.version
-      : result.value.kind.length
-    : 64 + result.failure.code.length;
-  return what * 4096 + Math.min(effects, 2047) * 2 + Number(result.ok);
 }
 
 /**
@@ -139,7 +131,7 @@ export class AuditsAgree implements Invariant {
 
   afterTurn({ id, replica }: NodeView): void {
     const audit = replica.divergence.audit.result();
-    if (audit === undefined || audit.differing.length === 0 || this.#facts.rewritten.has(id)) return;
+    if (audit === undefined || this.#facts.rewritten.has(id)) return;
     const other = audit.differing.find((node) => !this.#facts.rewritten.has(node));
     hold(other === undefined, this.name, () => `${id} reports that the state of ${other} differs at index ${audit.index}`);
   }

@@ -38,7 +38,7 @@ export class VirtualNetwork {
       return;
     }
     this.#travel(from, to, frame);
-    if (this.#random.below(10_000) < duplicateChance) this.#travel(from, to, frame);
+    if (this.#random.below(10_000) < duplicateChance) this.#travel(from, to, frame, this.#random.below(2) === 0);
   }
 
   cut(from: number, to: number): void {
@@ -78,10 +78,11 @@ export class VirtualNetwork {
     }
   }
 
-  #travel(from: number, to: number, frame: Uint8Array): void {
+  /** Half of all copies are late, like those that took a detour: they arrive after frames that replace them. */
+  #travel(from: number, to: number, frame: Uint8Array, isLateCopy = false): void {
     const { minDelayUs, maxDelayUs, tailChance } = this.faults;
     const delayUs = minDelayUs + this.#random.below(maxDelayUs - minDelayUs + 1);
-    const isLate = this.#random.below(10_000) < tailChance;
+    const isLate = isLateCopy || this.#random.below(10_000) < tailChance;
     this.#queue.after(isLate ? delayUs * 100 : delayUs, () => this.#arrive(from, to, frame));
   }
 

@@ -95,10 +95,9 @@ export class AntiEntropy {
 
   onDigest(from: NodeId, { have, buckets, isAnswer }: DigestMessage, nowMs: number): OutgoingGossip[] {
     this.#budgets.charge(prices.comparison + prices.item * have.length);
-    const own = this.#store.streams.digest();
-    const isEqual =
-      have.length === own.length && have.every(({ node, counter }) => this.#store.streams.haveOf(node, bootOf(counter)) === counter);
-    if (isEqual) {
+    const isShared = have.every(({ node, counter }) => this.#store.streams.haveOf(node, bootOf(counter)) === counter);
+    const own = isShared ? this.#store.streams.digest() : undefined;
+    if (own?.length === have.length) {
       const whole = this.#whole(from, own, buckets, nowMs);
       return whole === undefined ? [] : [{ to: from, message: whole }];
     }

@@ -24,14 +24,17 @@ export const bucketOf = (key: string): number => (hashText(key) >>> 7) % bucketC
 export class Buckets {
   readonly #halves = new Int32Array(2 * bucketCount);
   readonly #nodes = new Map<NodeId, number>();
+  /** A copy of the halves; undefined after a change. */
+  #hashes: BucketHashes | undefined;
 
   get hashes(): BucketHashes {
-    return [...this.#halves];
+    return (this.#hashes ??= [...this.#halves]);
   }
 
   /** Adds an entry's hash or removes it; both are the same operation. */
   toggle(key: string, entry: GossipEntry): void {
     if (isTombstone(entry)) return;
+    this.#hashes = undefined;
     const ofKey = hashText(key);
     const at = 2 * ((ofKey >>> 7) % bucketCount);
     for (const { dot, value } of entry.siblings) {

@@ -51,6 +51,11 @@ class Stream {
     if (this.#order.length > 64 && this.#order.length > 2 * this.#keys.size) this.#order = this.#order.filter((one) => this.#keys.has(one));
   }
 
+  /** False if the stream has neither seen a write nor holds a value after the counter. */
+  mayReachPast(counter: number): boolean {
+    return this.have > counter || !this.#isSorted || (this.#order.at(-1) ?? 0) > counter;
+  }
+
   /** The keys of the values after a counter, oldest first. */
   *after(counter: number): Iterable<readonly [counter: number, key: string]> {
     if (!this.#isSorted) {
@@ -157,7 +162,7 @@ export class Streams {
     return digest;
   }
 
-  /** For each stream, the values after the counter that `placeOf` returns. */
+  /** For each stream that goes past the counter that `placeOf` returns, the values after it. */
   *after(placeOf: (node: NodeId, boot: number) => number | undefined): Iterable<{
     readonly node: NodeId;
     readonly have: number;
@@ -166,7 +171,7 @@ export class Streams {
     for (const [node, boots] of this.#nodes) {
       for (const [boot, stream] of boots) {
         const place = placeOf(node, boot);
-        if (place !== undefined) yield { node, have: stream.have, values: stream.after(place) };
+        if (place !== undefined && stream.mayReachPast(place)) yield { node, have: stream.have, values: stream.after(place) };
       }
     }
   }

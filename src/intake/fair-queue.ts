@@ -46,7 +46,7 @@ export class FairQueue<Sender, Item extends Waiting<Sender>> {
     const { from, bytes } = item;
     this.#room.add(from, bytes.length);
     const line = this.#lines.get(from);
-    if (line === undefined) this.#lines.set(from, { items: new AgingMap([[item, true]]), credit: bytesPerTurn });
+    if (line === undefined) this.#lines.set(from, { items: new AgingMap<Item, true>().set(item, true), credit: bytesPerTurn });
     else line.items.set(item, true);
   }
 

@@ -48,6 +48,7 @@ export class Inbox<Sender> {
 
   /** Passes on waiting frames, as many as one turn has time for. Their senders pay for them. */
   read(clock: Pick<Clock, 'monotonicMs'>, take: (from: Sender, frame: Uint8Array) => void): void {
+    if (this.#queue.isEmpty) return;
     const endMs = clock.monotonicMs() + readingMs;
     let read = 0;
     this.#isOver = false;

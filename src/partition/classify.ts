@@ -54,8 +54,8 @@ export function classify(
   const graph = matrix.graph(members, nowMs, patience);
   const oneWay = matrix.oneWay(members, nowMs, patience);
   const component = graph.componentOf(self);
-  const missing = members.filter((node) => !component.includes(node));
-  const others = matrix.formerGraph(missing).components();
+  const missing = component.length === members.length ? [] : members.filter((node) => !component.includes(node));
+  const others = missing.length === 0 ? [] : matrix.formerGraph(missing).components();
   const quorum = majority(voters.length);
   const centres = component.filter((node) => graph.star(node, voters) >= quorum);
   return {

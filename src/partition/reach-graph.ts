@@ -19,15 +19,17 @@ export class ReachGraph {
     this.nodes = nodes;
     this.#index = new Map(nodes.map((node, i) => [node, i]));
     this.#up = new Uint8Array(nodes.length ** 2);
-    for (const [i, a] of nodes.entries()) {
-      for (const [j, b] of nodes.slice(0, i + 1).entries())
-        if (i === j || isUp(a, b)) this.#up[i * nodes.length + j] = this.#up[j * nodes.length + i] = 1;
-    }
+    nodes.forEach((a, i) =>
+      nodes.forEach((b, j) => {
+        if (i === j || (j < i && isUp(a, b))) this.#up[i * nodes.length + j] = this.#up[j * nodes.length + i] = 1;
+      }),
+    );
     this.isComplete = !this.#up.includes(0);
   }
 
   isUp(a: NodeId, b: NodeId): boolean {
-    const [i, j] = [this.#index.get(a), this.#index.get(b)];
+    const i = this.#index.get(a);
+    const j = this.#index.get(b);
     return i !== undefined && j !== undefined && this.#isUp(i, j);
   }
 
@@ -56,6 +58,7 @@ export class ReachGraph {
 
   componentOf(node: NodeId): NodeId[] {
     const first = this.#index.get(node);
+    if (this.isComplete && first !== undefined) return [...this.nodes];
     const seen = new Set(first === undefined ? [] : [first]);
     // A set may grow during its iteration, which then covers the new members too.
     for (const i of seen) for (let j = 0; j < this.nodes.length && seen.size < this.nodes.length; j++) if (this.#isUp(i, j)) seen.add(j);

@@ -16,9 +16,16 @@ export const isJoint = (configuration: Configuration): boolean => configuration.
 export const isVoter = (configuration: Configuration, id: NodeId): boolean =>
   configuration.voters.includes(id) || configuration.outgoing.includes(id);
 
+/** The last result for each list of voters. Lists never change, and every tick asks for the members several times. */
+const knownMembers = new WeakMap<readonly NodeId[], Pick<Configuration, 'outgoing' | 'learners'> & { readonly all: readonly NodeId[] }>();
+
 /** All nodes that receive entries, each once, voters first. */
 export function members({ voters, outgoing, learners }: Configuration): readonly NodeId[] {
-  return [...new Set([...voters, ...outgoing, ...learners])];
+  const known = knownMembers.get(voters);
+  if (known?.outgoing === outgoing && known.learners === learners) return known.all;
+  const all = [...new Set([...voters, ...outgoing, ...learners])];
+  knownMembers.set(voters, { outgoing, learners, all });
+  return all;
 }
 
 /** Returns the first contradiction in a configuration, or undefined. */

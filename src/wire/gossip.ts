@@ -33,13 +33,9 @@ export const isGossipFrame = (frame: Uint8Array): boolean => frame[0] === gossip
 /** True for a frame of another release, which is normal while the cluster is being upgraded. */
 export const isOfOtherVersion = (frame: Uint8Array): boolean => isGossipFrame(frame) && frame[1] !== version;
 
-function head(clusterTag: number, kind: GossipMessage['type']): Uint8Array {
-  const bytes = new Uint8Array(gossipHeadBytes);
-  const view = new DataView(bytes.buffer);
-  bytes.set([gossipMark, version, kinds.indexOf(kind)]);
-  view.setUint32(3, clusterTag, true);
-  return bytes;
-}
+/** Written without a `DataView`, which would move the bytes out of the heap. */
+const head = (clusterTag: number, kind: GossipMessage['type']): Uint8Array =>
+  Uint8Array.of(gossipMark, version, kinds.indexOf(kind), clusterTag, clusterTag >>> 8, clusterTag >>> 16, clusterTag >>> 24);
 
 /** @param hops number of links that the batch will have crossed on arrival, up to 255. */
 export const encodeBatchFrame = (clusterTag: number, { bytes, signature }: SealedBatch, hops: number): Uint8Array =>

@@ -5,7 +5,8 @@ import type { Scenario } from '../../../sim/plan/scenarios.ts';
 import type { RunCounts, RunResult } from '../../../sim/run.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
-import { failWith, type JobFlags, seedsInProcesses, simulate, worstOf } from './seed-runs.ts';
+import { checkLines } from './check-lines.ts';
+import { failWith, type JobFlags, seedsInProcesses, seedsOf, simulate, worstOf } from './seed-runs.ts';
 
 export interface SimFlags extends JobFlags {
   readonly nodes?: number;
@@ -78,8 +79,9 @@ async function runHere(
   const { Recorder, recordingOf } = await import('../../../sim/picture/recording.ts');
   const isDrawn = flags.svg !== undefined || flags.html !== undefined;
   let drawn: Recording | undefined;
-  for (const [scenario, { plan: planOf }] of await chosen(name, flags)) {
-    for (let seed = flags.seed; seed < flags.seed + flags.seeds; seed++) {
+  const scenarios = await chosen(name, flags);
+  for await (const seed of seedsOf(flags)) {
+    for (const [scenario, { plan: planOf }] of scenarios) {
       if (context.interrupt.aborted) return drawn;
       const plan = planOf(seed, flags.nodes, flags.steps);
       const startedMs = performance.now();
@@ -125,6 +127,7 @@ async function runInProcesses(context: Context, name: string, flags: SimFlags, r
       ...(flags.canary === true ? ['--canary'] : []),
     ],
     things: 'runs',
+    portion: 1,
     onLine: (line) => {
       const result = resultOf(line);
       report(result);
@@ -193,6 +196,7 @@ function summary(results: readonly RunResult[], wallMs: number): string {
   return [
     `${good} of ${results.length} runs ok${withoutQuorum === 0 ? '' : `, ${withoutQuorum} had no quorum to heal`}`,
     `${counts.join(', ')}; ${transitions} kinds of transition`,
+    ...checkLines(results),
     `${(simulatedMs / 1000).toFixed(0)} simulated seconds in ${(wallMs / 1000).toFixed(1)} s: ${(simulatedMs / wallMs).toFixed(0)} to 1${hash}`,
   ].join('\n');
 }

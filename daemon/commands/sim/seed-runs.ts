@@ -1,7 +1,8 @@
-import { spawn } from 'node:child_process';
+import { fork } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { Verdict } from '../../../sim/run.ts';
+import { defined } from '../../../src/core/assert.ts';
 import { processes, seedNumber, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, interrupted } from '../../cli/errors.ts';
@@ -24,9 +25,11 @@ export const withSeeds = (command: Command, one: string, many: string, seeds: nu
 
 export interface JobFlags extends SeedFlags {
   readonly jobs: number;
+  readonly seedsFromParent?: boolean;
 }
 
-export const withJobs = (command: Command): Command => command.option('--jobs <n>', 'processes that share the seeds', processes, 1);
+export const withJobs = (command: Command): Command =>
+  command.option('--jobs <n>', 'processes that share the seeds', processes, 1).addOption(new Option('--seeds-from-parent').hideHelp());
 
 /**
  * Work of the processes. `command` and `flags` stand before and after the seeds. `things` names the results for people.
@@ -35,35 +38,66 @@ export interface SeedWork {
   readonly command: readonly string[];
   readonly flags: readonly string[];
   readonly things: string;
+  /** Number of seeds that a process gets at a time. */
+  readonly portion: number;
   /** Handles a line of JSON from a process. Returns false if there are enough. */
   onLine(line: string): boolean;
 }
 
-/** Runs blocks of seeds in parallel processes of this program. A seed gives the same result in each of them. */
-export async function seedsInProcesses(context: Context, { seed, seeds: all, jobs }: JobFlags, work: SeedWork): Promise<void> {
+/** Seeds `first <= seed < first + count`, as a process gets them from its parent. None: there are no more. */
+interface Portion {
+  readonly first: number;
+  readonly count: number;
+}
+
+/** The seeds that this process must run. A process of `seedsInProcesses` asks for more whenever it has none left. */
+export async function* seedsOf({ seed, seeds, seedsFromParent }: JobFlags): AsyncGenerator<number> {
+  if (seedsFromParent !== true || process.send === undefined) {
+    for (let one = seed; one < seed + seeds; one++) yield one;
+    return;
+  }
+  for (;;) {
+    process.send('more');
+    const { first, count } = await new Promise<Portion>((resolve) => process.once('message', resolve));
+    if (count === 0) return;
+    for (let one = first; one < first + count; one++) yield one;
+  }
+}
+
+/**
+ * Runs seeds in parallel processes of this program, which get them in small portions, so that all end together. A seed
+ * gives the same result in each of them.
+ */
+export async function seedsInProcesses(context: Context, { seed, seeds, jobs }: JobFlags, work: SeedWork): Promise<void> {
   const over = new AbortController();
   const signal = AbortSignal.any([over.signal, context.interrupt]);
-  const block = Math.ceil(all / jobs);
-  const runFrom = async (first: number): Promise<void> => {
-    const seeds = Math.min(block, seed + all - first);
-    if (seeds <= 0) return;
-    const args = [...work.command, '--seed', String(first), '--seeds', String(seeds), ...work.flags, '--output', 'json'];
-    const child = spawn(process.execPath, [context.executable, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
+  let next = seed;
+  const runSome = async (): Promise<void> => {
+    const args = [...work.command, '--seeds-from-parent', ...work.flags, '--output', 'json'];
+    const child = fork(context.executable, args, { execArgv: [], silent: true });
     let complaints = '';
-    child.stderr.setEncoding('utf8').on('data', (text: string) => (complaints += text));
-    let ended = 0;
+    child.stderr?.setEncoding('utf8').on('data', (text: string) => (complaints += text));
+    let [ended, isDone] = [0, false];
+    child.on('message', () => {
+      const portion: Portion = { first: next, count: Math.min(work.portion, seed + seeds - next) };
+      next += portion.count;
+      isDone = portion.count === 0;
+      // A process that has ended meanwhile is reported below.
+      child.send(portion, () => {});
+    });
     const stop = (): void => void child.kill();
     signal.addEventListener('abort', stop);
-    for await (const line of createInterface(child.stdout)) {
+    for await (const line of createInterface(defined(child.stdout ?? undefined, 'a silent process has a pipe'))) {
       ended++;
       if (!work.onLine(line)) over.abort();
     }
     signal.removeEventListener('abort', stop);
     // Failed runs are already reported. This error is for a process that didn't finish its seeds.
-    if (ended < seeds && !signal.aborted)
-      throw new CliError(exitCodes.error, `a process ended after ${ended} of ${seeds} ${work.things}: ${complaints.trim()}`);
+    if (isDone || signal.aborted) return;
+    over.abort();
+    throw new CliError(exitCodes.error, `a process ended after ${ended} of ${seeds} ${work.things}: ${complaints.trim()}`);
   };
-  await Promise.all(Array.from({ length: jobs }, (_, job) => runFrom(seed + job * block)));
+  await Promise.all(Array.from({ length: Math.min(jobs, seeds) }, runSome));
 }
 
 /**

@@ -5,7 +5,7 @@ import { wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
 import { wantsJson } from '../../cli/session.ts';
-import { failWith, type JobFlags, seedsInProcesses, withJobs, withSeeds, worse } from './seed-runs.ts';
+import { failWith, type JobFlags, seedsInProcesses, seedsOf, withJobs, withSeeds, worse } from './seed-runs.ts';
 
 /** `sim byzantine`: simulates votes with Byzantine members. */
 export function addByzantineCommand(sim: Command, context: Context): void {
@@ -85,7 +85,8 @@ export async function runVotes(context: Context, flags: VoteFlags, report: (resu
   }
 }
 
-async function* plansOf({ twins, frames, seed, seeds, nodes, faulty }: VoteFlags): AsyncGenerator<[number, VotePlan, VoteDepth]> {
+async function* plansOf(flags: VoteFlags): AsyncGenerator<[number, VotePlan, VoteDepth]> {
+  const { twins, frames, nodes, faulty } = flags;
   if (twins === true) {
     const { twinRounds } = await import('../../../sim/votes/twin-rounds.ts');
     let place = 0;
@@ -94,7 +95,7 @@ async function* plansOf({ twins, frames, seed, seeds, nodes, faulty }: VoteFlags
   }
   const { drawVotePlan } = await import('../../../sim/votes/vote-plan.ts');
   const { SeededRandom } = await import('../../../src/core/random.ts');
-  for (let one = seed; one < seed + seeds; one++) {
+  for await (const one of seedsOf(flags)) {
     const n = nodes ?? sizes[one % sizes.length] ?? 4;
     yield [one, drawVotePlan(new SeededRandom(one), { n, faulty }), frames === true || one % framesEvery === 0 ? 'frames' : 'engine'];
   }
@@ -108,6 +109,8 @@ export const runVotesInProcesses = (context: Context, flags: VoteFlags, report: 
     command: ['sim', 'byzantine'],
     flags: sameVotes(flags),
     things: 'votes',
+    // A vote without frames takes about as long as asking for it.
+    portion: flags.frames === true ? 1 : 16,
     // Output of another process of this program.
     onLine: (line) => report(parseResult(line)),
   });

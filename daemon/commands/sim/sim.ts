@@ -4,7 +4,7 @@ import { seconds, seedNumber, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { openSession, wantsJson } from '../../cli/session.ts';
-import { addMutantsCommand } from './mutants.ts';
+import { addMutantsCommand } from './ledger/command.ts';
 import { chosen, runSeeds, save, type SimFlags } from './runs.ts';
 import { simulate, withJobs, withSeeds } from './seed-runs.ts';
 import { addByzantineCommand } from './sim-byzantine.ts';

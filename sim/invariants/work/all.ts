@@ -2,7 +2,7 @@ import { defined } from '../../../src/core/assert.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
-import { Violation } from '../../violation.ts';
+import { evaluated, Violation } from '../../violation.ts';
 import type { Deed, Invariant, NodeView } from '../invariant.ts';
 import { Book } from './book.ts';
 import * as gates from './gates.ts';
@@ -63,31 +63,34 @@ export class WorkIsInOrder implements Invariant {
   /** Books an accepted command. `state` is the one right after it. */
   take(command: Command, effects: readonly StateEvent[], state: ClusterState): void {
     const book = this.#book;
-    this.#check((each) => each.onCommand?.(book, command, effects));
+    evaluated(this.name);
+    this.#check('onCommand', (each) => each.onCommand?.(book, command, effects));
     book.onCommand(command, state);
     for (const event of effects) {
-      this.#check((each) => each.onEvent?.(book, event, command));
+      this.#check('onEvent', (each) => each.onEvent?.(book, event, command));
       if (event.kind === 'task' && event.state === 'assigned' && event.agent !== undefined) {
         const start = { task: defined(book.tasks.get(event.task), 'an assigned task was submitted'), ts: event.ts };
         const agent = defined(book.agents.get(event.agent), 'an agent with a task has registered');
-        this.#check((each) => each.onStart?.(book, start, agent), `${event.task} starts at ${event.agent}, but `);
+        this.#check('onStart', (each) => each.onStart?.(book, start, agent), `${event.task} starts at ${event.agent}, but `);
       }
       book.onEvent(event, command);
       for (const mark of marksOf(event, command)) this.seen.add(mark);
     }
     book.afterCommand();
-    this.#check((each) => each.afterCommand?.(book, state));
+    this.#check('afterCommand', (each) => each.afterCommand?.(book, state));
     if (++this.#commands % compareEvery === 0) this.compare(state);
     // Few snapshots are taken while an end is being passed on.
     if (this.#commands % restoreEvery === 0 || state.tasks.graph.due !== undefined) this.compare(ClusterState.restore(state.snapshot()));
   }
 
   compare(state: ClusterState): void {
-    this.#check((each) => each.onState?.(this.#book, state));
+    this.#check('onState', (each) => each.onState?.(this.#book, state));
   }
 
-  #check(flawOf: (invariant: WorkInvariant) => string | undefined, prefix = ''): void {
+  #check(hook: keyof WorkInvariant, flawOf: (invariant: WorkInvariant) => string | undefined, prefix = ''): void {
     for (const invariant of this.#invariants) {
+      if (invariant[hook] === undefined) continue;
+      evaluated(invariant.name);
       const flaw = flawOf(invariant);
       if (flaw !== undefined) throw new Violation(invariant.name, prefix + flaw);
     }

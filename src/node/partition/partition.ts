@@ -180,7 +180,7 @@ export class Partition {
     this.#followMembers(nowMs);
     this.#detector.tick(nowMs, (peer) => this.#matrix.missedBy(peer, nowMs));
     this.#followDetector(nowMs);
-    this.#heal.tick(this.#facts(), nowMs);
+    if (!this.#heal.isIdle) this.#heal.tick(this.#facts(), nowMs);
     if (nowMs >= this.#rowDueMs) this.#look(nowMs);
     this.#work(nowMs);
   }
@@ -224,7 +224,7 @@ export class Partition {
   #followMembers(nowMs: number): void {
     const { members } = this.#ports.view();
     const before = this.#rows.places.members;
-    if (members.length === before.length && before.every((member) => members.includes(member))) return;
+    if (this.#rows.hasMembers(members)) return;
     // Handles the last changes of a detector before it is replaced.
     this.#followDetector(nowMs);
     this.#rows.setMembers(members);
@@ -263,8 +263,7 @@ export class Partition {
       this.#met.set(row.node, this.#met.get(row.node) ?? nowMs);
       this.#detector.refuted(row.node, incarnationOf(row), nowMs);
     }
-    if (row.node === from && this.#heal.lost.includes(from) && this.#detector.state(from) === 'up')
-      this.#heal.onBack(from, row.heard, nowMs);
+    if (row.node === from && this.#heal.isLost(from) && this.#detector.state(from) === 'up') this.#heal.onBack(from, row.heard, nowMs);
   }
 
   #noteEdges(row: Row, before: readonly NodeId[]): void {
@@ -408,7 +407,7 @@ export class Partition {
         this.#begin(peer);
         this.#ports.gossip.lostPeer(peer);
         this.#heal.onLost(peer, this.#facts(), nowMs);
-      } else if (to === 'up' && this.#heal.lost.includes(peer)) {
+      } else if (to === 'up' && this.#heal.isLost(peer)) {
         this.#heal.onBack(peer, this.#matrix.row(peer)?.heard ?? [], nowMs);
       }
     }

@@ -27,6 +27,8 @@ export class Rows {
   readonly #lastBoot: number;
   readonly #keys: Pick<NodeKeys, 'sign' | 'verify'>;
   #places: Places = placesOf([]);
+  /** The last list that was found to name the same members. */
+  #matching: readonly NodeId[] | undefined;
   #seq = 0;
   /** The last row that each member sent on its own link, and the members at that time. */
   readonly #direct = new Map<NodeId, OwnRow>();
@@ -44,7 +46,17 @@ export class Rows {
     return this.#places;
   }
 
+  /** True if these are the members, in any order. Asked at every tick, and mostly with the same list. */
+  hasMembers(members: readonly NodeId[]): boolean {
+    if (members === this.#matching) return true;
+    const known = this.#places.members;
+    if (members.length !== known.length || !known.every((member) => members.includes(member))) return false;
+    this.#matching = members;
+    return true;
+  }
+
   setMembers(members: readonly NodeId[]): void {
+    this.#matching = members;
     this.#places = placesOf(members);
     this.matrix.keepOnly(members);
     for (const node of this.#direct.keys()) if (!members.includes(node)) this.#direct.delete(node);

@@ -39,6 +39,14 @@ export class DialPlan {
     return [...this.#lost.keys()];
   }
 
+  get isEmpty(): boolean {
+    return this.#lost.size === 0;
+  }
+
+  has(peer: NodeId): boolean {
+    return this.#lost.has(peer);
+  }
+
   onLost(peer: NodeId, nowMs: number): void {
     if (this.#lost.has(peer)) return;
     this.#lost.set(peer, { sinceMs: nowMs, nextMs: nowMs + (this.#self < peer ? 0 : politeMs) });
@@ -59,7 +67,9 @@ export class DialPlan {
 
   /** The peers to dial now. */
   due(nowMs: number): NodeId[] {
-    const due = [...this.#lost].filter(([, { nextMs }]) => nowMs >= nextMs);
+    const due: (readonly [NodeId, Lost])[] = [];
+    for (const entry of this.#lost) if (nowMs >= entry[1].nextMs) due.push(entry);
+    if (due.length === 0) return [];
     // Starts at a random place, so that every lost peer gets its turn.
     const from = due.length <= maxDials ? 0 : this.#random.below(due.length);
     return [...due.slice(from), ...due.slice(0, from)].slice(0, maxDials).map(([peer, lost]) => {

@@ -130,8 +130,19 @@ export class Heal {
     return this.#course !== undefined;
   }
 
+  /** True if a tick would do nothing. */
+  get isIdle(): boolean {
+    if (this.#course !== undefined || this.#mended.size > 0 || !this.#plan.isEmpty) return false;
+    for (const { way } of this.#peers.values()) if (way !== 'whole') return false;
+    return true;
+  }
+
   get lost(): readonly NodeId[] {
     return this.#plan.lost;
+  }
+
+  isLost(peer: NodeId): boolean {
+    return this.#plan.has(peer);
   }
 
   way(peer: NodeId): Way {

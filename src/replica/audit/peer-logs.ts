@@ -33,6 +33,8 @@ export class PeerLogs {
   readonly #self: NodeId;
   readonly #peers = new Map<NodeId, PeerLog>();
   #isInDoubt = false;
+  /** Undefined if they may have changed. */
+  #differences: readonly Difference[] | undefined;
 
   constructor(self: NodeId) {
     this.#self = self;
@@ -40,7 +42,7 @@ export class PeerLogs {
 
   /** The earliest known difference of each peer that differs. */
   get differences(): readonly Difference[] {
-    return [...this.#peers.values()].flatMap(({ difference }) => difference ?? []);
+    return (this.#differences ??= [...this.#peers.values()].flatMap(({ difference }) => difference ?? []));
   }
 
   /** Peers whose logs were equal to this node's when they were last compared. */
@@ -63,6 +65,7 @@ export class PeerLogs {
     const log = this.#of(peer);
     // Logs are always equal before their first difference.
     if (log.difference !== undefined && index < log.difference.head.index) return;
+    if (log.difference !== undefined) this.#differences = undefined;
     log.difference = undefined;
     log.agreedTo = Math.max(log.agreedTo, index);
   }
@@ -72,12 +75,14 @@ export class PeerLogs {
     const { node, index } = difference.head;
     const log = this.#of(node);
     log.agreedTo = 0;
+    this.#differences = undefined;
     if (log.difference === undefined || index < log.difference.head.index) log.difference = difference;
   }
 
   /** Forgets peers that are no longer members. */
   keepOnly(members: readonly NodeId[]): void {
     for (const peer of this.#peers.keys()) if (!members.includes(peer)) this.#peers.delete(peer);
+    this.#differences = undefined;
   }
 
   /** Finds out whose log differs from the cluster's. */

@@ -312,6 +312,11 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
       good: () => carryOut(new SameLogSameState(), [put(1, 'a'), put(1, 'a')]),
       bad: () => carryOut(new SameLogSameState(), [put(1, 'a'), { ...put(1, 'a'), effects: [] }]),
     },
+    {
+      of: 'the state of a task in a result',
+      good: () => carryOut(new SameLogSameState(), [answered('pending'), answered('pending')]),
+      bad: () => carryOut(new SameLogSameState(), [answered('pending'), answered('running')]),
+    },
   ],
   dedupe: [
     {
@@ -414,6 +419,11 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
       good: () =>
         new HealedMeansEqual().onHealed(node({ log }), 3, [node({ id: n1, disk: diskOf(log) }), node({ id: n2, disk: diskOf(log) })]),
       bad: () => new HealedMeansEqual().onHealed(node({ log }), 3, [node({ id: n2, disk: diskOf(log.slice(0, 2)) })]),
+    },
+    {
+      of: "an index whose entry the leader doesn't have any more",
+      good: () => new HealedMeansEqual().onHealed(node({}), 3, [node({ id: n2, disk: diskOf(log) })]),
+      bad: () => new HealedMeansEqual().onHealed(node({}), 3, [node({ id: n2, disk: diskOf(log.slice(0, 2)) })]),
     },
     {
       of: 'another entry at that index',
@@ -534,7 +544,11 @@ function writeTwo(...prints: readonly number[]): void {
 
 function hashTwo(first: string, second: string): void {
   const invariant = new SameLogSameState();
-  for (const hash of [first, second]) invariant.onApplied(node({ hash }), entry(1024, 1));
+  for (const hash of [first, second]) invariant.onApplied(node({ hash }), entry(64, 1));
+}
+
+function answered(state: 'pending' | 'running'): ReturnType<typeof deed> {
+  return { ...put(1, 'a'), result: { ok: true, index: 1, value: { kind: 'task', task: taskId('t'), state, created: false } } };
 }
 
 function carryOut(

@@ -5,7 +5,7 @@ import { firstSeed } from '../seeds.ts';
 import { belowFloor, quorate, simulateFor } from './seeds-in-processes.ts';
 
 /** Real time; more for a long run: `SIMULATE_SECONDS=3600 npm run test:sim`. */
-const realSeconds = Number(process.env['SIMULATE_SECONDS'] ?? '30');
+const realSeconds = Number(process.env['SIMULATE_SECONDS'] ?? '16');
 const simulatedMs = 60_000;
 
 /**

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { NodeId } from '../../../src/core/ids.ts';
 import { LargeWorld, type LinkNews } from '../../../sim/gossip/large-world.ts';
+import { shareTime } from './time-share.ts';
 
 const down = (world: LargeWorld): readonly LinkNews[] => world.news.filter(({ state }) => state === 'down');
 const lost = (world: LargeWorld): NodeId[] => [...new Set(down(world).map(({ peer }) => peer))];
@@ -21,7 +22,7 @@ function raise(): never {
  */
 const boundMs = (nodes: number): number => 1000 * (12 + 1 + 4 * Math.log10(nodes));
 
-describe('sim: more nodes than can all tell each other directly', () => {
+describe('sim: more nodes than can all tell each other directly', function () {
   it('all learn of a failure by SWIM within its time limit, and who reported it, and later of the return', () => {
     const world = new LargeWorld({ seed: 1, nodes: 70 });
     world.run(7000);
@@ -113,4 +114,6 @@ describe('sim: more nodes than can all tell each other directly', () => {
     const standings = world.ids.slice(0, 64).map((id) => world.partition(id).standing.state);
     expect([...new Set(standings)]).to.deep.equal(['healthy']);
   });
+
+  shareTime(this, 15);
 });

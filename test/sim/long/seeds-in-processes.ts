@@ -7,13 +7,14 @@ import { fileURLToPath } from 'node:url';
 export const quorate = fileURLToPath(new URL('../../../../bin/quorate.js', import.meta.url));
 
 /**
- * Runs `quorate sim …` on every core for this many seconds, and passes on each line of JSON that it prints. The limit
+ * Runs `quorate sim …` for this many seconds, and passes on each line of JSON that it prints. The limit
  * is a time and not a number of seeds, so a slow machine simulates less instead of failing. It never ends
  * before the first line.
  */
 export async function simulateFor(seconds: number, args: readonly string[], onLine: (line: string) => void): Promise<void> {
   const endMs = performance.now() + seconds * 1000;
-  const jobs = ['--seeds', '1000000', '--jobs', `${availableParallelism()}`, '--output', 'json'];
+  // A short run shares the cores with other tests, and each process would spend it on warming up.
+  const jobs = ['--seeds', '1000000', '--jobs', `${seconds < 60 ? 1 : availableParallelism()}`, '--output', 'json'];
   const child = spawn(process.execPath, [quorate, 'sim', ...args, ...jobs], { stdio: ['ignore', 'pipe', 'inherit'] });
   const ended = once(child, 'exit');
   let timer: NodeJS.Timeout | undefined;

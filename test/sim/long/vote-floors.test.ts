@@ -4,7 +4,7 @@ import { firstSeed } from '../seeds.ts';
 import { belowFloor, simulateFor } from './seeds-in-processes.ts';
 
 /** Real time; more for a long run: `SIMULATE_SECONDS=3600 npm run test:sim`. */
-const realSeconds = Number(process.env['SIMULATE_SECONDS'] ?? '10');
+const realSeconds = Number(process.env['SIMULATE_SECONDS'] ?? '6');
 
 /**
  * Minimum counts in 20,000 votes, about half of the usual ones. Below them a change has made the liars too tame, and

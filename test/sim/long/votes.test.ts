@@ -3,13 +3,14 @@ import type { VoteResult } from '../../../sim/votes/run-vote.ts';
 import { runVote, runVotePlan } from '../../../sim/votes/run-vote.ts';
 import { twinRounds } from '../../../sim/votes/twin-rounds.ts';
 import type { VoteSettings } from '../../../sim/votes/vote-plan.ts';
+import { shareTime } from './time-share.ts';
 
 const runs = (count: number, settings: VoteSettings): VoteResult[] => Array.from({ length: count }, (_, i) => runVote(i + 1, settings));
 
 const failed = (results: readonly VoteResult[]): string[] =>
   results.flatMap(({ seed, n, verdict, violation }) => (verdict === 'ok' ? [] : [`seed ${seed}, ${n} members: ${verdict}: ${violation}`]));
 
-describe('simulator: Byzantine votes', () => {
+describe('simulator: Byzantine votes', function () {
   it('every vote of four members, one of them twins, through two views of every partition', () => {
     const results = [...twinRounds()].map((plan, place) => runVotePlan(place, plan));
 
@@ -44,4 +45,6 @@ describe('simulator: Byzantine votes', () => {
       expect(other.traceHash).not.to.equal(once.traceHash);
     });
   }
+
+  shareTime(this, 10);
 });

@@ -80,6 +80,9 @@ describe('simulator: shrinking', () => {
     invariant: isBroken ? 'log-matching' : undefined,
     violation: isBroken ? 'n1 wrote this' : undefined,
     counts: {} as RunResult['counts'],
+    evaluations: {},
+    leaderMs: undefined,
+    healMs: undefined,
     transitions: [],
     work: [],
   });

@@ -17,6 +17,7 @@ describe('daemon: sim', () => {
     [['replay', 'one'], 'from 0 to 4294967295'],
     [['shrink', '1', '--budget', '0'], 'from 1s to 1d'],
     [['mutants', '--jobs', '-1'], 'from 1 to 64'],
+    [['mutants', '--every', '999'], 'bugs to choose from'],
     [['byzantine', '--seeds', '0'], 'from 1 to'],
     [['byzantine', '--nodes', '3'], 'from 4 to 16'],
     [['byzantine', '--nodes', '17'], 'from 4 to 16'],
@@ -41,6 +42,14 @@ describe('daemon: sim', () => {
 
     replay.stdout.resume();
     expect(await once(replay, 'exit')).to.deep.equal([null, 'SIGINT']);
+  });
+
+  it('says how often each invariant was evaluated, which never were, and how long the cluster took to heal', async () => {
+    const { out } = await run('sim', 'run', 'random', '--seed', '2', '--steps', '300');
+
+    expect(out).to.match(/^invariants evaluated: .*election-safety [1-9]/m);
+    expect(out).to.match(/^never evaluated: .*audits-agree/m);
+    expect(out).to.match(/^time to heal: one leader after \d+ ms; whole after \d+ ms$/m);
   });
 
   it('runs as many nodes as a plan may have', async () => {

@@ -1,0 +1,131 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { type Command, Option } from 'commander';
+import { type Mutant, MutantError } from '../../../../sim/mutants/mutant.ts';
+import { codeOf } from '../../../../src/core/errors.ts';
+import { processes, seconds as durationInSeconds, wholeNumber } from '../../../cli/arguments.ts';
+import type { Context } from '../../../cli/context.ts';
+import { CliError, exitCodes, interrupted, usageError } from '../../../cli/errors.ts';
+import { openSession, type Session } from '../../../cli/session.ts';
+import { type MutantResult, readMutants } from '../mutants.ts';
+import type { MutantBudget } from './hunt.ts';
+
+interface MutantsFlags extends MutantBudget {
+  readonly every: number;
+  readonly docs?: string;
+  readonly list?: boolean;
+}
+
+/** `sim mutants`: measures how fast planted bugs are found. Bundles the sources, so it needs a checkout. */
+export function addMutantsCommand(sim: Command, context: Context): void {
+  sim
+    .command('mutants')
+    .argument('[names...]', 'names of the bugs (default: all)')
+    .description('plant known bugs in a copy of the program, one at a time, and measure the CPU seconds until the simulator finds each')
+    .option('--every <n>', 'take an even sample: every nth bug by name', wholeNumber(1, 1000), 1)
+    .option('--seeds <n>', 'maximum number of seeds for each bug', wholeNumber(1, 1_000_000), 2000)
+    .option('--seconds <n>', 'time limit for each bug', durationInSeconds, 120)
+    .addOption(
+      new Option('--jobs <n>', 'number of bugs at a time').argParser(processes).default(availableParallelism(), 'one per processor'),
+    )
+    .option('--shrink <duration>', 'shrink each run that finds a bug, within this time limit; a plain number is seconds', durationInSeconds)
+    .option('--scenarios <dir>', 'directory for the shrunk scenarios')
+    .option('--docs <file>', 'file with a table between <!-- ledger --> and <!-- /ledger -->, whose rows are updated')
+    .option('--keep', 'keep the program with each bug that is found, and print the command that repeats the run')
+    .option('--list', 'list the bugs')
+    .action((names: string[], flags: MutantsFlags, command: Command) => mutants(openSession(command, context), names, flags));
+}
+
+/** The checkout: this file is in its `dist`, as a module or as a part of the bundle. */
+const checkout =
+  ['../../', '../../../../../']
+    .map((path) => fileURLToPath(new URL(path, import.meta.url)))
+    .find((path) => existsSync(join(path, 'package.json'))) ?? '';
+
+async function mutants({ context, printer }: Session, names: readonly string[], flags: MutantsFlags): Promise<void> {
+  const json = printer.format !== 'table';
+  const all = readAll(checkout);
+  const unknown = names.find((name) => !all.some((mutant) => mutant.name === name));
+  if (unknown !== undefined) throw usageError(`there is no planted bug ${unknown}`, '`quorate sim mutants --list` names them all');
+  const named = names.length === 0 ? all : all.filter(({ name }) => names.includes(name));
+  const chosen = named.filter((_, i) => (i + 1) % flags.every === 0);
+  if (chosen.length === 0) throw usageError(`--every is ${flags.every}`, `there are only ${named.length} bugs to choose from`);
+  if (flags.list === true) {
+    const items = chosen.map(({ name, title }) => ({ name, title }));
+    printer.rows({ items }, items, ['BUG', 'WHAT IT DOES'], ({ name, title }) => [name, title]);
+    return;
+  }
+  const results: MutantResult[] = [];
+  const { huntAll } = await import('./hunt.ts');
+  await huntAll({ root: checkout, budget: flags, signal: context.interrupt }, chosen, (result) => {
+    results.push(result);
+    if (json) context.out(`${JSON.stringify(result)}\n`);
+    else context.err(`${outcomeOf(result)}\n`);
+  }).catch((error: unknown) => {
+    throw asCliError(error);
+  });
+  if (context.interrupt.aborted) throw interrupted();
+  const rows = new Map(results.map((result) => [result.mutant, rowOf(result)]));
+  if (flags.docs !== undefined) writeLedger(flags.docs, rows, all);
+  else if (!json) context.out(ledger(rows));
+  const missed = results.filter(({ caught }) => !caught).map(({ mutant }) => mutant);
+  const sum = results.reduce((total, { seconds }) => total + seconds, 0).toFixed(1);
+  const figure = `${results.length - missed.length} of ${results.length} planted bugs found in ${sum} CPU seconds\n`;
+  if (json) context.err(figure);
+  else context.out(figure);
+  if (missed.length > 0)
+    throw new CliError(
+      exitCodes.error,
+      `${missed.length} of ${results.length} planted bugs were not found: ${missed.join(', ')}`,
+      'more --seeds and --seconds may find them',
+    );
+}
+
+function outcomeOf({ caught, mutant, seeds, seconds: spent, scenario, seed, invariant, again }: MutantResult): string {
+  const what = caught ? `: seed ${seed} of ${scenario} breaks ${invariant}` : '';
+  return `${caught ? 'found ' : 'MISSED'} ${mutant} after ${seeds} seeds, ${spent} CPU s${what}${again === undefined ? '' : `\n  again: ${again}`}`;
+}
+
+const asCliError = (error: unknown): unknown =>
+  error instanceof MutantError ? new CliError(exitCodes.error, error.message, 'correct its text in sim/mutants') : error;
+
+function readAll(root: string): Mutant[] {
+  try {
+    return readMutants(root);
+  } catch (error) {
+    if (codeOf(error) !== 'ENOENT') throw asCliError(error);
+    throw new CliError(
+      exitCodes.error,
+      `${join(root, 'sim/mutants')} is not there`,
+      'bugs are planted in a checkout of the sources: run it in one',
+    );
+  }
+}
+
+/** Replaces the rows of the bugs that were tried, and keeps those of the others that still exist. */
+function writeLedger(file: string, rows: ReadonlyMap<string, string>, all: readonly Mutant[]): void {
+  const text = readFileSync(file, 'utf8');
+  const between = /(?<=<!-- ledger -->\n)[\s\S]*(?=<!-- \/ledger -->)/;
+  const [before] = between.exec(text) ?? [];
+  if (before === undefined)
+    throw usageError(`${file} has no place for a ledger`, 'it needs the lines <!-- ledger --> and <!-- /ledger -->');
+  const lines = before.split('\n');
+  const kept = all.flatMap(({ name }) => lines.filter((line) => line.startsWith(`| ${name} |`)).map((line) => [name, line] as const));
+  writeFileSync(
+    file,
+    text.replace(between, () => ledger(new Map([...kept, ...rows]))),
+  );
+}
+
+function rowOf({ mutant, title, source, caught, invariant, seeds, seconds, faults, shrinkSeconds }: MutantResult): string {
+  const small = faults === undefined ? '' : `${faults} in ${shrinkSeconds} s`;
+  return `| ${mutant} | ${title} | ${source} | ${caught ? invariant : 'not found'} | ${seeds} | ${seconds} | ${small} |`;
+}
+
+/** Returns a Markdown table of these rows by the name of their bug. */
+function ledger(rows: ReadonlyMap<string, string>): string {
+  const head = ['| bug | what it does | known from | found by | seeds | seconds | faults left |', '|---|---|---|---|--:|--:|--:|'];
+  return [...head, ...[...rows].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, row]) => row), ''].join('\n');
+}

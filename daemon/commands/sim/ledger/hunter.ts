@@ -1,0 +1,63 @@
+import { switchName } from '../../../../sim/mutants/switches.ts';
+import type { Context } from '../../../cli/context.ts';
+
+// A process that runs commands of `quorate sim`, one after the other, each with another bug switched on.
+
+export interface HuntOrder {
+  readonly bug: string;
+  readonly args: readonly string[];
+}
+
+export interface HuntNews {
+  /** `run`: a run has ended. `loaded-clean`: the bug's code ran while the program loaded, before its switch. */
+  readonly kind: 'run' | 'end' | 'loaded-clean';
+  /** The run as JSON, or why the command ended. */
+  readonly text: string;
+  /** Processor time of all threads since the start of the process. */
+  readonly cpuSeconds: number;
+}
+
+let planted: string | undefined;
+const askedWhileLoading = new Set<string>();
+Reflect.set(globalThis, switchName, (bug: string): boolean => {
+  if (planted === undefined) askedWhileLoading.add(bug);
+  return bug === planted;
+});
+
+function tell(kind: HuntNews['kind'], text = ''): void {
+  const { user, system } = process.cpuUsage();
+  process.send?.({ kind, text, cpuSeconds: (user + system) / 1e6 } satisfies HuntNews);
+}
+
+const context: Context = {
+  env: {},
+  executable: '',
+  interrupt: new AbortController().signal,
+  blocking: (job) => job(),
+  stdinIsTerminal: false,
+  stdoutIsTerminal: false,
+  stderrIsTerminal: false,
+  out: (text) => tell('run', text),
+  err() {},
+  readStdin: () => Promise.resolve(''),
+  readLine: () => Promise.resolve(''),
+  onStdinText() {},
+  onStdinEnd() {},
+};
+
+async function hunt({ bug, args }: HuntOrder): Promise<void> {
+  const { createProgram } = await import('../../../program.ts');
+  await import('../../../../sim/run.ts');
+  await import('../../../../sim/plan/scenarios.ts');
+  await import('../../../../sim/votes/run-vote.ts');
+  await import('../../../../sim/gossip/run-gossip.ts');
+  await import('../../../../sim/gossip/run-large.ts');
+  if (askedWhileLoading.has(bug)) return tell('loaded-clean');
+  planted = bug;
+  await (await createProgram(context, args)).parseAsync(args, { from: 'user' });
+  return tell('end');
+}
+
+// A command that finds its bug ends with an error.
+process.on('message', (order: HuntOrder) => void hunt(order).catch((error: unknown) => tell('end', String(error))));
+process.on('disconnect', () => process.exit());
