@@ -81,6 +81,10 @@ export class Life implements Host {
     return cancellable(job, (later) => this.#stage.queue.after(Math.max(0, Math.ceil(ms * 1000)), () => this.enter(later)));
   }
 
+  get isHalted(): boolean {
+    return this.isOver || this.#pauses > 0;
+  }
+
   enter(job: () => void): void {
     if (this.#pauses > 0 || this.#held.length > 0) this.#held.push(job);
     else this.#run(job);

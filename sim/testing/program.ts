@@ -89,7 +89,7 @@ export class Program {
   #newLife(): Life {
     return new Life({
       stage: this.#parts.stage,
-      who: this.name,
+      who: this.name === 'test' ? 'the test' : this.name,
       prefix: `${this.name.slice(0, 32)}-${++this.#lives}`,
       timeoutMs: this.#timeoutMs,
       watched: (handler, life) => (task, context) => this.#call(life, handler, [task, context]),
@@ -99,8 +99,8 @@ export class Program {
   async #call(life: Life, handler: TaskHandler, [task, context]: Parameters<TaskHandler>): Promise<unknown> {
     const { stage, story } = this.#parts;
     // The library may have had promise jobs left when a fault hit another handler.
-    await new Promise<void>((resolve) => life.enter(resolve));
-    const tell = (text: string): void => story.tell(this.name, text, task.id);
+    while (life.isHalted) await new Promise<void>((resolve) => life.enter(resolve));
+    const tell = (text: string): void => (life.isOver ? undefined : story.tell(this.name, text, task.id));
     const call = story.add(this.name, task.id);
     let aims = this.#parts.aimsAt(this, task);
     let [waits, waitedAtMs] = [0, -1];
@@ -132,7 +132,7 @@ export class Program {
     } finally {
       stage.check(place.who);
       strike(undefined);
-      await new Promise<void>((resolve) => life.enter(resolve));
+      while (life.isHalted) await new Promise<void>((resolve) => life.enter(resolve));
     }
   }
 }

@@ -41,7 +41,7 @@ const foundingUs = 60_000_000;
 const testTimeoutMs = 60_000;
 /** Interval at which `until` checks its condition. */
 const lookMs = 50;
-/** Real time that `real` may take, and for which a failed run listens for real I/O that a handler may still await. */
+/** Real time that `real` may take, and for which a run listens for real I/O that a handler may still await. */
 const [maxRealMs, lateMs] = [30_000, 200];
 const maxPrograms = 1000;
 const maxMarks = 50_000;
@@ -156,8 +156,9 @@ export class Trial {
       await ambient.settle();
       await real();
     }
-    const isWaiting = this.story.running.size > 0 && this.mishap?.blame === 'test' && !(this.mishap.error instanceof RealWaitError);
-    if (isWaiting) await ambient.rest(new Promise((resolve) => realTimeout(resolve, lateMs)));
+    // A handler that hasn't ended may wait for real I/O. If the test passes, to listen with one seed is enough.
+    const listens = this.mishap === undefined ? this.#options.seed === 1 : !(this.mishap.error instanceof RealWaitError);
+    if (listens && this.story.running.size > 0) await ambient.rest(new Promise((resolve) => realTimeout(resolve, lateMs)));
   }
 
   #watchLimit(): void {
@@ -192,6 +193,7 @@ export class Trial {
       seed: this.#options.seed,
       client: new Proxy(life.client, {
         get: (_target, key) => {
+          if (key === 'secrets') throw new Error('a simulated cluster keeps no secrets; give the handler a fake');
           const { client } = this.#place().host;
           const value: unknown = Reflect.get(client, key);
           return typeof value === 'function' && key !== 'constructor' ? value.bind(client) : value;

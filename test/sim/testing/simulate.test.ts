@@ -47,6 +47,26 @@ describe('quorate/testing', () => {
     ] as const)
       it(`${fault}: ${steps}`, async () => expect(await stepsWith(fault)).to.equal(steps));
 
+    it('begins no second handler in a process that the first one got killed', () =>
+      simulate({ ...small, faults: 'during a for 0.1s kill worker' }, async ({ client, worker, sleep, settle }) => {
+        const begun: string[] = [];
+        await client.tasks.submitAll(['a', 'b'].map((id) => ({ id, type: 'job' })));
+
+        worker({ concurrency: 2 }).onTask('job', ({ id }) => sleep(begun.push(id)));
+        await settle('1 s');
+
+        expect(begun).to.deep.equal(['a', 'a', 'b']);
+      }));
+
+    it('lets the calls of the test wait until the cluster can serve', () =>
+      simulate({ ...small, nodes: 3, faults: 'for 1s shatter' }, async ({ client, run, now }) => {
+        await run(600);
+
+        await Promise.all([client.kv.put('a', 'b'), client.tasks.list().next()]);
+
+        expect(now()).to.be.above(1000);
+      }));
+
     it('starts a killed program again, without its memory', async () => {
       const seen: number[] = [];
 
