@@ -19,8 +19,11 @@ export interface FaultsParts {
 
 /** Drawn faults come in waves. Those of the nodes begin within `stormMs`, and the rest of a wave is calm. */
 const [waveMs, stormMs] = [30_000, 8000];
-/** Longer than the default lease and time to live, so that the cluster takes the task away. */
-const longMs = 11_000;
+/**
+ * A long fault outlasts the default lease and time to live, so that the cluster takes the task away. Early in a wave
+ * it may last until `lateMs`, so that another worker finishes the task meanwhile.
+ */
+const [longMs, lateMs] = [11_000, 20_000];
 
 /**
  * Carries out a script of faults, and draws faults. Drawn ones are written down as lines of a script, which can be
@@ -39,7 +42,7 @@ export class Faults {
   /** For lines that are added during the run: the calls before them don't count. */
   readonly #callsBefore = new Map<AimedBlow, number>();
   #random: Random | undefined;
-  /** One of so many first tasks of a type is hit. */
+  /** The first task of a type is hit with the chance 3 / (4 * odds). */
   #odds = 1;
   #recent: readonly { readonly atMs: number; readonly isLong: boolean }[] = [];
   readonly #hit = new Set<string>();
@@ -73,7 +76,7 @@ export class Faults {
   /** Draws faults from now on. Each seed has its own mixture (swarm testing, Groce et al. 2012). */
   draw(random: Random): void {
     this.#random = random;
-    this.#odds = oneOf(random, [1, 1, 2, 8]);
+    this.#odds = oneOf(random, [1, 1, 1, 4]);
     this.#wave(random);
   }
 
@@ -109,8 +112,12 @@ export class Faults {
     this.#recent = this.#recent.filter((each) => atMs - each.atMs < waveMs);
     if (this.#recent.length >= 2 || program.life.isOver) return false;
     const isLong = !this.#recent.some((each) => each.isLong) && random.below(2) === 0;
-    const kind = oneOf(random, isLong ? (['pause', 'disconnect'] as const) : (['kill', 'kill', 'kill', 'crash', 'disconnect'] as const));
-    const forMs = (isLong ? longMs : 100) + 100 * random.below(20);
+    const kind = oneOf(
+      random,
+      isLong ? (['pause', 'pause', 'disconnect'] as const) : (['kill', 'kill', 'kill', 'crash', 'disconnect'] as const),
+    );
+    const spreadMs = isLong ? Math.max(1000, lateMs - longMs - (atMs % waveMs)) : 2000;
+    const forMs = (isLong ? longMs : 100) + 100 * random.below(Math.ceil(spreadMs / 100));
     this.#recent = [...this.#recent, { atMs, isLong }];
     this.drawn.push(`${when} for ${forMs / 1000}s ${kind} ${name}`);
     this.#strike(program, { kind, forMs });

@@ -43,7 +43,7 @@ export function settingsOf(options: SimulateOptions, environment: NodeJS.Process
   const nodes = whole('nodes', options.nodes, 1, maxNodes) ?? 3;
   return {
     nodes,
-    seeds: chosen('seeds', 1, maxSeeds) ?? 20,
+    seeds: chosen('seeds', 1, maxSeeds) ?? 50,
     seed: chosen('seed', 0, maxSeed),
     faults: faults === 'random' ? 'random' : scriptOf(faults, nodes),
     limitMs: millisecondsOf(options.limit ?? '5 min'),

@@ -26,7 +26,7 @@ export function failureOf({ pictures }: Settings, seed: number, { trial, faults,
     blame === 'quorate' ? `seed ${seed} found a bug in Quorate, not in your code: ${reason}` : `seed ${seed} fails: ${reason}`;
   const isReal = error instanceof RealWaitError;
   const { path, trouble } = pictures === false || isReal ? {} : save(pictures, seed, trial, headline);
-  const unfinished = blame === 'test' && !isReal ? trial.story.unfinished() : '';
+  const unfinished = blame === 'test' && where === undefined && !isReal ? trial.story.unfinished() : '';
   const script = `{ seed: ${seed}, faults: [${faults.map((line) => `'${line}'`).join(', ')}] }`;
   const notes = [
     unfinished === '' ? '' : `Not finished at ${(trial.nowMs / 1000).toFixed(3)} s: ${unfinished}. settle() waits for all work.`,

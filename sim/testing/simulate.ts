@@ -23,7 +23,7 @@ let lastRun: Promise<unknown> = Promise.resolve();
  */
 export async function simulate(options: SimulateOptions, test: SimulatedTest): Promise<SimulationSummary> {
   if (typeof options !== 'object' || options === null || typeof test !== 'function')
-    throw new TypeError('simulate takes options and a test: simulate({ seeds: 20 }, async ({ client, worker, run }) => …)');
+    throw new TypeError('simulate takes options and a test: simulate({ seeds: 50 }, async ({ client, worker, run }) => …)');
   if (placeHere() !== undefined) throw new Error('simulate was called within a simulation; call it from the test itself');
   return search(settingsOf(options, process.env), test);
 }

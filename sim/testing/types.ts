@@ -8,7 +8,7 @@ export type Duration = number | `${number}${'' | ' '}${'ms' | 's' | 'm' | 'min' 
 export interface SimulateOptions {
   /** Nodes of the cluster, 1 to 15; 3 when absent. */
   readonly nodes?: number | undefined;
-  /** The test runs once with each seed from 1 to this; 20 when absent. `QUORATE_SEEDS` takes precedence. */
+  /** The test runs once with each seed from 1 to this; 50 when absent. `QUORATE_SEEDS` takes precedence. */
   readonly seeds?: number | undefined;
   /** Runs only this seed, once, to replay a failure. `QUORATE_SEED` takes precedence. */
   readonly seed?: number | undefined;

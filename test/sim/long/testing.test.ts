@@ -41,8 +41,20 @@ describe('quorate/testing with drawn faults', () => {
     expect(String((await failureOf({ seed, faults }, test)).cause)).to.equal(String(cause));
   });
 
+  it('finds a worker that overwrites the result of its successor', async () => {
+    const { faults } = await failureOf({ seed: undefined, faults: 'random' }, async ({ client, worker, sleep, settle }) => {
+      let stored = 0;
+      for (const id of ['ada', 'bob']) worker({ id }).onTask('job', (_task, { fence }) => sleep('2 s').then(() => (stored = fence)));
+      await client.tasks.submit({ id: 'a', type: 'job' });
+      await settle();
+      expect(stored).to.equal((await client.tasks.get('a')).result);
+    });
+
+    expect(faults.join()).to.match(/^during a wait 1 for 1\d\S*s pause worker$/);
+  });
+
   it('serves the calls of the client that use HTTP', () =>
-    simulate({ nodes: 1, seeds: 1, faults: 'none' }, async ({ client, worker, until }) => {
+    simulate({ seeds: 1, faults: 'none' }, async ({ client, worker, until }) => {
       const drained = worker({ id: 'ada' }).onTask('job', async (_task, context) => context.output('hello'));
       const watch = client.kv.watch('a/b');
       await watch.next();
@@ -55,7 +67,7 @@ describe('quorate/testing with drawn faults', () => {
       expect((await watch.next()).value).to.include({ value: 'c' });
       expect(await client.tasks.result('a')).to.include({ state: 'succeeded', queue: 'mail' });
       expect(await client.tasks.output('a')).to.include({ text: 'hello' });
-      expect((await client.status()).members).to.be.an('array');
+      expect((await client.status()).members).to.have.length(3);
       await drained.drain();
       await until(async () => (await client.agents.list().next()).done);
     }));
