@@ -54,10 +54,13 @@ export class Faults {
   /** Its times count from now. */
   add({ plan, timed, aimed }: Script): void {
     const { world, story, programs, onWrong } = this.#parts;
-    for (const { atMs, forMs, action } of plan.steps)
+    for (const { atMs, forMs, action, ...rest } of plan.steps)
       world.queue.after(atMs * 1000, () => {
         this.count++;
-        story.tell('cluster', `fault: ${formatAction(action)}${forMs === 0 ? '' : ` for ${forMs / 1000} s`}`);
+        story.tell(
+          'cluster',
+          `fault${'on' in rest ? ', after its event' : ''}: ${formatAction(action)}${forMs === 0 ? '' : ` for ${forMs / 1000} s`}`,
+        );
       });
     schedule(world, plan);
     for (const blow of timed)

@@ -47,7 +47,7 @@ const timedLine = new RegExp(String.raw`^at ${seconds} ${blow} (\S+)$`);
 const aimedLine = new RegExp(String.raw`^(after|during) (\S+)(?: call ([1-9]\d*))?(?: wait ([1-9]\d*))? ${blow} worker$`);
 
 /** True for the words that name nodes in a script. */
-export const namesNodes = (word: string): boolean => /^(n\d+|leader|follower|others|all)$/.test(word);
+export const namesNodes = (word: string): boolean => /^(n\d+|leader|follower|others|all|it)$/.test(word);
 
 /** Reads lines of the scenario language, and those that hit processes (docs/testing.md). @throws ScenarioError */
 export function readScript(lines: readonly string[], nodes: number): Script {
@@ -74,8 +74,8 @@ function readAimed(words: string, line: string): AimedBlow {
 
 function readPlan(lines: readonly string[], nodes: number): Plan {
   const header = [`nodes ${nodes}`, `seconds ${repeatSeconds}`, `snapshot ${snapshotBytes}`, 'clients'];
-  const fixed = lines.find((line) => /^(nodes|clients)\b/.test(line));
-  if (fixed !== undefined) throw refusal(fixed, 'the option nodes sets the size of the cluster, and the test is its only client');
+  const fixed = lines.find((line) => /^(nodes|names|clients|expect)\b/.test(line));
+  if (fixed !== undefined) throw refusal(fixed, 'the option nodes makes the cluster, and only the test uses and checks it');
   try {
     const plan = parsePlan([...header, ...lines].join('\n'));
     const odd = plan.steps.find(({ action }) => !nodeFaults.includes(action.kind));
