@@ -51,6 +51,8 @@ export interface RunResult {
   readonly wallMs?: number;
   /** Messages by the role that received them and the role after: `candidate AppendEntries follower`. */
   readonly transitions: readonly string[];
+  /** All that the run reached. Each name begins with `raft` (a transition), `command`, `log` or `task`. */
+  readonly coverage: readonly string[];
   /**
    * In a world with tenants: the kinds of events of tasks, queues, agents and seats that happened, like `queue outage`.
    */
@@ -157,6 +159,7 @@ export function run(options: RunOptions): RunResult {
     leaderMs: times?.leaderMs,
     healMs: times?.healMs,
     transitions: world.observer.transitions.names(),
+    coverage: [...world.observer.transitions.names().map((name) => `raft ${name}`), ...world.observer.coverage.names()],
     work: [...world.work.seen].toSorted(),
   };
   return verdict === 'no-quorum' && lostDisks(world).length > 0 ? withDisksKept(options, result) : result;

@@ -146,6 +146,7 @@ export const examples: Readonly<Record<string, string>> = {
   'sim run': 'quorate sim run random --seeds 100 --jobs 4',
   'sim replay': 'quorate sim replay 42 random --svg run.svg',
   'sim shrink': 'quorate sim shrink 42 random --out small.json',
+  'sim explore': 'quorate sim explore --corpus corpus --budget 10m --jobs 4',
   'sim byzantine': 'quorate sim byzantine --seeds 1000',
   'sim gossip': 'quorate sim gossip --seeds 1000',
   'sim mutants': 'quorate sim mutants --list',

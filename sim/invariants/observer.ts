@@ -9,6 +9,7 @@ import type { RaftStore, StoredState } from '../../src/storage/store.ts';
 import type { ClusterState } from '../../src/state/state.ts';
 import { AgreedLog, fingerprint } from './agreed-log.ts';
 import { allInvariants } from './all.ts';
+import { Coverage } from './coverage.ts';
 import { Disk } from './disk.ts';
 import type { Invariant, KeyRead, NodeView, ReplicaView } from './invariant.ts';
 import { Transitions } from './transitions.ts';
@@ -47,6 +48,7 @@ export class Observer {
   readonly transitions = new Transitions();
   /** Names of the invariants that it calls. */
   readonly invariants: readonly string[];
+  readonly coverage = new Coverage();
   /** Terms that had a leader. */
   elections = 0;
   /** Nodes that lost their disk, or found it damaged, and rejoined the cluster. */
@@ -120,6 +122,7 @@ export class Observer {
       onCommand: (index, command, result, effects) => {
         if (node.isRewritten) return;
         const deed = { index, command, result, effects, isFirst: index > this.#agreed.lastIndex };
+        if (deed.isFirst) this.coverage.applied(deed);
         for (const each of onCommand) each.onCommand?.(node, deed);
       },
       onGuarded: (entry, result) => {

@@ -1,7 +1,7 @@
 import { messageTypes, type RaftMessage } from '../../src/raft/messages.ts';
 import type { Role } from '../../src/raft/status.ts';
 
-const roles: readonly Role[] = ['follower', 'precandidate', 'candidate', 'leader'];
+export const roles: readonly Role[] = ['follower', 'precandidate', 'candidate', 'leader'];
 
 /** Counts which message changed which role into which. Shows how much of Raft a set of runs has covered. */
 export class Transitions {

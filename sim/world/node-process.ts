@@ -254,10 +254,12 @@ export class NodeProcess {
 
   /** Discards what a node logs, but reports warnings and errors to the observer. A removed node rightly warns. */
   get #logger(): Logger {
-    const warn = (_fields: LogFields, message: string): void => {
+    const info = (fields: LogFields, message: string): void => this.#parts.observer.coverage.logged(fields, message);
+    const warn = (fields: LogFields, message: string): void => {
+      info(fields, message);
       if (!message.startsWith('this node was removed')) this.#parts.observer.warned(this.#parts.id, message);
     };
-    return { debug() {}, info() {}, warn, error: warn };
+    return { debug() {}, info, warn, error: warn };
   }
 }
 

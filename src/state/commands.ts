@@ -149,6 +149,8 @@ export interface SessionCommand {
   readonly checksum?: number;
 }
 
+export const commandNames: readonly string[] = types.map(({ op }) => op);
+
 const byOp = new Map<string, CommandType>(types.map((type) => [type.op, type]));
 const byNumber = new Map<unknown, CommandType<string, Command>>(types.map((type) => [type.number, type]));
 assert(byNumber.size === types.length, 'every command has a number of its own');

@@ -192,10 +192,11 @@ function summary(results: readonly RunResult[], wallMs: number): string {
     .map(([name, words]) => ({ count: sum((r) => r.counts[name]), words }))
     .flatMap(({ count, words }) => (count === 0 ? [] : `${count} ${words}`));
   const transitions = new Set(results.flatMap((r) => r.transitions)).size;
+  const others = new Set(results.flatMap((r) => r.coverage)).size - transitions;
   const hash = results.length === 1 ? `\ntrace ${results[0]?.traceHash ?? ''}` : '';
   return [
     `${good} of ${results.length} runs ok${withoutQuorum === 0 ? '' : `, ${withoutQuorum} had no quorum to heal`}`,
-    `${counts.join(', ')}; ${transitions} kinds of transition`,
+    `${counts.join(', ')}; ${transitions} kinds of transition, ${others} of log messages, results and task states`,
     ...checkLines(results),
     `${(simulatedMs / 1000).toFixed(0)} simulated seconds in ${(wallMs / 1000).toFixed(1)} s: ${(simulatedMs / wallMs).toFixed(0)} to 1${hash}`,
   ].join('\n');

@@ -8,6 +8,7 @@ import { addMutantsCommand } from './ledger/command.ts';
 import { chosen, runSeeds, save, type SimFlags } from './runs.ts';
 import { simulate, withJobs, withSeeds } from './seed-runs.ts';
 import { addByzantineCommand } from './sim-byzantine.ts';
+import { addExploring } from './sim-explore.ts';
 import { addGossipCommand } from './sim-gossip.ts';
 
 const seedArgument = ['<seed>', 'the seed of a run', seedNumber] as const;
@@ -53,6 +54,7 @@ export function addSimCommands(program: Command, context: Context): void {
     .option('--budget <duration>', 'time limit; a plain number is seconds', seconds, 60)
     .option('--out <file>', 'file for the scenario (default: stdout)')
     .action((seed: number, name: string, flags: ShrinkFlags) => shrinkSeed(context, seed, name, flags));
+  addExploring(withWorld(sim.command('explore')), context);
   addByzantineCommand(sim, context);
   addGossipCommand(sim, context);
   addMutantsCommand(sim, context);

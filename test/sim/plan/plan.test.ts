@@ -84,6 +84,7 @@ describe('simulator: shrinking', () => {
     leaderMs: undefined,
     healMs: undefined,
     transitions: [],
+    coverage: [],
     work: [],
   });
   /** Fails if n2 crashes at 1.1 s and n3 at 4.2 s, with a writer, on four nodes or more. */
