@@ -48,8 +48,9 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Add>
     upgrade: async () => (await import('./commands/upgrade.ts')).addUpgradeCommands,
     'snapshot recover': async () => (await import('./commands/snapshot.ts')).addSnapshotCommands,
   },
-  'Test and measure Quorate itself:': {
+  'Simulate, test and measure:': {
     sim: async () => (await import('./commands/sim/sim.ts')).addSimCommands,
+    check: async () => (await import('./commands/check/check.ts')).addCheckCommand,
     bench: async () => (await import('./commands/bench/bench.ts')).addBenchCommands,
   },
   'Other:': {

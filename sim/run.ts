@@ -4,6 +4,7 @@ import { isJoint, members } from '../src/raft/configuration.ts';
 import { Court } from './guarded/court.ts';
 import type { Plan, Step } from './plan/plan.ts';
 import type { Machine } from './world/machine.ts';
+import { expectAll, Unmet } from './world/expectations.ts';
 import { schedule } from './world/steps.ts';
 import { useAgain } from './world/still-usable.ts';
 import type { Listeners } from './trace.ts';
@@ -12,9 +13,9 @@ import { World } from './world/world.ts';
 
 /**
  * `no-quorum`: the run was safe, but the healed nodes could not recover, because too few of the voters were among them.
- * It is not a failure of the code.
+ * It is not a failure of the code. `unmet`: an `expect` line of the scenario did not hold.
  */
-export type Verdict = 'ok' | 'unsafe' | 'stuck' | 'no-quorum' | 'crash';
+export type Verdict = 'ok' | 'unsafe' | 'stuck' | 'no-quorum' | 'crash' | 'unmet';
 
 export const isFailure = (verdict: Verdict): boolean => verdict !== 'ok' && verdict !== 'no-quorum';
 
@@ -132,6 +133,7 @@ export function run(options: RunOptions): RunResult {
     world.people?.start(plan.clients.people);
     court?.start(plan.clients.deciders);
     schedule(world, plan);
+    expectAll(world, plan);
     world.runUntil(plan.faultyMs * 1000);
     world.workload.drain();
     world.people?.drain();
@@ -143,7 +145,7 @@ export function run(options: RunOptions): RunResult {
     world.observer.end();
   } catch (error) {
     if (error instanceof Violation) invariant = error.invariant;
-    verdict = error instanceof Violation ? 'unsafe' : 'crash';
+    verdict = error instanceof Violation ? 'unsafe' : error instanceof Unmet ? 'unmet' : 'crash';
     violation = wordsOf(error);
   }
   const result = {
@@ -214,7 +216,7 @@ function countsOf(world: World, court: Court | undefined): RunCounts {
 }
 
 function wordsOf(error: unknown): string {
-  if (error instanceof Violation || error instanceof InvariantError) return error.message;
+  if (error instanceof Violation || error instanceof InvariantError || error instanceof Unmet) return error.message;
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }
 

@@ -45,6 +45,7 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
   }
   while (
     best.nodes > 3 &&
+    (best.names ?? best.links ?? best.expectations) === undefined &&
     best.steps.every((step) => !names(step, best.nodes - 1)) &&
     attempt({ ...best, nodes: best.nodes - 1, founders: Math.min(best.founders, best.nodes - 1) })
   );

@@ -37,8 +37,8 @@ describe('package', () => {
   const fileOf = (entry: string): string => join(root, exports[entry]?.default ?? '');
   const namesOf = async (specifier: string): Promise<string[]> => Object.keys((await import(specifier)) as object).toSorted();
 
-  it('has four entries', () => {
-    expect(Object.keys(exports)).to.deep.equal(['.', './node', './verify', './testing']);
+  it('has five entries', () => {
+    expect(Object.keys(exports)).to.deep.equal(['.', './node', './linearizability', './verify', './testing']);
   });
 
   it('quorate: the client, its worker and their errors', async () => {
@@ -66,6 +66,10 @@ describe('package', () => {
 
     for (const file of ['main.js', 'commands/completion.js', 'commands/kv.js'])
       expect(loadedBy(join(root, 'dist/daemon', file)).packages, file).to.deep.equal(small);
+  });
+
+  it('quorate/linearizability: the checker, for values and for any model', async () => {
+    expect(await namesOf('quorate/linearizability')).to.deep.equal(['checkHistory', 'checkLinearizable']);
   });
 
   it('quorate/verify, quorate/testing and quorate/node are there', async function () {

@@ -177,7 +177,13 @@ describe('tidiness', () => {
   it('imports each name from the file that defines it: only the entries of the package export those of others', () => {
     const passing = files.filter((file) => /^export [^=;]* from '/m.test(textOf(file)));
 
-    expect(passing).to.have.members(['src/index.ts', 'src/client/index.ts', 'src/verify/index.ts', 'sim/testing/index.ts']);
+    expect(passing).to.have.members([
+      'src/index.ts',
+      'src/client/index.ts',
+      'src/verify/index.ts',
+      'sim/testing/index.ts',
+      'sim/linearizability/index.ts',
+    ]);
   });
 
   it('names no file that is gone', () => {

@@ -16,6 +16,8 @@ export const exitCodes = {
   stuck: 9,
   /** The program threw in a simulated run. */
   crashed: 10,
+  /** An `expect` line of a scenario did not hold. */
+  unmet: 11,
   interrupted: 130,
 } as const;
 

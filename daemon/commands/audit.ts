@@ -17,7 +17,7 @@ import { readGenesis } from '../node/genesis.ts';
 const whole = z.int().min(0);
 const bytes = z.string().transform((text) => new Uint8Array(Buffer.from(text, 'base64')));
 const hash = z.hash('sha256').transform((text) => new Uint8Array(Buffer.from(text, 'hex')));
-const entrySchema = z.object({
+export const entrySchema = z.object({
   index: whole,
   term: whole,
   kind: z.enum(['noop', 'command', 'configuration', 'rejoin', 'guarded']),
@@ -26,7 +26,7 @@ const entrySchema = z.object({
   chain: hash,
 });
 const headSchema = z.object({ node: z.string().transform(nodeId), index: whole, chain: hash, signature: bytes });
-const firstLine = z.object({ clusterId: z.string(), after: z.object({ index: whole, chain: hash }) });
+export const firstLine = z.object({ clusterId: z.string(), after: z.object({ index: whole, chain: hash }) });
 const sessionsSchema = z.array(z.object({ id: z.int(), by: z.string() })).default([]);
 const partSchema = firstLine.extend({ entries: z.array(entrySchema), heads: z.array(headSchema), sessions: sessionsSchema });
 /** The same as text, for a file. */

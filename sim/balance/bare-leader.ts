@@ -1,6 +1,7 @@
 import { assert } from '../../src/core/assert.ts';
 import { agentId, type AgentId, taskId, type TaskId } from '../../src/core/ids.ts';
 import type { Command, CommandOf } from '../../src/state/commands.ts';
+import type { CommandResult } from '../../src/state/results.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
 import { defaultSettings } from '../../src/tasks/queues.ts';
@@ -22,12 +23,17 @@ export class BareLeader {
 
   /** Applies a command that must succeed. */
   apply(command: Command): readonly StateEvent[] {
-    const events: StateEvent[] = [];
-    const request = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command };
-    const result = this.state.apply(this.state.index + 1, this.ts, request, events);
+    const { result, events } = this.offer(command);
     assert(result.ok, result.ok ? '' : `${command.op} succeeds, but: ${result.failure.detail}`);
-    this.memory.onApplied(events, this.state.queues);
     return events;
+  }
+
+  /** Applies a command that may be rejected. */
+  offer(command: Command, idempotencyKey?: string): { readonly result: CommandResult; readonly events: readonly StateEvent[] } {
+    const events: StateEvent[] = [];
+    const result = this.state.apply(this.state.index + 1, this.ts, { session: 0, seq: 0, acked: 0, idempotencyKey, command }, events);
+    this.memory.onApplied(events, this.state.queues);
+    return { result, events };
   }
 
   setQueue(queue: string, settings: object, paused?: boolean): void {

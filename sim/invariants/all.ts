@@ -50,7 +50,7 @@ export const allInvariants = (facts: Facts): readonly Invariant[] => [
   new NoStaleRead(),
   new ReadsMatchLog(),
   new HealedMeansEqual(),
-  new NoFalseLoss(),
+  new NoFalseLoss(facts.heartbeatMs),
   new NoFalseBlame(facts),
 ];
 

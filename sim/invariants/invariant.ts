@@ -45,6 +45,8 @@ export interface NodeView {
 export interface Facts {
   /** True if the clients are not the simulator's own, and write what they like. */
   readonly hasGuests?: boolean | undefined;
+  /** The nodes' heartbeat, if the plan sets one. */
+  readonly heartbeatMs?: number | undefined;
   readonly agreed: AgreedLog;
   /** The disks of all nodes, running or not. */
   readonly disks: ReadonlyMap<NodeId, Disk>;

@@ -62,12 +62,12 @@ export class Observer {
   readonly attackers = new Set<NodeId>();
   readonly #tell: ReturnType<typeof audiences>;
 
-  constructor(nodes: readonly NodeId[], founders: readonly NodeId[], more: readonly Invariant[], hasGuests = false) {
+  constructor(nodes: readonly NodeId[], founders: readonly NodeId[], more: readonly Invariant[], hasGuests = false, heartbeatMs?: number) {
     this.#nodes = new Map(nodes.map((id) => [id, new Watched(id)]));
     this.#agreed = new AgreedLog(configurationOf(founders));
     const disks = new Map([...this.#nodes].map(([id, { disk }]) => [id, disk]));
     const all = [
-      ...allInvariants({ agreed: this.#agreed, disks, rewritten: this.#rewritten, attackers: this.attackers, hasGuests }),
+      ...allInvariants({ agreed: this.#agreed, disks, rewritten: this.#rewritten, attackers: this.attackers, hasGuests, heartbeatMs }),
       ...more,
     ];
     this.invariants = all.map(({ name }) => name);

@@ -1,13 +1,13 @@
 import type { LogIndex, NodeId } from '../../src/core/ids.ts';
+import { defaultTimeouts } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
 import type { Facts, Invariant, NodeView } from './invariant.ts';
 
 /**
- * Shortest silence by the node's own clock: three heartbeats of 100 ms, or one if the connection was closed and other
- * nodes got no answer either.
+ * Shortest silence by the node's own clock: three heartbeats, or one if the connection was closed and other nodes got
+ * no answer either.
  */
-const leastQuietMs = 300;
-const leastTornMs = 100;
+const [quietHeartbeats, tornHeartbeats] = [3, 1];
 
 /**
  * No link is declared lost while its frames arrive, or wait to be read by a node that was paused (docs/partitions.md,
@@ -15,10 +15,15 @@ const leastTornMs = 100;
  */
 export class NoFalseLoss implements Invariant {
   readonly name = 'no-false-loss';
+  readonly #heartbeatMs: number;
+
+  constructor(heartbeatMs = defaultTimeouts.heartbeatMs) {
+    this.#heartbeatMs = heartbeatMs;
+  }
 
   onLinkLost(node: NodeView, peer: NodeId, quietMs: number, isTorn: boolean): void {
     hold(
-      quietMs >= (isTorn ? leastTornMs : leastQuietMs),
+      quietMs >= (isTorn ? tornHeartbeats : quietHeartbeats) * this.#heartbeatMs,
       this.name,
       () => `${node.id} declared ${peer} lost only ${quietMs} ms after its last frame`,
     );

@@ -39,14 +39,16 @@ export const defaultMaxVisited = 1_000_000;
  *
  * The search is that of Wing & Gong (1993): it takes any operation that began before the first open one returned, and
  * backtracks. Like Lowe (2017) and Porcupine it remembers visited configurations as a bit set and a state. Operations
- * that share only a microsecond count as concurrent. It stops after `maxVisited` configurations.
+ * that share only a microsecond count as concurrent. It stops after `maxVisited` configurations, or once `mayGoOn`
+ * returns false.
  */
 export function checkLinearizable<State, Input, Output>(
   model: Model<State, Input, Output>,
   history: readonly Operation<Input, Output>[],
   maxVisited: number = defaultMaxVisited,
+  mayGoOn: () => boolean = () => true,
 ): Verdict<Input, Output> {
-  return new Search(model, history, maxVisited).run();
+  return new Search(model, history, maxVisited).run(mayGoOn);
 }
 
 /**
@@ -102,12 +104,13 @@ class Search<State, Input, Output> {
     this.#open = this.#list.answered;
   }
 
-  run(): Verdict<Input, Output> {
+  run(mayGoOn: () => boolean): Verdict<Input, Output> {
     let event = this.#list.first;
     // Tries operations without an answer last. Most of them never matter, and the configurations reached without them
     // exclude many of those with them.
     let isAnsweredTurn = true;
-    while (this.#open > 0) {
+    for (let steps = 1; this.#open > 0; steps++) {
+      if (steps % 256 === 0 && !mayGoOn()) return { ok: 'gave-up' };
       if (event?.kind === 'call') {
         if (event.isAnswered === isAnsweredTurn && this.#take(event)) {
           if (this.#visited.size > this.#maxVisited) return { ok: 'gave-up' };

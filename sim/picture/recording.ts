@@ -68,7 +68,7 @@ const counted = (count: number, one: string, many = `${one}s`): string => `${cou
 /** Makes the recording of a finished run. */
 export function recordingOf(
   result: RunResult,
-  { title, nodes, faultyMs }: Pick<Plan, 'title' | 'nodes' | 'faultyMs'>,
+  { title, nodes, faultyMs, names }: Pick<Plan, 'title' | 'nodes' | 'faultyMs' | 'names'>,
   recorder: Recorder,
 ): Recording {
   const { seed, scenario, verdict, counts, violation } = result;
@@ -89,7 +89,7 @@ export function recordingOf(
     seed,
     scenario,
     verdict,
-    nodes: Array.from({ length: nodes }, (_, i) => `n${i + 1}`),
+    nodes: Array.from({ length: nodes }, (_, i) => names?.[i] ?? `n${i + 1}`),
     endUs,
     ...(endUs > faultyMs * 1000 ? { faultsEndUs: faultyMs * 1000 } : {}),
     facts,

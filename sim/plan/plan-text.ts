@@ -1,5 +1,15 @@
 import { newestVersion } from '../../src/state/versions.ts';
-import { type Action, calmPlan, maxNodes, type Plan, type Step, type Target } from './plan.ts';
+import {
+  type Action,
+  calmPlan,
+  type Expectation,
+  type LinkDelay,
+  maxNodes,
+  type Plan,
+  type Step,
+  type Target,
+  type Timeouts,
+} from './plan.ts';
 
 /** Thrown for a text that is not a scenario. The message names the line and the expected word. */
 export class ScenarioError extends Error {
@@ -7,6 +17,7 @@ export class ScenarioError extends Error {
 }
 
 const maxSteps = 100_000;
+const maxExpectations = 1000;
 /** Actions whose only argument is the nodes that they affect. */
 const plainKinds = [
   'crash',
@@ -35,26 +46,41 @@ const plainKinds = [
 
 /**
  * Reads a scenario: header lines (`title`, `nodes`, `seconds`, `network`, `disk`, `storage`, `clients`, `snapshot`,
- * `append`, `state`, `audit`, `reads`, `mixed settings`), then steps (`at 2s for 3s split n1 n2 | others`, or
- * `every 6s for 3s …`). `#` begins a comment. The whole language is described in docs/simulator.md.
+ * `append`, `state`, `audit`, `reads`, `mixed settings`, `names`, `timeouts`, `link`, `exact faults`), then steps
+ * (`at 2s for 3s split n1 n2 | others`, or `every 6s for 3s …`) and `expect` lines. `#` begins a comment. The whole
+ * language is described in docs/simulator.md and docs/what-if.md.
  *
  * @throws ScenarioError
  */
 export function parsePlan(text: string): Plan {
   let plan: Plan = { ...calmPlan, founders: maxNodes };
   const steps: Step[] = [];
+  const expecting: LineReader[] = [];
   for (const [number, line] of text.split('\n').entries()) {
     const words = line.replace(/#.*/, '').trim().split(/\s+/);
     if (words[0] === '') continue;
-    const reader = new LineReader(words, number + 1);
+    const reader = new LineReader(words, number + 1, plan.names);
     const word = reader.word();
+    if (word === 'expect') {
+      // Read last, because its times depend on `seconds`.
+      if (expecting.push(reader) > maxExpectations) reader.fail(`more than ${maxExpectations} expectations`);
+      continue;
+    }
     if (word === 'at' || word === 'every') steps.push(...readSteps(word, reader, plan.faultyMs, number + 1));
+    else if (word === 'link') plan = { ...plan, links: withLink(plan.links ?? [], reader) };
     else plan = { ...plan, ...readHeader(word, reader, line) };
     reader.end();
     if (steps.length > maxSteps) throw new ScenarioError(`line ${number + 1}: more than ${maxSteps} steps`);
   }
-  for (const { action } of steps) {
-    const unknown = targetsOf(action).find((named) => typeof named === 'number' && named >= plan.nodes);
+  if (expecting.length > 0) plan = { ...plan, expectations: expecting.map((reader) => readExpectation(reader, plan.faultyMs)) };
+  const { links = [], expectations = [], names = [] } = plan;
+  if (names.length > plan.nodes) throw new ScenarioError(`there are ${names.length} names for ${plan.nodes} nodes`);
+  for (const targets of [
+    ...steps.map(({ action }) => targetsOf(action)),
+    ...links.map((l) => l.between),
+    ...expectations.map((e) => e.who),
+  ]) {
+    const unknown = targets.find((named) => typeof named === 'number' && named >= plan.nodes);
     if (typeof unknown === 'number') throw new ScenarioError(`there is no n${unknown + 1} among ${plan.nodes} nodes`);
   }
   return { ...plan, founders: Math.min(plan.founders, plan.nodes), steps: steps.toSorted((a, b) => a.atMs - b.atMs) };
@@ -62,12 +88,13 @@ export function parsePlan(text: string): Plan {
 
 /** Formats a plan as text that `parsePlan` reads back as the same plan. */
 export function formatPlan(plan: Plan): string {
-  const { network: n, disk, clients } = plan;
+  const { network: n, disk, clients, names, timeouts, links = [], expectations = [] } = plan;
   const lines = [
     `title ${plan.title}`,
+    ...(names === undefined ? [] : [`names ${names.join(' ')}`]),
     `nodes ${plan.nodes}${plan.founders < plan.nodes ? ` founders ${plan.founders}` : ''}`,
     `seconds ${plan.faultyMs / 1000}`,
-    `network delay ${n.minDelayUs / 1000}..${n.maxDelayUs / 1000}ms loss ${n.lossChance / 100}% duplicate ${n.duplicateChance / 100}% tail ${n.tailChance / 100}%`,
+    `network delay ${n.minDelayUs / 1000}..${n.maxDelayUs / 1000}ms loss ${n.lossChance / 100}% duplicate ${n.duplicateChance / 100}% tail ${n.tailChance / 100}%${n.isTcp === true ? ' tcp' : ''}`,
     `disk ${disk.minWriteUs / 1000}..${disk.maxWriteUs / 1000}ms`,
     `storage ${plan.storage}`,
     `clients writers ${clients.writers} readers ${clients.readers} agents ${clients.agents}${clients.deciders === 0 ? '' : ` deciders ${clients.deciders}`}${clients.people === 0 ? '' : ` people ${clients.people}`}${clients.tenants === undefined ? '' : ` tenants ${clients.tenants}`}`,
@@ -77,13 +104,26 @@ export function formatPlan(plan: Plan): string {
     ...(plan.auditMs === undefined ? [] : [`audit ${plan.auditMs / 1000}s`]),
     ...(plan.mixed ? ['mixed settings'] : []),
     `reads ${plan.reads}`,
-    ...plan.steps.map(({ atMs, forMs, action }) => `at ${atMs / 1000}s for ${forMs / 1000}s ${formatAction(action)}`),
+    ...(timeouts === undefined ? [] : [`timeouts heartbeat ${timeouts.heartbeatMs}ms election ${timeouts.electionTimeoutMs}ms`]),
+    ...links.map(({ between, delayUs }) => `link ${between.map((node) => nameOf(node, names)).join(' ')} ${delayUs / 1000}ms`),
+    ...(plan.isExact === true ? ['exact faults'] : []),
+    ...plan.steps.map(({ atMs, forMs, action }) => `at ${atMs / 1000}s for ${forMs / 1000}s ${formatAction(action, names)}`),
+    ...expectations.filter(({ afterMs, withinMs }) => afterMs + withinMs <= plan.faultyMs).map((one) => formatExpectation(one, names)),
   ];
   return `${lines.join('\n')}\n`;
 }
 
-export function formatAction(action: Action): string {
-  const names = (targets: readonly Target[]): string => targets.map((t) => (typeof t === 'number' ? `n${t + 1}` : t)).join(' ');
+/** The word for a node or a role. */
+export const nameOf = (target: Target, names: readonly string[] = []): string =>
+  typeof target === 'number' ? (names[target] ?? `n${target + 1}`) : target;
+
+export function formatExpectation({ what, isNegated, who, afterMs, withinMs }: Expectation, names?: readonly string[]): string {
+  const when = withinMs === 0 ? `at ${afterMs / 1000}s` : `within ${withinMs / 1000}s after ${afterMs / 1000}s`;
+  return ['expect', ...(isNegated ? ['not'] : []), what, ...who.map((target) => nameOf(target, names)), when].join(' ');
+}
+
+export function formatAction(action: Action, own?: readonly string[]): string {
+  const names = (targets: readonly Target[]): string => targets.map((target) => nameOf(target, own)).join(' ');
   if (isPlain(action)) return `${action.kind} ${names(action.who)}`;
   switch (action.kind) {
     case 'shatter':
@@ -124,9 +164,8 @@ function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
       r.expect('delay');
       const [minDelayUs, maxDelayUs] = r.range();
       const chance = (name: string): number => (r.maybe(name) ? Math.round(r.number('%', 0, 100) * 100) : 0);
-      return {
-        network: { minDelayUs, maxDelayUs, lossChance: chance('loss'), duplicateChance: chance('duplicate'), tailChance: chance('tail') },
-      };
+      const chances = { lossChance: chance('loss'), duplicateChance: chance('duplicate'), tailChance: chance('tail') };
+      return { network: { minDelayUs, maxDelayUs, ...chances, ...(r.maybe('tcp') ? { isTcp: true } : {}) } };
     }
     case 'disk': {
       const [minWriteUs, maxWriteUs] = r.range();
@@ -166,8 +205,66 @@ function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
       return mode === 'safe' || mode === 'lease' ? { reads: mode } : r.fail(`expected safe or lease instead of ${mode}`);
     }
     default:
-      return r.fail(`unknown word ${word}`);
+      return readSurroundings(word, r);
   }
+}
+
+/** Reads the header lines with which users describe their own cluster. */
+function readSurroundings(word: string, r: LineReader): Partial<Plan> {
+  if (word === 'names') {
+    const names = [r.word()];
+    while (!r.isAtEnd) names.push(r.word());
+    const wrong = names.find((name, node) => !isOwnName(name, node) || names.indexOf(name) < node);
+    if (wrong !== undefined)
+      r.fail(`${wrong} can't name this node: use a new word of letters, digits, - . and _ that begins with a letter`);
+    return names.length > maxNodes ? r.fail(`more than ${maxNodes} names`) : { names, nodes: names.length };
+  }
+  if (word === 'timeouts') {
+    r.maybe('heartbeat');
+    const heartbeatMs = r.duration();
+    r.maybe('election');
+    const timeouts = { heartbeatMs, electionTimeoutMs: r.duration() };
+    const flaw = flawOfTimeouts(timeouts);
+    return flaw === undefined ? { timeouts } : r.fail(flaw);
+  }
+  if (word !== 'exact') return r.fail(`unknown word ${word}`);
+  r.expect('faults');
+  return { isExact: true };
+}
+
+/** The reason why a node would not start with these timeouts, if any. */
+export function flawOfTimeouts({ heartbeatMs, electionTimeoutMs }: Timeouts): string | undefined {
+  if (heartbeatMs < 10 || heartbeatMs > 60_000) return `the heartbeat is ${heartbeatMs} ms; it must be from 10 ms to 60 s`;
+  if (electionTimeoutMs >= 5 * heartbeatMs && electionTimeoutMs <= 600_000) return undefined;
+  return `the election timeout is ${electionTimeoutMs} ms; it must be from 5 heartbeats (${5 * heartbeatMs} ms) to 600 s`;
+}
+
+/** True if a scenario may give this name to the node. */
+export const isOwnName = (name: string, node: number): boolean =>
+  name === nameOf(node) || (/^[a-z][\w.-]{0,63}$/i.test(name) && !isTarget(name) && !['within', 'after', 'at', 'for'].includes(name));
+
+/** A later line for the same link replaces the earlier one. */
+function withLink(links: readonly LinkDelay[], r: LineReader): readonly LinkDelay[] {
+  const [a, b, more] = r.targets();
+  if (typeof a !== 'number' || typeof b !== 'number' || a === b || more !== undefined)
+    return r.fail('expected two different nodes, as in link n1 n2 40ms');
+  const others = links.filter(({ between }) => !between.includes(a) || !between.includes(b));
+  return [...others, { between: [a, b], delayUs: Math.round(r.number('ms', 0, 60_000) * 1000) }];
+}
+
+/** Without a time, a leader is expected at the end of the plan, and a write in its last second. */
+function readExpectation(r: LineReader, faultyMs: number): Expectation {
+  const isNegated = r.maybe('not') || r.maybe('no');
+  const what = r.word();
+  if (what !== 'writable' && what !== 'leader') return r.fail(`expected writable or leader instead of ${what}`);
+  const who = r.isAtTarget ? r.targets() : [];
+  const given = r.maybe('within') ? r.duration() : undefined;
+  const withinMs = given ?? (what === 'writable' ? Math.min(1000, faultyMs) : 0);
+  const afterMs = r.maybe('after') || r.maybe('at') ? r.duration() : given === undefined ? faultyMs - withinMs : 0;
+  r.end();
+  if (afterMs + withinMs > faultyMs)
+    r.fail(`it ends at ${(afterMs + withinMs) / 1000}s, and the scenario at ${faultyMs / 1000}s; raise seconds`);
+  return { what, isNegated, who, afterMs, withinMs };
 }
 
 function readSteps(word: 'at' | 'every', r: LineReader, faultyMs: number, line: number): Step[] {
@@ -214,11 +311,29 @@ function readAction(r: LineReader): Action {
 class LineReader {
   readonly #words: readonly string[];
   readonly #line: number;
+  readonly #names: readonly string[];
   #at = 0;
 
-  constructor(words: readonly string[], line: number) {
+  constructor(words: readonly string[], line: number, names: readonly string[] = []) {
+    this.#names = names;
     this.#words = words;
     this.#line = line;
+  }
+
+  get isAtEnd(): boolean {
+    return this.#at >= this.#words.length;
+  }
+
+  get isAtTarget(): boolean {
+    const word = this.#words[this.#at] ?? '';
+    return isTarget(word) || this.#names.includes(word);
+  }
+
+  /** Reads `300ms` or `3s`, in milliseconds. */
+  duration(): number {
+    return Math.round(
+      this.#words[this.#at]?.endsWith('ms') === true ? this.number('ms', 0, 86_400_000) : this.number('s', 0, 86_400) * 1000,
+    );
   }
 
   fail(message: string): never {
@@ -270,7 +385,10 @@ class LineReader {
 
   targets(): Target[] {
     const found: Target[] = [];
-    for (let word = this.#words[this.#at]; word !== undefined && isTarget(word); word = this.#words[++this.#at]) found.push(targetOf(word));
+    while (this.isAtTarget) {
+      const word = this.word();
+      found.push(this.#names.includes(word) ? this.#names.indexOf(word) : targetOf(word));
+    }
     if (found.length === 0) this.fail(`expected n1, leader, follower, others or all instead of ${this.#words[this.#at] ?? 'the end'}`);
     return found;
   }

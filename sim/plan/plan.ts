@@ -106,6 +106,32 @@ export interface NetworkFaults {
   readonly duplicateChance: number;
   /** Chance of a frame that takes a hundred times as long, and so arrives late and out of order. */
   readonly tailChance: number;
+  /** As over TCP: a lost frame is sent again after a timeout, and the frames behind it wait. */
+  readonly isTcp?: boolean;
+}
+
+/** The time that frames take between two nodes, each way, in place of the network's delay. */
+export interface LinkDelay {
+  readonly between: readonly [number, number];
+  readonly delayUs: number;
+}
+
+/** The nodes' settings `heartbeat` and `election-timeout`. */
+export interface Timeouts {
+  readonly heartbeatMs: number;
+  readonly electionTimeoutMs: number;
+}
+
+export const defaultTimeouts: Timeouts = { heartbeatMs: 100, electionTimeoutMs: 1000 };
+
+/** One of these nodes acknowledges a write, or leads, at some moment of a window. If negated, none of them does. */
+export interface Expectation {
+  readonly what: 'writable' | 'leader';
+  readonly isNegated: boolean;
+  /** Empty for any node. */
+  readonly who: readonly Target[];
+  readonly afterMs: number;
+  readonly withinMs: number;
 }
 
 export interface DiskSpeed {
@@ -164,6 +190,13 @@ export interface Plan {
   readonly mixed: boolean;
   /** How the nodes confirm linearizable reads. */
   readonly reads: 'safe' | 'lease';
+  readonly timeouts?: Timeouts;
+  readonly links?: readonly LinkDelay[];
+  /** Names of the first nodes, for people. */
+  readonly names?: readonly string[];
+  /** No crash or kill is skipped to keep a majority. A kill resets all connections, and a crash none. */
+  readonly isExact?: boolean;
+  readonly expectations?: readonly Expectation[];
   /** Sorted by start time. */
   readonly steps: readonly Step[];
 }
@@ -194,3 +227,6 @@ export const calmPlan: Plan = {
   reads: 'safe',
   steps: [],
 };
+
+/** True for the default timeouts and links, for which the bounds on how clients are treated are made. */
+export const isUsual = ({ timeouts, links }: Plan): boolean => timeouts === undefined && links === undefined;

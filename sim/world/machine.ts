@@ -20,10 +20,9 @@ import { hold } from '../violation.ts';
 import type { noFaults } from './fault-counts.ts';
 import { MachineClock } from './machine-clock.ts';
 import { ofOtherVersion } from './network.ts';
-import { heartbeatMs, NodeProcess, type NodeSettings, type ProcessParts } from './node-process.ts';
+import { NodeProcess, type NodeSettings, type ProcessParts } from './node-process.ts';
 import { Processor } from './processor.ts';
 
-const tickUs = (heartbeatMs * 1000) / ticksPerHeartbeat;
 /** Time after which a supervisor restarts a process that ended. */
 const supervisorUs = 300_000;
 const unknownKey = 'corrupt';
@@ -51,7 +50,7 @@ export interface MachineWorld {
   /** Called when the running event concerns this node. */
   onTouched(index: number): void;
   /** Called when the node's process has ended. */
-  onEnded(machine: Machine): void;
+  onEnded(machine: Machine, isPowerLost: boolean): void;
 }
 
 export interface MachineParts {
@@ -89,7 +88,7 @@ export class Machine {
   #processor: Processor | undefined;
   #steadySinceUs = 0;
   /** Virtual microseconds between two ticks. */
-  #tickUs = tickUs;
+  #tickUs = 0;
   /** Minimum duration of a write. */
   #slowUs = 0;
   /** True while the disk fails at every start. */
@@ -107,6 +106,7 @@ export class Machine {
     this.#parts = parts;
     this.#world = world;
     this.#clock = new MachineClock(() => world.queue.nowUs);
+    this.#setRate(0);
   }
 
   // Views.
@@ -224,7 +224,7 @@ export class Machine {
     );
     this.#process = process;
     processor.every(
-      random.below(tickUs),
+      random.below((this.#parts.settings.heartbeatMs * 1000) / ticksPerHeartbeat),
       () => this.#tickUs,
       (lateUs) => {
         process.node.tick(lateUs / 1000);
@@ -312,7 +312,7 @@ export class Machine {
     this.#processor.end();
     this.#processor = undefined;
     this.#allowance = undefined;
-    this.#world.onEnded(this);
+    this.#world.onEnded(this, isPowerLost);
   }
 
   pause(): void {
@@ -377,7 +377,7 @@ export class Machine {
 
   #setRate(percent: number): void {
     this.#clock.drift(percent);
-    this.#tickUs = Math.round(tickUs / (1 + percent / 100));
+    this.#tickUs = Math.round((this.#parts.settings.heartbeatMs * 1000) / ticksPerHeartbeat / (1 + percent / 100));
   }
 
   // Faults of the disk.

@@ -1,15 +1,25 @@
 import type { Random } from '../../src/core/random.ts';
 import type { EventQueue } from '../event-queue.ts';
-import { calmNetwork, type NetworkFaults } from '../plan/plan.ts';
+import { calmNetwork, type LinkDelay, type NetworkFaults } from '../plan/plan.ts';
 
 /** Maximum number of frames that wait on a clogged link; more are lost, as with a full socket. */
 const maxClogged = 10_000;
+
+/** Linux's timeout for a packet is a round trip and this time. It doubles with each try (RFC 6298). */
+const leastRetryUs = 200_000;
+/** After so many tries the frame is lost, as with its connection. */
+const maxTries = 6;
 
 /** One direction of a link. Faults overlap, so they are counted. */
 interface Link {
   cuts: number;
   clogs: number;
   readonly waiting: Uint8Array[];
+  /** Replaces the network's delay. */
+  delayUs: number | undefined;
+  /** Over TCP: when its newest frame left, and when it arrives. */
+  sentUs: number;
+  lastUs: number;
 }
 
 /** Links between the nodes of a world. Each direction of a link can be cut or clogged on its own. */
@@ -28,17 +38,32 @@ export class VirtualNetwork {
     this.#queue = queue;
     this.#random = random;
     this.#deliver = deliver;
-    this.#links = Array.from({ length: size * size }, () => ({ cuts: 0, clogs: 0, waiting: [] }));
+    this.#links = Array.from({ length: size * size }, () => ({ cuts: 0, clogs: 0, waiting: [], delayUs: undefined, sentUs: 0, lastUs: 0 }));
   }
 
   send(from: number, to: number, frame: Uint8Array): void {
-    const { lossChance, duplicateChance } = this.faults;
-    if (this.#link(from, to).cuts > 0 || this.#random.below(10_000) < lossChance) {
+    const { lossChance, duplicateChance, isTcp } = this.faults;
+    if (this.#link(from, to).cuts > 0 || (isTcp !== true && this.#random.below(10_000) < lossChance)) {
       this.lost++;
       return;
     }
     this.#travel(from, to, frame);
     if (this.#random.below(10_000) < duplicateChance) this.#travel(from, to, frame, this.#random.below(2) === 0);
+  }
+
+  setDelay({ between: [a, b], delayUs }: LinkDelay): void {
+    for (const link of [this.#link(a, b), this.#link(b, a)]) link.delayUs = delayUs;
+  }
+
+  /** The longest time that a frame takes without a fault. */
+  delayUs(from: number, to: number): number {
+    return this.#link(from, to).delayUs ?? this.faults.maxDelayUs;
+  }
+
+  /** True unless the link is cut or clogged. */
+  isOpen(from: number, to: number): boolean {
+    const { cuts, clogs } = this.#link(from, to);
+    return cuts + clogs === 0;
   }
 
   cut(from: number, to: number): void {
@@ -80,10 +105,31 @@ export class VirtualNetwork {
 
   /** Half of all copies are late, like those that took a detour: they arrive after frames that replace them. */
   #travel(from: number, to: number, frame: Uint8Array, isLateCopy = false): void {
-    const { minDelayUs, maxDelayUs, tailChance } = this.faults;
-    const delayUs = minDelayUs + this.#random.below(maxDelayUs - minDelayUs + 1);
+    const { minDelayUs, maxDelayUs, tailChance, isTcp } = this.faults;
+    const delayUs = this.#link(from, to).delayUs ?? minDelayUs + this.#random.below(maxDelayUs - minDelayUs + 1);
     const isLate = isLateCopy || this.#random.below(10_000) < tailChance;
-    this.#queue.after(isLate ? delayUs * 100 : delayUs, () => this.#arrive(from, to, frame));
+    const onceUs = isLate ? delayUs * 100 : delayUs;
+    const travelUs = isTcp === true ? this.#overTcpUs(this.#link(from, to), onceUs, 2 * delayUs) : onceUs;
+    if (travelUs === undefined) this.lost++;
+    else this.#queue.after(travelUs, () => this.#arrive(from, to, frame));
+  }
+
+  /**
+   * The time until a frame arrives, after its repeats and after the frames before it. The first repeat needs no
+   * timeout: it follows a quarter of a round trip after the next frame is acknowledged (RFC 8985). The pause before
+   * this frame stands for the pause after it.
+   */
+  #overTcpUs(link: Link, onceUs: number, roundTripUs: number): number | undefined {
+    const { nowUs } = this.#queue;
+    const timeoutUs = roundTripUs + leastRetryUs;
+    const firstUs = Math.min(timeoutUs, nowUs - link.sentUs + Math.round(1.25 * roundTripUs));
+    link.sentUs = nowUs;
+    for (let tries = 0; tries < maxTries; tries++) {
+      if (this.#random.below(10_000) < this.faults.lossChance) continue;
+      link.lastUs = Math.max(link.lastUs, nowUs + onceUs + (tries === 0 ? 0 : firstUs + (2 ** (tries - 1) - 1) * timeoutUs));
+      return link.lastUs - nowUs;
+    }
+    return undefined;
   }
 
   #arrive(from: number, to: number, frame: Uint8Array): void {

@@ -14,20 +14,19 @@ import type { SmallFiles, Start } from '../../src/storage/start-files.ts';
 import { HttpDoor } from '../clients/http-door.ts';
 import { cancellable, type Door, urlOf } from '../clients/people.ts';
 import type { Observer } from '../invariants/observer.ts';
-import type { Plan } from '../plan/plan.ts';
+import { defaultTimeouts, type Plan, type Timeouts } from '../plan/plan.ts';
 import type { OpenedDisk } from '../storage/simulated-disk.ts';
 import type { Trace } from '../trace.ts';
 import { simulatedKeys } from './simulated-keys.ts';
 import { VirtualConnections } from './virtual-connections.ts';
 import { simulatedAgreementKey, simulatedHashes, simulatedSign, simulatedVerify } from './vote-keys.ts';
 
-export const heartbeatMs = 100;
 /** Small, so that a snapshot is written, sent and installed in many pieces while the log goes on. */
 const snapshotChunkBytes = 1000;
 const storeCheckMs = 1000;
 
 /** Settings of one node. */
-export interface NodeSettings extends Pick<ReplicaOptions, 'snapshotBytes' | 'appendBytes' | 'readMode' | 'auditEveryMs'> {
+export interface NodeSettings extends Timeouts, Pick<ReplicaOptions, 'snapshotBytes' | 'appendBytes' | 'readMode' | 'auditEveryMs'> {
   /** Of all machines. */
   readonly ids: readonly NodeId[];
   readonly founders: readonly NodeId[];
@@ -49,6 +48,7 @@ export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number): N
     stateVersion,
     hasVotes: clients.deciders > 0,
     ...sizes,
+    ...(plan.timeouts ?? defaultTimeouts),
   };
 }
 
@@ -77,7 +77,7 @@ export interface ProcessParts extends Start, Pick<AssemblyPorts, 'randomOf' | 'o
 const nameOf = (index: number): string => `n${index + 1}`;
 
 function optionsOf({ index, id, settings, guard, roster, boot, lastBoot }: ProcessParts): AssemblyOptions {
-  const { ids, founders, snapshotBytes, appendBytes, readMode, auditEveryMs } = settings;
+  const { ids, founders, snapshotBytes, appendBytes, readMode, auditEveryMs, heartbeatMs, electionTimeoutMs } = settings;
   // No node joins by a token here, so the genesis has the addresses of all machines.
   const members = ids.map((nodeId, at) => ({ nodeId, name: nameOf(at), http: urlOf(at), peer: `${nameOf(at)}:7400` }));
   return {
@@ -87,7 +87,7 @@ function optionsOf({ index, id, settings, guard, roster, boot, lastBoot }: Proce
       clusterId: 'simulated',
       clusterTag: 7,
       heartbeatMs,
-      electionTimeoutMs: 10 * heartbeatMs,
+      electionTimeoutMs,
       chunkBytes: snapshotChunkBytes,
       requestTimeoutMs: 5000,
       guard,

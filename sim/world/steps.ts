@@ -122,7 +122,7 @@ function actOn(world: World, action: MachineFault, nodes: readonly number[], for
     case 'kill':
       // A single crash never takes away the majority: the run would only stand still. All nodes may crash at once,
       // because durable data must survive that.
-      if (nodes.length === 1 && !world.canSpare(nodes)) return leaveOut(world);
+      if (nodes.length === 1 && !world.isExact && !world.canSpare(nodes)) return leaveOut(world);
       each((machine) => machine.crash({ isPowerLost: action.kind === 'crash' }))();
       return each((machine) => machine.start());
     case 'stop':
@@ -274,7 +274,7 @@ function resolveGroups(world: World, groups: readonly (readonly Target[])[]): nu
   return found.map((nodes, i) => (groups[i]?.includes('others') === true ? [...nodes, ...rest] : nodes));
 }
 
-function resolve(world: World, targets: readonly Target[], taken: readonly number[]): number[] {
+export function resolve(world: World, targets: readonly Target[], taken: readonly number[]): number[] {
   const found = new Set<number>();
   for (const target of targets) {
     if (typeof target === 'number') found.add(target);

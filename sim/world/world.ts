@@ -26,7 +26,7 @@ import { assertMicrotasksRun, runMicrotasks } from '../clients/microtasks.ts';
 import { People } from '../clients/people.ts';
 import { VirtualNetwork } from './network.ts';
 import { Operator } from './operator.ts';
-import { calmDisk, type Plan } from '../plan/plan.ts';
+import { calmDisk, isUsual, type Plan } from '../plan/plan.ts';
 import { LevelDisk } from '../storage/level-disk.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';
 import { TlaTrace } from './tla-trace.ts';
@@ -97,7 +97,7 @@ export class World implements MachineWorld {
   /** Take turns in getting new wanted voters, and work side by side. */
   readonly #operators: readonly [Operator, Operator];
   #wants = 0;
-  readonly counts = { ...noFaults(), partitions: 0, transfers: 0, faultsLeftOut: 0 };
+  readonly counts = { ...noFaults(), partitions: 0, transfers: 0, faultsLeftOut: 0, probes: 0 };
   readonly machines: readonly Machine[];
   /** Node numbers. */
   readonly indices: readonly number[];
@@ -137,6 +137,7 @@ export class World implements MachineWorld {
       send: (from, to, frame) => this.network.send(from, to, frame),
     });
     this.network.faults = network;
+    for (const link of options.plan.links ?? []) this.network.setDelay(link);
     this.#disks = disk;
     this.#diskRandom = this.stream(streams.disk);
     this.#crashRandom = this.stream(streams.crash);
@@ -160,7 +161,7 @@ export class World implements MachineWorld {
       ...(canary === true ? [new Canary()] : []),
       ...(onTla === undefined ? [] : [new TlaTrace(() => this.queue.nowUs, onTla)]),
     ];
-    this.observer = new Observer(ids, ids.slice(0, founders), more, options.hasGuests);
+    this.observer = new Observer(ids, ids.slice(0, founders), more, options.hasGuests, options.plan.timeouts?.heartbeatMs);
     this.machines = this.#makeMachines(ids);
     const operator = (purpose: number): Operator =>
       new Operator({
@@ -207,7 +208,11 @@ export class World implements MachineWorld {
   /** True if the plan has no faults. */
   get isCalm(): boolean {
     const { network, steps } = this.#options.plan;
-    return steps.length === 0 && network.lossChance + network.duplicateChance + network.tailChance === 0;
+    return isUsual(this.#options.plan) && steps.length === 0 && network.lossChance + network.duplicateChance + network.tailChance === 0;
+  }
+
+  get isExact(): boolean {
+    return this.#options.plan.isExact === true;
   }
 
   #makeMachines(ids: readonly NodeId[]): readonly Machine[] {
@@ -330,7 +335,7 @@ export class World implements MachineWorld {
   /** True if no fault has had an effect since then. Effects, such as an election, last for `aftermathUs`. */
   #isCalmSince(sinceUs: number): boolean {
     const { lossChance, tailChance } = this.network.faults;
-    if (this.#options.hasGuests === true) return false;
+    if (this.#options.hasGuests === true || !isUsual(this.#options.plan)) return false;
     return this.attackers.isIdle && lossChance === 0 && tailChance === 0 && sinceUs > this.#troubledUntilUs + aftermathUs;
   }
 
@@ -452,10 +457,14 @@ export class World implements MachineWorld {
   }
 
   /** Peers and clients may notice broken connections: a killed process resets them, a machine without power doesn't. */
-  onEnded(ended: Machine): void {
+  onEnded(ended: Machine, isPowerLost: boolean): void {
+    const { network, isExact } = this;
     this.people?.onCrash(ended.index);
-    for (const peer of this.machines)
-      if (peer !== ended && this.#crashRandom.below(2) === 0) this.queue.after(1000, () => peer.loseLink(ended.id));
+    for (const peer of this.machines) {
+      if (peer === ended) continue;
+      const notices = isExact ? !isPowerLost && network.isOpen(ended.index, peer.index) : this.#crashRandom.below(2) === 0;
+      if (notices) this.queue.after(isExact ? network.delayUs(ended.index, peer.index) : 1000, () => peer.loseLink(ended.id));
+    }
   }
 
   /** Checks only the node that was active in this event: no other can have changed. */

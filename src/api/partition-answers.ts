@@ -61,6 +61,7 @@ const happening = named(
   z.union([
     z.object({ kind: z.literal('state'), atMs: ms, state: partitionState, class: splitClass, degraded: flag }),
     z.object({ kind: z.literal('edge'), atMs: ms, node: text, peer: text, heard: flag }),
+    z.object({ kind: z.literal('lost'), atMs: ms, peer: text, silenceMs: ms, closed: flag }),
     z.object({ kind: z.literal('leader'), atMs: ms, node: text, leader: text.nullish(), term: int }),
     z.object({ kind: z.literal('commit'), atMs: ms, node: text, index }),
     z.object({ kind: z.literal('requeue'), atMs: ms, task: text, reason: text }),

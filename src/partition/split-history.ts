@@ -12,6 +12,8 @@ type Happening =
   | { readonly kind: 'state'; readonly state: PartitionState; readonly class: SplitClass; readonly degraded: boolean }
   /** `node` lost or regained the frames from `peer`. */
   | { readonly kind: 'edge'; readonly node: NodeId; readonly peer: NodeId; readonly heard: boolean }
+  /** This node declared `peer` lost after this silence. `closed`: the connection ended, as when a process is killed. */
+  | { readonly kind: 'lost'; readonly peer: NodeId; readonly silenceMs: number; readonly closed: boolean }
   | { readonly kind: 'leader'; readonly node: NodeId; readonly leader: NodeId | undefined; readonly term: Term }
   | { readonly kind: 'commit'; readonly node: NodeId; readonly index: LogIndex }
   | { readonly kind: 'requeue'; readonly task: TaskId; readonly reason: string }

@@ -68,7 +68,12 @@ describe('end to end: partitions of real processes', function () {
       items: Record<string, unknown>[];
     };
     const timeline = await quorate('partition', 'timeline', '--svg', picture, ...asked);
+    const record = join(cluster.directory, 'incident.json');
+    await quorate('debug', 'bundle', record, ...asked);
+    const scenario = await quorate('sim', 'import', record);
 
+    expect(scenario.stdout, scenario.stderr).to.match(new RegExp(`^at .* (split|cut) .*node-${leader}`, 'm'));
+    expect(readFileSync(record, 'utf8')).to.contain('"kind": "lost"');
     expect(status.stdout).to.match(/^healthy .*\nHEARS → +node-1/);
     expect(history.items.at(-1)).to.include({ class: 'complete' });
     expect(history.items.at(-1)?.['report']).to.include({ class: 'complete' });

@@ -45,6 +45,8 @@ const happening = z.object({
   node: z.string().optional(),
   peer: z.string().optional(),
   heard: z.boolean().optional(),
+  silenceMs: z.number().optional(),
+  closed: z.boolean().optional(),
   state: z.string().optional(),
   class: z.string().optional(),
   leader: z.string().nullish(),

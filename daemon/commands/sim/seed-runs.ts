@@ -121,9 +121,9 @@ interface Judged {
 }
 
 /** Severity of each verdict. The worst run is reported. */
-const rank: Readonly<Record<Verdict, number>> = { ok: 0, 'no-quorum': 0, stuck: 1, unsafe: 2, crash: 3 };
+const rank: Readonly<Record<Verdict, number>> = { ok: 0, 'no-quorum': 0, unmet: 1, stuck: 2, unsafe: 3, crash: 4 };
 
-const exitCodeOf = { stuck: exitCodes.stuck, unsafe: exitCodes.unhealthy, crash: exitCodes.crashed } as const;
+const exitCodeOf = { stuck: exitCodes.stuck, unsafe: exitCodes.unhealthy, crash: exitCodes.crashed, unmet: exitCodes.unmet } as const;
 
 /** Returns the worse of two runs; the first if they are equal. */
 export const worse = <R extends Judged>(one: R | undefined, other: R): R | undefined =>

@@ -10,6 +10,7 @@ import { simulate, withJobs, withSeeds } from './seed-runs.ts';
 import { addByzantineCommand } from './sim-byzantine.ts';
 import { addExploring } from './sim-explore.ts';
 import { addGossipCommand } from './sim-gossip.ts';
+import { addWhatIfCommands } from './what-if/commands.ts';
 
 const seedArgument = ['<seed>', 'the seed of a run', seedNumber] as const;
 const milliseconds = wholeNumber(1, 86_400_000);
@@ -36,7 +37,9 @@ export function addSimCommands(program: Command, context: Context): void {
   const sim = program.command('sim').description('run the cluster in a deterministic simulator with faults');
   withPictures(withWorld(withJobs(withSeeds(sim.command('run'), 'run', 'seeds', 1))))
     .argument('[scenario]', 'name from `quorate sim list`, file of a scenario, or all', 'random')
-    .description('run seeds and check every invariant after every event; exit 8 if unsafe, 9 if stuck, 10 if crashed')
+    .description(
+      'run seeds and check every invariant after every event; exit 8 if unsafe, 9 if stuck, 10 if crashed, 11 if an expectation fails',
+    )
     .option('--canary', 'add an invariant that always fails, to test the checks; must exit 8')
     .action((name: string, flags: SimFlags, command: Command) => runSeeds(context, name, flags, wantsJson(command, context)));
   withPictures(withWorld(sim.command('replay')))
@@ -55,6 +58,7 @@ export function addSimCommands(program: Command, context: Context): void {
     .option('--out <file>', 'file for the scenario (default: stdout)')
     .action((seed: number, name: string, flags: ShrinkFlags) => shrinkSeed(context, seed, name, flags));
   addExploring(withWorld(sim.command('explore')), context);
+  addWhatIfCommands(sim, context);
   addByzantineCommand(sim, context);
   addGossipCommand(sim, context);
   addMutantsCommand(sim, context);

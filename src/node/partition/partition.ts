@@ -402,9 +402,10 @@ export class Partition {
       this.#unsettledMs = nowMs;
       this.#ports.logger.info({ peer, state: to, ...evidence }, 'link');
       if (to === 'down') {
-        this.#ports.onLost?.(peer, evidence?.measure === 'probe');
+        const closed = evidence?.measure === 'probe';
+        this.#ports.onLost?.(peer, closed);
         this.#notes ??= this.#newNotes();
-        this.#begin(peer);
+        this.#begin(peer, Math.round(evidence?.silenceMs ?? 0), closed);
         this.#ports.gossip.lostPeer(peer);
         this.#heal.onLost(peer, this.#facts(), nowMs);
       } else if (to === 'up' && this.#heal.isLost(peer)) {
@@ -414,13 +415,12 @@ export class Partition {
   }
 
   /** A split's record begins with the first lost link, which the last row may already have reported. */
-  #begin(lost: NodeId): void {
-    const { self } = this.#options;
-    const atMs = this.#ports.clock.unixMs();
-    if (this.history.open !== undefined) return;
-    this.history.begin(atMs);
-    if (this.#matrix.row(self)?.heard.includes(lost) === false)
-      this.history.note({ kind: 'edge', node: self, peer: lost, heard: false }, atMs);
+  #begin(peer: NodeId, silenceMs: number, closed: boolean): void {
+    const [node, atMs, isNew] = [this.#options.self, this.#ports.clock.unixMs(), this.history.open === undefined];
+    if (isNew) this.history.begin(atMs);
+    this.history.note({ kind: 'lost', peer, silenceMs, closed }, atMs);
+    if (isNew && this.#matrix.row(node)?.heard.includes(peer) === false)
+      this.history.note({ kind: 'edge', node, peer, heard: false }, atMs);
   }
 
   /** The peer is back: merges its gossip and compares its agents' leases with the log. */

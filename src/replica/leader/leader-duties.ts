@@ -470,4 +470,4 @@ function refusalOf(
  * received the renewal, and adds 10 %. So the agent stops first as long as the rates of their clocks differ by less
  * than a fifth.
  */
-const leaderLeaseMs = (leaseMs: number): number => leaseMs + Math.ceil(leaseMs / 10);
+export const leaderLeaseMs = (leaseMs: number): number => leaseMs + Math.ceil(leaseMs / 10);

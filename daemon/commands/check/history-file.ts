@@ -1,0 +1,84 @@
+import * as z from 'zod';
+import { flawOf, type HistoryOperation } from '../../../sim/linearizability/values.ts';
+import { usageError } from '../../cli/errors.ts';
+import { fitted, jsonIn } from '../../cli/record-file.ts';
+
+/** An operation with the line of the file on which it begins. */
+export type Lined = HistoryOperation & { readonly line: number };
+
+const help = 'docs/what-if.md describes the format';
+const name = z.union([z.string(), z.number()]);
+const value = z.unknown().optional();
+
+// Strict, because a misspelt `end` or `outcome` would change the verdict.
+const operationSchema = z.strictObject({
+  client: name.optional(),
+  op: z.enum(['read', 'write', 'cas', 'delete']),
+  key: name.optional(),
+  value,
+  expected: value,
+  start: z.number(),
+  end: z
+    .number()
+    .nullish()
+    .transform((end) => end ?? undefined),
+  outcome: z.enum(['ok', 'fail', 'mismatch', 'unknown']).optional(),
+  note: value,
+});
+
+const anyEvent = z.object({ process: name, type: z.string() });
+const eventSchema = z.object({
+  process: name,
+  type: z.enum(['invoke', 'ok', 'fail', 'info']),
+  f: operationSchema.shape.op,
+  key: name.optional(),
+  value,
+});
+const casSchema = z.object({ value: z.tuple([z.unknown(), z.unknown()]) });
+
+type Line = readonly [line: number, json: unknown];
+
+/**
+ * Reads a history: one operation on each line, or one event in the form of Jepsen.
+ *
+ * @throws CliError that names the first wrong line.
+ */
+export function historyIn(text: string, path: string): readonly Lined[] {
+  const lines = text.split('\n').flatMap((each, at): Line[] => (each.trim() === '' ? [] : [[at + 1, jsonIn(each)]]));
+  const history = anyEvent.safeParse(lines[0]?.[1]).success ? ofEvents(lines, path) : lines.map((line) => operationIn(line, path));
+  if (history.length === 0) throw usageError(`${path} has no operations`, help);
+  return history;
+}
+
+function operationIn([line, json]: Line, path: string): Lined {
+  const place = `${path}: line ${line}`;
+  const one = fitted(operationSchema, json, place, help);
+  const isAnswered = one.end !== undefined && (one.outcome ?? 'ok') === 'ok';
+  const needed = { read: isAnswered ? ['value'] : [], write: ['value'], cas: ['expected', 'value'], delete: [] }[one.op];
+  const missing = needed.find((field) => Reflect.get(one, field) === undefined);
+  const flaw = missing === undefined ? flawOf(one) : `a ${one.op} needs "${missing}"; write null for an absent key`;
+  if (flaw !== undefined) throw usageError(`${place}: ${flaw}`, help);
+  return { ...one, line };
+}
+
+/** Pairs each invocation with the next event of its process. The numbers of the lines serve as times. */
+function ofEvents(lines: readonly Line[], path: string): readonly Lined[] {
+  const history: Lined[] = [];
+  const open = new Map<string | number, Lined>();
+  for (const [line, json] of lines) {
+    if (anyEvent.safeParse(json).data?.process === 'nemesis') continue;
+    const place = `${path}: line ${line}`;
+    const { process: client, type, f: op, key, value: given } = fitted(eventSchema, json, place, help);
+    const begun = open.get(client);
+    if (type === 'invoke') {
+      if (begun !== undefined) throw usageError(`${place}: process ${client} still waits for the operation of line ${begun.line}`, help);
+      const [expected, written] = op === 'cas' ? fitted(casSchema, json, place, help).value : [undefined, given];
+      open.set(client, { client, op, key, expected, value: written, start: line, line });
+      continue;
+    }
+    if (begun?.op !== op) throw usageError(`${place}: process ${client} has invoked no ${op}`, help);
+    open.delete(client);
+    history.push(type === 'info' ? begun : { ...begun, ...(op === 'read' ? { value: given } : {}), end: line, outcome: type });
+  }
+  return [...history, ...open.values()];
+}
