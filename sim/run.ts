@@ -6,7 +6,7 @@ import type { Plan, Step } from './plan/plan.ts';
 import type { Machine } from './world/machine.ts';
 import { expectAll, Unmet } from './world/expectations.ts';
 import { schedule } from './world/steps.ts';
-import { useAgain } from './world/still-usable.ts';
+import { upgradeAll, useAgain } from './world/still-usable.ts';
 import type { Listeners } from './trace.ts';
 import { countEvaluations, hold, Violation } from './violation.ts';
 import { World } from './world/world.ts';
@@ -79,6 +79,9 @@ export interface RunCounts {
   readonly crashes: number;
   readonly diskFailures: number;
   readonly lostDisks: number;
+  /** Data directories that were put back from a copy. */
+  readonly restores: number;
+  readonly releasesInstalled: number;
   readonly bitFlips: number;
   readonly rewrittenLogs: number;
   /** Faults of the plan that were skipped, because the cluster could not have survived them. */
@@ -142,6 +145,7 @@ export function run(options: RunOptions): RunResult {
     world.endAttacks();
     if (verdict === 'stuck') invariant = 'liveness';
     else if (verdict === 'ok') useAgain(world, court === undefined);
+    if (verdict === 'ok' && plan.release !== undefined) upgradeAll(world);
     world.observer.end();
   } catch (error) {
     if (error instanceof Violation) invariant = error.invariant;
@@ -200,6 +204,8 @@ function countsOf(world: World, court: Court | undefined): RunCounts {
     crashes: counts.crashes,
     diskFailures: counts.diskFailures,
     lostDisks: counts.lostDisks,
+    restores: counts.restores,
+    releasesInstalled: counts.releasesInstalled,
     bitFlips: counts.bitFlips,
     rewrittenLogs: counts.rewrittenLogs,
     faultsLeftOut: counts.faultsLeftOut,

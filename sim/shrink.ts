@@ -39,6 +39,10 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
   dropSteps(() => best, attempt);
   attempt({ ...best, network: calmNetwork });
   attempt({ ...best, disk: calmDisk });
+  for (const setting of ['work', 'limits'] as const) {
+    const { [setting]: dropped, ...without } = best;
+    if (dropped !== undefined) attempt(without);
+  }
   for (const kind of ['tenants', 'people', 'agents', 'readers', 'writers'] as const) {
     const count = (): number => best.clients[kind] ?? 0;
     while (count() > 0 && attempt({ ...best, clients: { ...best.clients, [kind]: count() - 1 } }));

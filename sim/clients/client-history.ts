@@ -69,6 +69,7 @@ export class ClientHistory implements Invariant {
   /** Number of histories that the checker could neither prove nor refute within its limit. */
   gaveUp = 0;
   readonly #nowUs: () => number;
+  readonly #purgedUs: ReadonlyMap<string, number>;
   readonly #done = new Map<string, Done>();
   /** Requests of which some attempt was not definitely rejected. */
   readonly #openEnded = new Set<string>();
@@ -77,8 +78,10 @@ export class ClientHistory implements Invariant {
   readonly #tasks = new Map<string, Open<TaskInput, TaskOutput>[]>();
   readonly #assignments = new Map<string, Operation<TaskInput, TaskOutput>[]>();
 
-  constructor(nowUs: () => number) {
+  /** @param purgedUs when tasks were rightly removed. After that they are unknown, whatever their history. */
+  constructor(nowUs: () => number, purgedUs: ReadonlyMap<string, number> = new Map()) {
     this.#nowUs = nowUs;
+    this.#purgedUs = purgedUs;
   }
 
   /** @param group all keys that transactions change together with these. */
@@ -94,8 +97,8 @@ export class ClientHistory implements Invariant {
     if (!isFirst) return;
     const atUs = this.#nowUs();
     const request = requestOf(command);
-    // The session has expired: this attempt was not applied, but another may be.
-    const isCarriedOut = result.ok || result.failure.code !== 'session_expired';
+    // Without a session or without room this attempt was not applied, but another may be.
+    const isCarriedOut = result.ok || !['session_expired', 'overloaded'].includes(result.failure.code);
     if (request !== undefined && isCarriedOut && !this.#done.has(request)) this.#done.set(request, { index, atUs, result });
     for (const event of effects) {
       if (event.kind !== 'task' || event.state !== 'assigned') continue;
@@ -117,7 +120,10 @@ export class ClientHistory implements Invariant {
       );
     }
     for (const [task, operations] of this.#tasks) {
-      const settled = operations.map((each) => this.#settle(each, taskOutput));
+      const purgedUs = this.#purgedUs.get(task) ?? Infinity;
+      const settled = operations
+        .map((each) => this.#settle(each, taskOutput))
+        .filter(({ outcome }) => outcome.kind !== 'ok' || outcome.output.kind !== 'unknown_task' || outcome.returnedUs < purgedUs);
       this.#judge(task, taskModel, [...(this.#assignments.get(task) ?? []), ...settled]);
     }
   }

@@ -37,7 +37,7 @@ export class TaskClients {
   open({ state }: Replica): number {
     return this.#tasks.filter((id) => {
       const task = state.tasks.get(id);
-      return task === undefined || !isTerminal(task.state);
+      return task === undefined ? state.tasks.purged(id) === undefined : !isTerminal(task.state);
     }).length;
   }
 

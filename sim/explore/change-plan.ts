@@ -35,7 +35,7 @@ const maxSteps = 400;
 
 /** Says why a changed copy of this plan could fail without a bug. */
 export function whyUnchangeable({ steps }: Plan): string | undefined {
-  const kind = steps.find(({ action }) => timed.has(action.kind))?.action.kind;
+  const kind = steps.find(({ action, forMs }) => timed.has(action.kind) && (forMs > 0 || action.kind !== 'upgrade'))?.action.kind;
   return kind === undefined ? undefined : `its step "${kind}" has a deadline that other faults would break`;
 }
 

@@ -1,8 +1,13 @@
 import type { AgentId, TaskId } from '../../src/core/ids.ts';
 import type { ClusterState } from '../../src/state/state.ts';
+import { defaultLimits } from '../../src/tasks/limits.ts';
 import { isTerminal, type TaskState } from '../../src/tasks/task.ts';
 import { hold } from '../violation.ts';
 import type { Deed, Invariant, NodeView } from './invariant.ts';
+
+/** Only small limits let a run get that far, and then `ended-tasks-stay` checks that it was in time. */
+const wasPurged = ({ limits, tasks }: ClusterState, id: TaskId): boolean =>
+  (limits.retentionMs < defaultLimits.retentionMs || limits.maxTerminal < defaultLimits.maxTerminal) && tasks.purged(id) !== undefined;
 
 /**
  * A fence belongs to one task and one agent, in the log and in all answers to clients (ARCHITECTURE.md, "Invariants";
@@ -98,7 +103,7 @@ export class CompletedOnce implements Invariant {
     for (const [id, result] of this.#results) {
       const task = state.tasks.get(id);
       hold(
-        task?.state === 'succeeded' && task.result === result,
+        task === undefined ? wasPurged(state, id) : task.state === 'succeeded' && task.result === result,
         this.name,
         () => `${id} was completed with ${result} but is ${task?.state} with ${task?.result}`,
       );
@@ -134,7 +139,7 @@ export class TaskNeverLost implements Invariant {
   onWhole(state: ClusterState): void {
     for (const task of this.#submitted)
       hold(
-        state.tasks.get(task) !== undefined || this.#dropped.has(task),
+        state.tasks.get(task) !== undefined || this.#dropped.has(task) || wasPurged(state, task),
         this.name,
         () => `${task} was acknowledged, but is not in the state`,
       );

@@ -11,6 +11,8 @@ export interface Happening {
 const plainWords: Readonly<Record<string, string>> = {
   fail: 'has a write fail',
   lose: 'loses its disk',
+  restore: 'gets an older copy of its files',
+  install: 'gets another release',
   flip: 'has its disk damaged',
   rewrite: 'has its log rewritten',
   corrupt: 'has its state damaged',

@@ -1,5 +1,6 @@
 import { faultTolerance } from '../../src/byzantine/quorum.ts';
 import { SeededRandom } from '../../src/core/random.ts';
+import { drawMachines } from './draw-machines.ts';
 import { type Action, maxNodes, type Plan, type Step, type Target } from './plan.ts';
 
 /** A kind of fault, the mean time between two of them, and how long one lasts. */
@@ -10,11 +11,15 @@ interface FaultKind {
   readonly draw: () => Action;
 }
 
+/** Draws faults, clients and machines. */
+export const drawPlan = (seed: number, founders: number, faultyMs: number): Plan =>
+  drawMachines(seed, drawFaults(seed, founders, faultyMs));
+
 /**
  * Draws once which faults a seed has and how often (swarm testing, Groce et al. 2012), so that runs differ in their
  * mixture.
  */
-export function drawPlan(seed: number, founders: number, faultyMs: number): Plan {
+function drawFaults(seed: number, founders: number, faultyMs: number): Plan {
   const random = new SeededRandom(seed);
   const below = (bound: number): number => random.below(bound);
   const nodes = Math.min(maxNodes, founders + (below(2) === 0 ? 0 : below(3)));
@@ -69,7 +74,7 @@ export function drawPlan(seed: number, founders: number, faultyMs: number): Plan
  * only by votes.
  */
 export function drawAttackedPlan(seed: number, founders: number, faultyMs: number): Plan {
-  const plan = drawPlan(seed, founders, faultyMs);
+  const plan = drawFaults(seed, founders, faultyMs);
   const random = new SeededRandom(seed + 2 ** 50);
   const who = Array.from({ length: 1 + random.below(faultTolerance(founders)) }, () => random.below(founders));
   const isLying = random.below(4) === 0;

@@ -3,9 +3,11 @@ import {
   type Action,
   calmPlan,
   type Expectation,
+  leastLimits,
   type LinkDelay,
   maxNodes,
   type Plan,
+  type SmallLimits,
   type Step,
   type Target,
   type Timeouts,
@@ -83,6 +85,8 @@ export function parsePlan(text: string): Plan {
     const unknown = targets.find((named) => typeof named === 'number' && named >= plan.nodes);
     if (typeof unknown === 'number') throw new ScenarioError(`there is no n${unknown + 1} among ${plan.nodes} nodes`);
   }
+  if ((plan.stateVersion ?? 0) > (plan.release ?? newestVersion))
+    throw new ScenarioError(`release ${plan.release} doesn't know state version ${plan.stateVersion}`);
   return { ...plan, founders: Math.min(plan.founders, plan.nodes), steps: steps.toSorted((a, b) => a.atMs - b.atMs) };
 }
 
@@ -101,6 +105,9 @@ export function formatPlan(plan: Plan): string {
     `snapshot ${plan.snapshotBytes}`,
     `append ${plan.appendBytes}`,
     ...(plan.stateVersion === undefined ? [] : [`state ${plan.stateVersion}`]),
+    ...(plan.release === undefined ? [] : [`release ${plan.release}`]),
+    ...(plan.limits === undefined ? [] : [`limits ${Object.entries(plan.limits).flat().join(' ')}`]),
+    ...(plan.work === undefined ? [] : [`work ${plan.work.jobUs}us + ${plan.work.byteUs}us/byte + ${plan.work.commandUs}us/command`]),
     ...(plan.auditMs === undefined ? [] : [`audit ${plan.auditMs / 1000}s`]),
     ...(plan.mixed ? ['mixed settings'] : []),
     `reads ${plan.reads}`,
@@ -139,6 +146,10 @@ export function formatAction(action: Action, own?: readonly string[]): string {
     case 'slow':
     case 'clock':
       return `${action.kind} ${names(action.who)} ${action.ms}ms`;
+    case 'restore':
+      return `restore ${names(action.who)} from ${action.agoMs / 1000}s ago`;
+    case 'install':
+      return `install ${action.release} on ${names(action.who)}`;
     case 'drift':
       return `drift ${names(action.who)} ${action.percent}%`;
   }
@@ -227,7 +238,7 @@ function readSurroundings(word: string, r: LineReader): Partial<Plan> {
     const flaw = flawOfTimeouts(timeouts);
     return flaw === undefined ? { timeouts } : r.fail(flaw);
   }
-  if (word !== 'exact') return r.fail(`unknown word ${word}`);
+  if (word !== 'exact') return readMachines(word, r);
   r.expect('faults');
   return { isExact: true };
 }
@@ -267,6 +278,25 @@ function readExpectation(r: LineReader, faultyMs: number): Expectation {
   return { what, isNegated, who, afterMs, withinMs };
 }
 
+function readMachines(word: string, r: LineReader): Partial<Plan> {
+  if (word === 'release') return { release: Math.round(r.number('', 2, newestVersion)) };
+  if (word === 'limits') return { limits: readLimits(r) };
+  if (word !== 'work') return r.fail(`unknown word ${word}`);
+  const more = (unit: string, max: number): number => (r.maybe('+') ? r.number(unit, 0, max) : 0);
+  return { work: { jobUs: r.number('us', 0, 10_000), byteUs: more('us/byte', 1000), commandUs: more('us/command', 1_000_000) } };
+}
+
+function readLimits(r: LineReader): SmallLimits {
+  const limits: Record<string, number> = {};
+  do {
+    const name = r.word();
+    const [, least] = Object.entries(leastLimits).find(([known]) => known === name) ?? [];
+    if (least === undefined) r.fail(`unknown limit ${name}; there are ${Object.keys(leastLimits).join(', ')}`);
+    limits[name] = Math.round(r.number('', least, 1e9));
+  } while (!r.isAtEnd);
+  return limits;
+}
+
 function readSteps(word: 'at' | 'every', r: LineReader, faultyMs: number, line: number): Step[] {
   const seconds = (): number => Math.round(r.number('s', 0, 86_400) * 1000);
   const firstMs = seconds();
@@ -300,6 +330,18 @@ function readAction(r: LineReader): Action {
       return { kind, who: r.targets(), ms: r.number('ms', 0, 60_000) };
     case 'clock':
       return { kind, who: r.targets(), ms: r.number('ms', -1e13, 1e13) };
+    case 'restore': {
+      const who = r.targets();
+      r.expect('from');
+      const agoMs = Math.round(r.number('s', 0.001, 86_400) * 1000);
+      r.expect('ago');
+      return { kind, who, agoMs };
+    }
+    case 'install': {
+      const release = Math.round(r.number('', 2, newestVersion));
+      r.expect('on');
+      return { kind, release, who: r.targets() };
+    }
     case 'drift':
       return { kind, who: r.targets(), percent: r.number('%', -50, 100) };
     default:

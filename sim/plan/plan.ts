@@ -58,6 +58,13 @@ export type Action =
    * after `lose`.
    */
   | { readonly kind: 'revert'; readonly who: readonly Target[] }
+  /**
+   * Like `crash`, and the whole data directory is replaced by a copy, for which the node was stopped this long ago. The
+   * others show the node what it has signed since, and it rejoins as after `lose`.
+   */
+  | { readonly kind: 'restore'; readonly who: readonly Target[]; readonly agoMs: number }
+  /** Stops the node, and starts it as the release whose newest state version is this one when the step is over. */
+  | { readonly kind: 'install'; readonly who: readonly Target[]; readonly release: number }
   /** Like `crash`, and an entry on the disk is damaged. The node still votes, and gets its log from the others. */
   | { readonly kind: 'spoil'; readonly who: readonly Target[] }
   /**
@@ -75,7 +82,7 @@ export type Action =
    * have installed the state of another node: see `auditMs`.
    */
   | { readonly kind: 'corrupt'; readonly who: readonly Target[] }
-  /** Asks the node to finish an upgrade. When the step is over, the node must have the newest state version. */
+  /** Asks the node to finish an upgrade. If the step lasts, the node must have the newest state version at its end. */
   | { readonly kind: 'upgrade'; readonly who: readonly Target[] }
   | { readonly kind: 'pause'; readonly who: readonly Target[] }
   /** The disk's next write fails (EIO, ENOSPC): the node stops, and restarts when the step is over. */
@@ -139,6 +146,30 @@ export interface DiskSpeed {
   readonly maxWriteUs: number;
 }
 
+/** How long a machine is busy for each job, each byte that it sends or receives, and each applied command. */
+export interface WorkCosts {
+  readonly jobUs: number;
+  readonly byteUs: number;
+  readonly commandUs: number;
+}
+
+/** The limits of `StateLimits` and `QueueLimits` that clients and invariants can cope with, and their lowest values. */
+export const leastLimits = {
+  maxTasks: 1,
+  maxTerminal: 1,
+  retentionMs: 1,
+  maxKeys: 1,
+  maxSessions: 2,
+  sessionTtlMs: 500,
+  maxSessionResults: 4,
+  maxMovesPerTick: 1,
+  maxPending: 4,
+  maxUnapplied: 1,
+  maxClaims: 1,
+} as const;
+
+export type SmallLimits = { readonly [Name in keyof typeof leastLimits]?: number };
+
 /** The production store on a virtual disk, or a faster equivalent in memory. */
 export type StorageKind = 'level' | 'memory';
 
@@ -184,6 +215,12 @@ export interface Plan {
   readonly appendBytes: number;
   /** State version that the log begins with; the newest by default. */
   readonly stateVersion?: number;
+  /** The newest state version that the nodes know at first; this release's by default. */
+  readonly release?: number;
+  /** Equal on all nodes; those of production by default. */
+  readonly limits?: SmallLimits;
+  /** By default work takes no time. */
+  readonly work?: WorkCosts;
   /** Time between two audits of the state; no audits by default. */
   readonly auditMs?: number;
   /** Nodes differ in how much they send and when they compact, as in a cluster whose settings are being changed. */

@@ -6,6 +6,8 @@ export const noFaults = () => ({
   corruptStates: 0,
   diskFailures: 0,
   lostDisks: 0,
+  restores: 0,
+  releasesInstalled: 0,
   bitFlips: 0,
   rewrittenLogs: 0,
   /** Snapshots taken and installed by processes that have ended. */

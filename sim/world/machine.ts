@@ -1,10 +1,10 @@
 import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import type { NodeId } from '../../src/core/ids.ts';
-import type { Random, SeededRandom } from '../../src/core/random.ts';
 import type { PartitionState } from '../../src/partition/partition-state.ts';
 import { isVoter } from '../../src/raft/configuration.ts';
 import type { Position } from '../../src/raft/messages.ts';
+import { isCertainLoss } from '../../src/raft/rejoin.ts';
 import type { Guard } from '../../src/replica/certificates/guard.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { ticksPerHeartbeat } from '../../src/replica/replica-options.ts';
@@ -19,8 +19,10 @@ import type { Trace } from '../trace.ts';
 import { hold } from '../violation.ts';
 import type { noFaults } from './fault-counts.ts';
 import { MachineClock } from './machine-clock.ts';
+import type { MachineParts } from './machine-parts.ts';
 import { ofOtherVersion } from './network.ts';
-import { NodeProcess, type NodeSettings, type ProcessParts } from './node-process.ts';
+import { NodeProcess, type ProcessParts } from './node-process.ts';
+import type { OlderCopy } from './older-copy.ts';
 import { Processor } from './processor.ts';
 
 /** Time after which a supervisor restarts a process that ended. */
@@ -53,23 +55,6 @@ export interface MachineWorld {
   onEnded(machine: Machine, isPowerLost: boolean): void;
 }
 
-export interface MachineParts {
-  readonly index: number;
-  readonly id: NodeId;
-  readonly settings: NodeSettings;
-  readonly disk: SimulatedDisk;
-  readonly random: SeededRandom;
-  readonly partitionRandom: () => SeededRandom;
-  readonly gossipRandom: () => SeededRandom;
-  /** Draws how a disk fails. */
-  readonly crashRandom: Random;
-  /**
-   * Draws where a disk is damaged. Depends on the current time, so that a plan with one fault less still hits the same
-   * places with the others.
-   */
-  readonly damageRandom: (how: 'flip' | 'rewrite') => SeededRandom;
-}
-
 /**
  * A simulated machine with its disk and clocks, the process that may be running on it, and all their faults. Jobs that
  * one life of the process scheduled do nothing in the next life.
@@ -77,7 +62,10 @@ export interface MachineParts {
 export class Machine {
   readonly index: number;
   readonly id: NodeId;
-  readonly #disk: SimulatedDisk;
+  readonly disk: SimulatedDisk;
+  /** The newest state version that its program knows, from the next start on. */
+  release: number;
+  olderCopy: OlderCopy | undefined;
   readonly #parts: MachineParts;
   readonly #world: MachineWorld;
   readonly #clock: MachineClock;
@@ -102,7 +90,8 @@ export class Machine {
   constructor(parts: MachineParts, world: MachineWorld) {
     this.index = parts.index;
     this.id = parts.id;
-    this.#disk = parts.disk;
+    this.disk = parts.disk;
+    this.release = parts.settings.release;
     this.#parts = parts;
     this.#world = world;
     this.#clock = new MachineClock(() => world.queue.nowUs);
@@ -110,6 +99,10 @@ export class Machine {
   }
 
   // Views.
+
+  get process(): NodeProcess | undefined {
+    return this.#process;
+  }
 
   get replica(): Replica | undefined {
     return this.#process?.node.replica;
@@ -145,18 +138,18 @@ export class Machine {
 
   /** True if its disk has lost no vote and no entry that the node ever acknowledged. */
   get isWhole(): boolean {
-    return this.#disk.durable.isWhole;
+    return this.disk.durable.isWhole && this.olderCopy === undefined;
   }
 
   /** Last index and term of the log on its disk. */
   get end(): Position {
-    const { lastIndex } = this.#disk.durable;
-    return { index: lastIndex, term: this.#disk.termAt(lastIndex) ?? 0 };
+    const { lastIndex } = this.disk.durable;
+    return { index: lastIndex, term: this.disk.termAt(lastIndex) ?? 0 };
   }
 
   /** True from the moment its log or state was tampered with until it is repaired. Clients avoid the node meanwhile. */
   get isRewritten(): boolean {
-    return this.#isRewritten;
+    return this.#isRewritten || this.olderCopy !== undefined;
   }
 
   /** True while it runs another version of the program. */
@@ -166,30 +159,30 @@ export class Machine {
 
   /** True while it has a fault that lasts until it is repaired: a wrong wall clock, or a damaged log or state. */
   get isOff(): boolean {
-    return this.#clock.aheadMs !== 0 || this.#isRewritten;
+    return this.#clock.aheadMs !== 0 || this.isRewritten;
   }
 
   // The process.
 
   start(): void {
     if (this.#processor !== undefined) return;
-    const processor = new Processor(this.#world.queue, () => this.#world.onTouched(this.index));
+    const processor = new Processor(this.#world.queue, this.#parts.settings.work.jobUs, () => this.#world.onTouched(this.index));
     this.#processor = processor;
     this.#world.trace.event('start', this.index);
     const later = (job: () => void): void => processor.after(this.#slowUs + this.#world.drawWriteUs(), job);
     const soon = (job: () => void): void => processor.after(1, job);
     // A node whose disk fails stops, like the real process.
     const onFatal = (error: unknown): void => {
-      const isDamage = codeOf(error) === 'damaged' && (this.#disk.isRotten || this.#process?.node.startCount.isOlderCopy === true);
+      const isDamage = codeOf(error) === 'damaged' && (this.disk.isRotten || this.#process?.node.startCount.isOlderCopy === true);
       if (!isDiskFailure(error) && !isDamage) throw error;
-      soon(() => this.#endAfterDiskFailure(isDamage || this.#disk.isRotten));
+      soon(() => this.#endAfterDiskFailure(isDamage || this.disk.isRotten));
     };
-    const files = this.#disk.files.openedBy(later);
+    const files = this.disk.files.openedBy(later);
     const begin = (opened: OpenedDisk): void =>
       runRoutine(nextBoot(files, this.#clock.unixMs()), (outcome) =>
         'value' in outcome ? this.#begin(opened, processor, { ...outcome.value, files, onFatal }) : onFatal(outcome.error),
       );
-    this.#disk.open({ later, soon }, begin, onFatal);
+    this.disk.open({ later, soon }, begin, onFatal);
   }
 
   /** Runs the node once its disk is open. */
@@ -198,6 +191,7 @@ export class Machine {
     const { index, id, settings, random, partitionRandom, gossipRandom } = this.#parts;
     const randoms = { replica: random, partition: partitionRandom(), gossip: gossipRandom(), store: { below: () => 0 } };
     this.#steadySinceUs = queue.nowUs;
+    if (isCertainLoss(opened.state.hardState.rejoining)) this.olderCopy = undefined;
     const process = new NodeProcess(
       {
         ...start,
@@ -206,13 +200,16 @@ export class Machine {
         settings,
         clock: this.#clock,
         randomOf: (part) => randoms[part],
-        roster: this.#disk.files.roster,
+        roster: this.disk.files.roster,
         onRoster: (roster) => {
-          this.#disk.files.roster = roster;
+          this.disk.files.roster = roster;
         },
         guard: this.#world.guardOf(id),
         trace,
-        observer,
+        observer: this.olderCopy === undefined ? observer : undefined,
+        coverage: observer.coverage,
+        release: this.release,
+        spend: (us) => processor.spend(us),
         after: (job, ms) => processor.after(Math.max(1, Math.round(ms * 1000)), job),
         send: (to, frame) => this.#send(to, frame),
         quietMs: (peer) => (this.#clock.nowUs - (this.#reachedUs.get(peer) ?? 0)) / 1000,
@@ -248,10 +245,14 @@ export class Machine {
   #connect(peer: Machine): void {
     const [here, there] = [this.#process, peer.#process];
     if (here === undefined || there === undefined || peer === this || peer.isPaused || here.connections.isOpen(peer.id)) return;
+    if (this.olderCopy?.mayMeet(here, there) === false || peer.olderCopy?.mayMeet(there, here) === false) return;
+    if ((this.olderCopy ?? peer.olderCopy) !== undefined && this.#skew !== peer.#skew) return;
     if (!this.#world.mayConnect(this.index, peer.index) || [here.reach(), there.reach()].includes(false)) return;
     const [mine, theirs] = [here.connections.open(peer.id), there.connections.open(this.id)];
     for (const frame of mine) peer.receive(this, this.#asReadBy(peer, frame));
     for (const frame of theirs) this.receive(peer, peer.#asReadBy(this, frame));
+    this.olderCopy?.onGreeted(here);
+    peer.olderCopy?.onGreeted(there);
   }
 
   #asReadBy(peer: Machine, frame: Uint8Array): Uint8Array {
@@ -263,6 +264,7 @@ export class Machine {
     const allowance = this.#allowance;
     // A frame for a member that has no machine yet is lost.
     if (to === undefined) return;
+    this.#spendOn(frame);
     if (allowance === undefined) {
       this.#world.send(this.index, to.index, this.#asReadBy(to, frame));
     } else if (--allowance.left >= 0) {
@@ -282,7 +284,15 @@ export class Machine {
     if (process?.connections.hasMet(from.id) !== true) return;
     this.#world.trace.event('frame', this.index, from.index, frame.length);
     this.#reachedUs.set(from.id, this.#clock.nowUs);
-    if (this.#processor?.isFull === false) this.#processor.run(() => process.onFrame(from.id, frame));
+    if (this.#processor?.isFull !== false) return;
+    this.#processor.run(() => {
+      this.#spendOn(frame);
+      process.onFrame(from.id, frame);
+    });
+  }
+
+  #spendOn(frame: Uint8Array): void {
+    this.#processor?.spend(frame.length * this.#parts.settings.work.byteUs);
   }
 
   /** Called when a connection to the peer broke. */
@@ -306,8 +316,8 @@ export class Machine {
     trace.event('crash', this.index);
     counts.snapshots += this.replica?.counters.snapshotsTaken ?? 0;
     counts.installs += this.replica?.counters.snapshotsInstalled ?? 0;
-    if (isPowerLost) this.#disk.crash();
-    else this.#disk.kill();
+    if (isPowerLost) this.disk.crash();
+    else this.disk.kill();
     this.#process = undefined;
     this.#processor.end();
     this.#processor = undefined;
@@ -392,7 +402,7 @@ export class Machine {
     if (!this.isUp) return;
     this.#world.counts.diskFailures++;
     this.#world.trace.event('fail', this.index);
-    this.#disk.failNextWrite(new DiskFailure(this.#parts.crashRandom.below(2) === 0 ? 'EIO' : 'ENOSPC'));
+    this.disk.failNextWrite(new DiskFailure(this.#parts.crashRandom.below(2) === 0 ? 'EIO' : 'ENOSPC'));
   }
 
   /** Fills the disk: the node's first write fails each time its supervisor restarts it. */
@@ -405,14 +415,14 @@ export class Machine {
   failReads(): void {
     this.#isFailing = true;
     this.crash({ isPowerLost: false });
-    this.#disk.failReads(new DiskFailure('EIO'));
+    this.disk.failReads(new DiskFailure('EIO'));
     this.start();
   }
 
   /** Ends `fillDisk` and `failReads`, and starts the node. */
   repairDisk(): void {
     this.#isFailing = false;
-    this.#disk.failReads(undefined);
+    this.disk.failReads(undefined);
     this.start();
   }
 
@@ -423,7 +433,7 @@ export class Machine {
       this.#world.queue.after(supervisorUs, () => {
         if (!mustFail()) return;
         this.start();
-        this.#disk.failNextWrite(new DiskFailure('ENOSPC'));
+        this.disk.failNextWrite(new DiskFailure('ENOSPC'));
       });
     }
     // The injected failure may hit only after all faults have ended.
@@ -437,18 +447,18 @@ export class Machine {
     if (isLoss) this.#world.counts.lostDisks++;
     else this.#world.counts.bitFlips++;
     this.#world.trace.event(isLoss ? 'lose' : 'flip', this.index);
-    this.#disk[how](this.#parts.damageRandom('flip'));
+    this.disk[how](this.#parts.damageRandom('flip'));
   }
 
   /** Checks some time after `damage('rot')` that the node has found the damage and started again. */
   checkDisk(): void {
-    hold(!this.#disk.isRotten, 'damage-at-rest-is-found', () => `${this.id} has not noticed that an entry on its disk is damaged`);
+    hold(!this.disk.isRotten, 'damage-at-rest-is-found', () => `${this.id} has not noticed that an entry on its disk is damaged`);
   }
 
   /** Crashes the node, replaces a committed entry on its disk by another with valid checksums, and restarts it. */
   rewriteLog(): void {
     this.crash();
-    this.#isRewritten = this.#disk.rewrite(this.#parts.damageRandom('rewrite'));
+    this.#isRewritten = this.disk.rewrite(this.#parts.damageRandom('rewrite'));
     if (this.#isRewritten) {
       this.#world.counts.rewrittenLogs++;
       this.#world.trace.event('rewrite', this.index);
@@ -481,7 +491,7 @@ export class Machine {
     this.#setRate(0);
     this.#slowUs = 0;
     this.#allowance = undefined;
-    this.#disk.failReads(undefined);
+    this.disk.failReads(undefined);
     if (this.#skew !== 0) this.restartAs(0);
     this.repairLog();
   }

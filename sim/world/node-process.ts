@@ -10,11 +10,12 @@ import type { Guard } from '../../src/replica/certificates/guard.ts';
 import type { ReplicaOptions } from '../../src/replica/replica-options.ts';
 import { restoreState } from '../../src/replica/snapshots/snapshots.ts';
 import { ClusterState } from '../../src/state/state.ts';
+import { newestVersion } from '../../src/state/versions.ts';
 import type { SmallFiles, Start } from '../../src/storage/start-files.ts';
 import { HttpDoor } from '../clients/http-door.ts';
 import { cancellable, type Door, urlOf } from '../clients/people.ts';
 import type { Observer } from '../invariants/observer.ts';
-import { defaultTimeouts, type Plan, type Timeouts } from '../plan/plan.ts';
+import { defaultTimeouts, type Plan, type SmallLimits, type Timeouts, type WorkCosts } from '../plan/plan.ts';
 import type { OpenedDisk } from '../storage/simulated-disk.ts';
 import type { Trace } from '../trace.ts';
 import { simulatedKeys } from './simulated-keys.ts';
@@ -30,13 +31,18 @@ export interface NodeSettings extends Timeouts, Pick<ReplicaOptions, 'snapshotBy
   /** Of all machines. */
   readonly ids: readonly NodeId[];
   readonly founders: readonly NodeId[];
-  readonly stateVersion: number | undefined;
+  readonly stateVersion: number;
   readonly hasVotes: boolean;
+  /** The newest state version that the node knows at first. */
+  readonly release: number;
+  readonly limits: SmallLimits;
+  readonly work: WorkCosts;
 }
 
 /** Returns a node's settings. With `mixed`, nodes differ in how much they keep and send. */
 export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number): NodeSettings {
-  const { snapshotBytes, appendBytes, stateVersion, auditMs = Infinity, mixed, reads, clients } = plan;
+  const { release = newestVersion, stateVersion = release, limits = {}, work = { jobUs: 0, byteUs: 0, commandUs: 0 } } = plan;
+  const { snapshotBytes, appendBytes, auditMs = Infinity, mixed, reads, clients } = plan;
   const sizes = mixed
     ? { snapshotBytes: snapshotBytes * 2 ** (index % 3), appendBytes: Math.max(1, Math.floor(appendBytes / 8 ** (index % 3))) }
     : { snapshotBytes, appendBytes };
@@ -46,6 +52,9 @@ export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number): N
     readMode: reads,
     auditEveryMs: auditMs,
     stateVersion,
+    release,
+    limits,
+    work,
     hasVotes: clients.deciders > 0,
     ...sizes,
     ...(plan.timeouts ?? defaultTimeouts),
@@ -60,7 +69,12 @@ export interface ProcessParts extends Start, Pick<AssemblyPorts, 'randomOf' | 'o
   readonly files: SmallFiles;
   readonly guard: Guard;
   readonly trace: Trace;
-  readonly observer: Observer;
+  /** Undefined for a node that the invariants don't apply to. */
+  readonly observer: Observer | undefined;
+  readonly coverage: Observer['coverage'];
+  readonly release: number;
+  /** Keeps the machine busy for this much longer. */
+  spend(us: number): void;
   /** Runs a job in this process, unless it has ended by then. */
   readonly after: (job: () => void, ms: number) => void;
   send(to: NodeId, frame: Uint8Array): void;
@@ -76,7 +90,7 @@ export interface ProcessParts extends Start, Pick<AssemblyPorts, 'randomOf' | 'o
 
 const nameOf = (index: number): string => `n${index + 1}`;
 
-function optionsOf({ index, id, settings, guard, roster, boot, lastBoot }: ProcessParts): AssemblyOptions {
+function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release }: ProcessParts): AssemblyOptions {
   const { ids, founders, snapshotBytes, appendBytes, readMode, auditEveryMs, heartbeatMs, electionTimeoutMs } = settings;
   // No node joins by a token here, so the genesis has the addresses of all machines.
   const members = ids.map((nodeId, at) => ({ nodeId, name: nameOf(at), http: urlOf(at), peer: `${nameOf(at)}:7400` }));
@@ -95,6 +109,8 @@ function optionsOf({ index, id, settings, guard, roster, boot, lastBoot }: Proce
       appendBytes,
       readMode,
       auditEveryMs,
+      knownVersion: release,
+      ...settings.limits,
     },
     name: nameOf(index),
     version: 'simulated',
@@ -127,6 +143,8 @@ export class NodeProcess {
   readonly connections: VirtualConnections;
   /** The interface for clients. */
   readonly door: Door;
+  readonly clock: Clock;
+  readonly lastBoot: number;
   readonly #parts: ProcessParts;
   #count: 'due' | 'begun' | 'done' = 'due';
   /** The term, role and snapshot count that the trace last recorded. */
@@ -134,10 +152,13 @@ export class NodeProcess {
 
   constructor(parts: ProcessParts, { store, state: stored, chunks, votes }: OpenedDisk) {
     this.#parts = parts;
+    this.clock = parts.clock;
+    this.lastBoot = parts.lastBoot;
     const { id, settings, clock, files, observer, after } = parts;
     const timers: Timers = { after: (ms, job) => cancellable(job, (later) => after(later, ms)), defer: (job) => after(job, 0) };
+    const { limits, stateVersion } = settings;
     const logger = this.#logger;
-    observer.starting(id, stored);
+    observer?.starting(id, stored);
     const node = new Assembly(
       optionsOf(parts),
       {
@@ -146,7 +167,7 @@ export class NodeProcess {
         randomOf: (part) => parts.randomOf(part),
         logger,
         store,
-        watchedStore: observer.watch(id, store),
+        watchedStore: observer?.watch(id, store) ?? store,
         files,
         onRoster: (roster) => parts.onRoster(roster),
         disk: boundless,
@@ -158,11 +179,11 @@ export class NodeProcess {
         onFatal: (error) => parts.onFatal(error),
         checks: this.#checks(),
       },
-      { stored, votes, state: stored.snapshot === undefined ? new ClusterState({}, settings.stateVersion) : restoreState(chunks) },
+      { stored, votes, state: stored.snapshot === undefined ? new ClusterState(limits, stateVersion) : restoreState(chunks, limits) },
     );
     this.node = node;
     this.door = { service: node.service, timers, http: new HttpDoor(node.service), logger };
-    observer.started(id, node.replica);
+    observer?.started(id, node.replica);
     this.connections = new VirtualConnections({
       send: (to, frame) => parts.send(to, frame),
       onLink: (peer, up) => node.onLink(peer, up),
@@ -212,7 +233,7 @@ export class NodeProcess {
     return {
       ...keys,
       sign: (message) => {
-        observer.signed(id, message);
+        observer?.signed(id, message);
         return keys.sign(message);
       },
     };
@@ -221,43 +242,44 @@ export class NodeProcess {
   #checks(): NonNullable<AssemblyPorts['checks']> {
     const parts = this.#parts;
     const { observer, trace, id, index } = parts;
-    const checks = observer.checks(id);
+    const checks = observer?.checks(id);
     return {
       replica: {
         ...checks,
         onStep: (from, message, roleBefore) => {
           trace.note(index, () => `${message.type} from ${from} ${shown(message)}`);
-          checks.onStep(from, message, roleBefore);
+          checks?.onStep(from, message, roleBefore);
         },
         onCommand: (at, sent, result, effects) => {
           trace.note(index, () => `command ${at} ${shown(sent.command)} ${shown(result)}`);
-          checks.onCommand(at, sent, result, effects);
+          parts.spend(parts.settings.work.commandUs);
+          checks?.onCommand(at, sent, result, effects);
         },
         onApplied: (entry) => {
           trace.event('apply', index, entry.index, entry.term);
           trace.bytes(entry.data);
-          checks.onApplied(entry);
+          checks?.onApplied(entry);
         },
         isVoter: (node) => parts.isVoter(node),
         ...(!parts.settings.hasVotes && { approvalOf: (action, mayAsk) => parts.approvalOf(action, mayAsk) }),
       },
       partition: {
-        onLost: (peer, isTorn) => observer.linkLost(id, peer, parts.quietMs(peer), isTorn),
+        onLost: (peer, isTorn) => observer?.linkLost(id, peer, parts.quietMs(peer), isTorn),
         onSettled: (at) => {
           trace.event('healed', index, at);
-          observer.healed(id, at, parts.upIds());
+          observer?.healed(id, at, parts.upIds());
         },
       },
-      onGossip: (from, refused) => observer.gossiped(id, from, refused),
+      onGossip: (from, refused) => observer?.gossiped(id, from, refused),
     };
   }
 
   /** Discards what a node logs, but reports warnings and errors to the observer. A removed node rightly warns. */
   get #logger(): Logger {
-    const info = (fields: LogFields, message: string): void => this.#parts.observer.coverage.logged(fields, message);
+    const info = (fields: LogFields, message: string): void => this.#parts.coverage.logged(fields, message);
     const warn = (fields: LogFields, message: string): void => {
       info(fields, message);
-      if (!message.startsWith('this node was removed')) this.#parts.observer.warned(this.#parts.id, message);
+      if (!message.startsWith('this node was removed')) this.#parts.observer?.warned(this.#parts.id, message);
     };
     return { debug() {}, info, warn, error: warn };
   }

@@ -9,6 +9,7 @@ const maxWaiting = 10_000;
  */
 export class Processor {
   readonly #queue: EventQueue;
+  readonly #jobUs: number;
   readonly #onJob: () => void;
   #waiting: (() => void)[] = [];
   #busyUntilUs = 0;
@@ -16,9 +17,13 @@ export class Processor {
   #isWaking = false;
   #hasEnded = false;
 
-  /** @param onJob called before each job of `after`. Only these can run a turn of the node. */
-  constructor(queue: EventQueue, onJob: () => void) {
+  /**
+   * @param jobUs the time that each job takes at least.
+   * @param onJob called before each job of `after`. Only these can run a turn of the node.
+   */
+  constructor(queue: EventQueue, jobUs: number, onJob: () => void) {
     this.#queue = queue;
+    this.#jobUs = jobUs;
     this.#onJob = onJob;
   }
 
@@ -32,7 +37,7 @@ export class Processor {
 
   run(job: () => void): void {
     if (this.#hasEnded) return;
-    if (!this.#isPaused && this.#waiting.length === 0 && this.#queue.nowUs >= this.#busyUntilUs) return job();
+    if (!this.#isPaused && this.#waiting.length === 0 && this.#queue.nowUs >= this.#busyUntilUs) return this.#do(job);
     this.#waiting.push(job);
     return this.#wake();
   }
@@ -80,13 +85,19 @@ export class Processor {
     this.#waiting = [];
   }
 
+  #do(job: () => void): void {
+    this.spend(this.#jobUs);
+    job();
+  }
+
   /** Each waiting job is an event of its own, so that the invariants are checked after it. */
   #wake(): void {
     if (this.#isWaking || this.#isPaused || this.#waiting.length === 0) return;
     this.#isWaking = true;
     this.#queue.after(Math.max(0, Math.ceil(this.#busyUntilUs - this.#queue.nowUs)), () => {
       this.#isWaking = false;
-      if (!this.#isPaused) this.#waiting.shift()?.();
+      const job = this.#isPaused ? undefined : this.#waiting.shift();
+      if (job !== undefined) this.#do(job);
       this.#wake();
     });
   }

@@ -4,11 +4,14 @@ import { disturbance, usurpation } from '../attacks/lies.ts';
 import type { Action, Plan, Step, Target } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
 import type { Machine } from './machine.ts';
+import { install, upgradeStragglers } from './releases.ts';
+import { fromItsCopy, restoreLater } from './restore.ts';
 import type { World } from './world.ts';
 
 /** Schedules the steps of a plan. */
-export function schedule(world: World, { steps }: Plan): void {
-  for (const step of steps) world.queue.after(step.atMs * 1000, () => begin(world, step));
+export function schedule(world: World, { steps, release }: Plan): void {
+  if (release !== undefined || steps.some(({ action }) => action.kind === 'install')) upgradeStragglers(world);
+  for (const step of steps.map(fromItsCopy)) world.queue.after(step.atMs * 1000, () => begin(world, step));
 }
 
 function begin(world: World, { forMs, action }: Step): void {
@@ -63,12 +66,14 @@ function act(world: World, action: Action, forMs: number): (() => void) | undefi
     case 'rot':
       return rotDisks(world, resolve(world, action.who, []));
     case 'upgrade':
-      return finishUpgrade(world, resolve(world, action.who, []));
+      return finishUpgrade(world, resolve(world, action.who, []), forMs > 0);
     case 'crash':
     case 'kill':
     case 'stop':
     case 'full':
     case 'unreadable':
+    case 'restore':
+    case 'install':
     case 'revert':
     case 'spoil':
     case 'lose':
@@ -134,6 +139,12 @@ function actOn(world: World, action: MachineFault, nodes: readonly number[], for
       // Skip it if a majority would lose its votes and log: no cluster can recover from that.
       if (world.isChanging || !world.canSpare(nodes) || world.mayFound(nodes)) return leaveOut(world);
       each((machine) => machine.damage(action.kind))();
+      return each((machine) => machine.start());
+    case 'restore':
+      each((machine) => restoreLater(world, machine, action.agoMs, forMs))();
+      return undefined;
+    case 'install':
+      each((machine) => install(world, machine, action.release))();
       return each((machine) => machine.start());
     case 'spoil':
       each((machine) => machine.crash())();
@@ -203,14 +214,15 @@ function rotDisks(world: World, nodes: readonly number[]): (() => void) | undefi
   };
 }
 
-/** Asks the nodes to finish an upgrade until they have done so. That must be before the returned function is called. */
-function finishUpgrade(world: World, nodes: readonly number[]): () => void {
+/** Asks the nodes to finish an upgrade until they have done so. If it is due, that must be before the step ends. */
+function finishUpgrade(world: World, nodes: readonly number[], isDue: boolean): (() => void) | undefined {
   const behind = (): readonly number[] => nodes.filter((node) => world.replica(node)?.state.version !== newestVersion);
   const ask = (): void => {
     for (const node of behind()) world.replica(node)?.requests.upgrade({ without: [] }, undefined, () => {});
     if (behind().length > 0) world.queue.after(500_000, ask);
   };
   ask();
+  if (!isDue) return undefined;
   return () => hold(behind().length === 0, 'upgrades-are-finished', () => `n${(behind()[0] ?? 0) + 1} still has an earlier state version`);
 }
 

@@ -1,7 +1,9 @@
 import type { NodeId } from '../../src/core/ids.ts';
 import type { Replica } from '../../src/replica/replica.ts';
-import type { Answer } from '../../src/core/errors.ts';
+import { type Answer, failure } from '../../src/core/errors.ts';
 import type { MemberChange } from '../../src/raft/configuration-change.ts';
+import { newestVersion } from '../../src/state/versions.ts';
+import { install } from './releases.ts';
 import type { World } from './world.ts';
 import { hold } from '../violation.ts';
 
@@ -24,7 +26,8 @@ export function useAgain(world: World, mayChange: boolean): void {
       { op: 'PutKey', key: 'still usable', value: 'yes', ifVersion: undefined },
       'still usable',
       timeoutMs,
-      (answer) => done(answer.ok && !answer.value.ok ? answer.value : answer),
+      // With small limits the keys may fill their room.
+      (answer) => done(answer.ok && !answer.value.ok && answer.value.failure.data?.['maxKeys'] === undefined ? answer.value : answer),
     ),
   );
   if (followerOf(world) === undefined) return;
@@ -35,6 +38,21 @@ export function useAgain(world: World, mayChange: boolean): void {
   const changed = followerOf(world);
   if (!mayChange || changed === undefined) return;
   for (const type of ['add-learner', 'add-voter'] as const) change(world, { type, node: changed });
+}
+
+/** Gives the newest release to the nodes of a healed cluster that lack it, and finishes the upgrade. */
+export function upgradeAll(world: World): void {
+  world.trouble(0);
+  for (const machine of world.machines) {
+    if (machine.release < newestVersion) install(world, machine, newestVersion);
+    machine.start();
+  }
+  use(world, 'finish the upgrade', (leader, done) =>
+    leader.requests.upgrade({ without: [] }, timeoutMs, (answer) => {
+      if (!answer.ok || leader.state.version === newestVersion) done(answer);
+      else done({ ok: false, failure: failure('upgrade_unfinished', `the state version is ${leader.state.version}`) });
+    }),
+  );
 }
 
 function change(world: World, one: MemberChange): void {

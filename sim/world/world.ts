@@ -16,6 +16,8 @@ import { LogTimeIsSound } from '../invariants/log.ts';
 import { Observer } from '../invariants/observer.ts';
 import { majority } from '../../src/core/quorum.ts';
 import { isQuorum } from '../invariants/quorums.ts';
+import { VotersKnowTheVersion } from '../invariants/releases.ts';
+import { EndedTasksStay } from '../invariants/retention.ts';
 import { treatment } from '../invariants/treatment.ts';
 import { WorkIsInOrder } from '../invariants/work/all.ts';
 import { noFaults } from './fault-counts.ts';
@@ -85,7 +87,7 @@ export interface WorldOptions extends Listeners {
 export class World implements MachineWorld {
   readonly queue = new EventQueue();
   readonly network: VirtualNetwork;
-  readonly history = new ClientHistory(() => this.queue.nowUs);
+  readonly history: ClientHistory;
   readonly observer: Observer;
   readonly attackers: Attackers;
   readonly trace: Trace;
@@ -145,9 +147,20 @@ export class World implements MachineWorld {
     this.ambushRandom = this.stream(streams.ambush);
     const ids = options.ids ?? Array.from({ length: nodes }, (_, i) => nodeId(`n${i + 1}`));
     this.indices = ids.map((_, i) => i);
+    const { limits } = options.plan;
+    const retention =
+      limits &&
+      new EndedTasksStay(
+        limits,
+        () => this.queue.nowUs,
+        (id) => this.replica(ids.indexOf(id))?.state,
+      );
+    this.history = new ClientHistory(() => this.queue.nowUs, retention?.purgedUs);
     const { canary, onTla, invariants = [] } = options;
     const more = [
+      ...(retention === undefined ? [] : [retention]),
       this.history,
+      new VotersKnowTheVersion((id) => this.machine(ids.indexOf(id)).release),
       ...((options.plan.clients.tenants ?? 0) > 0 ? [this.work] : []),
       ...(options.hasGuests === true ? [] : [new LogTimeIsSound(() => startUnixMs + this.queue.nowUs / 1000)]),
       ...treatment({

@@ -32,7 +32,14 @@ const clockDriftBound = 1.5;
 const leaseMsOf = (heartbeatMs: number, electionTicks: number): number =>
   Math.floor(((electionTicks - 2) * Math.max(1, Math.trunc(heartbeatMs / ticksPerHeartbeat))) / clockDriftBound);
 
-export interface ReplicaOptions {
+/** Limits of requests that wait at a node. Their defaults are beside the queues; the simulator makes them small. */
+export interface QueueLimits {
+  readonly maxPending?: number;
+  readonly maxUnapplied?: number;
+  readonly maxClaims?: number;
+}
+
+export interface ReplicaOptions extends QueueLimits {
   readonly id: NodeId;
   /** The configuration at the beginning of the log. */
   readonly founding: Configuration;
@@ -64,6 +71,8 @@ export interface ReplicaOptions {
   readonly guard?: Guard | undefined;
   /** Blocks the end of an upgrade: the cluster's state version doesn't rise while this is set. */
   readonly holdUpgrade?: boolean | undefined;
+  /** The newest state version that this node says it knows. The simulator's earlier releases have a lower one. */
+  readonly knownVersion?: number | undefined;
   /** Time between two state audits; a day by default. */
   readonly auditEveryMs?: number | undefined;
   /** Default timeout of a request, which covers the wait for a leader and for the answer. */

@@ -196,7 +196,7 @@ export class Partition {
     return this.#view;
   }
 
-  get detector(): Pick<Detector, 'state' | 'evidence' | 'health' | 'isReachedByOthers'> {
+  get detector(): Pick<Detector, 'state' | 'isHeard' | 'evidence' | 'health' | 'isReachedByOthers'> {
     return this.#detector;
   }
 

@@ -91,7 +91,7 @@ export class StateAudit {
       if (!hashSome(hash, left)) return this.#context.turns.defer(next);
       frozen.release();
       this.#frozen = undefined;
-      this.#own = { index, hash: hash.finish(), knows: newestVersion };
+      this.#own = { index, hash: hash.finish(), knows: this.#context.knownVersion ?? newestVersion };
       return this.#report();
     };
     this.#context.turns.defer(next);

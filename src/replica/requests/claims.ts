@@ -68,7 +68,7 @@ interface Claim {
 /** How long a claim waits for the leader's reply after its own wait is over. */
 const graceMs = 5000;
 /** Open claims at one node. Beyond it, each agent may still open one, so a few agents can't shut out the others. */
-const maxClaims = 10_000;
+const defaultClaims = 10_000;
 /** Limit of open claims of one agent at one node, because each assignment scans them all. */
 const maxClaimsOfAgent = 256;
 /** Characters of payloads after which a claim's answer is closed. The agent's next claim gets the rest. */
@@ -110,6 +110,7 @@ export class Claims {
 
   /** Opens a claim. Returns a function that withdraws it. */
   open(request: ClaimRequest, done: Claim['done']): () => void {
+    const { maxClaims = defaultClaims } = this.#context;
     if (this.size >= maxClaims && this.#claims.has(request.agent)) {
       done({ ok: false, failure: failure('overloaded', `this node has ${maxClaims} open claims, which is the limit; ask another node`) });
       return () => {};

@@ -78,28 +78,18 @@ interface Draft {
  * Limits of waiting commands. One sender may use half of each: the 16,384 commands that a stream may have in flight,
  * and 64 MiB.
  */
-const maxPending = 32_768;
+const defaultPending = 32_768;
 const maxPendingBytes = 128 * 1024 * 1024;
-/** Limits of commands that wait at a leader. One node that sends many may use half of each. */
-const maxWaiting = 4 * maxPending;
-const maxWaitingBytes = 2 * maxPendingBytes;
 /**
  * Commands in the log of a leader that it has yet to apply, plus the rest of an entry: some tenths of a second's work.
  * The others wait in the queue, where each node has its share.
  */
-const maxUnapplied = 4096;
+const defaultUnapplied = 4096;
 /**
  * Sessions that each node may open in a second. Beyond 10,000, each new one ends the least recently used, so that one
  * node could end those of all others.
  */
 const maxOpened = 1000;
-/** Idle time after which this node opens a new session: half the time after which the state machine expires one. */
-const maxIdleMs = 30 * 60_000;
-/**
- * Commands since the oldest open one, after which it opens a new session. The state machine keeps the results of twice
- * as many, and refuses more: one that waits long would cost all others their writes.
- */
-const maxApart = 32_768;
 
 /**
  * Carries commands into the log. It keeps each command until this node has applied it. It packs commands into entries
@@ -113,13 +103,13 @@ const maxApart = 32_768;
  */
 export class Pipeline {
   readonly #context: Context;
-  readonly #room = new Room<Sender>(maxPending, maxPendingBytes);
+  readonly #room: Room<Sender>;
   /** By session, then by number. A command that opens a session is found by its nonce and token. */
   readonly #pending = new Map<number, TransientMap<number | string, Pending>>();
   /** Commands of clients that are yet to be passed on to the leader, which may be this node. */
-  readonly #clients = new FairQueue<Sender, Pending>(maxPending, maxPendingBytes);
-  /** Commands of all nodes that wait at this leader, and its own decisions. */
-  readonly #queue = new FairQueue<NodeId, Queued>(maxWaiting, maxWaitingBytes);
+  readonly #clients: FairQueue<Sender, Pending>;
+  /** Commands of all nodes that wait at this leader, and its own decisions. One node may use half of it. */
+  readonly #queue: FairQueue<NodeId, Queued>;
   readonly #openings: Budgets<NodeId>;
   #isRefused = false;
   /** The batch that Raft has refused. It comes before the queue. */
@@ -138,7 +128,11 @@ export class Pipeline {
   #drafts: Draft[] = [];
 
   constructor(context: Context) {
+    const { maxPending = defaultPending } = context;
     this.#context = context;
+    this.#room = new Room(maxPending, maxPendingBytes);
+    this.#clients = new FairQueue(maxPending, maxPendingBytes);
+    this.#queue = new FairQueue(4 * maxPending, 2 * maxPendingBytes);
     this.#openings = new Budgets(context.clock, maxOpened);
     this.#window = new Window(context.clock, context.electionTimeoutMs);
   }
@@ -158,9 +152,12 @@ export class Pipeline {
 
   /** Submits a command in this node's own session, which the first command opens. */
   submit(command: Command, idempotencyKey: string | undefined, deadlineMs: number, done: Done, by?: string): void {
+    const { sessionTtlMs, maxSessionResults } = this.#context.applier.state.limits;
     // The deadline serves as the clock: after a long idle time, the session may have expired.
-    if (deadlineMs - this.#usedMs > maxIdleMs && !this.#pending.has(this.#session)) this.#session = 0;
-    if (this.#nextSeq - this.#lowest > maxApart) this.#session = 0;
+    if (deadlineMs - this.#usedMs > sessionTtlMs / 2 && !this.#pending.has(this.#session)) this.#session = 0;
+    // The state machine refuses commands beyond the results that it keeps: one that waits long would cost all others
+    // their writes.
+    if (this.#nextSeq - this.#lowest > maxSessionResults / 2) this.#session = 0;
     this.#usedMs = deadlineMs;
     if (this.#session !== 0) return this.#submitNumbered({ command, idempotencyKey, by, deadlineMs, done });
     const bytes = encodeSessionCommand({ ...unnumbered, idempotencyKey, by, command }).length;
@@ -340,7 +337,7 @@ export class Pipeline {
   #propose(): readonly Proposed[] {
     const { raft, applier, clock } = this.#context;
     const proposed: Proposed[] = [];
-    while (!this.#isRefused && this.#proposedIndex - applier.index < maxUnapplied) {
+    while (!this.#isRefused && this.#proposedIndex - applier.index < (this.#context.maxUnapplied ?? defaultUnapplied)) {
       const taken =
         this.#refused.length > 0 ? this.#refused : batchOf<Queued>(applier.state, maxEntryBytes, (isWanted) => this.#queue.take(isWanted));
       if (taken.length === 0) break;

@@ -238,8 +238,8 @@ export class Requests {
   }
 
   #aboutUpgrade(finish: { readonly without: readonly NodeId[] } | undefined): QuestionOf<'upgrade'> {
-    const { holdUpgrade: holds = false } = this.#context;
-    return { kind: 'upgrade', knows: newestVersion, holds, finish: finish !== undefined, without: finish?.without ?? [] };
+    const { holdUpgrade: holds = false, knownVersion: knows = newestVersion } = this.#context;
+    return { kind: 'upgrade', knows, holds, finish: finish !== undefined, without: finish?.without ?? [] };
   }
 
   /** The point in the log that an answer given now reflects. */

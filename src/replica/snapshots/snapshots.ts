@@ -7,6 +7,7 @@ import { StorageError } from '../../storage/storage-error.ts';
 import type { RaftStore, StoredState } from '../../storage/store.ts';
 import type { SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
 import { ClusterState } from '../../state/state.ts';
+import type { StateLimits } from '../../tasks/limits.ts';
 import type { Reply } from '../../wire/questions.ts';
 import { decodeSnapshot, encodeSnapshot } from '../../wire/snapshot.ts';
 import type { LogChain } from '../audit/log-chain.ts';
@@ -53,8 +54,8 @@ const maxWaiting = 64;
  * Restores the state machine from a snapshot's chunks, or creates a new one if there are none. @throws RangeError if
  * they are malformed.
  */
-export const restoreState = (chunks: readonly Uint8Array[]): ClusterState =>
-  chunks.length === 0 ? new ClusterState() : ClusterState.restore(decodeSnapshot(chunks));
+export const restoreState = (chunks: readonly Uint8Array[], limits?: Partial<StateLimits>): ClusterState =>
+  chunks.length === 0 ? new ClusterState(limits) : ClusterState.restore(decodeSnapshot(chunks), limits);
 
 /**
  * Takes, sends and installs a replica's snapshots piece by piece, so that a state of any size never delays a heartbeat.
@@ -259,7 +260,7 @@ export class SnapshotKeeper {
   install(meta: SnapshotMeta, chunks: number, done: (state: ClusterState) => void): void {
     const job = {};
     this.#installing = job;
-    const state = ClusterState.restoring();
+    const state = ClusterState.restoring(this.#context.applier.state.limits);
     let chunk = 0;
     const next = (): void => {
       if (chunk < chunks) return this.#readChunk(meta.index, chunk, onChunk);

@@ -99,7 +99,7 @@ export class StateRepair {
     if (index !== taking.index || taking.state === undefined) {
       // This is the first chunk, or the leader has a newer snapshot.
       if (index < applier.index) return this.#startOver(taking);
-      Object.assign(taking, { index, chunk: 0, state: ClusterState.restoring() });
+      Object.assign(taking, { index, chunk: 0, state: ClusterState.restoring(this.#context.applier.state.limits) });
       applier.stopAt(index);
     }
     if (chunk !== taking.chunk) return this.#ask(taking);

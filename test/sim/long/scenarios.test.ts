@@ -11,6 +11,8 @@ const marks: Partial<Record<Action['kind'], keyof RunCounts>> = {
   cut: 'partitions',
   crash: 'crashes',
   lose: 'lostDisks',
+  restore: 'restores',
+  install: 'releasesInstalled',
   flip: 'bitFlips',
   rewrite: 'rewrittenLogs',
   pause: 'pauses',

@@ -1,0 +1,32 @@
+import { hold } from '../violation.ts';
+import type { NodeProcess } from './node-process.ts';
+
+/**
+ * A data directory that was put back from a copy, until its node knows that. The node has forgotten what it promised,
+ * so neither invariants nor clients look at it meanwhile.
+ *
+ * It is only promised to notice when it meets a node that heard it after a later start (docs/backup.md). So it gets no
+ * connection to any other.
+ */
+export class OlderCopy {
+  readonly #witnesses: ReadonlySet<NodeProcess>;
+
+  /** @param witnesses the processes that heard the node until it ended. */
+  constructor(witnesses: readonly NodeProcess[]) {
+    this.#witnesses = new Set(witnesses);
+  }
+
+  mayMeet(own: NodeProcess, other: NodeProcess): boolean {
+    const { id } = own.node.replica;
+    const { partition, peers } = other.node;
+    const isLater = (partition.protocol.row(id)?.row.boot ?? 0) > own.lastBoot;
+    return isLater && this.#witnesses.has(other) && peers.dialable().some(({ nodeId }) => nodeId === id);
+  }
+
+  /** Called when the first frames of a connection have arrived. */
+  onGreeted({ node, door }: NodeProcess): void {
+    door.timers.defer(() =>
+      hold(node.startCount.isOlderCopy, 'older-copy-is-noticed', () => `${node.replica.id} goes on from an older copy of its files`),
+    );
+  }
+}

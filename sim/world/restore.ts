@@ -1,0 +1,67 @@
+import type { Step } from '../plan/plan.ts';
+import type { Machine } from './machine.ts';
+import { OlderCopy } from './older-copy.ts';
+import type { World } from './world.ts';
+
+/** With fewer voters, a node keeps its older store, because no other could repair it. */
+const minVoters = 3;
+const lookUs = 250_000;
+/** Looks at a running node that has not noticed its older copy, after which an operator empties its disk. */
+const patience = 12;
+
+/** Moves a step `restore` to the time of its copy. The copy is not older than the world. */
+export function fromItsCopy(step: Step): Step {
+  const { atMs, action } = step;
+  if (action.kind !== 'restore') return step;
+  const agoMs = Math.min(atMs, action.agoMs);
+  return { ...step, atMs: atMs - agoMs, action: { ...action, agoMs } };
+}
+
+/**
+ * Stops the node for a moment and copies its data directory, as docs/backup.md says. After `agoMs` the node crashes and
+ * gets the copy back. It starts `forMs` later.
+ */
+export function restoreLater(world: World, machine: Machine, agoMs: number, forMs: number): void {
+  const { queue, counts } = world;
+  const putBack = copyOf(machine);
+  queue.after(agoMs * 1000, () => {
+    if (world.isHealed) return;
+    const nodes = [machine.index];
+    const witnesses = world.machines.flatMap(({ id, process }) =>
+      process?.node.partition.protocol.detector.isHeard(machine.id, process.clock.monotonicMs()) === true && id !== machine.id
+        ? process
+        : [],
+    );
+    const isSurvivable = !world.isChanging && world.canSpare(nodes) && !world.mayFound(nodes);
+    if (putBack === undefined || !isSurvivable || witnesses.length === 0 || machine.isRewritten) {
+      counts.faultsLeftOut++;
+      return;
+    }
+    world.trouble(forMs);
+    machine.crash();
+    counts.restores++;
+    world.trace.event('restore', machine.index, agoMs);
+    putBack();
+    const copy = new OlderCopy(witnesses);
+    machine.olderCopy = copy;
+    queue.after(Math.max(1, forMs * 1000), () => machine.start());
+    watch(world, machine, copy, patience);
+  });
+}
+
+function copyOf(machine: Machine): (() => void) | undefined {
+  if ((machine.replica?.raft.configuration.voters.length ?? 0) < minVoters || machine.isRewritten) return undefined;
+  machine.crash({ isPowerLost: false });
+  const putBack = machine.isWhole ? machine.disk.copy() : undefined;
+  machine.start();
+  return putBack;
+}
+
+function watch(world: World, machine: Machine, copy: OlderCopy, looks: number): void {
+  if (machine.olderCopy !== copy) return;
+  if (looks > 0) return world.queue.after(lookUs, () => watch(world, machine, copy, looks - Number(machine.isUp)));
+  world.trouble(0);
+  machine.damage('lose');
+  machine.olderCopy = undefined;
+  machine.start();
+}
