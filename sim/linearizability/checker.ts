@@ -80,6 +80,7 @@ export function checkEachLinearizable<State, Input, Output>(
 interface Taken<State, Input, Output> {
   readonly call: Call<Input, Output>;
   readonly before: State;
+  readonly previous: Taken<State, Input, Output> | undefined;
 }
 
 class Search<State, Input, Output> {
@@ -87,12 +88,13 @@ class Search<State, Input, Output> {
   readonly #list: EventList<Input, Output>;
   readonly #visited: Visited;
   readonly #maxVisited: number;
-  readonly #taken: Taken<State, Input, Output>[] = [];
+  /** The last operation of the order. A list, so that remembering an order copies nothing. */
+  #taken: Taken<State, Input, Output> | undefined;
   #state: State;
   /** Number of answered operations that are not yet linearised. */
   #open: number;
   #fewestOpen = Infinity;
-  #longest: readonly Operation<Input, Output>[] = [];
+  #longest: Taken<State, Input, Output> | undefined;
   #misfit: Operation<Input, Output> | undefined;
 
   constructor(model: Model<State, Input, Output>, history: readonly Operation<Input, Output>[], maxVisited: number) {
@@ -149,7 +151,7 @@ class Search<State, Input, Output> {
       this.#visited.flip(call);
       return false;
     }
-    this.#taken.push({ call, before });
+    this.#taken = { call, before, previous: this.#taken };
     this.#list.lift(call);
     this.#state = after;
     if (call.isAnswered) this.#open--;
@@ -162,16 +164,17 @@ class Search<State, Input, Output> {
    */
   #isNeedless(call: Call<Input, Output>, key: string): boolean {
     if (this.#model.keyOf(this.#state) === key) return true;
-    const last = this.#taken.at(-1);
+    const last = this.#taken;
     if (last === undefined || last.call.isAnswered) return false;
     const without = this.#model.step(last.before, call.operation.input, undefined);
     return without !== undefined && this.#model.keyOf(without) === key;
   }
 
   #undo(): Call<Input, Output> | undefined {
-    const last = this.#taken.pop();
+    const last = this.#taken;
     if (last === undefined) return undefined;
-    const { call, before } = last;
+    const { call, before, previous } = last;
+    this.#taken = previous;
     this.#list.unlift(call);
     this.#visited.flip(call);
     this.#state = before;
@@ -183,11 +186,13 @@ class Search<State, Input, Output> {
     if (this.#open >= this.#fewestOpen) return;
     this.#fewestOpen = this.#open;
     this.#misfit = misfit;
-    this.#longest = this.#taken.map(({ call }) => call.operation);
+    this.#longest = this.#taken;
   }
 
   #refuted(): Verdict<Input, Output> {
     assert(this.#misfit !== undefined, 'a search ends at an operation that fits nowhere');
-    return { ok: false, longest: this.#longest, misfit: this.#misfit };
+    const order: Operation<Input, Output>[] = [];
+    for (let taken = this.#longest; taken !== undefined; taken = taken.previous) order.push(taken.call.operation);
+    return { ok: false, longest: order.toReversed(), misfit: this.#misfit };
   }
 }

@@ -8,6 +8,9 @@ export class Visited {
   /** Sets of unanswered operations, by answered operations and state. */
   readonly #seen = new Map<string, Uint32Array[]>();
   #size = 0;
+  /** The words of `#answered` before `#from` are full, and those from `#to` on are empty. */
+  #from = 0;
+  #to = 0;
 
   constructor(answered: number, unknown: number) {
     this.#answered = new Uint32Array(Math.ceil(answered / 32));
@@ -22,6 +25,9 @@ export class Visited {
   flip({ isAnswered, number }: { readonly isAnswered: boolean; readonly number: number }): void {
     const bits = isAnswered ? this.#answered : this.#unknown;
     bits[number >>> 5] = (bits[number >>> 5] ?? 0) ^ (1 << (number & 31));
+    if (!isAnswered) return;
+    this.#from = Math.min(this.#from, number >>> 5);
+    this.#to = Math.max(this.#to, (number >>> 5) + 1);
   }
 
   /** True if this unanswered operation is linearised. */
@@ -31,7 +37,7 @@ export class Visited {
 
   /** Returns false if this configuration is not new. */
   add(state: string): boolean {
-    const key = `${nameOf(this.#answered)} ${state}`;
+    const key = `${this.#nameOfAnswered()} ${state}`;
     const known = this.#seen.get(key);
     if (known?.some((each) => isSubset(each, this.#unknown)) === true) return false;
     this.#size++;
@@ -39,15 +45,14 @@ export class Visited {
     else known.push(this.#unknown.slice());
     return true;
   }
+
+  /** The set as text. Only a few words in its middle are neither full nor empty, so the text has just those. */
+  #nameOfAnswered(): string {
+    const bits = this.#answered;
+    while (bits[this.#from] === 0xffffffff) this.#from++;
+    while (this.#to > this.#from && bits[this.#to - 1] === 0) this.#to--;
+    return `${this.#from}:${bits.subarray(this.#from, this.#to).join()}`;
+  }
 }
 
 const isSubset = (part: Uint32Array, whole: Uint32Array): boolean => part.every((word, at) => (word & ~(whole[at] ?? 0)) === 0);
-
-/** The set as text. Only a few words in the middle of a set are neither full nor empty, so the text has just those. */
-function nameOf(bits: Uint32Array): string {
-  let from = 0;
-  while (from < bits.length && bits[from] === 0xffffffff) from++;
-  let to = bits.length;
-  while (to > from && bits[to - 1] === 0) to--;
-  return `${from}:${bits.subarray(from, to).join()}`;
-}

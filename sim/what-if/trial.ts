@@ -20,7 +20,7 @@ const writeEveryUs = 100_000;
 /** A little longer than a node's default timeout of a request. */
 const answerMs = 5500;
 /** Time after the start in which the failure detectors learn the rhythm of their links. */
-const settlingHeartbeats = 20;
+const [settlingHeartbeats, leastSettlingMs] = [20, 1000];
 
 /**
  * A world of a plan, with one client that writes ten times a second at the running nodes in turn, and never retries.
@@ -46,7 +46,9 @@ export class Trial {
     this.world.start();
     if (this.timeUntil(() => workingLeader(this.world) !== undefined) === undefined)
       throw new NeverWhole(`the nodes elected no leader in ${this.patienceMs / 1000} s, without any fault`);
-    this.pass(settlingHeartbeats * this.timeouts.heartbeatMs + this.world.coreRandom.below(this.timeouts.heartbeatMs));
+    this.pass(
+      Math.max(leastSettlingMs, settlingHeartbeats * this.timeouts.heartbeatMs) + this.world.coreRandom.below(this.timeouts.heartbeatMs),
+    );
     this.timeUntil(() => workingLeader(this.world) !== undefined);
     this.#write();
   }

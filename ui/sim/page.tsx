@@ -11,6 +11,7 @@ import { draft, go, link, progress, source, stop, title } from './runner.ts';
 
 const verdicts: Readonly<Record<Verdict, readonly [Tone, string]>> = {
   ok: ['good', 'Every invariant held, and the cluster recovered.'],
+  unmet: ['warn', 'An expectation of the scenario did not hold.'],
   'no-quorum': ['warn', 'Every invariant held. Too few voters were left to recover.'],
   unsafe: ['bad', 'An invariant broke.'],
   stuck: ['bad', 'The cluster did not recover.'],
