@@ -1,8 +1,9 @@
 import { InvariantError } from '../src/core/assert.ts';
+import type { NodeId } from '../src/core/ids.ts';
 import type { Replica } from '../src/replica/replica.ts';
 import { isJoint, members } from '../src/raft/configuration.ts';
 import { Court } from './guarded/court.ts';
-import type { Plan, Step } from './plan/plan.ts';
+import { isBetrayed, type Plan, type Step } from './plan/plan.ts';
 import type { Machine } from './world/machine.ts';
 import { expectAll, Unmet } from './world/expectations.ts';
 import { schedule } from './world/steps.ts';
@@ -97,6 +98,11 @@ export interface RunCounts {
   readonly corruptStates: number;
   /** Leaders that were asked to hand over. */
   readonly transfers: number;
+  /** Events that a fault followed. */
+  readonly cues: number;
+  /** Frames with one changed field, and frames with wrong signatures. */
+  readonly twists: number;
+  readonly forgeries: number;
   /** Byzantine votes in which an option won, and guarded commands that were acknowledged. */
   readonly votesDecided: number;
   readonly decisionsApplied: number;
@@ -140,12 +146,14 @@ export function run(options: RunOptions): RunResult {
     world.runUntil(plan.faultyMs * 1000);
     world.workload.drain();
     world.people?.drain();
-    ({ verdict, violation, times } = heal(world));
-    if (verdict === 'ok') court?.voteAgain();
-    world.endAttacks();
-    if (verdict === 'stuck') invariant = 'liveness';
-    else if (verdict === 'ok') useAgain(world, court === undefined);
-    if (verdict === 'ok' && plan.release !== undefined) upgradeAll(world);
+    if (!isBetrayed(plan)) {
+      ({ verdict, violation, times } = heal(world));
+      if (verdict === 'ok') court?.voteAgain();
+      world.endAttacks();
+      if (verdict === 'stuck') invariant = 'liveness';
+      else if (verdict === 'ok') useAgain(world, court === undefined);
+      if (verdict === 'ok' && plan.release !== undefined) upgradeAll(world);
+    }
     world.observer.end();
   } catch (error) {
     if (error instanceof Violation) invariant = error.invariant;
@@ -216,6 +224,8 @@ function countsOf(world: World, court: Court | undefined): RunCounts {
     skews: counts.skews,
     corruptStates: counts.corruptStates,
     transfers: counts.transfers,
+    cues: counts.cues,
+    ...world.attackers.counts,
     ...(court?.counts ?? { votesDecided: 0, decisionsApplied: 0 }),
     gaveUp: world.history.gaveUp,
   };
@@ -320,7 +330,8 @@ function notWhole(world: World, core: readonly number[]): string | undefined {
     if (replica.raft.leader !== leader.id) return `${replica.id} does not follow the leader ${leader.id}`;
     replicas.push(replica);
   }
-  const doubter = replicas.find(({ divergence }) => divergence.differing.some((id) => replicas.some((replica) => replica.id === id)));
+  const isHonest = (id: NodeId): boolean => !world.observer.attackers.has(id) && replicas.some((replica) => replica.id === id);
+  const doubter = replicas.find(({ divergence }) => divergence.differing.some(isHonest));
   if (doubter !== undefined) return `${doubter.id} says: ${doubter.divergence.detail}`;
   if (isJoint(leader.raft.configuration)) return 'the cluster is still in a joint configuration';
   if (openTasks(world, leader) > 0) return unfinished;

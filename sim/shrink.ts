@@ -37,6 +37,9 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
   for (const kind of new Set(best.steps.map(({ action }) => action.kind)))
     attempt({ ...best, steps: best.steps.filter(({ action }) => action.kind !== kind) });
   dropSteps(() => best, attempt);
+  // A fault that follows each event may be needed only after the first.
+  for (const [at, { on, ...step }] of best.steps.entries())
+    if (on?.repeats === true) attempt({ ...best, steps: best.steps.with(at, { ...step, on: { ...on, repeats: false } }) });
   attempt({ ...best, network: calmNetwork });
   attempt({ ...best, disk: calmDisk });
   for (const setting of ['work', 'limits'] as const) {

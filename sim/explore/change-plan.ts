@@ -18,6 +18,7 @@ const free: ReadonlySet<string> = new Set<Action['kind']>([
   'kill',
   'pause',
   'fail',
+  'break',
   'lose',
   'flip',
   'skew',

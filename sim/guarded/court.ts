@@ -76,7 +76,7 @@ export class Court {
     const isVote = votes !== undefined && isVoteFrame(frame);
     if (isVote) this.#minutes.onSent(id, votes, frame);
     const lies = this.#lies[index];
-    if (!this.world.attackers.has(index) || replica === undefined || lies === undefined) return [frame];
+    if (!this.world.attackers.has(index, 'attack') || replica === undefined || lies === undefined) return [frame];
     if (isVote) return lies.votes.twist(votes, frame);
     const all = members(replica.raft.configuration);
     if (isGossipFrame(frame)) return [...lies.status.aboutGossip(all, frame), frame];

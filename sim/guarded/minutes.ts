@@ -1,6 +1,7 @@
 import type { Statement } from '../../src/byzantine/agreement/statement.ts';
 import type { SignedBallot } from '../../src/byzantine/ballots/ballot.ts';
 import type { Outcome } from '../../src/byzantine/ballots/witness.ts';
+import { type Certificate, checkCertificate } from '../../src/byzantine/certificates/certificate.ts';
 import { isSuccession } from '../../src/byzantine/certificates/epoch-chain.ts';
 import { approval } from '../../src/byzantine/certificates/guard.ts';
 import type { FrameRecord } from '../../src/byzantine/channel/records.ts';
@@ -15,6 +16,7 @@ import type { Voting } from '../../src/voting/votes.ts';
 import type { Approvals, Approved } from '../invariants/approvals.ts';
 import { hold } from '../violation.ts';
 import { epochOf, recordsIn } from '../votes/frames/watcher.ts';
+import { simulatedVerify } from '../world/vote-keys.ts';
 
 /** One vote, as the frames of the nodes show it. Statements and ballots are those of honest members. */
 export interface SeenVote {
@@ -69,8 +71,17 @@ export class Minutes implements Approvals {
     }
   }
 
+  /** Checks a certificate that a node hands out. All its signatures must be valid, also those of liars. */
+  checkCertificate(node: NodeId, votes: Voting, certificate: Certificate): void {
+    const { proposal, outcome, epoch } = certificate.attestation;
+    const trust = { hashes: nodeHashes, verify: simulatedVerify, configuration: votes.configurationOf(epoch), allowNoFaultTolerance: true };
+    const [flaw] = checkCertificate(certificate, trust);
+    hold(flaw === undefined, 'sound-certificate', () => `${node} has an invalid certificate of vote ${proposal}: ${flaw?.code}`);
+    this.#checkOutcome(node, proposal, outcome);
+  }
+
   /** Checks an outcome that a node attests, or has a certificate of. */
-  checkOutcome(node: NodeId, id: string, outcome: Outcome): void {
+  #checkOutcome(node: NodeId, id: string, outcome: Outcome): void {
     const vote = this.votes.get(id);
     if (vote === undefined) return;
     const first = (vote.outcome ??= outcome);
@@ -107,7 +118,7 @@ export class Minutes implements Approvals {
   }
 
   #onWord(node: NodeId, member: MemberIndex, record: FrameRecord): void {
-    if (record.type === 'attestation') this.checkOutcome(node, record.attestation.proposal, record.attestation.outcome);
+    if (record.type === 'attestation') this.#checkOutcome(node, record.attestation.proposal, record.attestation.outcome);
     else if (record.type === 'ballot' && record.ballot.ballot.voter === member) this.#onBallot(node, record.ballot);
     else if (record.type === 'statement') {
       const vote = this.votes.get(record.proposal);

@@ -29,8 +29,8 @@ export function openVote({ random, minutes }: DeciderPorts, node: Machine, actio
   const follow = (first: string): void => {
     const { id = first, state, certificate } = node.votes?.view(first) ?? {};
     if (state === 'open') node.votes?.onCertified(id, () => follow(first));
-    if (certificate === undefined) return;
-    minutes.checkOutcome(node.id, id, certificate.attestation.outcome);
+    if (certificate === undefined || node.votes === undefined) return;
+    minutes.checkCertificate(node.id, node.votes, certificate);
     done({ id, action, bytes: encodeCertificate(certificate) });
   };
   node.votes?.open(requestOf(action, 300 + random.below(3000)), undefined, (answer) => {

@@ -11,7 +11,7 @@ import {
 } from './elections.ts';
 import type { Facts, Invariant } from './invariant.ts';
 import { ChainIsOfTheLog, LeaderAppendOnly, LogMatching } from './log.ts';
-import { MembershipOverlap } from './membership.ts';
+import { MembershipOverlap, OwnConfiguration } from './membership.ts';
 import { HealedMeansEqual, NoFalseBlame, NoFalseLoss } from './peers.ts';
 import { NoStaleRead, ReadsMatchLog } from './reads.ts';
 import { AnsweredInTime, Dedupe, UnknownHasAReason } from './requests.ts';
@@ -36,6 +36,7 @@ export const allInvariants = (facts: Facts): readonly Invariant[] => [
   new AppliedIsCommitted(),
   new StateMachineSafety(facts),
   new MembershipOverlap(facts),
+  new OwnConfiguration(facts),
   new ChainIsOfTheLog(facts),
   new SnapshotMatchesLog(facts),
   new SameLogSameState(),

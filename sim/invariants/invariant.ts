@@ -18,6 +18,8 @@ export interface ReplicaView {
     readonly term: Term;
     readonly leader: NodeId | undefined;
     readonly commitIndex: LogIndex;
+    /** The last entry that was handed out to be applied. */
+    readonly appliedIndex: LogIndex;
     readonly configuration: Configuration;
     termAt(index: LogIndex): Term | undefined;
     status(): { readonly lastIndex: LogIndex; readonly votedFor?: NodeId | undefined };
@@ -81,7 +83,7 @@ export interface KeyRead {
  * the first one that breaks it. It checks only the latest change.
  */
 export interface Invariant {
-  /** The name under which a violation is reported. */
+  /** The name under which a violation is reported; empty if it only listens. */
   readonly name: string;
 
   // Nodes.

@@ -106,8 +106,11 @@ export class ChainIsOfTheLog implements Invariant {
   }
 
   afterTurn({ id, replica }: NodeView): void {
-    const { rewritten } = this.#facts;
-    const wronged = rewritten.has(id) ? undefined : replica.divergence.differing.find((peer) => !rewritten.has(peer));
+    // An attacker may have signed a false head.
+    const { rewritten, attackers } = this.#facts;
+    const wronged = rewritten.has(id)
+      ? undefined
+      : replica.divergence.differing.find((peer) => !rewritten.has(peer) && !attackers.has(peer));
     hold(wronged === undefined, this.name, () => `${id} reports that the log of ${wronged} differs, but it was not tampered with`);
   }
 

@@ -60,6 +60,35 @@ export class MembershipOverlap implements Invariant {
 }
 
 /**
+ * After every turn, a node's configuration is the agreed one at the last entry that its Raft has handed out to be
+ * applied. That also holds after a start and after a snapshot, where no entry announces it (Raft §6, §7).
+ */
+export class OwnConfiguration implements Invariant {
+  readonly name = 'own-configuration';
+  readonly #facts: Pick<Facts, 'agreed'>;
+
+  constructor(facts: Pick<Facts, 'agreed'>) {
+    this.#facts = facts;
+  }
+
+  afterTurn({ id, replica: { raft } }: NodeView): void {
+    const { configuration: own, appliedIndex } = raft;
+    const agreed = this.#facts.agreed.configurationAt(appliedIndex);
+    hold(
+      own === agreed || isSame(own, agreed),
+      this.name,
+      () => `${id} has ${named(own)} at ${appliedIndex}, where the agreed log has ${named(agreed)}`,
+    );
+  }
+}
+
+const isSame = (a: Configuration, b: Configuration): boolean =>
+  a.autoLeave === b.autoLeave &&
+  (['voters', 'outgoing', 'learners', 'learnersNext'] as const).every(
+    (list) => a[list].length === b[list].length && a[list].every((id, at) => id === b[list][at]),
+  );
+
+/**
  * True if any two quorums share a node. Tries every set of nodes against all others, because clusters in a run are
  * small.
  */

@@ -47,7 +47,7 @@ export type Checks = Required<Pick<ReplicaPorts, 'onApplied' | 'onConfiguration'
 export class Observer {
   readonly transitions = new Transitions();
   /** Names of the invariants that it calls. */
-  readonly invariants: readonly string[];
+  invariants: readonly string[];
   readonly coverage = new Coverage();
   /** Terms that had a leader. */
   elections = 0;
@@ -60,7 +60,7 @@ export class Observer {
   readonly #rewritten = new Set<NodeId>();
   /** Nodes that have ever sent lies. */
   readonly attackers = new Set<NodeId>();
-  readonly #tell: ReturnType<typeof audiences>;
+  #tell: ReturnType<typeof audiences>;
 
   constructor(nodes: readonly NodeId[], founders: readonly NodeId[], more: readonly Invariant[], hasGuests = false, heartbeatMs?: number) {
     this.#nodes = new Map(nodes.map((id) => [id, new Watched(id)]));
@@ -70,12 +70,18 @@ export class Observer {
       ...allInvariants({ agreed: this.#agreed, disks, rewritten: this.#rewritten, attackers: this.attackers, hasGuests, heartbeatMs }),
       ...more,
     ];
-    this.invariants = all.map(({ name }) => name);
+    this.invariants = namesOf(all);
     this.#tell = audiences(all);
   }
 
   get agreed(): AgreedLog {
     return this.#agreed;
+  }
+
+  /** Drops all other invariants. Call it before the first node starts. */
+  keepOnly(kept: readonly Invariant[]): void {
+    this.invariants = namesOf(kept);
+    this.#tell = audiences(kept);
   }
 
   // Nodes.
@@ -302,6 +308,8 @@ export class Observer {
     return node;
   }
 }
+
+const namesOf = (all: readonly Invariant[]): readonly string[] => all.map(({ name }) => name).filter((name) => name !== '');
 
 /** Lists for each hook the invariants that have it. */
 function audiences(all: readonly Invariant[]) {

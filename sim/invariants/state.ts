@@ -123,16 +123,16 @@ export class SnapshotMatchesLog implements Invariant {
  */
 export class AuditsAgree implements Invariant {
   readonly name = 'audits-agree';
-  readonly #facts: Pick<Facts, 'rewritten'>;
+  readonly #facts: Pick<Facts, 'rewritten' | 'attackers'>;
 
-  constructor(facts: Pick<Facts, 'rewritten'>) {
+  constructor(facts: Pick<Facts, 'rewritten' | 'attackers'>) {
     this.#facts = facts;
   }
 
   afterTurn({ id, replica }: NodeView): void {
     const audit = replica.divergence.audit.result();
     if (audit === undefined || this.#facts.rewritten.has(id)) return;
-    const other = audit.differing.find((node) => !this.#facts.rewritten.has(node));
+    const other = audit.differing.find((node) => !this.#facts.rewritten.has(node) && !this.#facts.attackers.has(node));
     hold(other === undefined, this.name, () => `${id} reports that the state of ${other} differs at index ${audit.index}`);
   }
 }

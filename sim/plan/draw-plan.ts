@@ -1,5 +1,6 @@
 import { faultTolerance } from '../../src/byzantine/quorum.ts';
 import { SeededRandom } from '../../src/core/random.ts';
+import { drawCuedSteps } from './draw-cues.ts';
 import { drawMachines } from './draw-machines.ts';
 import { type Action, maxNodes, type Plan, type Step, type Target } from './plan.ts';
 
@@ -37,6 +38,7 @@ function drawFaults(seed: number, founders: number, faultyMs: number): Plan {
       steps.push({ atMs, forMs: minMs + below(maxMs - minMs), action: draw() });
     }
   }
+  steps.push(...drawCuedSteps(seed, nodes, faultyMs));
   const electorates = steps.flatMap(({ action }) => (action.kind === 'members' ? [action.who] : []));
   steps.push(...drawUsurpers(seed, nodes, faultyMs, [founders === 1 ? [0] : [], ...electorates]));
   return {
@@ -78,7 +80,7 @@ export function drawAttackedPlan(seed: number, founders: number, faultyMs: numbe
   const random = new SeededRandom(seed + 2 ** 50);
   const who = Array.from({ length: 1 + random.below(faultTolerance(founders)) }, () => random.below(founders));
   const isLying = random.below(4) === 0;
-  const always = (kind: 'attack' | 'lie'): Step => ({ atMs: 0, forMs: 2 * faultyMs, action: { kind, who } });
+  const always = (kind: 'attack' | 'lie' | 'forge'): Step => ({ atMs: 0, forMs: 2 * faultyMs, action: { kind, who } });
   return {
     ...plan,
     storage: 'memory',
@@ -86,9 +88,23 @@ export function drawAttackedPlan(seed: number, founders: number, faultyMs: numbe
     steps: [
       always('attack'),
       ...(isLying ? [always('lie')] : []),
+      ...(random.below(6) === 0 ? [always('forge')] : []),
       ...plan.steps.filter(({ action }) => action.kind !== 'members' && action.kind !== 'usurp'),
     ],
   };
+}
+
+/** Like `drawAttackedPlan`, but the attackers lie in all fields of their frames, and often lead. */
+export function drawBetrayedPlan(seed: number, founders: number, faultyMs: number): Plan {
+  const plan = drawAttackedPlan(seed, founders, faultyMs);
+  const who = plan.steps.flatMap(({ action }) => (action.kind === 'attack' ? action.who : []));
+  const transfers = Array.from({ length: seed % 3 === 0 ? 0 : Math.floor(faultyMs / 2000) }, (_, i) => 1500 + 2000 * i);
+  const steps: readonly Step[] = [
+    { atMs: 0, forMs: faultyMs, action: { kind: 'betray', who } },
+    ...transfers.map((atMs): Step => ({ atMs, forMs: 0, action: { kind: 'transfer', who } })),
+    ...plan.steps.filter(({ action }) => action.kind !== 'attack' && action.kind !== 'forge'),
+  ];
+  return { ...plan, clients: { ...plan.clients, writers: 2, agents: 2 }, steps: steps.toSorted((a, b) => a.atMs - b.atMs) };
 }
 
 /** People take part in one plan of four. A separate random stream keeps the rest of the plan the same with them. */

@@ -2,6 +2,7 @@ import { newestVersion } from '../../src/state/versions.ts';
 import {
   type Action,
   calmPlan,
+  cues,
   type Expectation,
   leastLimits,
   type LinkDelay,
@@ -31,10 +32,7 @@ const plainKinds = [
   'rewrite',
   'pause',
   'fail',
-  'lie',
-  'usurp',
-  'unseat',
-  'attack',
+  'break',
   'kill',
   'stop',
   'full',
@@ -45,12 +43,14 @@ const plainKinds = [
   'corrupt',
   'upgrade',
 ] as const;
+/** The same for lies. A list of their own, because TypeScript matches at most 25 kinds at once against a union. */
+const lyingKinds = ['lie', 'usurp', 'unseat', 'attack', 'twist', 'betray', 'forge'] as const;
 
 /**
  * Reads a scenario: header lines (`title`, `nodes`, `seconds`, `network`, `disk`, `storage`, `clients`, `snapshot`,
  * `append`, `state`, `audit`, `reads`, `mixed settings`, `names`, `timeouts`, `link`, `exact faults`), then steps
- * (`at 2s for 3s split n1 n2 | others`, or `every 6s for 3s …`) and `expect` lines. `#` begins a comment. The whole
- * language is described in docs/simulator.md and docs/what-if.md.
+ * (`at 2s for 3s split n1 n2 | others`, `every 6s for 3s …`, `on election …`) and `expect` lines. `#` begins a comment.
+ * The whole language is described in docs/simulator.md and docs/what-if.md.
  *
  * @throws ScenarioError
  */
@@ -68,7 +68,7 @@ export function parsePlan(text: string): Plan {
       if (expecting.push(reader) > maxExpectations) reader.fail(`more than ${maxExpectations} expectations`);
       continue;
     }
-    if (word === 'at' || word === 'every') steps.push(...readSteps(word, reader, plan.faultyMs, number + 1));
+    if (word === 'at' || word === 'every' || word === 'on') steps.push(...readSteps(word, reader, plan.faultyMs, number + 1));
     else if (word === 'link') plan = { ...plan, links: withLink(plan.links ?? [], reader) };
     else plan = { ...plan, ...readHeader(word, reader, line) };
     reader.end();
@@ -114,7 +114,7 @@ export function formatPlan(plan: Plan): string {
     ...(timeouts === undefined ? [] : [`timeouts heartbeat ${timeouts.heartbeatMs}ms election ${timeouts.electionTimeoutMs}ms`]),
     ...links.map(({ between, delayUs }) => `link ${between.map((node) => nameOf(node, names)).join(' ')} ${delayUs / 1000}ms`),
     ...(plan.isExact === true ? ['exact faults'] : []),
-    ...plan.steps.map(({ atMs, forMs, action }) => `at ${atMs / 1000}s for ${forMs / 1000}s ${formatAction(action, names)}`),
+    ...plan.steps.map((step) => formatStep(step, names)),
     ...expectations.filter(({ afterMs, withinMs }) => afterMs + withinMs <= plan.faultyMs).map((one) => formatExpectation(one, names)),
   ];
   return `${lines.join('\n')}\n`;
@@ -127,6 +127,12 @@ export const nameOf = (target: Target, names: readonly string[] = []): string =>
 export function formatExpectation({ what, isNegated, who, afterMs, withinMs }: Expectation, names?: readonly string[]): string {
   const when = withinMs === 0 ? `at ${afterMs / 1000}s` : `within ${withinMs / 1000}s after ${afterMs / 1000}s`;
   return ['expect', ...(isNegated ? ['not'] : []), what, ...who.map((target) => nameOf(target, names)), when].join(' ');
+}
+
+function formatStep({ atMs, forMs, action, on }: Step, names?: readonly string[]): string {
+  const at = on?.repeats === true ? '' : `at ${atMs / 1000}s `;
+  const cue = on === undefined ? '' : `on ${on.cue} after ${on.afterUs / 1000}ms `;
+  return `${at}${cue}for ${forMs / 1000}s ${formatAction(action, names)}`;
 }
 
 export function formatAction(action: Action, own?: readonly string[]): string {
@@ -155,8 +161,8 @@ export function formatAction(action: Action, own?: readonly string[]): string {
   }
 }
 
-const isPlain = (action: Action): action is Extract<Action, { readonly kind: (typeof plainKinds)[number] }> =>
-  plainKinds.some((kind) => kind === action.kind);
+const isPlain = (action: Action): action is Extract<Action, { readonly kind: (typeof plainKinds | typeof lyingKinds)[number] }> =>
+  [...plainKinds, ...lyingKinds].some((kind) => kind === action.kind);
 
 const targetsOf = (action: Action): readonly Target[] => {
   if ('who' in action) return action.who;
@@ -297,20 +303,30 @@ function readLimits(r: LineReader): SmallLimits {
   return limits;
 }
 
-function readSteps(word: 'at' | 'every', r: LineReader, faultyMs: number, line: number): Step[] {
+function readSteps(word: 'at' | 'every' | 'on', r: LineReader, faultyMs: number, line: number): Step[] {
   const seconds = (): number => Math.round(r.number('s', 0, 86_400) * 1000);
-  const firstMs = seconds();
+  const firstMs = word === 'on' ? 0 : seconds();
+  const cued = word === 'on' || r.maybe('on') ? { on: readCue(r, word === 'on') } : undefined;
   const forMs = r.maybe('for') ? seconds() : 0;
   const action = readAction(r);
-  if (word === 'at') return [{ atMs: firstMs, forMs, action }];
+  if (cued === undefined && targetsOf(action).includes('it')) r.fail('`it` needs an event, as in: on election kill it');
+  if (word !== 'every') return [{ atMs: firstMs, forMs, action, ...cued }];
   if (firstMs < 10) throw new ScenarioError(`line ${line}: the shortest interval is 0.01s`);
   const steps: Step[] = [];
-  for (let atMs = firstMs; atMs < faultyMs; atMs += firstMs) steps.push({ atMs, forMs, action });
+  for (let atMs = firstMs; atMs < faultyMs; atMs += firstMs) steps.push({ atMs, forMs, action, ...cued });
   return steps;
+}
+
+function readCue(r: LineReader, repeats: boolean): NonNullable<Step['on']> {
+  const word = r.word();
+  const cue = cues.find((known) => known === word) ?? r.fail(`unknown event ${word}; the events are ${cues.join(', ')}`);
+  return { cue, afterUs: r.maybe('after') ? Math.round(r.number('ms', 0, 60_000) * 1000) : 0, repeats };
 }
 
 function readAction(r: LineReader): Action {
   const kind = r.word();
+  const lying = lyingKinds.find((known) => known === kind);
+  if (lying !== undefined) return { kind: lying, who: r.targets() };
   switch (kind) {
     case 'shatter':
       return { kind };
@@ -444,8 +460,10 @@ class LineReader {
   }
 }
 
-const isTarget = (word: string): boolean => /^(n[1-9]\d?|leader|follower|others|all)$/.test(word);
+const isTarget = (word: string): boolean => /^(n[1-9]\d?|leader|follower|others|all|it)$/.test(word);
 
 function targetOf(word: string): Target {
-  return word === 'leader' || word === 'follower' || word === 'others' || word === 'all' ? word : Number(word.slice(1)) - 1;
+  return word === 'leader' || word === 'follower' || word === 'others' || word === 'all' || word === 'it'
+    ? word
+    : Number(word.slice(1)) - 1;
 }

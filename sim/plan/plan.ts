@@ -1,8 +1,8 @@
 /**
  * The nodes that a step affects: a number from 0, or a role at the moment when the step begins. `others`: all nodes
- * that the step doesn't name.
+ * that the step doesn't name. `it`: the node at which the event happened that the step follows.
  */
-export type Target = number | 'leader' | 'follower' | 'others' | 'all';
+export type Target = number | 'leader' | 'follower' | 'others' | 'all' | 'it';
 
 export type Action =
   /** Nodes of different groups can't reach each other. */
@@ -38,6 +38,15 @@ export type Action =
   | { readonly kind: 'unseat'; readonly who: readonly Target[] }
   /** These nodes send lies of all kinds. If the step outlasts the plan, they go on while the cluster recovers. */
   | { readonly kind: 'attack'; readonly who: readonly Target[] }
+  /** These nodes change single fields of their frames, except fields that others have to believe. Part of `attack`. */
+  | { readonly kind: 'twist'; readonly who: readonly Target[] }
+  /**
+   * Like `twist`, in all fields. Raft promises nothing then. So the run checks only that no node throws and that votes
+   * and certificates are safe, and ends with the faults.
+   */
+  | { readonly kind: 'betray'; readonly who: readonly Target[] }
+  /** The frames of these nodes have valid MACs, and every signature in them is wrong. */
+  | { readonly kind: 'forge'; readonly who: readonly Target[] }
   /** Isolates every node from all others. */
   | { readonly kind: 'shatter' }
   /** Power loss: each write in flight reaches the disk or not. The node restarts when the step is over. */
@@ -89,6 +98,8 @@ export type Action =
   | { readonly kind: 'fail'; readonly who: readonly Target[] }
   /** All writes fail: the node stops, and its supervisor restarts it without success until the step is over. */
   | { readonly kind: 'full'; readonly who: readonly Target[] }
+  /** The disk's next write fails, and so does every read and write after it, in all starts until the step is over. */
+  | { readonly kind: 'break'; readonly who: readonly Target[] }
   /** `kill -9`, and then all reads from the disk fail: the node can't start until the step is over. */
   | { readonly kind: 'unreadable'; readonly who: readonly Target[] }
   /** Every write takes at least this long. */
@@ -98,11 +109,20 @@ export type Action =
   /** Timers run faster (positive) or slower (negative) by this percentage. */
   | { readonly kind: 'drift'; readonly who: readonly Target[]; readonly percent: number };
 
+/** The events that a step can follow (`sim/world/cues.ts`). */
+export const cues = ['election', 'hand-over', 'members', 'save', 'vote', 'snapshot', 'install'] as const;
+export type Cue = (typeof cues)[number];
+
 /** One fault: when it begins and how long it lasts, in virtual milliseconds. */
 export interface Step {
   readonly atMs: number;
   readonly forMs: number;
   readonly action: Action;
+  /**
+   * The fault begins `afterUs` after the first such event from `atMs` on. With `repeats`, the step waits for the next
+   * one whenever its fault is over.
+   */
+  readonly on?: { readonly cue: Cue; readonly afterUs: number; readonly repeats: boolean };
 }
 
 /** The behaviour of the links. Chances are per 10,000 frames. */
@@ -237,6 +257,9 @@ export interface Plan {
   /** Sorted by start time. */
   readonly steps: readonly Step[];
 }
+
+/** True if members lie in fields that Raft has to believe. */
+export const isBetrayed = ({ steps }: Plan): boolean => steps.some(({ action }) => action.kind === 'betray');
 
 /** Maximum number of nodes in a plan. */
 export const maxNodes = 15;

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { codeOf } from '../../src/core/errors.ts';
-import { drawAttackedPlan, drawPlan } from './draw-plan.ts';
+import { drawAttackedPlan, drawBetrayedPlan, drawPlan } from './draw-plan.ts';
 import { parsePlan } from './plan-text.ts';
 import type { Plan } from './plan.ts';
 
@@ -29,6 +29,13 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
       title: 'up to F members send lies, with drawn faults besides; short runs',
       plan: (seed: number, nodes: number | undefined, faultyMs: number | undefined) =>
         drawAttackedPlan(seed, nodes ?? (seed % 4 === 0 ? 7 : 4), faultyMs ?? 4000),
+    },
+  ],
+  [
+    'traitors',
+    {
+      title: 'up to F members lie in every field, also as leaders; no node may throw, and votes stay safe',
+      plan: (seed: number, nodes: number | undefined, faultyMs: number | undefined) => drawBetrayedPlan(seed, nodes ?? 4, faultyMs ?? 6000),
     },
   ],
   ...texts(),

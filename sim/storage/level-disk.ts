@@ -88,6 +88,11 @@ export class LevelDisk implements SimulatedDisk {
 
   failReads(error: Error | undefined): void {
     this.#disk.readError = error;
+    if (error === undefined) this.#disk.writeError = undefined;
+  }
+
+  breakAtNextWrite(error: Error): void {
+    this.#disk.writeError = error;
   }
 
   kill(): void {

@@ -12,6 +12,7 @@ export class MemoryDisk implements SimulatedDisk {
   readonly #random: SeededRandom;
   #image: DiskImage = emptyDisk;
   #store: MemoryStore | undefined;
+  #brokenBy: Error | undefined;
 
   constructor(random: SeededRandom) {
     this.#random = random;
@@ -27,17 +28,23 @@ export class MemoryDisk implements SimulatedDisk {
     return index === compactedIndex ? compactedTerm : entries.findLast((entry) => entry.index === index)?.term;
   }
 
-  open({ later }: Timing, ready: (opened: OpenedDisk) => void): void {
+  open({ later }: Timing, ready: (opened: OpenedDisk) => void, failed: (error: unknown) => void): void {
+    if (this.#brokenBy !== undefined) return failed(this.#brokenBy);
     // Like the production store, it begins from scratch if it is older than its marker.
     if (this.#image.boot < (openingIn(this.files.texts.get(markerName))?.boot ?? 0)) this.lose();
     const store = new MemoryStore(this.#image, later);
     this.files.texts.set(markerName, openingText({ life: 1, boot: store.boot }));
     this.#store = store;
-    ready({ store, state: store.state, chunks: this.#image.snapshot?.chunks ?? [], votes: this.#image.votes });
+    return ready({ store, state: store.state, chunks: this.#image.snapshot?.chunks ?? [], votes: this.#image.votes });
   }
 
   failNextWrite(error: Error): void {
     this.#store?.failNextWrite(error);
+  }
+
+  breakAtNextWrite(error: Error): void {
+    this.#brokenBy = error;
+    this.failNextWrite(error);
   }
 
   crash(): void {
@@ -47,7 +54,11 @@ export class MemoryDisk implements SimulatedDisk {
   }
 
   /** This store reads only when it opens, so reads can't fail later. */
-  failReads(): void {}
+  failReads(error: Error | undefined): void {
+    if (error !== undefined || this.#brokenBy === undefined) return;
+    this.#brokenBy = undefined;
+    this.#store?.failNextWrite(undefined);
+  }
 
   /** There is no cache that a power loss would erase, so killing has the same effect. */
   kill(): void {

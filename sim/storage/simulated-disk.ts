@@ -42,7 +42,9 @@ export interface SimulatedDisk {
   open(timing: Timing, ready: (opened: OpenedDisk) => void, failed: (error: unknown) => void): void;
   /** Makes the next write fail. Call it only while the store is open. */
   failNextWrite(error: Error): void;
-  /** Makes every read fail, until it is called without an error. */
+  /** Makes the next write fail, and every read and write after it, also in later starts. */
+  breakAtNextWrite(error: Error): void;
+  /** Makes every read fail. Without an error it repairs the disk, also after `breakAtNextWrite`. */
   failReads(error: Error | undefined): void;
   /** Power loss: each write in flight reaches the disk or not. */
   crash(): void;

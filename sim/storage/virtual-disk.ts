@@ -36,6 +36,8 @@ export class VirtualDisk {
   #logBytes = 0;
   #synced = 0;
   readonly files: VirtualFiles;
+  /** While this is set, every synced write fails with it. From the first one on, every read does too. */
+  writeError: Error | undefined;
   /** While this is set, every read fails with it. */
   readError: Error | undefined;
   /** The slots as they are read. After a kill they may be in memory only. */

@@ -114,7 +114,9 @@ export class VirtualEngine implements StorageEngine {
   #sync(reach: () => void, done: Done): void {
     this.#timing.later(() => {
       if (this.#isGone) return;
-      const error = this.#nextError;
+      const { writeError } = this.#disk;
+      const error = writeError ?? this.#nextError;
+      this.#disk.readError ??= writeError;
       this.#nextError = undefined;
       if (error === undefined) reach();
       done(error);

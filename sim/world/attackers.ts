@@ -3,16 +3,34 @@ import type { Term } from '../../src/core/ids.ts';
 import { members } from '../../src/raft/configuration.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { decodeFrame } from '../../src/wire/frames.ts';
+import { FieldLiar, isBelieved } from '../attacks/field-liar.ts';
 import { floods } from '../attacks/floods.ts';
 import type { Liar } from '../attacks/liar.ts';
 import { disturbance, lies } from '../attacks/lies.ts';
 import type { EventQueue } from '../event-queue.ts';
+import type { Trace } from '../trace.ts';
+import type { Machine } from './machine.ts';
 import { simulatedKeys } from './simulated-keys.ts';
+import { voteKeysOf } from './vote-keys.ts';
+
+/** The ways in which a member can be dishonest for a while. Each is a fault of a plan. */
+export type Manner = 'attack' | 'twist' | 'betray' | 'forge';
+
+/** A dishonest member. */
+interface Attacker {
+  readonly manners: Set<Manner>;
+  readonly fields: FieldLiar;
+  /** It lies in one field of so many, so that the lies with a lasting effect don't always hide the others. */
+  readonly oneIn: number;
+  readonly chosen: Map<string, boolean>;
+}
 
 export interface AttackerPorts {
   readonly queue: EventQueue;
   readonly random: Random;
   readonly nodes: number;
+  readonly trace: Trace;
+  isHealed(): boolean;
   /** The node's replica, if the node is running. */
   replica(node: number): Replica | undefined;
   send(from: number, to: number, frame: Uint8Array): void;
@@ -30,13 +48,15 @@ const reactionUs = 50;
  * Dishonest members. Their nodes work like all others, and besides send the lies and floods of `sim/attacks`, frames
  * of other nodes as their own, damaged frames, and rubbish. They try to spoil each election that they see.
  * None of it may have a lasting effect, so all invariants hold. In a world with certificates they also change the
- * frames of their own nodes (`sim/guarded/court.ts`).
+ * frames of their own nodes (`sim/guarded/court.ts`). In every world they change single fields of them.
  *
- * They don't lie about what they have stored or promised: Raft relies on that, and only certificates help
- * (docs/byzantine.md).
+ * Only with `betray` do they lie about what they have stored or promised: Raft relies on that, and only certificates
+ * help (docs/byzantine.md).
  */
 export class Attackers {
+  readonly counts = { twists: 0, forgeries: 0 };
   readonly #ports: AttackerPorts;
+  readonly #attackers = new Map<number, Attacker>();
   /** The newest frames that each attacker has received. */
   readonly #heard = new Map<number, Uint8Array[]>();
   /** The newest term whose election each attacker has tried to spoil. */
@@ -48,15 +68,25 @@ export class Attackers {
   }
 
   get isIdle(): boolean {
-    return this.#heard.size === 0;
+    return this.#attackers.size === 0;
   }
 
-  has(node: number): boolean {
-    return this.#heard.has(node);
+  /** True if the node is dishonest now, in this manner or in any. */
+  has(node: number, manner?: Manner): boolean {
+    const attacker = this.#attackers.get(node);
+    return attacker !== undefined && (manner === undefined || attacker.manners.has(manner));
   }
 
-  begin(node: number): void {
-    if (this.#heard.has(node)) return;
+  begin(node: number, manner: Manner): void {
+    const attacker = this.#attackers.get(node) ?? {
+      manners: new Set(),
+      fields: new FieldLiar(this.#ports.random),
+      oneIn: 2 ** this.#below(4),
+      chosen: new Map(),
+    };
+    this.#attackers.set(node, attacker);
+    attacker.manners.add(manner);
+    if (manner !== 'attack' || this.#heard.has(node)) return;
     const heard: Uint8Array[] = [];
     this.#heard.set(node, heard);
     const again = (): void => {
@@ -67,12 +97,40 @@ export class Attackers {
     again();
   }
 
-  end(node: number): void {
-    this.#heard.delete(node);
+  end(node: number, manner: Manner): void {
+    const manners = this.#attackers.get(node)?.manners;
+    manners?.delete(manner);
+    if (manners?.size === 0) this.#attackers.delete(node);
+    if (manner === 'attack') this.#heard.delete(node);
   }
 
   endAll(): void {
+    this.#attackers.clear();
     this.#heard.clear();
+  }
+
+  /** Returns the frames that leave a machine in place of one that its node sends. A lie leaves before the truth. */
+  twist({ index, id, replica, votes }: Machine, to: number, frame: Uint8Array): readonly Uint8Array[] {
+    const attacker = this.#attackers.get(index);
+    if (attacker === undefined || replica === undefined) return [frame];
+    const { manners, fields } = attacker;
+    const sender = { ...this.liarOf(replica), votes: votes && voteKeysOf(id, votes) };
+    const forged = manners.has('forge') ? fields.forge(sender, frame) : undefined;
+    if (forged !== undefined) this.counts.forgeries++;
+    if (manners.has('forge')) return [forged ?? frame];
+    const lie = fields.twist(sender, frame, (field) => this.#mayChange(attacker, field));
+    if (lie === undefined) return [frame];
+    this.counts.twists++;
+    this.#ports.trace.note(index, () => `tells n${to + 1} that ${lie.field} is ${shown(lie.value)}`);
+    return [lie.frame, frame];
+  }
+
+  #mayChange({ manners, oneIn, chosen }: Attacker, field: string): boolean {
+    if (!chosen.has(field)) chosen.set(field, this.#below(oneIn) === 0);
+    if (chosen.get(field) !== true) return false;
+    // The others can't tell lies about its own links from a split.
+    if (this.#ports.isHealed() && field.startsWith('watch.rows.')) return false;
+    return manners.has('betray') || !isBelieved(field);
   }
 
   /** Called with each frame that a node receives. */
@@ -130,6 +188,11 @@ export class Attackers {
   #below(bound: number): number {
     return this.#ports.random.below(bound);
   }
+}
+
+function shown(value: unknown): string {
+  if (value instanceof Uint8Array) return `${value.length} other bytes`;
+  return Array.isArray(value) ? `a list of ${value.length}` : (JSON.stringify(value) ?? 'absent');
 }
 
 /** The term of a candidate that asks for votes; 0 for other frames. */

@@ -397,18 +397,15 @@ export class Machine {
     this.#slowUs = ms * 1000;
   }
 
-  /** Makes the next write fail, which stops the node. */
-  failDisk(): void {
+  /** Makes the next write fail, which stops the node. With `full` and `break`, later starts fail too. */
+  failDisk(how: 'fail' | 'full' | 'break' = 'fail'): void {
+    if (how !== 'fail') this.#isFailing = true;
     if (!this.isUp) return;
     this.#world.counts.diskFailures++;
     this.#world.trace.event('fail', this.index);
-    this.disk.failNextWrite(new DiskFailure(this.#parts.crashRandom.below(2) === 0 ? 'EIO' : 'ENOSPC'));
-  }
-
-  /** Fills the disk: the node's first write fails each time its supervisor restarts it. */
-  fillDisk(): void {
-    this.#isFailing = true;
-    this.failDisk();
+    const error = new DiskFailure(this.#parts.crashRandom.below(2) === 0 ? 'EIO' : 'ENOSPC');
+    if (how === 'break') this.disk.breakAtNextWrite(error);
+    else this.disk.failNextWrite(error);
   }
 
   /** Kills the node and makes its disk unreadable: no start succeeds until `repairDisk`. */
@@ -419,7 +416,7 @@ export class Machine {
     this.start();
   }
 
-  /** Ends `fillDisk` and `failReads`, and starts the node. */
+  /** Ends `failDisk` and `failReads`, and starts the node. */
   repairDisk(): void {
     this.#isFailing = false;
     this.disk.failReads(undefined);

@@ -1,8 +1,10 @@
 import { newestVersion } from '../../src/state/versions.ts';
 import { isAsNew } from '../../src/raft/raft-log.ts';
 import { disturbance, usurpation } from '../attacks/lies.ts';
+import { chatter } from '../clients/chatter.ts';
 import type { Action, Plan, Step, Target } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
+import type { Manner } from './attackers.ts';
 import type { Machine } from './machine.ts';
 import { install, upgradeStragglers } from './releases.ts';
 import { fromItsCopy, restoreLater } from './restore.ts';
@@ -11,7 +13,28 @@ import type { World } from './world.ts';
 /** Schedules the steps of a plan. */
 export function schedule(world: World, { steps, release }: Plan): void {
   if (release !== undefined || steps.some(({ action }) => action.kind === 'install')) upgradeStragglers(world);
-  for (const step of steps.map(fromItsCopy)) world.queue.after(step.atMs * 1000, () => begin(world, step));
+  for (const step of steps.map(fromItsCopy))
+    world.queue.after(step.atMs * 1000, () => (step.on === undefined ? begin(world, step) : follow(world, step, step.on)));
+}
+
+/** Waits for the event, and begins the fault after it. */
+function follow(world: World, step: Step, on: NonNullable<Step['on']>): void {
+  world.cues.next(on.cue, (id) => {
+    if (world.isHealed) return;
+    const it = world.machines.findIndex((machine) => machine.id === id);
+    // A node that has just been elected doesn't serve yet.
+    const leader = on.cue === 'election' ? it : (world.leader ?? it);
+    const name = (targets: readonly Target[]): Target[] => targets.map((one) => (one === 'it' ? it : one === 'leader' ? leader : one));
+    let { action } = step;
+    if ('who' in action) action = { ...action, who: name(action.who) };
+    else if ('groups' in action) action = { ...action, groups: action.groups.map(name) };
+    world.counts.cues++;
+    world.trace.event(`on ${on.cue}`, it);
+    world.queue.after(Math.max(1, on.afterUs), () => {
+      begin(world, { ...step, action });
+      if (on.repeats) world.queue.after(Math.max(1, step.forMs) * 1000, () => follow(world, step, on));
+    });
+  });
 }
 
 function begin(world: World, { forMs, action }: Step): void {
@@ -61,8 +84,12 @@ function act(world: World, action: Action, forMs: number): (() => void) | undefi
     case 'lie':
     case 'usurp':
     case 'unseat':
-    case 'attack':
       return lie(world, action.kind, resolve(world, action.who, []));
+    case 'attack':
+    case 'twist':
+    case 'betray':
+    case 'forge':
+      return attack(world, action.kind, resolve(world, action.who, []));
     case 'rot':
       return rotDisks(world, resolve(world, action.who, []));
     case 'upgrade':
@@ -71,6 +98,7 @@ function act(world: World, action: Action, forMs: number): (() => void) | undefi
     case 'kill':
     case 'stop':
     case 'full':
+    case 'break':
     case 'unreadable':
     case 'restore':
     case 'install':
@@ -90,17 +118,22 @@ function act(world: World, action: Action, forMs: number): (() => void) | undefi
   }
 }
 
-function lie(world: World, kind: 'lie' | 'usurp' | 'unseat' | 'attack', liars: readonly number[]): (() => void) | undefined {
+function lie(world: World, kind: 'lie' | 'usurp' | 'unseat', liars: readonly number[]): (() => void) | undefined {
   for (const liar of liars) {
     if (kind === 'lie') world.lie(liar, true);
-    else if (kind === 'attack') world.beginAttack(liar);
     else world.tell(liar, kind === 'usurp' ? usurpation : disturbance);
   }
   return () => {
-    for (const liar of liars) {
-      if (kind === 'lie') world.lie(liar, false);
-      else if (kind === 'attack') world.attackers.end(liar);
-    }
+    if (kind === 'lie') for (const liar of liars) world.lie(liar, false);
+  };
+}
+
+function attack(world: World, manner: Manner, nodes: readonly number[]): () => void {
+  for (const node of nodes) world.beginAttack(node, manner);
+  const doorOf = (turn: number) => world.machines.find(({ index, isPaused }) => index === turn % world.size && !isPaused)?.door;
+  chatter(world.queue, doorOf, () => nodes.some((node) => world.attackers.has(node, manner)));
+  return () => {
+    for (const node of nodes) world.attackers.end(node, manner);
   };
 }
 
@@ -115,7 +148,7 @@ function stop(machine: Machine): void {
 /** A fault of single machines. */
 type MachineFault = Exclude<
   Extract<Action, { readonly who: unknown }>,
-  { readonly kind: 'members' | 'transfer' | 'lie' | 'usurp' | 'unseat' | 'attack' | 'upgrade' | 'rot' }
+  { readonly kind: 'members' | 'transfer' | 'lie' | 'usurp' | 'unseat' | Manner | 'upgrade' | 'rot' }
 >;
 
 function actOn(world: World, action: MachineFault, nodes: readonly number[], forMs: number): (() => void) | undefined {
@@ -171,11 +204,12 @@ function actOn(world: World, action: MachineFault, nodes: readonly number[], for
       each((machine) => machine.failDisk())();
       return each((machine) => machine.start());
     case 'full':
-      each((machine) => machine.fillDisk())();
+      each((machine) => machine.failDisk('full'))();
       return each((machine) => machine.repairDisk());
+    case 'break':
     case 'unreadable':
       if (!world.canSpare(nodes)) return leaveOut(world);
-      each((machine) => machine.failReads())();
+      each((machine) => (action.kind === 'break' ? machine.failDisk('break') : machine.failReads()))();
       return each((machine) => machine.repairDisk());
     case 'skew':
       if (!world.canSpare(nodes)) return leaveOut(world);

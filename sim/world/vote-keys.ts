@@ -6,6 +6,8 @@ import { defined } from '../../src/core/assert.ts';
 import { concatBytes, equalBytes } from '../../src/core/bytes.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
+import type { Voting } from '../../src/voting/votes.ts';
+import type { VoteKeys } from '../attacks/protocols.ts';
 import { fingerprint } from '../invariants/agreed-log.ts';
 
 // Cheap cryptography for votes. Anyone could forge it, but the attackers use only their own keys.
@@ -35,6 +37,14 @@ export const simulatedHashes: Hashes = {
 
 /** Returns the MAC key under which a frame to one member was sent. */
 export const macKeyOf = (frame: Uint8Array): Uint8Array => xor(frame.subarray(-tagBytes), sha256(frame.subarray(0, -tagBytes)));
+
+/** The keys with which a member can change its own frames. */
+export const voteKeysOf = (node: NodeId, votes: Pick<Voting, 'configurationOf'>): VoteKeys => ({
+  hashes: simulatedHashes,
+  sign: (message) => simulatedSign(node)(message),
+  macKeyOf,
+  configurationOf: (epoch) => votes.configurationOf(epoch),
+});
 
 export function simulatedAgreementKey(name: string): AgreementKey {
   const publicKey = sha256(label(name));

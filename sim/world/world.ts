@@ -3,7 +3,8 @@ import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import { SeededRandom } from '../../src/core/random.ts';
 import type { Guard } from '../../src/replica/certificates/guard.ts';
 import type { Liar } from '../attacks/liar.ts';
-import { Attackers } from './attackers.ts';
+import { Attackers, type Manner } from './attackers.ts';
+import { Cues } from './cues.ts';
 import { openGuard } from './open-guard.ts';
 import { members } from '../../src/raft/configuration.ts';
 import type { Replica } from '../../src/replica/replica.ts';
@@ -28,33 +29,13 @@ import { assertMicrotasksRun, runMicrotasks } from '../clients/microtasks.ts';
 import { People } from '../clients/people.ts';
 import { VirtualNetwork } from './network.ts';
 import { Operator } from './operator.ts';
-import { calmDisk, isUsual, type Plan } from '../plan/plan.ts';
+import { calmDisk, isBetrayed, isUsual, type Plan } from '../plan/plan.ts';
 import { LevelDisk } from '../storage/level-disk.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';
+import { streams } from './streams.ts';
 import { TlaTrace } from './tla-trace.ts';
 import { type Listeners, Trace } from '../trace.ts';
 import { Workload } from '../clients/workload.ts';
-
-/** One random stream per purpose, so that a plan with one fault less stays like the plan with it. */
-const streams = {
-  network: 1,
-  disk: 2,
-  crash: 3,
-  clients: 4,
-  core: 5,
-  ambush: 6,
-  operator: 7,
-  asked: 8,
-  secondOperator: 9,
-  flip: 10,
-  rewrite: 11,
-  people: 12,
-  attackers: 13,
-  tenants: 14,
-  nodes: 16,
-  partitions: 4096,
-  gossip: 8192,
-} as const;
 
 /** Time that the effects of a fault may outlast it. */
 const aftermathUs = 5_000_000;
@@ -90,6 +71,7 @@ export class World implements MachineWorld {
   readonly history: ClientHistory;
   readonly observer: Observer;
   readonly attackers: Attackers;
+  readonly cues = new Cues();
   readonly trace: Trace;
   readonly workload: Workload;
   /** Takes part only in a world with tenants. */
@@ -99,7 +81,7 @@ export class World implements MachineWorld {
   /** Take turns in getting new wanted voters, and work side by side. */
   readonly #operators: readonly [Operator, Operator];
   #wants = 0;
-  readonly counts = { ...noFaults(), partitions: 0, transfers: 0, faultsLeftOut: 0, probes: 0 };
+  readonly counts = { ...noFaults(), partitions: 0, transfers: 0, faultsLeftOut: 0, probes: 0, cues: 0 };
   readonly machines: readonly Machine[];
   /** Node numbers. */
   readonly indices: readonly number[];
@@ -137,6 +119,8 @@ export class World implements MachineWorld {
       nodes,
       replica: (node) => (this.machine(node).isPaused ? undefined : this.replica(node)),
       send: (from, to, frame) => this.network.send(from, to, frame),
+      trace: this.trace,
+      isHealed: () => this.isHealed,
     });
     this.network.faults = network;
     for (const link of options.plan.links ?? []) this.network.setDelay(link);
@@ -171,10 +155,12 @@ export class World implements MachineWorld {
         leaderState: () => (this.leader === undefined ? undefined : this.replica(this.leader)?.state),
       }),
       ...invariants,
+      this.cues,
       ...(canary === true ? [new Canary()] : []),
       ...(onTla === undefined ? [] : [new TlaTrace(() => this.queue.nowUs, onTla)]),
     ];
     this.observer = new Observer(ids, ids.slice(0, founders), more, options.hasGuests, options.plan.timeouts?.heartbeatMs);
+    if (isBetrayed(options.plan)) this.observer.keepOnly([...invariants, this.cues]);
     this.machines = this.#makeMachines(ids);
     const operator = (purpose: number): Operator =>
       new Operator({
@@ -377,10 +363,10 @@ export class World implements MachineWorld {
     else for (const set of [this.lying, this.#liars]) set.add(id);
   }
 
-  beginAttack(index: number): void {
-    this.trace.event('attack', index);
+  beginAttack(index: number, manner: Manner = 'attack'): void {
+    this.trace.event(manner, index);
     this.observer.attackers.add(this.machine(index).id);
-    this.attackers.begin(index);
+    this.attackers.begin(index, manner);
   }
 
   endAttacks(): void {
@@ -444,7 +430,8 @@ export class World implements MachineWorld {
   // For machines.
 
   send(from: number, to: number, frame: Uint8Array): void {
-    for (const sent of this.#options.onSend?.(this.machine(from), frame) ?? [frame]) this.network.send(from, to, sent);
+    for (const sent of this.#options.onSend?.(this.machine(from), frame) ?? [frame])
+      for (const told of this.attackers.twist(this.machine(from), to, sent)) this.network.send(from, to, told);
   }
 
   mayConnect(a: number, b: number): boolean {

@@ -54,15 +54,21 @@ export const isPlausible = ({ low, high, count }: BatchHeader): boolean =>
   count >= 1 &&
   count <= gossipLimits.batchEntries;
 
-/** True if the header describes these updates. */
+/**
+ * True if the header describes these updates, and no vector names a node twice. Peers reject an entry with such a
+ * vector, and blame the honest node that passes it on.
+ */
 export function isOfHeader(updates: readonly Update[], { origin, low, high, count }: BatchHeader): boolean {
   let last = low - 1;
   for (const { counter, vector } of updates) {
-    if (counter <= last || counter > high || vector.some(({ node }) => node === origin)) return false;
+    if (counter <= last || counter > high || !namesOnce(vector, origin)) return false;
     last = counter;
   }
   return updates.length === count && last === high;
 }
+
+const namesOnce = (vector: VersionVector, origin: NodeId): boolean =>
+  vector.length === 0 || new Set([origin, ...vector.map(({ node }) => node)]).size === vector.length + 1;
 
 /** The entry that an update of this node makes. */
 export function entryOf(node: NodeId, { counter, vector, stamp, generation, role, value }: Update): GossipEntry {

@@ -57,3 +57,9 @@ export function sendingParts(
   const elections = new Elections({ ...options, ...ports, raft, ask });
   return { outbox, elections };
 }
+
+/** The part of Raft that others than the replica's parts may use. */
+export type RaftView = Pick<
+  Raft,
+  'status' | 'role' | 'term' | 'leader' | 'commitIndex' | 'appliedIndex' | 'configuration' | 'termAt' | 'takeTruncated'
+>;

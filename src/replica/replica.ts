@@ -4,7 +4,6 @@ import { Budgets } from '../intake/budgets.ts';
 import { Inbox } from '../intake/inbox.ts';
 import { members } from '../raft/configuration.ts';
 import type { SnapshotMeta } from '../raft/messages.ts';
-import type { Raft } from '../raft/raft.ts';
 import { isLastChunk, type Ready } from '../raft/ready.ts';
 import type { ClusterState } from '../state/state.ts';
 import type { StoredState } from '../storage/store.ts';
@@ -13,7 +12,7 @@ import { Divergence } from './audit/divergence.ts';
 import { type BadGuard, Door } from './certificates/door.ts';
 import type { Guard } from './certificates/guard.ts';
 import { GuardedLog } from './certificates/guarded-log.ts';
-import { type Context, type KnownLeader, sendingParts } from './context.ts';
+import { type Context, type KnownLeader, type RaftView, sendingParts } from './context.ts';
 import { DiskRoom } from './disk-room.ts';
 import { EventLog } from './event-log.ts';
 import { Leader } from './leader/leadership.ts';
@@ -223,7 +222,7 @@ export class Replica {
     return this.#applier.state;
   }
 
-  get raft(): Pick<Raft, 'status' | 'role' | 'term' | 'leader' | 'commitIndex' | 'configuration' | 'termAt' | 'takeTruncated'> {
+  get raft(): RaftView {
     return this.#context.raft;
   }
 

@@ -196,7 +196,7 @@ export class MemoryStore implements RaftStore, VoteStore, Checkable {
   }
 
   /** Makes the next write fail with `error`. The store then rejects all later ones. */
-  failNextWrite(error: Error): void {
+  failNextWrite(error: Error | undefined): void {
     this.#nextError = error;
   }
 

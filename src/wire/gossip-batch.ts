@@ -93,6 +93,8 @@ function readUpdates(header: BatchHeader, body: Uint8Array): Update[] | undefine
     const key = readKey(r);
     const counter = header.low + r.int(0, maxCounter - header.low);
     const stamp = header.stamp - r.int(-header.stamp, header.stamp);
+    // Peers would reject a delta with it, and blame this node.
+    if (!Number.isSafeInteger(stamp)) r.reject();
     const generation = r.int();
     return {
       key,

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
 import { type NodeId, nodeId } from '../../src/core/ids.ts';
-import type { Update } from '../../src/gossip/batch.ts';
+import { isOfHeader, type Update } from '../../src/gossip/batch.ts';
 import { bootOf, counterOf } from '../../src/gossip/dot.ts';
 import { gossipLimits } from '../../src/gossip/limits.ts';
 import type { GossipMessage } from '../../src/gossip/messages.ts';
@@ -83,6 +83,17 @@ describe('wire: gossip', () => {
         expect(decodeGossip(cluster, encodeGossip(cluster, message))).to.deep.equal({ message, hops: 0 });
       }),
     );
+  });
+
+  it('refuses an update that peers would refuse in a delta: a node twice in its vector, or a time out of range', () => {
+    const sealer = sealerOf(names[0] as NodeId);
+    const dot = { node: nodeId('n2'), counter: low };
+    const header = { ...headerOf(1), stamp: Number.MAX_SAFE_INTEGER };
+    const update: Update = { key: 'k', counter: header.high, vector: [dot], stamp: 5, generation: 1, role: 'owner', value: undefined };
+    const isTaken = (change: Partial<Update>): boolean =>
+      isOfHeader(sealer.open(sealer.seal(header, [{ ...update, ...change }])) ?? [], header);
+
+    expect([{}, { vector: [dot, dot] }, { stamp: 2 ** 53 }].map(isTaken)).to.deep.equal([true, false, false]);
   });
 
   it('reads back a batch as it was, and its signature is good', () => {

@@ -62,7 +62,7 @@ interface Peer {
    * report an index that is never reached.
    */
   commitIndex: LogIndex;
-  /** Its summary arrived after a loss. */
+  /** Its summary arrived after its last loss. */
   hasMet: boolean;
 }
 
@@ -176,6 +176,8 @@ export class Heal {
     if (this.#course !== undefined && this.#course.backMs !== undefined) this.#course.relapses++;
     this.#begin(facts, nowMs);
     state.way = 'lost';
+    // If it returns with another log, its gossip is never merged, and must not be waited for.
+    state.hasMet = false;
     state.summary = undefined;
     state.check.onLost(nowMs);
     this.#mended.delete(peer);

@@ -159,6 +159,24 @@ describe('heal: the whole procedure', () => {
     expect(network.heal(n4).way(network.leader)).to.equal('diverged');
   });
 
+  it('does not wait for the gossip of a node that names another log after its second loss', () => {
+    const network = split('1,2,3/4,5');
+    const [, , , n4 = network.leader] = network.ids;
+    network.set(everyone);
+    network.untilWhole(10_000);
+    network.set(groups('1,2,3,5/4'));
+    network.commit(n4, 5, 9);
+    network.commit(network.leader, 5, 2);
+    network.run(2000);
+    network.unmerged.add(n4);
+
+    network.set(everyone);
+    network.run(3000);
+
+    expect(network.diverged).to.deep.include([n4, network.leader]);
+    expect(network.heal(network.leader).isActive).to.equal(false);
+  });
+
   it('a new leader finishes the heal that an old one began', () => {
     const network = split('1,2,3/4,5');
     network.commit(network.leader, 20_000, 2);

@@ -23,7 +23,7 @@ import {
   SignedVotesAreDurable,
   TermsComeFromVoters,
 } from '../../../sim/invariants/elections.ts';
-import { MembershipOverlap } from '../../../sim/invariants/membership.ts';
+import { MembershipOverlap, OwnConfiguration } from '../../../sim/invariants/membership.ts';
 import { NoStaleRead, ReadsMatchLog } from '../../../sim/invariants/reads.ts';
 import { AuditsAgree, SameLogSameState, SnapshotMatchesLog, StateMachineSafety } from '../../../sim/invariants/state.ts';
 import { CompletedOnce, FencesRise, OneHolderPerFence, TaskNeverLost } from '../../../sim/invariants/tasks.ts';
@@ -274,6 +274,13 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
         new MembershipOverlap(factsOf([], [])).onSaving(node({ role: 'leader' }), {
           entries: [entry(1, 1, '', 'configuration'), entry(2, 1, '', 'configuration')],
         }),
+    },
+  ],
+  'own-configuration': [
+    {
+      of: 'a node after a turn',
+      good: () => new OwnConfiguration(factsOf(log, [])).afterTurn(node({ configuration: configurationOf([n1, n2, n3]) })),
+      bad: () => new OwnConfiguration(factsOf(log, [])).afterTurn(node({ configuration: configurationOf([n1, n2, n4]) })),
     },
   ],
   'chain-is-of-the-log': [

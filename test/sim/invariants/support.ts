@@ -80,6 +80,7 @@ export function node(view: View): NodeView {
     term,
     leader: view.leader,
     commitIndex,
+    appliedIndex: view.appliedIndex ?? commitIndex,
     configuration,
     termAt: (index: LogIndex) => log.find((each) => each.index === index)?.term,
     status: () => ({ lastIndex: log.at(-1)?.index ?? 0 }),

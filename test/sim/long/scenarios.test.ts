@@ -1,7 +1,8 @@
 import { expect } from 'chai';
-import type { Action } from '../../../sim/plan/plan.ts';
+import type { Action, Plan } from '../../../sim/plan/plan.ts';
 import { scenarios } from '../../../sim/plan/scenarios.ts';
-import { run, type RunCounts } from '../../../sim/run.ts';
+import { isFailure, run, type RunCounts, type RunResult } from '../../../sim/run.ts';
+import { firstSeed } from '../seeds.ts';
 
 /** The count of a run that shows each kind of fault. A scenario whose faults never happened proves nothing. */
 const marks: Partial<Record<Action['kind'], keyof RunCounts>> = {
@@ -17,6 +18,10 @@ const marks: Partial<Record<Action['kind'], keyof RunCounts>> = {
   rewrite: 'rewrittenLogs',
   pause: 'pauses',
   fail: 'diskFailures',
+  break: 'diskFailures',
+  twist: 'twists',
+  betray: 'twists',
+  forge: 'forgeries',
   skew: 'skews',
   corrupt: 'corruptStates',
   transfer: 'transfers',
@@ -41,19 +46,41 @@ const workMarks: Readonly<Record<string, readonly string[]>> = {
   'upgrade-to-queues': ['seat by SetStateVersion', 'task blocked', 'reservation granted'],
 };
 
+/** Some events don't happen with every seed. A scenario gets so many seeds to show all of its own. */
+const maxSeeds = 8;
+
+/** What must happen in a scenario, and whether it did in this run. */
+function happenings(scenario: string, { steps }: Plan, { counts, work, verdict }: RunResult): readonly (readonly [string, boolean])[] {
+  const counted = steps.flatMap(({ action, on }) => [marks[action.kind] ?? [], on === undefined ? [] : ('cues' as const)].flat());
+  return [
+    ...counted.map((count) => [count, counts[count] > 0] as const),
+    ...(workMarks[scenario] ?? []).map((event) => [event, work.includes(event)] as const),
+    ['half of the faults', counts.faultsLeftOut <= Math.max(steps.length, counts.cues) / 2],
+    ['work of clients', counts.writes + counts.completions + counts.errandsBegun > 0],
+    ['a heal', verdict === 'ok'],
+  ];
+}
+
 describe('simulated scenarios', () => {
+  let first: number;
+  before(() => {
+    first = firstSeed();
+  });
+
   for (const [scenario, { plan: planOf }] of scenarios) {
-    it(`${scenario} keeps every invariant, and all its faults happen`, () => {
-      const plan = planOf(7, undefined, undefined);
+    it(`${scenario} keeps every invariant on new seeds, and all its faults happen`, () => {
+      let missing: readonly string[] | undefined;
 
-      const result = run({ seed: 7, scenario, plan });
+      for (let seed = first; seed < first + maxSeeds && missing?.length !== 0; seed++) {
+        const plan = planOf(seed, undefined, undefined);
+        const result = run({ seed, scenario, plan });
 
-      expect(result.verdict, result.violation).to.equal('ok');
-      const expected = new Set(plan.steps.flatMap(({ action }) => marks[action.kind] ?? []));
-      for (const count of expected) expect(result.counts[count], count).to.be.greaterThan(0);
-      expect(result.work).to.include.members([...(workMarks[scenario] ?? [])]);
-      expect(result.counts.faultsLeftOut).to.be.at.most(plan.steps.length / 2);
-      expect(result.counts.writes + result.counts.completions + result.counts.errandsBegun).to.be.greaterThan(0);
+        expect(isFailure(result.verdict), `${result.violation}; again: quorate sim replay ${seed} ${scenario}`).to.equal(false);
+        const lacking = happenings(scenario, plan, result).flatMap(([what, happened]) => (happened ? [] : [what]));
+        missing = lacking.filter((what) => missing?.includes(what) ?? true);
+      }
+
+      expect(missing, `missing in ${maxSeeds} seeds from ${first} on`).to.deep.equal([]);
     });
   }
 });

@@ -49,6 +49,9 @@ describe('simulator: plans as text', () => {
       ['at 1s crash', 'line 1: expected n1, leader'],
       ['every 0s crash n1', 'line 1: the shortest interval is 0.01s'],
       ['network delay 5..1ms', 'line 1: 5..1ms is not a range'],
+      ['on sunrise kill it', 'line 1: unknown event sunrise; the events are election, hand-over,'],
+      ['on save after 3s kill it', 'line 1: 3s is not a number from 0 to 60000 with the unit ms'],
+      ['at 1s kill it', 'line 1: `it` needs an event'],
       ['mood bad', 'line 1: unknown word mood'],
     ] as const) {
       expect(() => parsePlan(text), text).to.throw(ScenarioError, message);
@@ -105,6 +108,15 @@ describe('simulator: shrinking', () => {
     });
     expect(small.faultyMs).to.be.within(4200, 4400);
     expect(result.invariant).to.equal('log-matching');
+  });
+
+  it('drops faults that follow events, and lets the needed one happen once', () => {
+    const cued = parsePlan('on save kill n2\non election after 3ms for 2s kill leader\nat 1s on members pause it');
+    const needsElection = ({ steps }: Plan): RunResult => verdictOf(steps.some(({ on }) => on?.cue === 'election'));
+
+    const { plan: small } = shrink(cued, needsElection(cued), needsElection, () => true);
+
+    expect(small.steps).to.deep.equal(parsePlan('at 0s on election after 3ms for 2s kill leader').steps);
   });
 
   it('stops when it may not go on, with the smallest so far', () => {

@@ -1,0 +1,84 @@
+import type { Random } from '../../src/core/random.ts';
+import { splitClasses } from '../../src/partition/classify.ts';
+
+/** One field of a decoded message. */
+export interface Field {
+  /** The same for all items of a list, like `raft.messages.Heartbeat.term`. */
+  readonly name: string;
+  readonly path: readonly string[];
+  readonly value: unknown;
+}
+
+const isNested = (value: unknown): value is object => typeof value === 'object' && value !== null && !(value instanceof Uint8Array);
+
+/** Parts whose `kind` is a value like any other, and doesn't say which fields they have. */
+const untagged = /\.(entries|proposal|action|truncated)$/;
+
+/** Lists all fields of a message. A list is a field too, besides its items. */
+export function fieldsOf(message: unknown, name: string, path: readonly string[] = [], found: Field[] = []): readonly Field[] {
+  const isList = Array.isArray(message);
+  if (isList || !isNested(message)) found.push({ name: isList ? `${name}[]` : name, path, value: message });
+  if (!isNested(message)) return found;
+  const parts = Object.entries(message);
+  const tag =
+    isList || untagged.test(name)
+      ? undefined
+      : (parts.find(([key]) => key === 'op') ?? parts.find(([key]) => key === 'type' || key === 'kind'));
+  const prefix = tag === undefined ? name : `${name}.${tag[1]}`;
+  for (const [key, part] of parts) if (key !== tag?.[0]) fieldsOf(part, isList ? name : `${prefix}.${key}`, [...path, key], found);
+  return found;
+}
+
+/** Returns a copy with another value in one field. `copies` gets the parts that enclose the field. */
+export function withField(message: unknown, [key, ...rest]: readonly string[], value: unknown, copies = new Set<unknown>()): unknown {
+  if (key === undefined || !isNested(message)) return value;
+  const part = withField(Reflect.get(message, key), rest, value, copies);
+  const copy = Array.isArray(message) ? message.with(Number(key), part) : { ...message, [key]: part };
+  copies.add(copy);
+  return copy;
+}
+
+/** Stands for the highest number that the receiver's decoder accepts. */
+export const highest = Symbol('highest');
+
+/** Returns the bytes with one bit flipped. */
+export function flipped(bytes: Uint8Array, random: Random): Uint8Array {
+  const at = random.below(Math.max(1, bytes.length));
+  return Uint8Array.from(bytes, (byte, i) => (i === at ? byte ^ (1 << random.below(8)) : byte));
+}
+
+/** The words of fields that have a choice of them. */
+const choices: readonly (readonly string[])[] = [
+  ['noop', 'command', 'configuration', 'rejoin', 'guarded'],
+  ['alive', 'suspect', 'dead'],
+  ['available', 'busy', 'draining'],
+  ['auto', 'joint-implicit', 'joint-explicit'],
+  ['owner', 'observer'],
+  splitClasses,
+];
+
+/** Values at the edges of what a field may hold. `names`: those of the members. */
+export function edgesOf(value: unknown, names: readonly string[], random: Random): readonly unknown[] {
+  if (typeof value === 'boolean') return [!value];
+  // 2^31 is far ahead, and below the limits that protocols have beyond those of their decoders.
+  if (typeof value === 'number') return [0, 1, -1, value + 1, value - 1, 2 ** 31, highest];
+  if (typeof value === 'string') return choices.find((words) => words.includes(value)) ?? ['', 'stranger', `${value}x`, ...names];
+  if (value instanceof Uint8Array)
+    return [new Uint8Array(0), new Uint8Array(value.length), new Uint8Array(value.length).fill(255), flipped(value, random)];
+  if (Array.isArray(value))
+    return [[], value.slice(1), [...value, ...value.slice(-1)], value.toReversed(), [...value, names[random.below(names.length)]]];
+  // The field is absent.
+  return [0, 1, highest, ...names];
+}
+
+/** Returns the highest whole number that is accepted, if all from `from` up to it are. */
+export function highestAccepted(from: number, accepts: (value: number) => boolean): number {
+  let [low, high] = [Math.floor(from), Number.MAX_SAFE_INTEGER];
+  if (accepts(high)) return high;
+  while (high - low > 1) {
+    const middle = low + Math.floor((high - low) / 2);
+    if (accepts(middle)) low = middle;
+    else high = middle;
+  }
+  return low;
+}

@@ -1,0 +1,192 @@
+import { type Signable, signBatch } from '../../src/byzantine/certificates/attestation.ts';
+import { decodeCertificate, encodeCertificate } from '../../src/byzantine/certificates/certificate.ts';
+import { closeFrame, decodeVoteFrame, encodeVoteFrame, isFrame } from '../../src/byzantine/channel/frame.ts';
+import { decodeAnnouncement, encodeAnnouncement, isAnnouncement } from '../../src/byzantine/channel/key-announcement.ts';
+import { encodeRecord, type FrameRecord, packRecords, unpackRecords } from '../../src/byzantine/channel/records.ts';
+import type { Hashes, Sign } from '../../src/byzantine/crypto.ts';
+import {
+  configurationDigest,
+  decodeSignedProposal,
+  encodeSignedProposal,
+  proposalId,
+  proposalMessage,
+} from '../../src/byzantine/encoding/encoding.ts';
+import type { EpochConfiguration } from '../../src/byzantine/epoch.ts';
+import type { SignedProposal } from '../../src/byzantine/proposal.ts';
+import { defined } from '../../src/core/assert.ts';
+import { concatBytes } from '../../src/core/bytes.ts';
+import type { Row } from '../../src/partition/row.ts';
+import { signHead } from '../../src/replica/audit/log-head.ts';
+import { voteMessage } from '../../src/replica/certificates/elections.ts';
+import { Flaw } from '../../src/state/field.ts';
+import { decodeBroadcast, encodeBroadcast, isBroadcastFrame } from '../../src/wire/broadcast.ts';
+import { decodeSessionCommand, encodeSessionCommand } from '../../src/wire/commands.ts';
+import { decodeFrame, type Election, encodeFrame, type Frame } from '../../src/wire/frames.ts';
+import { createSealer } from '../../src/wire/gossip-batch.ts';
+import { decodeGossip, encodeBatchFrame, encodeGossip, isGossipFrame } from '../../src/wire/gossip.ts';
+import { decodeOutput, encodeOutput, isOutputFrame } from '../../src/wire/output.ts';
+import { decodePartitionFrame, encodePartitionFrame, isPartitionFrame, signedRelayed } from '../../src/wire/partition.ts';
+import { type Places, placesOf, signedRow } from '../../src/wire/rows.ts';
+import type { Liar } from './liar.ts';
+
+/** A member's keys and peers, with which it reads its own frames and makes others like them. */
+export interface Sender extends Pick<Liar, 'id' | 'clusterId' | 'clusterTag' | 'keys' | 'others'> {
+  readonly votes?: VoteKeys | undefined;
+}
+
+export interface VoteKeys {
+  readonly hashes: Hashes;
+  readonly sign: Sign;
+  /** Returns the MAC key under which the member has sent this frame. */
+  macKeyOf(frame: Uint8Array): Uint8Array;
+  configurationOf(epoch: number): EpochConfiguration;
+}
+
+/** True for a part of a message that must be signed again. */
+type IsChanged = (part: object) => boolean;
+
+/** A decoded frame. */
+export interface Opened<T = unknown> {
+  readonly protocol: string;
+  readonly message: T;
+  /**
+   * Encodes a message like this one, and signs its changed parts with the sender's key, whatever name is on them.
+   * May throw if a value doesn't fit its field.
+   */
+  seal(message: T, isChanged: IsChanged): Uint8Array;
+}
+
+const opened = <T>(protocol: string, message: T | undefined, seal: Opened<T>['seal']): Opened | undefined =>
+  message === undefined ? undefined : { protocol, message, seal };
+
+/** Decodes a frame of any protocol between nodes with the receiver's decoder. Undefined if that rejects it. */
+export function openFrame(sender: Sender, bytes: Uint8Array): Opened | undefined {
+  const { clusterTag: tag, votes } = sender;
+  if (isPartitionFrame(bytes)) return openPartition(sender, bytes);
+  if (isGossipFrame(bytes)) return openGossip(sender, bytes);
+  if (isBroadcastFrame(bytes)) return opened('swarm', decodeBroadcast(tag, bytes), (frame) => encodeBroadcast(tag, frame));
+  if (isOutputFrame(bytes)) return opened('output', decodeOutput(tag, bytes), (frame) => encodeOutput(tag, frame));
+  if (isAnnouncement(bytes)) return votes && openKey(votes, bytes);
+  return isFrame(bytes) ? votes && openVotes(votes, bytes) : openReplica(sender, bytes);
+}
+
+function openReplica({ id, clusterId, clusterTag, keys }: Sender, bytes: Uint8Array): Opened | undefined {
+  const frame = decodeFrame(clusterTag, bytes);
+  if (typeof frame === 'string') return undefined;
+  if (frame.kind === 'forward') {
+    const commands = frame.commands.map((command) => decodeSessionCommand(command)).flatMap((one) => (one instanceof Flaw ? [] : [one]));
+    if (commands.length < frame.commands.length) return undefined;
+    return opened('replica', { ...frame, commands }, (changed) =>
+      encodeFrame(clusterTag, { ...changed, commands: changed.commands.map(encodeSessionCommand) }),
+    );
+  }
+  const signed = (changed: Frame, isChanged: IsChanged): Frame => {
+    if (changed.kind === 'heads') {
+      const own = { ...keys, hashes: { sha256: (same: Uint8Array) => same } };
+      return { ...changed, heads: changed.heads.map((head) => (isChanged(head) ? signHead(own, clusterId, head.node, head) : head)) };
+    }
+    if (changed.kind !== 'raft' || changed.election === undefined || !isChanged(changed.election)) return changed;
+    const { term, leader } = changed.election;
+    const votes: Election['votes'] = changed.election.votes.map((vote) =>
+      vote.voter === id || isChanged(vote) ? { ...vote, signature: keys.sign(voteMessage(clusterId, term, leader, vote.voter)) } : vote,
+    );
+    return { ...changed, election: { ...changed.election, votes } };
+  };
+  return opened<Frame>('replica', frame, (changed, isChanged) => encodeFrame(clusterTag, signed(changed, isChanged)));
+}
+
+function openPartition({ id, others, clusterTag, keys }: Sender, bytes: Uint8Array): Opened | undefined {
+  const places = placesOf([id, ...others]);
+  const frame = decodePartitionFrame(clusterTag, places, bytes);
+  return opened('watch', typeof frame === 'string' ? undefined : frame, (changed, isChanged) => {
+    const signed = (row: Row, among: Places): Row =>
+      isChanged(row) ? { ...row, signature: keys.sign(signedRow(clusterTag, among, row)) } : row;
+    let sent = changed;
+    if (changed.kind === 'rows') sent = { ...changed, rows: changed.rows.map((row) => signed(row, places)) };
+    if (changed.kind === 'own') sent = { ...changed, row: signed(changed.row, placesOf(changed.members)) };
+    if (changed.kind === 'relay' && isChanged(changed.relayed))
+      sent = { ...changed, relayed: { ...changed.relayed, signature: keys.sign(signedRelayed(clusterTag, changed.relayed)) } };
+    return encodePartitionFrame(clusterTag, places, sent);
+  });
+}
+
+function openGossip({ clusterTag, keys }: Sender, bytes: Uint8Array): Opened | undefined {
+  const { message, hops = 0 } = decodeGossip(clusterTag, bytes) ?? {};
+  if (message?.type !== 'batch') return opened('gossip', message, (changed) => encodeGossip(clusterTag, changed));
+  const sealer = createSealer({ clusterTag, ...keys });
+  const { header, signature } = message.batch;
+  const updates = sealer.open(message.batch);
+  return opened(
+    'gossip',
+    updates && { type: 'batch', hops, signed: { header, updates, signature } },
+    ({ signed, ...changed }, isChanged) => {
+      const sealed = sealer.seal(signed.header, signed.updates);
+      return encodeBatchFrame(clusterTag, isChanged(signed) ? sealed : { ...sealed, signature: signed.signature }, changed.hops);
+    },
+  );
+}
+
+const openKey = ({ sign }: VoteKeys, bytes: Uint8Array): Opened | undefined =>
+  opened('key', decodeAnnouncement(bytes), (changed, isChanged) =>
+    encodeAnnouncement(changed.announcement, isChanged(changed) ? sign : () => changed.signature),
+  );
+
+/** A record with the fields of the proposal or certificate in it. */
+function openRecord({ hashes }: VoteKeys, record: FrameRecord) {
+  if (record.type === 'proposal') {
+    const signed = decodeSignedProposal(hashes, record.bytes);
+    return signed && { type: record.type, signed };
+  }
+  if (record.type !== 'certificate') return record;
+  const certificate = decodeCertificate(hashes, record.bytes);
+  return certificate && { type: record.type, certificate };
+}
+
+function openVotes(keys: VoteKeys, bytes: Uint8Array): Opened | undefined {
+  const frame = decodeVoteFrame(bytes, 0);
+  const all = frame && unpackRecords(frame.payload)?.map((record) => openRecord(keys, record));
+  const records = all?.filter((record) => record !== undefined);
+  if (frame === undefined || records === undefined || records.length !== all?.length) return undefined;
+  return opened('votes', { header: frame.header, records }, (changed, isChanged) => {
+    const sealed = changed.records.map((record) => encodeRecord(sealRecord(keys, frame.header.epoch, record, isChanged)));
+    const signed = encodeVoteFrame(changed.header, concatBytes(packRecords(sealed)));
+    return closeFrame(signed, [keys.hashes.hmac(keys.macKeyOf(bytes))(signed)]);
+  });
+}
+
+function sealRecord(keys: VoteKeys, epoch: number, record: NonNullable<ReturnType<typeof openRecord>>, isChanged: IsChanged): FrameRecord {
+  const { hashes, sign } = keys;
+  const signed = <T extends object>(part: T, thing: Signable): T =>
+    isChanged(part) ? { ...part, signature: defined(signBatch(hashes, sign, [thing])[0], 'each thing gets a signature') } : part;
+  const proposed = (part: SignedProposal): SignedProposal =>
+    isChanged(part) ? { ...part, signature: sign(proposalMessage(proposalId(hashes, part.proposal))) } : part;
+  switch (record.type) {
+    case 'proposal':
+      return { type: record.type, bytes: encodeSignedProposal(proposed(record.signed)) };
+    case 'certificate':
+      return { type: record.type, bytes: encodeCertificate(record.certificate) };
+    case 'ballot':
+      return { ...record, ballot: signed(record.ballot, { type: 'ballot', ballot: record.ballot.ballot }) };
+    case 'expiry':
+      return { ...record, expiry: signed(record.expiry, { type: 'expiry', expiry: record.expiry.expiry }) };
+    case 'witness': {
+      const ballots = record.witness.ballots.map((one) => signed(one, { type: 'ballot', ballot: one.ballot }));
+      const expiries = record.witness.expiries.map((one) => signed(one, { type: 'expiry', expiry: one.expiry }));
+      return { ...record, witness: { ...record.witness, ballots, expiries } };
+    }
+    case 'attestation': {
+      const configuration = keys.configurationOf(epoch);
+      const about = { cluster: configuration.cluster, epoch, configuration: configurationDigest(hashes, configuration) };
+      return {
+        ...record,
+        attestation: signed(record.attestation, { type: 'attestation', attestation: { ...about, ...record.attestation } }),
+      };
+    }
+    case 'statement':
+    case 'want':
+    case 'get':
+    case 'blob':
+    case 'policy':
+      return record;
+  }
+}

@@ -1,0 +1,20 @@
+/** One random stream per purpose, so that a plan with one fault less stays like the plan with it. */
+export const streams = {
+  network: 1,
+  disk: 2,
+  crash: 3,
+  clients: 4,
+  core: 5,
+  ambush: 6,
+  operator: 7,
+  asked: 8,
+  secondOperator: 9,
+  flip: 10,
+  rewrite: 11,
+  people: 12,
+  attackers: 13,
+  tenants: 14,
+  nodes: 16,
+  partitions: 4096,
+  gossip: 8192,
+} as const;
