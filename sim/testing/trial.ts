@@ -7,6 +7,7 @@ import type { Invariant } from '../invariants/invariant.ts';
 import type { Mark } from '../trace.ts';
 import { World } from '../world/world.ts';
 import { Ambient, placeHere, type Place, RealWaitError } from './ambient.ts';
+import { callersClient } from './callers-client.ts';
 import { doorsOf } from './doors.ts';
 import { Faults } from './faults.ts';
 import { replaceGlobals, wait } from './globals.ts';
@@ -191,14 +192,7 @@ export class Trial {
       wait(this.#place().host, millisecondsOf(duration), signal);
     return {
       seed: this.#options.seed,
-      client: new Proxy(life.client, {
-        get: (_target, key) => {
-          if (key === 'secrets') throw new Error('a simulated cluster keeps no secrets; give the handler a fake');
-          const { client } = this.#place().host;
-          const value: unknown = Reflect.get(client, key);
-          return typeof value === 'function' && key !== 'constructor' ? value.bind(client) : value;
-        },
-      }),
+      client: callersClient(life.client, () => this.#place().host.client),
       worker: (agent = {}) => {
         const id = agent.id ?? `worker-${++this.#workers}`;
         return workerOf({ ...agent, id }, story, (main) => this.#launch(id, main));

@@ -47,6 +47,18 @@ describe('quorate/testing', () => {
     ] as const)
       it(`${fault}: ${steps}`, async () => expect(await stepsWith(fault)).to.equal(steps));
 
+    it('stops a killed handler that uses a part of the client which the test took', async () => {
+      let ends = 0;
+      const test = oneTask(({ client: { kv } }) => async () => {
+        await kv.put('a', 'b');
+        ends++;
+      });
+
+      await simulate({ ...small, faults: 'during job for 0.1s kill worker' }, test);
+
+      expect(ends).to.equal(1);
+    });
+
     it('begins no second handler in a process that the first one got killed', () =>
       simulate({ ...small, faults: 'during a for 0.1s kill worker' }, async ({ client, worker, sleep, settle }) => {
         const begun: string[] = [];
