@@ -18,6 +18,7 @@ import { Program, type ProgramParts, workerOf } from './program.ts';
 import { namesNodes, readScript, type Script } from './script.ts';
 import { Story, wordsOf } from './story.ts';
 import type { Duration, SimulatedTest, Simulation } from './types.ts';
+import { Unawaited } from './unawaited.ts';
 
 export interface TrialOptions extends Pick<Settings, 'nodes' | 'faults' | 'limitMs'> {
   readonly seed: number;
@@ -65,6 +66,7 @@ export class Trial {
   readonly #stage: Stage;
   readonly #parts: ProgramParts;
   readonly #programs = new Map<string, Program>();
+  readonly #unawaited = new Unawaited();
   #startUs = Infinity;
   #deadlineMs: number;
   /** A job of `real` whose turn has come. */
@@ -133,6 +135,7 @@ export class Trial {
     const main = async (): Promise<void> => {
       try {
         await test(this.#simulation(program));
+        this.#unawaited.check();
       } catch (error) {
         this.#fail({ blame: 'test', error });
       }
@@ -190,6 +193,9 @@ export class Trial {
     const { story } = this;
     const sleep = async (duration: Duration, signal?: AbortSignal): Promise<void> =>
       wait(this.#place().host, millisecondsOf(duration), signal);
+    const run = async (duration: Duration): Promise<void> => sleep(this.#allow(duration));
+    const isSettled = (): boolean => story.unfinished() === '';
+    const settle = async (within?: Duration): Promise<void> => void (await this.#until(isSettled, within, () => 'the work did not end'));
     return {
       seed: this.#options.seed,
       client: callersClient(life.client, () => this.#place().host.client),
@@ -198,15 +204,14 @@ export class Trial {
         return workerOf({ ...agent, id }, story, (main) => this.#launch(id, main));
       },
       program: (name, main) => void this.#launch(name, main),
-      run: async (duration) => sleep(this.#allow(duration)),
+      run: (duration) => this.#unawaited.watch('run', run(duration)),
       sleep,
-      until: (condition, within) => this.#until(condition, within, () => `the condition ${String(condition).slice(0, 200)} did not hold`),
-      settle: async (within) =>
-        void (await this.#until(
-          () => story.unfinished() === '',
-          within,
-          () => 'the work did not end',
-        )),
+      until: (condition, within) =>
+        this.#unawaited.watch(
+          'until',
+          this.#until(condition, within, () => `the condition ${String(condition).slice(0, 200)} did not hold`),
+        ),
+      settle: (within) => this.#unawaited.watch('settle', settle(within)),
       fault: (line) => this.faults.add(readScript([line], this.#options.nodes)),
       real: (job) => this.#doReal(job),
       now: () => this.nowMs,

@@ -189,6 +189,11 @@ describe('quorate/testing', () => {
       expect(look()).to.have.ordered.members(before);
     });
 
+    it('fail a test that forgets to await them, but not the loser of a race', async () => {
+      expect((await failureOf({}, ({ run }) => void run('30 s'))).message).to.include('write await run(');
+      await simulate(small, ({ run, settle }) => Promise.race([settle(), run('30 s')]));
+    });
+
     it('end a test that waits without end', async () => {
       expect((await failureOf({ limit: '1 s' }, () => new Promise(() => {}))).message).to.include('has not ended after 1 s');
       const { message } = await failureOf({}, ({ client, settle }) => client.tasks.submit({ id: 'a', type: 'b' }).then(() => settle(100)));
