@@ -126,12 +126,15 @@ export function replaceGlobals(ambient: Ambient, mishaps: Mishaps): () => void {
   );
   restores.push(
     intercept(globalThis, 'Date', {
+      apply: (target) => String(Reflect.construct(target, placeHere() === undefined ? [] : [Date.now()])),
       construct(target, args, subclass) {
         const host = placeHere()?.host;
         return Reflect.construct(target, host === undefined || args.length > 0 ? args : [unixMs(host)], subclass);
       },
     }),
     intercept(process, 'emit', { apply: (target, self, args) => takes(args, ambient, mishaps) || Reflect.apply(target, self, args) }),
+    // Libraries that copy or compare values recognise a date by `value.constructor === Date`.
+    replace(Date.prototype, 'constructor', Date),
   );
   syncBuiltinESMExports();
   return () => {
@@ -152,12 +155,12 @@ function takes([event, error, promise]: readonly unknown[], ambient: Ambient, mi
 }
 
 function intercept(owner: object, name: string, traps: ProxyHandler<Function>): () => void {
-  const [before, real]: [PropertyDescriptor | undefined, unknown] = [
-    Object.getOwnPropertyDescriptor(owner, name),
-    Reflect.get(owner, name),
-  ];
-  if (typeof real !== 'function') return () => {};
-  const value = new Proxy(real, traps);
+  const real: unknown = Reflect.get(owner, name);
+  return typeof real === 'function' ? replace(owner, name, new Proxy(real, traps)) : () => {};
+}
+
+function replace(owner: object, name: string, value: unknown): () => void {
+  const before = Object.getOwnPropertyDescriptor(owner, name);
   Object.defineProperty(owner, name, { value, configurable: true, writable: true, enumerable: before?.enumerable ?? false });
   return () => void (before === undefined ? Reflect.deleteProperty(owner, name) : Object.defineProperty(owner, name, before));
 }

@@ -150,6 +150,9 @@ describe('quorate/testing', () => {
         ]);
       }));
 
+    it('leave dates recognisable by their constructor', () =>
+      simulate(small, () => expect([new Date().constructor === Date, Date()]).to.deep.equal([true, String(new Date())])));
+
     it('follow from the seed, also in tests that run at the same time', async () => {
       const valuesOf = async (seed: number): Promise<unknown[]> => {
         const values: unknown[] = [];
@@ -166,7 +169,7 @@ describe('quorate/testing', () => {
     });
 
     it('stay real for other code, and no global stays changed', async () => {
-      const owners = [globalThis, process, timers, Date, Math, performance, console, crypto, AbortSignal];
+      const owners = [globalThis, process, timers, Date, Date.prototype, Math, performance, console, crypto, AbortSignal];
       const look = () => [
         pause,
         randomUUID,
