@@ -5,7 +5,7 @@ import { RealWaitError } from './ambient.ts';
 import { SimulationFailure } from './failure.ts';
 import type { Settings } from './options.ts';
 import { drawTrial } from './picture.ts';
-import { wordsOf } from './story.ts';
+import { cut, wordsOf } from './story.ts';
 import type { Trial } from './trial.ts';
 
 export interface Finding {
@@ -37,8 +37,16 @@ export function failureOf({ pictures }: Settings, seed: number, { trial, faults,
     dropped === 0 && faults.length > 0 && !isReal ? `Faults:   ${script}` : '',
     (path ?? trouble) === undefined ? '' : `Picture:  ${path ?? `not saved: ${trouble}`}`,
   ];
-  const message = [headline, '', ...trial.story.table(), '', ...notes.filter((note) => note !== ''), ''].join('\n');
+  const message = [headline, ...detailsOf(error), '', ...trial.story.table(), '', ...notes.filter((note) => note !== ''), ''].join('\n');
   return new SimulationFailure(message, { seed, blame, faults, picture: path, cause: error });
+}
+
+const maxDetails = 20;
+
+/** The further lines of a message. node:assert and jest put the values there, and not every reporter prints a cause. */
+function detailsOf(error: unknown): readonly string[] {
+  const lines = error instanceof Error ? error.message.trimEnd().split('\n').slice(1) : [];
+  return [...lines.slice(0, maxDetails).map((line) => cut(line, 200)), ...(lines.length > maxDetails ? ['…'] : [])];
 }
 
 const unrepeatable =

@@ -221,6 +221,12 @@ describe('quorate/testing', () => {
         .and.not.include('not repeatable');
     });
 
+    it('show the further lines of a message', async () => {
+      const { message } = await failureOf({}, () => Promise.reject(new Error('not equal:\n+ 2\n- 1\n')));
+
+      expect(message).to.include('seed 1 fails: not equal:\n+ 2\n- 1\n\n');
+    });
+
     it('are called not repeatable if the test keeps state', async () => {
       let runs = 0;
 
