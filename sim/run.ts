@@ -282,8 +282,9 @@ function drawCore(world: World): readonly number[] {
 function becomeWhole(world: World, core: readonly number[]): HealTimes | string {
   const fromUs = world.queue.nowUs;
   world.heal(core);
-  // The times are exact to a tenth, or to 5 ms.
-  const nextUs = (atUs: number): number => atUs + 5000 * Math.min(50, Math.max(1, Math.floor((atUs - fromUs) / 50_000)));
+  // The times are exact to a tenth, or to 5 ms. Under attack looks are rare, so that a lucky moment doesn't count.
+  const leastSteps = world.attackers.isIdle ? 1 : 50;
+  const nextUs = (atUs: number): number => atUs + 5000 * Math.min(50, Math.max(leastSteps, Math.floor((atUs - fromUs) / 50_000)));
   let why: string | undefined = 'never looked';
   const patienceUs = 1000 * (world.attackers.isIdle ? patienceMs : attackedMs);
   let dueUs = fromUs + patienceUs;
@@ -338,7 +339,7 @@ function notWhole(world: World, core: readonly number[]): string | undefined {
   const { appliedIndex } = leader;
   // Clients go on writing, so wait for a moment at which all nodes are at one index.
   if (replicas.some((replica) => replica.appliedIndex !== appliedIndex)) return 'nodes have not all applied the same entries';
-  const ailing = machines.find(({ standing }) => standing !== 'healthy');
+  const ailing = machines.find(({ standing }) => standing !== undefined && standing !== 'healthy');
   if (replicas.length === members(leader.raft.configuration).length && ailing !== undefined)
     return `${ailing.id} is ${ailing.standing} although all nodes are up and connected`;
   const hashes = new Set(replicas.map((replica) => replica.state.hash()));

@@ -8,6 +8,7 @@ import {
   OneVotePerTerm,
   SignedVotesAreDurable,
   TermsComeFromVoters,
+  TransfersAreWanted,
 } from './elections.ts';
 import type { Facts, Invariant } from './invariant.ts';
 import { ChainIsOfTheLog, LeaderAppendOnly, LogMatching } from './log.ts';
@@ -24,6 +25,7 @@ export const allInvariants = (facts: Facts): readonly Invariant[] => [
   new OneVotePerTerm(facts),
   new SignedVotesAreDurable(),
   new TermsComeFromVoters(facts),
+  new TransfersAreWanted(),
   new ElectionSafety(),
   new LeaderCompleteness(facts),
   new LeaderAppendOnly(),

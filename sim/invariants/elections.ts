@@ -169,3 +169,22 @@ export class LeaderCompleteness implements Invariant {
     hold(own === undefined || own === last.term, this.name, () => `${id} leads term ${raft.term} with another entry at ${last.index}`);
   }
 }
+
+/**
+ * A voter that hears its leader ignores candidates, unless the leader wants the election (Raft thesis §4.2.3). So a
+ * node is believed to stand by a leader's wish only if it has led, or was told to stand.
+ */
+export class TransfersAreWanted implements Invariant {
+  readonly name = 'transfers-are-wanted';
+  readonly #entitled = new Set<NodeId>();
+
+  onElected({ id }: NodeView): void {
+    this.#entitled.add(id);
+  }
+
+  onMessage({ id }: NodeView, from: NodeId, message: RaftMessage): void {
+    if (message.type === 'TimeoutNow') this.#entitled.add(id);
+    if (message.type !== 'RequestVote' || !message.transfer) return;
+    hold(this.#entitled.has(from), this.name, () => `${id} believes that a leader wants ${from} to stand, but none has asked it`);
+  }
+}

@@ -6,7 +6,7 @@ import type { Plan, Step } from './plan.ts';
 type Below = (bound: number) => number;
 
 /** Each has a random stream of its own, so that the rest of a plan is the same with and without it. */
-const features: readonly ((plan: Plan, below: Below) => Plan)[] = [withVotes, withLimits, withWork, withCopies, withReleases];
+const features: readonly ((plan: Plan, below: Below) => Plan)[] = [withVotes, withLimits, withWork, withCopies, withReleases, withoutWatch];
 
 /** Draws what the machines of a plan have besides their faults: votes, small limits, slow work, copies and releases. */
 export function drawMachines(seed: number, drawn: Plan): Plan {
@@ -74,4 +74,9 @@ function withReleases(plan: Plan, below: Below): Plan {
   }).filter(() => below(10) > 0);
   const upgrade: Step = { atMs: soon(), forMs: 0, action: { kind: 'upgrade', who: [below(nodes)] } };
   return { ...plan, release, stateVersion: release, steps: [...plan.steps, ...installs, upgrade] };
+}
+
+/** Half of the plans run without the watch and the gossip. Only the watch tells a node that it is a copy. */
+function withoutWatch(plan: Plan, below: Below): Plan {
+  return below(2) > 0 || plan.steps.some(({ action }) => action.kind === 'restore') ? plan : { ...plan, watch: 'off' };
 }

@@ -111,6 +111,7 @@ export function formatPlan(plan: Plan): string {
     ...(plan.auditMs === undefined ? [] : [`audit ${plan.auditMs / 1000}s`]),
     ...(plan.mixed ? ['mixed settings'] : []),
     `reads ${plan.reads}`,
+    ...(plan.watch === undefined ? [] : [`watch ${plan.watch}`]),
     ...(timeouts === undefined ? [] : [`timeouts heartbeat ${timeouts.heartbeatMs}ms election ${timeouts.electionTimeoutMs}ms`]),
     ...links.map(({ between, delayUs }) => `link ${between.map((node) => nameOf(node, names)).join(' ')} ${delayUs / 1000}ms`),
     ...(plan.isExact === true ? ['exact faults'] : []),
@@ -217,6 +218,10 @@ function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
     case 'mixed':
       r.expect('settings');
       return { mixed: true };
+    case 'watch': {
+      const mode = r.word();
+      return mode === 'on' || mode === 'off' ? { watch: mode } : r.fail(`expected on or off instead of ${mode}`);
+    }
     case 'reads': {
       const mode = r.word();
       return mode === 'safe' || mode === 'lease' ? { reads: mode } : r.fail(`expected safe or lease instead of ${mode}`);

@@ -254,6 +254,8 @@ export interface Plan {
   /** No crash or kill is skipped to keep a majority. A kill resets all connections, and a crash none. */
   readonly isExact?: boolean;
   readonly expectations?: readonly Expectation[];
+  /** `off`: nodes neither watch their links nor gossip. Both calm elections, and so may hide bugs of Raft. */
+  readonly watch?: 'on' | 'off';
   /** Sorted by start time. */
   readonly steps: readonly Step[];
 }

@@ -113,9 +113,9 @@ export class Machine {
     return this.#process?.node.votes;
   }
 
-  /** The partition state that the node reports of itself. */
+  /** The partition state that the node reports of itself. Undefined in a world without the watch. */
   get standing(): PartitionState | undefined {
-    return this.#process?.node.partition.state;
+    return this.#parts.settings.isUnwatched ? undefined : this.#process?.node.partition.state;
   }
 
   /** The interface for clients in this life of the node. */

@@ -37,6 +37,7 @@ export interface NodeSettings extends Timeouts, Pick<ReplicaOptions, 'snapshotBy
   readonly release: number;
   readonly limits: SmallLimits;
   readonly work: WorkCosts;
+  readonly isUnwatched: boolean;
 }
 
 /** Returns a node's settings. With `mixed`, nodes differ in how much they keep and send. */
@@ -56,6 +57,7 @@ export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number): N
     limits,
     work,
     hasVotes: clients.deciders > 0,
+    isUnwatched: plan.watch === 'off',
     ...sizes,
     ...(plan.timeouts ?? defaultTimeouts),
   };
@@ -121,6 +123,7 @@ function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release
     gossip: { carrier: 'mesh' },
     autoApprove: ['membership'],
     storeCheckMs,
+    isUnwatched: settings.isUnwatched,
   };
 }
 

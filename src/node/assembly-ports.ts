@@ -28,6 +28,8 @@ export interface AssemblyOptions extends Start {
   readonly gossip: GossipSettings;
   readonly autoApprove: readonly string[];
   readonly storeCheckMs: number;
+  /** Only in simulations: the node neither watches its links nor gossips. Raft must be right without them. */
+  readonly isUnwatched?: boolean;
 }
 
 /** The contents of the store at the start. No closure may name it, because it has the whole log. */

@@ -86,7 +86,7 @@ export class Assembly {
    */
   tick(lateMs: number): void {
     this.replica.tick();
-    this.partition.tick(lateMs);
+    if (this.#options.isUnwatched !== true) this.partition.tick(lateMs);
     this.#epochs?.follow();
     this.votes?.tick();
     this.#followMembers();
@@ -119,7 +119,7 @@ export class Assembly {
     this.replica.onLink(peer, up);
     this.partition.protocol.onLink(peer, up);
     this.votes?.onLink(peer, up);
-    this.gossip.driver.onLink(peer, up);
+    if (this.#options.isUnwatched !== true) this.gossip.driver.onLink(peer, up);
   }
 
   /** Passes on a frame that doesn't wait for a turn, unless its sender has spent its budget. */

@@ -22,6 +22,7 @@ import {
   OneVotePerTerm,
   SignedVotesAreDurable,
   TermsComeFromVoters,
+  TransfersAreWanted,
 } from '../../../sim/invariants/elections.ts';
 import { MembershipOverlap, OwnConfiguration } from '../../../sim/invariants/membership.ts';
 import { NoStaleRead, ReadsMatchLog } from '../../../sim/invariants/reads.ts';
@@ -107,6 +108,7 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
     { of: 'a second vote', good: () => sign(hardState(2, n2), n1), bad: () => sign(hardState(2, n2)) },
   ],
   'terms-come-from-voters': [{ of: 'an answer of a later term', good: () => takeTerm(n2), bad: () => takeTerm(n4) }],
+  'transfers-are-wanted': [{ of: 'a candidate', good: () => standByWish(n2), bad: () => standByWish(n3) }],
   'leader-append-only': [
     {
       of: 'a write that cuts the log',
@@ -493,6 +495,22 @@ function takeTerm(from: typeof n1): void {
   const invariant = new TermsComeFromVoters(factsOf([], []));
   invariant.afterTurn(node({ term: 1 }));
   invariant.onMessage(node({ term: 2 }), from, holdsUpTo(1, 2));
+}
+
+/** n2 has led, and this node says that a leader wants it to stand. */
+function standByWish(from: typeof n1): void {
+  const invariant = new TransfersAreWanted();
+  invariant.onElected(node({ id: n2 }));
+  invariant.onMessage(node({}), from, {
+    type: 'RequestVote',
+    term: 2,
+    preVote: false,
+    transfer: true,
+    lastLogIndex: 0,
+    lastLogTerm: 0,
+    commitIndex: 0,
+    commitTerm: 0,
+  });
 }
 
 /** n2 follows this node a second after n1 was elected. */

@@ -9,6 +9,8 @@ const seeds = Array.from({ length: 10 }, (_, i) => i + 1);
  * by less than √2 in either direction, so twice a time that passes fails. If healing gets faster, lower the number.
  */
 const usual: readonly (readonly [fault: string, time: 'leaderMs' | 'healMs', usualMs: number])[] = [
+  // Without the watch, only election timeouts bring a leader.
+  ['watch off; at 2s for 1s crash all', 'leaderMs', 1560],
   ['at 2s for 1s crash all', 'healMs', 565],
   ['at 2s for 1s split leader | others', 'healMs', 275],
   ['at 2s for 1s lose follower', 'healMs', 515],
@@ -17,7 +19,7 @@ const usual: readonly (readonly [fault: string, time: 'leaderMs' | 'healMs', usu
 describe('simulator: the time to heal', () => {
   for (const [fault, time, usualMs] of usual) {
     it(`is about ${usualMs} ms after \`${fault}\``, () => {
-      const plan = parsePlan(`nodes 3\nseconds 3\nclients writers 1 readers 0 agents 0\n${fault}\n`);
+      const plan = parsePlan(`nodes 3\nseconds 3\nclients writers 1 readers 0 agents 0\n${fault.replace('; ', '\n')}\n`);
 
       const results = seeds.map((seed) => run({ seed, scenario: fault, plan }));
 

@@ -3,6 +3,7 @@ import type { Action, Plan } from '../../../sim/plan/plan.ts';
 import { scenarios } from '../../../sim/plan/scenarios.ts';
 import { isFailure, run, type RunCounts, type RunResult } from '../../../sim/run.ts';
 import { firstSeed } from '../seeds.ts';
+import { rarelyEvaluated } from './evaluation-floors.ts';
 
 /** The count of a run that shows each kind of fault. A scenario whose faults never happened proves nothing. */
 const marks: Partial<Record<Action['kind'], keyof RunCounts>> = {
@@ -62,6 +63,7 @@ function happenings(scenario: string, { steps }: Plan, { counts, work, verdict }
 }
 
 describe('simulated scenarios', () => {
+  const results: RunResult[] = [];
   let first: number;
   before(() => {
     first = firstSeed();
@@ -74,6 +76,7 @@ describe('simulated scenarios', () => {
       for (let seed = first; seed < first + maxSeeds && missing?.length !== 0; seed++) {
         const plan = planOf(seed, undefined, undefined);
         const result = run({ seed, scenario, plan });
+        results.push(result);
 
         expect(isFailure(result.verdict), `${result.violation}; again: quorate sim replay ${seed} ${scenario}`).to.equal(false);
         const lacking = happenings(scenario, plan, result).flatMap(([what, happened]) => (happened ? [] : [what]));
@@ -83,4 +86,10 @@ describe('simulated scenarios', () => {
       expect(missing, `missing in ${maxSeeds} seeds from ${first} on`).to.deep.equal([]);
     });
   }
+
+  it('evaluate every invariant, and often', function () {
+    if (new Set(results.map(({ scenario }) => scenario)).size < scenarios.size) this.skip();
+
+    expect(rarelyEvaluated(results)).to.deep.equal([]);
+  });
 });

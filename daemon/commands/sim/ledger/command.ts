@@ -23,7 +23,7 @@ export function addMutantsCommand(sim: Command, context: Context): void {
   sim
     .command('mutants')
     .argument('[names...]', 'names of the bugs (default: all)')
-    .description('plant known bugs in a copy of the program, one at a time, and measure the CPU seconds until the simulator finds each')
+    .description('plant known bugs in a copy of the program, and measure the CPU seconds until the simulator finds each')
     .option('--every <n>', 'take an even sample: every nth bug by name', wholeNumber(1, 1000), 1)
     .option('--seeds <n>', 'maximum number of seeds for each bug', wholeNumber(1, 1_000_000), 2000)
     .option('--seconds <n>', 'time limit for each bug', durationInSeconds, 120)
