@@ -145,7 +145,8 @@ function summary({
   if (runs === 0) return 'no run has ended; give it more time with --budget\n';
   const counts = Object.entries(kinds).map(([kind, words]) => `${reached.filter((each) => each.startsWith(`${kind} `)).length} ${words}`);
   return [
-    ...(never.length === 0 ? [] : ['never reached:', ...never.map((each) => `  ${each}`)]),
+    // The list would push a failure off the screen.
+    ...(never.length === 0 || failed > 0 ? [] : ['never reached:', ...never.map((each) => `  ${each}`)]),
     `${runs - failed} of ${runs} runs ok from seed ${seed}, ${kept} plans kept`,
     `${reached.length} reached: ${counts.join(', ')}; ${never.length} never reached\n`,
   ].join('\n');
