@@ -74,7 +74,8 @@ export function changePlan(plan: Plan, donor: Plan, random: Random): Plan {
     const mixed = (): Plan => withSteps([...plan.steps, ...ofKind(step, offered)]);
     changes.push(mixed, mixed, () => withSteps([...plan.steps, own.length > 0 ? { ...step, atMs: soonAfter(anyOf(random, own)) } : step]));
   }
-  return anyOf(random, changes)();
+  // A scenario's `expect` lines hold for its own faults only.
+  return { ...anyOf(random, changes)(), expectations: [] };
 }
 
 function fits({ atMs, action }: Step, { nodes, faultyMs, steps, clients }: Plan): boolean {

@@ -74,7 +74,7 @@ export function leadersOf({ nodes }: Moment): string {
 export const ringStyle = `
 .r-link{stroke:#9aa2b3;stroke-opacity:.55;stroke-width:1.2}.r-half{stroke:#9a5cbc;stroke-width:1.5;stroke-dasharray:2 5}.r-dot{fill:#14866d}
 .r-name{font-size:14px;font-weight:700;text-anchor:middle}.r-halo{fill:none;stroke-width:3}.r-follows{fill-opacity:.45}
-@media (prefers-color-scheme:dark){.r-link{stroke:#5a6478}.r-dot{fill:#45c4a0}}`;
+@media (prefers-color-scheme:dark){.r-link{stroke:#5a6478}.r-name:not(.onbar){fill:#fff}.r-dot{fill:#45c4a0}}`;
 
 /** Draws the nodes in a ring, with the links that work and messages on them. */
 export function drawRing(moment: Moment, width: number): string {
@@ -114,7 +114,12 @@ function drawNode(node: Readonly<NodeMoment>, [cx, cy]: readonly [number, number
       state === 'down' ? '' : element('circle', { class: `r-${state}`, cx, cy, r, fill: isPaused ? 'url(#paused)' : colour }),
       state === 'leader' ? element('circle', { class: 'r-halo', cx, cy, r: r + 4, stroke: colour }) : '',
       state === 'down' ? element('circle', { class: 'ring', cx, cy, r, 'stroke-dasharray': '4 4' }) : '',
-      text(cx, cy + 5, state === 'leader' && !isPaused ? 'onbar r-name' : 'r-name', name),
+      text(
+        cx,
+        cy + 5,
+        state === 'leader' && !isPaused ? 'onbar r-name' : 'r-name',
+        name.length > 5 ? `${name.slice(0, 2)}…${name.slice(-2)}` : name,
+      ),
       r < 20 ? '' : text(cx, isHigh ? cy - r - 11 : cy + r + 19, 'small mid', words),
     ].join(''),
   );

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { layoutOf } from '../../sim/picture/layout.ts';
-import { picture } from '../../sim/picture/markup.ts';
+import { gutterOf, picture } from '../../sim/picture/markup.ts';
 import { drawMatrix } from '../../sim/picture/matrix.ts';
 import { drawRing, hearingOf, leadersOf, momentOf, ringStyle } from '../../sim/picture/moment.ts';
 import type { Recording } from '../../sim/picture/recording.ts';
@@ -18,8 +18,8 @@ interface Shown {
 addPictureStyle(ringStyle);
 
 const speeds = [0.1, 0.25, 0.5, 1, 2, 5, 10];
-/** Room around the lanes; `.track` in style.css has the same. */
-const margins = { left: 50, right: 36, top: 40 };
+/** Room around the lanes. */
+const marginsOf = ({ nodes }: Recording) => ({ left: gutterOf(nodes), right: 36, top: 40 });
 const shownEvents = 9;
 
 const clock = (us: number): string => `${(us / 1_000_000).toFixed(2)} s`;
@@ -83,6 +83,7 @@ function Ring({ recording }: Shown) {
 
 /** The lanes are drawn once. Only the veil over their future moves. */
 function Lanes({ recording }: Shown) {
+  const margins = marginsOf(recording);
   const draw = (width: number): string => {
     const layout = layoutOf(recording, { ...margins, width });
     return picture(width, layout.axisY + 24, `A lane for each node: ${recording.facts.join(', ')}`, drawRunLanes(recording, layout));
@@ -95,16 +96,14 @@ function Lanes({ recording }: Shown) {
   return (
     <div class="lanes" onPointerDown={(event) => event.pointerType === 'mouse' && scrub(event)} onPointerMove={scrub}>
       <Picture draw={draw} />
-      <Veil recording={recording} />
+      <div class="track" style={{ left: `${margins.left}px`, right: `${margins.right}px` }}>
+        <Veil recording={recording} />
+      </div>
     </div>
   );
 }
 
-const Veil = ({ recording: { endUs } }: Shown) => (
-  <div class="track">
-    <div style={{ left: `${(100 * nowUs.value) / Math.max(1, endUs)}%` }} />
-  </div>
-);
+const Veil = ({ recording: { endUs } }: Shown) => <div style={{ left: `${(100 * nowUs.value) / Math.max(1, endUs)}%` }} />;
 
 export function Hearing({ recording }: Shown) {
   const rows = hearingOf(momentOf(recording, nowUs.value));

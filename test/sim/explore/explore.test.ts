@@ -57,6 +57,12 @@ describe('sim: exploring', () => {
     expect(plan.steps).to.not.deep.equal(first.steps);
   });
 
+  it('expects nothing of a changed plan', () => {
+    const plan = parsePlan('nodes 3\nexpect writable within 3s after 1s');
+
+    expect(formatPlan(changePlan(plan, draw(1), new SeededRandom(1)))).to.not.include('expect');
+  });
+
   it('counts a log message once, whichever nodes and numbers it names', () => {
     const coverage = new Coverage();
 
