@@ -1,18 +1,20 @@
-import type { NodeId } from '../../src/core/ids.ts';
+import { defined } from '../../src/core/assert.ts';
+import { type NodeId, nodeId } from '../../src/core/ids.ts';
+import { type LogFields, silentLogger } from '../../src/core/logger.ts';
 import type { Random } from '../../src/core/random.ts';
-import type { SealedBatch, Sealer } from '../../src/gossip/batch.ts';
-import { Gossip, type MayWrite, type Moment } from '../../src/gossip/gossip.ts';
+import type { Sealer } from '../../src/gossip/batch.ts';
+import type { Gossip, MayWrite } from '../../src/gossip/gossip.ts';
 import type { GossipMessage } from '../../src/gossip/messages.ts';
-import type { GossipVerdict, Suspect } from '../../src/gossip/ready.ts';
-import { type ChosenSpread, Mesh } from '../../src/gossip/spread.ts';
+import type { ChosenSpread } from '../../src/gossip/spread.ts';
 import { Budgets } from '../../src/intake/budgets.ts';
+import { GossipDriver } from '../../src/node/gossip/driver.ts';
 import type { EventQueue } from '../event-queue.ts';
 
 /** The events that a process reports to its world. */
 export interface GossipListener {
   send(from: NodeId, to: NodeId, message: GossipMessage, hops: number): void;
   changed(process: GossipProcess, key: string): void;
-  suspected(process: GossipProcess, suspect: Suspect): void;
+  suspected(process: GossipProcess, node: NodeId, why: string): void;
 }
 
 export interface GossipProcessParts {
@@ -28,111 +30,77 @@ export interface GossipProcessParts {
   readonly listener: GossipListener;
 }
 
+export const clusterTag = 7;
 const startUnixMs = 1_800_000_000_000;
 
-/** The production gossip over direct links, with a simulated clock and a disk that stores the number of starts. */
+/** A machine that runs only a node's `GossipDriver`, over direct links. Its disk has the number of starts. */
 export class GossipProcess {
   readonly id: NodeId;
   readonly #parts: GossipProcessParts;
-  #gossip: Gossip | undefined;
-  #mesh: Mesh;
+  #driver: GossipDriver | undefined;
   #boot = 0;
   #members: readonly NodeId[];
   #epoch = 1;
-  #wakesAtMs = Number.POSITIVE_INFINITY;
 
   constructor(parts: GossipProcessParts) {
     this.id = parts.id;
     this.#parts = parts;
     this.#members = parts.members;
-    this.#mesh = new Mesh(parts.random, parts.spread);
   }
 
+  get driver(): GossipDriver {
+    return defined(this.#driver, 'the process runs');
+  }
+
+  /** Undefined while the process is down. */
   get gossip(): Gossip | undefined {
-    return this.#gossip;
+    return this.#driver?.protocol;
   }
 
   get boot(): number {
     return this.#boot;
   }
 
-  get now(): Moment {
-    const ms = this.#parts.queue.nowUs / 1000;
-    return { ms, unixMs: startUnixMs + ms + this.#parts.clockOffsetMs };
-  }
-
   start(): void {
-    const { id: self, sealer, random, mayWrite, spread } = this.#parts;
-    this.#boot++;
-    const budgets = new Budgets<NodeId>({ monotonicMs: () => this.now.ms });
-    this.#gossip = new Gossip({ self, boot: this.#boot, sealer, random, budgets, mayWrite }, this.now);
-    this.#gossip.setMembers(this.#members, this.#epoch, this.now);
-    this.#mesh = new Mesh(random, spread);
-    this.#mesh.setMembers(this.#members.length);
-    this.#wakesAtMs = Number.POSITIVE_INFINITY;
+    const { id: self, queue, sealer, random, mayWrite, spread, clockOffsetMs, listener } = this.#parts;
+    const clock = { monotonicMs: () => queue.nowUs / 1000, unixMs: () => startUnixMs + queue.nowUs / 1000 + clockOffsetMs };
+    const warn = ({ peer, reason }: LogFields): void => listener.suspected(this, nodeId(String(peer)), String(reason));
+    const driver = new GossipDriver({
+      self,
+      boot: ++this.#boot,
+      clusterTag,
+      settings: { ...spread, carrier: 'mesh' },
+      wire: {
+        sealer,
+        send(targets, message, hops) {
+          for (const to of targets) listener.send(self, to, message, hops);
+        },
+      },
+      joinTopic: () => Promise.reject(new Error('there is no gossipsub here')),
+      mayWrite,
+      clock,
+      random,
+      budgets: new Budgets<NodeId>(clock),
+      logger: { ...silentLogger, warn },
+      defer: (job, ms) => queue.after(Math.ceil(ms * 1000), () => (this.#driver === driver ? job() : undefined)),
+      onChanged: (keys) => {
+        for (const key of keys) listener.changed(this, key);
+      },
+    });
+    this.#driver = driver;
+    driver.setMembers(this.#members, this.#epoch);
   }
 
   setMembers(members: readonly NodeId[]): void {
     this.#members = members;
-    this.#gossip?.setMembers(members, ++this.#epoch, this.now);
-    this.#mesh.setMembers(members.length);
-    this.pump();
+    this.#driver?.setMembers(members, ++this.#epoch);
   }
 
   crash(): void {
-    this.#gossip = undefined;
+    this.#driver = undefined;
   }
 
-  linkUp(peer: NodeId): void {
-    this.#mesh.linkUp(peer);
-    this.#gossip?.linkUp(peer, this.now);
-    this.pump();
-  }
-
-  linkDown(peer: NodeId): void {
-    this.#mesh.linkDown(peer);
-    this.#gossip?.linkDown(peer);
-  }
-
-  receive(from: NodeId, message: GossipMessage, hops: number): GossipVerdict | undefined {
-    const verdict = this.#gossip?.step(from, message, this.now);
-    if (verdict?.type === 'taken' && message.type === 'batch') {
-      const { origin } = message.batch.header;
-      for (const to of this.#mesh.relay(from, origin, hops)) this.#parts.listener.send(this.id, to, message, hops + 1);
-    }
-    this.pump();
-    return verdict;
-  }
-
-  malformed(from: NodeId): void {
-    this.#gossip?.refusals.reject('malformed', from);
-    this.pump();
-  }
-
-  /** Carries out the actions that the gossip returns, and schedules its next wake-up. */
-  pump(): void {
-    const ready = this.#gossip?.takeReady();
-    for (const batch of ready?.batches ?? []) this.#publish(batch);
-    for (const { to, message } of ready?.messages ?? []) this.#parts.listener.send(this.id, to, message, 0);
-    for (const key of ready?.changed ?? []) this.#parts.listener.changed(this, key);
-    for (const suspect of ready?.suspects ?? []) this.#parts.listener.suspected(this, suspect);
-    this.#setAlarm();
-  }
-
-  #publish(batch: SealedBatch): void {
-    for (const to of this.#mesh.publish()) this.#parts.listener.send(this.id, to, { type: 'batch', batch }, 1);
-  }
-
-  #setAlarm(): void {
-    const gossip = this.#gossip;
-    const atMs = gossip?.wakeAtMs ?? Number.POSITIVE_INFINITY;
-    if (gossip === undefined || atMs >= this.#wakesAtMs) return;
-    this.#wakesAtMs = atMs;
-    this.#parts.queue.after(Math.max(0, Math.ceil((atMs - this.now.ms) * 1000)), () => {
-      if (this.#gossip !== gossip || this.#wakesAtMs !== atMs) return;
-      this.#wakesAtMs = Number.POSITIVE_INFINITY;
-      gossip.tick(this.now);
-      this.pump();
-    });
+  onLink(peer: NodeId, up: boolean): void {
+    this.#driver?.onLink(peer, up);
   }
 }

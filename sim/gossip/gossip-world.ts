@@ -2,7 +2,6 @@ import { defined } from '../../src/core/assert.ts';
 import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { GossipMessage } from '../../src/gossip/messages.ts';
-import type { Suspect } from '../../src/gossip/ready.ts';
 import { createSealer } from '../../src/wire/gossip-batch.ts';
 import { decodeGossip, encodeBatchFrame, encodeGossip } from '../../src/wire/gossip.ts';
 import { EventQueue } from '../event-queue.ts';
@@ -11,7 +10,7 @@ import { hold } from '../violation.ts';
 import { GossipChecks } from './gossip-checks.ts';
 import { GossipLiar } from '../attacks/gossip-liar.ts';
 import type { GossipPlan, PlannedWrite } from './gossip-plan.ts';
-import { type GossipListener, GossipProcess } from './gossip-process.ts';
+import { clusterTag, type GossipListener, GossipProcess } from './gossip-process.ts';
 import { LightSignatures } from './light-signatures.ts';
 
 export interface GossipCounts {
@@ -22,8 +21,6 @@ export interface GossipCounts {
   lies: number;
   suspected: number;
 }
-
-const clusterTag = 1;
 
 /** Nodes that gossip over a network with losses, duplicates, delays and cuts. Messages are sent as encoded bytes. */
 export class GossipWorld implements GossipListener {
@@ -123,7 +120,7 @@ export class GossipWorld implements GossipListener {
     this.#checks.holds(process.id, this.#lifeOf.get(process.id) ?? 0, key, process.gossip?.get(key));
   }
 
-  suspected(process: GossipProcess, { node, why }: Suspect): void {
+  suspected(process: GossipProcess, node: NodeId, why: string): void {
     this.counts.suspected++;
     hold(node === this.#liar?.id, 'fair-suspicion', () => `${process.id} blames ${node}, which is honest: ${why}`);
   }
@@ -141,9 +138,9 @@ export class GossipWorld implements GossipListener {
     if (process.gossip === undefined) return;
     const read = decodeGossip(clusterTag, frame);
     this.trace.event(read?.message.type ?? 'malformed', this.#ids.indexOf(to), this.#ids.indexOf(from), frame.length);
-    if (read === undefined) return process.malformed(from);
+    if (read === undefined) return process.driver.onFrame(from, frame);
     if (to === this.#liar?.id) this.#liar.lies.hear(read.message);
-    const verdict = process.receive(from, read.message, read.hops);
+    const verdict = process.driver.onMessage(from, read.message, read.hops);
     const isRefused = verdict?.type === 'ignored' && verdict.why === 'flood';
     hold(!isRefused || from === this.#liar?.id, 'fair-budgets', () => `${to} refuses gossip of ${from}, which is honest`);
   }
@@ -155,10 +152,9 @@ export class GossipWorld implements GossipListener {
     if (gossip === undefined) return;
     const before = gossip.get(key);
     const value = removes ? undefined : Uint8Array.of(node, ++this.counts.writes % 256, this.counts.writes >> 8);
-    gossip.write(key, value, { generation: 1, role: this.#ownerOf(key) === process.id ? 'owner' : 'observer' }, process.now);
+    process.driver.write(key, value, { generation: 1, role: this.#ownerOf(key) === process.id ? 'owner' : 'observer' });
     const after = gossip.get(key);
     if (after !== undefined && after !== before) this.#checks.wrote(key, before, after);
-    process.pump();
   }
 
   #ownerOf(key: string): NodeId | undefined {
@@ -171,8 +167,8 @@ export class GossipWorld implements GossipListener {
     process.start();
     for (const [other, peer] of this.#processes) {
       if (other === id || peer.gossip === undefined || this.#groupOf(other) !== this.#groupOf(id)) continue;
-      process.linkUp(other);
-      peer.linkUp(id);
+      process.onLink(other, true);
+      peer.onLink(id, true);
     }
   }
 
@@ -182,7 +178,7 @@ export class GossipWorld implements GossipListener {
     this.counts.crashes++;
     this.trace.event('crash', this.#ids.indexOf(id));
     process.crash();
-    for (const peer of this.#processes.values()) peer.linkDown(id);
+    for (const peer of this.#processes.values()) peer.onLink(id, false);
     this.queue.after(downMs * 1000, () => {
       if (process.gossip === undefined) this.#start(id);
     });
@@ -195,8 +191,8 @@ export class GossipWorld implements GossipListener {
       for (const [j, b] of this.#ids.entries()) {
         const [was, is] = [before[i] === before[j], groups[i] === groups[j]];
         if (i === j || was === is) continue;
-        if (is && this.#process(b).gossip !== undefined) this.#process(a).linkUp(b);
-        else this.#process(a).linkDown(b);
+        if (is && this.#process(b).gossip !== undefined) this.#process(a).onLink(b, true);
+        else this.#process(a).onLink(b, false);
       }
     }
   }

@@ -13,15 +13,13 @@ import { ticksPerHeartbeat } from '../../src/replica/replica-options.ts';
 import { encodePartitionFrame } from '../../src/wire/partition.ts';
 import { placesOf } from '../../src/wire/rows.ts';
 import { EventQueue } from '../event-queue.ts';
-import { type GossipListener, GossipProcess } from './gossip-process.ts';
+import { clusterTag, type GossipListener, GossipProcess } from './gossip-process.ts';
 import { LightSeals } from './light-seals.ts';
-import { splitGossipOf } from './split-gossip.ts';
 import { simulatedKeys } from '../world/simulated-keys.ts';
 
 const heartbeatMs = 100;
 const tickMs = heartbeatMs / ticksPerHeartbeat;
 const startUnixMs = 1_800_000_000_000;
-const clusterTag = 7;
 /** Half of the computed fanout. Anti-entropy delivers the rest, and the simulation runs twice as fast. */
 const spread = { fanout: 4 };
 
@@ -30,7 +28,8 @@ interface LargeNode {
   readonly gossip: GossipProcess;
   /** Connects the gossip with the partition detector. */
   readonly rows: AgentGossip;
-  partition: Partition;
+  /** Undefined before the first start. */
+  partition: Partition | undefined;
   /** The members according to this node's log. */
   members: readonly NodeId[];
   /** Incremented by each start and end. Jobs that an earlier life scheduled do nothing. */
@@ -81,7 +80,7 @@ export class LargeWorld implements GossipListener {
   }
 
   partition(id: NodeId): Partition {
-    return this.#at(id).partition;
+    return defined(this.#at(id).partition, 'the node has started');
   }
 
   /** The running nodes. */
@@ -103,14 +102,14 @@ export class LargeWorld implements GossipListener {
 
   start(id: NodeId): void {
     const node = this.#at(id);
-    node.partition = this.#partition(id, node.life + 1);
     node.isUp = true;
     const life = ++node.life;
     node.gossip.start();
+    node.partition = this.#partition(node);
     for (const peer of this.up) {
       if (peer === id) continue;
-      node.gossip.linkUp(peer);
-      this.#at(peer).gossip.linkUp(id);
+      node.gossip.onLink(peer, true);
+      this.#at(peer).gossip.onLink(id, true);
     }
     const every = (ms: number, job: () => void): void =>
       this.#queue.after(ms * 1000, () => {
@@ -118,7 +117,7 @@ export class LargeWorld implements GossipListener {
         job();
         every(ms, job);
       });
-    this.#queue.after(this.#random.below(tickMs * 1000), () => every(tickMs, () => node.partition.tick()));
+    this.#queue.after(this.#random.below(tickMs * 1000), () => every(tickMs, () => node.partition?.tick()));
     this.#queue.after(this.#random.below(heartbeatMs * 1000), () => every(heartbeatMs, () => this.#ping(id)));
   }
 
@@ -135,7 +134,7 @@ export class LargeWorld implements GossipListener {
     const updates = votersOf(this.ids).map((by) => ({ node, status: 'dead', incarnation: maxIncarnation, by }) as const);
     const message = { type: 'Nack', nonce: 0, updates } as const;
     const frame = encodePartitionFrame(clusterTag, placesOf(this.#at(liar).members), { kind: 'probe', message });
-    for (const to of this.up) if (to !== liar) this.#carry(liar, to, ({ partition }) => partition.onFrame(liar, frame));
+    for (const to of this.up) if (to !== liar) this.#carry(liar, to, ({ partition }) => partition?.onFrame(liar, frame));
   }
 
   run(forMs: number): void {
@@ -151,13 +150,13 @@ export class LargeWorld implements GossipListener {
   send(from: NodeId, to: NodeId, message: GossipMessage, hops: number): void {
     this.sent.gossip++;
     this.#carry(from, to, (node) => {
-      node.partition.heard(from);
-      node.gossip.receive(from, message, hops);
+      node.partition?.heard(from);
+      node.gossip.driver.onMessage(from, message, hops);
     });
   }
 
-  changed({ id }: GossipProcess, key: string): void {
-    this.#at(id).rows.onChanged(this.#told(id), new Set([key]));
+  changed({ id, driver }: GossipProcess, key: string): void {
+    this.#at(id).rows.onChanged(driver, new Set([key]));
   }
 
   suspected(): void {}
@@ -169,7 +168,7 @@ export class LargeWorld implements GossipListener {
       nameOf: (node) => node,
       isMember: () => true,
       onBeat() {},
-      onRow: (row) => this.#at(id).partition.onGossip(row),
+      onRow: (row) => this.#at(id).partition?.onGossip(row),
       clock: this.#clock,
     });
     const gossip = new GossipProcess({
@@ -183,10 +182,10 @@ export class LargeWorld implements GossipListener {
       spread,
       listener: this,
     });
-    return { id, gossip, rows, partition: this.#partition(id, 0), members, life: 0, isUp: false };
+    return { id, gossip, rows, partition: undefined, members, life: 0, isUp: false };
   }
 
-  #partition(self: NodeId, boot: number): Partition {
+  #partition({ id: self, life: boot, gossip, rows }: LargeNode): Partition {
     const note = (fields: Readonly<Record<string, unknown>>, message: string): void => {
       if (message === 'link') this.news.push({ atMs: this.nowMs, by: self, peer: nodeId(String(fields['peer'])), state: fields['state'] });
     };
@@ -196,7 +195,7 @@ export class LargeWorld implements GossipListener {
       {
         send: (to, frame) => {
           this.sent.partition++;
-          this.#carry(self, to, (node) => node.partition.onFrame(self, frame));
+          this.#carry(self, to, (node) => node.partition?.onFrame(self, frame));
         },
         dial() {},
         onRelayed() {},
@@ -204,15 +203,9 @@ export class LargeWorld implements GossipListener {
         campaignSoon() {},
         resign() {},
         transferTo() {},
-        publish: (row) => {
-          this.#at(self).rows.tellRow(this.#told(self), row);
-          this.#at(self).gossip.pump();
-        },
+        publish: (row) => rows.tellRow(gossip.driver, row),
         keys: simulatedKeys(self),
-        gossip: splitGossipOf(
-          () => defined(this.#at(self).gossip.gossip, 'who watches is up'),
-          () => this.#at(self).gossip.now,
-        ),
+        gossip: gossip.driver,
         view: () => viewOf(this.#at(self)),
         clock: this.#clock,
         random: this.#random,
@@ -223,23 +216,11 @@ export class LargeWorld implements GossipListener {
 
   readonly #clock = { monotonicMs: () => this.nowMs, unixMs: () => Math.floor(startUnixMs + this.nowMs) };
 
-  #told(id: NodeId): Parameters<AgentGossip['tellRow']>[0] {
-    const { gossip: process } = this.#at(id);
-    const gossip = defined(process.gossip, 'who tells is up');
-    return {
-      get: (key) => gossip.get(key),
-      entries: () => gossip.entries(),
-      saidMs: (sibling) => gossip.saidMs(sibling),
-      drop: (key) => gossip.drop(key),
-      write: (key, value, as) => gossip.write(key, value, as, process.now),
-    };
-  }
-
   #ping(id: NodeId): void {
     const { members } = this.#at(id);
     for (const to of pinged(id, members, votersOf(members))) {
       this.sent.pings++;
-      this.#carry(id, to, (node) => node.partition.heard(id));
+      this.#carry(id, to, (node) => node.partition?.heard(id));
     }
   }
 

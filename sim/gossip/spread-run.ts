@@ -50,7 +50,7 @@ export function runSpread({ seed, n, loss, updates }: SpreadOptions): SpreadFigu
     send(from: NodeId, to: NodeId, message: GossipMessage, hops: number): void {
       if (message.type === 'batch') batches++;
       if (random.below(100) < loss) return;
-      queue.after(500 + random.below(1500), () => processes.get(to)?.receive(from, message, hops));
+      queue.after(500 + random.below(1500), () => processes.get(to)?.driver.onMessage(from, message, hops));
     },
     changed: (_process, key) => void arrivals.get(key)?.push(queue.nowUs / 1000),
     suspected: () => {},
@@ -75,8 +75,7 @@ export function runSpread({ seed, n, loss, updates }: SpreadOptions): SpreadFigu
     arrivals.set(key, []);
     const writer = defined(all[random.below(n)], 'someone writes');
     queue.after(atMs * 1000 - queue.nowUs, () => {
-      writer.gossip?.write(key, emptyBytes, { generation: 1, role: 'owner' }, writer.now);
-      writer.pump();
+      writer.driver.write(key, emptyBytes, { generation: 1, role: 'owner' });
     });
     // The times include the wait for the next flush.
     written.push({ key, atMs });
@@ -98,8 +97,8 @@ function linksOf(self: number, ids: readonly NodeId[], random: SeededRandom): It
 }
 
 function link(a: GossipProcess, b: GossipProcess): void {
-  a.linkUp(b.id);
-  b.linkUp(a.id);
+  a.onLink(b.id, true);
+  b.onLink(a.id, true);
 }
 
 function figuresOf(n: number, spreads: readonly (readonly number[])[], messagesPerUpdate: number): SpreadFigures {

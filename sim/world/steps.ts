@@ -6,7 +6,7 @@ import type { Action, Plan, Step, Target } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
 import type { Manner } from './attackers.ts';
 import type { Machine } from './machine.ts';
-import { install, upgradeStragglers } from './releases.ts';
+import { installOn, upgradeStragglers } from './releases.ts';
 import { fromItsCopy, restoreLater } from './restore.ts';
 import type { World } from './world.ts';
 
@@ -94,14 +94,17 @@ function act(world: World, action: Action, forMs: number): (() => void) | undefi
       return rotDisks(world, resolve(world, action.who, []));
     case 'upgrade':
       return finishUpgrade(world, resolve(world, action.who, []), forMs > 0);
+    case 'restore':
+      for (const node of resolve(world, action.who, [])) restoreLater(world, world.machine(node), action.agoMs, forMs);
+      return undefined;
+    case 'install':
+      return installOn(world, resolve(world, action.who, []), action.release);
     case 'crash':
     case 'kill':
     case 'stop':
     case 'full':
     case 'break':
     case 'unreadable':
-    case 'restore':
-    case 'install':
     case 'revert':
     case 'spoil':
     case 'lose':
@@ -148,7 +151,7 @@ function stop(machine: Machine): void {
 /** A fault of single machines. */
 type MachineFault = Exclude<
   Extract<Action, { readonly who: unknown }>,
-  { readonly kind: 'members' | 'transfer' | 'lie' | 'usurp' | 'unseat' | Manner | 'upgrade' | 'rot' }
+  { readonly kind: 'members' | 'transfer' | 'lie' | 'usurp' | 'unseat' | Manner | 'upgrade' | 'rot' | 'restore' | 'install' }
 >;
 
 function actOn(world: World, action: MachineFault, nodes: readonly number[], forMs: number): (() => void) | undefined {
@@ -172,12 +175,6 @@ function actOn(world: World, action: MachineFault, nodes: readonly number[], for
       // Skip it if a majority would lose its votes and log: no cluster can recover from that.
       if (world.isChanging || !world.canSpare(nodes) || world.mayFound(nodes)) return leaveOut(world);
       each((machine) => machine.damage(action.kind))();
-      return each((machine) => machine.start());
-    case 'restore':
-      each((machine) => restoreLater(world, machine, action.agoMs, forMs))();
-      return undefined;
-    case 'install':
-      each((machine) => install(world, machine, action.release))();
       return each((machine) => machine.start());
     case 'spoil':
       each((machine) => machine.crash())();

@@ -18,8 +18,7 @@ export interface Carrier {
 }
 
 interface MeshCarrierParts {
-  readonly clusterTag: number;
-  readonly send: (to: NodeId, frame: Uint8Array) => void;
+  readonly send: (targets: readonly NodeId[], batch: SealedBatch, hops: number) => void;
   readonly random: Random;
   readonly take: TakeBatch;
   /** Fanout and time to live, instead of those computed from the number of members. */
@@ -50,16 +49,14 @@ export class MeshCarrier implements Carrier {
   }
 
   /** Handles a batch from a direct link. It may arrive while this node itself publishes by gossipsub. */
-  receive(from: NodeId, batch: SealedBatch, hops: number): void {
-    if (this.#parts.take(from, batch).type !== 'taken') return;
-    this.#send(this.#mesh.relay(from, batch.header.origin, hops), batch, hops + 1);
+  receive(from: NodeId, batch: SealedBatch, hops: number): GossipVerdict {
+    const verdict = this.#parts.take(from, batch);
+    if (verdict.type === 'taken') this.#send(this.#mesh.relay(from, batch.header.origin, hops), batch, hops + 1);
+    return verdict;
   }
 
-  /** Encodes the batch once for all targets. */
   #send(targets: readonly NodeId[], batch: SealedBatch, hops: number): void {
-    if (targets.length === 0) return;
-    const frame = encodeBatchFrame(this.#parts.clusterTag, batch, hops);
-    for (const to of targets) this.#parts.send(to, frame);
+    if (targets.length > 0) this.#parts.send(targets, batch, hops);
   }
 }
 

@@ -3,9 +3,10 @@ import { directMembers } from '../../core/direct-members.ts';
 import type { NodeId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
 import type { Random } from '../../core/random.ts';
-import type { SealedBatch } from '../../gossip/batch.ts';
+import type { SealedBatch, Sealer } from '../../gossip/batch.ts';
 import type { GossipEntry, Sibling, WriterRole } from '../../gossip/entry.ts';
 import { Gossip, type MayWrite, type Moment } from '../../gossip/gossip.ts';
+import type { GossipMessage } from '../../gossip/messages.ts';
 import type { GossipVerdict } from '../../gossip/ready.ts';
 import type { GossipCounters } from '../../gossip/refusals.ts';
 import type { Merged } from '../../gossip/reunion.ts';
@@ -13,7 +14,7 @@ import type { StreamDigest } from '../../gossip/streams.ts';
 import type { Budgets } from '../../intake/budgets.ts';
 import type { Pubsub, PubsubChanges, PubsubOptions } from '../../transport/pubsub.ts';
 import { createSealer, type SealerParts } from '../../wire/gossip-batch.ts';
-import { decodeGossip, encodeGossip, isOfOtherVersion } from '../../wire/gossip.ts';
+import { decodeGossip, encodeBatchFrame, encodeGossip, isOfOtherVersion } from '../../wire/gossip.ts';
 import type { SplitGossip } from '../partition/partition-ports.ts';
 import { type Carrier, MeshCarrier, type PubsubCarrier, startPubsubCarrier } from './carriers.ts';
 
@@ -32,12 +33,32 @@ export interface GossipSettings {
   readonly flushMs?: number | undefined;
 }
 
-interface GossipDriverParts extends Pick<SealerParts, 'clusterTag' | 'sign' | 'verify'> {
+/** Signs batches and sends messages. A simulation of a thousand nodes has one that encodes nothing. */
+export interface GossipWire {
+  readonly sealer: Sealer;
+  /** @param hops the links that a batch has passed when it arrives. */
+  send(targets: readonly NodeId[], message: GossipMessage, hops: number): void;
+}
+
+/** Encodes a message once for all its targets. */
+export function framedWire(parts: SealerParts, send: (to: NodeId, frame: Uint8Array) => void): GossipWire {
+  const { clusterTag } = parts;
+  return {
+    sealer: createSealer(parts),
+    send(targets, message, hops) {
+      const frame = message.type === 'batch' ? encodeBatchFrame(clusterTag, message.batch, hops) : encodeGossip(clusterTag, message);
+      for (const to of targets) send(to, frame);
+    },
+  };
+}
+
+interface GossipDriverParts {
+  readonly clusterTag: number;
   readonly self: NodeId;
   /** The number of this start of the node, counted durably from 1. */
   readonly boot: number;
   readonly settings: GossipSettings;
-  readonly send: (to: NodeId, frame: Uint8Array) => void;
+  readonly wire: GossipWire;
   readonly joinTopic: (options: PubsubOptions, changes?: PubsubChanges) => Promise<Pubsub>;
   readonly mayWrite: MayWrite;
   readonly clock: Clock;
@@ -68,11 +89,21 @@ export class GossipDriver implements SplitGossip {
 
   constructor(parts: GossipDriverParts) {
     this.#parts = parts;
-    const { self, boot, settings, clusterTag, send, random, budgets, mayWrite } = parts;
-    const sealer = createSealer(parts);
+    const { self, boot, settings, wire, random, budgets, mayWrite } = parts;
+    const { sealer } = wire;
     this.#gossip = new Gossip({ self, boot, sealer, random, budgets, mayWrite, flushMs: settings.flushMs ?? 10 }, this.#now());
     const take = (from: NodeId, batch: SealedBatch): GossipVerdict => this.#take(from, batch);
-    this.#mesh = new MeshCarrier({ clusterTag, send, random, take, settings });
+    this.#mesh = new MeshCarrier({
+      send: (targets, batch, hops) => wire.send(targets, { type: 'batch', batch }, hops),
+      random,
+      take,
+      settings,
+    });
+  }
+
+  /** For the simulator's checks. */
+  get protocol(): Gossip {
+    return this.#gossip;
   }
 
   get counters(): Readonly<GossipCounters> {
@@ -162,9 +193,14 @@ export class GossipDriver implements SplitGossip {
   onFrame(from: NodeId, frame: Uint8Array): void {
     const read = decodeGossip(this.#parts.clusterTag, frame);
     if (read === undefined) this.#unread(from, frame);
-    else if (read.message.type === 'batch') this.#mesh.receive(from, read.message.batch, read.hops);
-    else this.#gossip.step(from, read.message, this.#now());
+    else this.onMessage(from, read.message, read.hops);
+  }
+
+  onMessage(from: NodeId, message: GossipMessage, hops: number): GossipVerdict {
+    if (message.type === 'batch') return this.#mesh.receive(from, message.batch, hops);
+    const verdict = this.#gossip.step(from, message, this.#now());
     this.#pumpSoon();
+    return verdict;
   }
 
   async stop(): Promise<void> {
@@ -222,11 +258,11 @@ export class GossipDriver implements SplitGossip {
     if (this.#isStopped) return;
     const now = this.#now();
     if (this.#gossip.wakeAtMs <= now.ms) this.#gossip.tick(now);
-    const { clusterTag, send, logger, onChanged } = this.#parts;
+    const { wire, logger, onChanged } = this.#parts;
     const ready = this.#gossip.takeReady();
     const carrier: Carrier = this.#wantsPubsub ? (this.#pubsub ?? this.#mesh) : this.#mesh;
     for (const batch of ready?.batches ?? []) carrier.publish(batch);
-    for (const { to, message } of ready?.messages ?? []) send(to, encodeGossip(clusterTag, message));
+    for (const { to, message } of ready?.messages ?? []) wire.send([to], message, 0);
     for (const { node, why } of ready?.suspects ?? []) logger.warn({ peer: node, reason: why }, 'dropped gossip that no honest node sends');
     if (ready !== undefined && ready.changed.size > 0) onChanged(ready.changed);
     this.#wakeAt(this.#gossip.wakeAtMs, now.ms);

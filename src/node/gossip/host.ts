@@ -7,7 +7,7 @@ import { type PeerTransport, startLibp2pTransport, type TransportMember } from '
 import { isGossipFrame } from '../../wire/gossip.ts';
 import { clusterTag } from '../genesis.ts';
 import { nodeKeys } from '../../replica/audit/log-head.ts';
-import { GossipDriver, type GossipSettings } from './driver.ts';
+import { framedWire, GossipDriver, type GossipSettings } from './driver.ts';
 import { runLater, systemClock } from '../../core/system-time.ts';
 
 export interface GossipHostOptions {
@@ -41,13 +41,13 @@ export class GossipHost {
     const isLost = (): boolean => lossPercent > 0 && randomInt(100) < lossPercent;
     const started: { transport?: PeerTransport } = {};
     const budgets = new Budgets<NodeId>(systemClock);
+    const sealing = { ...nodeKeys(identity.privateKey.raw.slice(0, 32)), clusterTag: clusterTag(clusterId) };
     const driver = new GossipDriver({
-      ...nodeKeys(identity.privateKey.raw.slice(0, 32)),
       self,
       boot: 1,
-      clusterTag: clusterTag(clusterId),
+      clusterTag: sealing.clusterTag,
       settings,
-      send: (to, frame) => started.transport?.send(to, frame),
+      wire: framedWire(sealing, (to, frame) => started.transport?.send(to, frame)),
       joinTopic: (options, changes) => {
         if (started.transport === undefined) throw new Error('the transport has not started');
         const { take } = options;

@@ -11,7 +11,7 @@ import type { Agent } from '../../registry/agent.ts';
 import type { NodeKeys } from '../../replica/audit/log-head.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { AgentGossip } from './agent-gossip.ts';
-import { GossipDriver, type GossipSettings } from './driver.ts';
+import { framedWire, GossipDriver, type GossipSettings } from './driver.ts';
 
 interface NodeGossipParts {
   readonly boot: number;
@@ -67,13 +67,12 @@ export class NodeGossip {
       clock,
     });
     this.driver = new GossipDriver({
-      ...keys,
       self: replica.id,
       boot,
       clusterTag,
       settings,
       budgets,
-      send,
+      wire: framedWire({ ...keys, clusterTag }, send),
       joinTopic: async (options, changes) => {
         const started = transport();
         if (started === undefined) throw new Error('the transport has not started');

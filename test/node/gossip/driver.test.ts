@@ -3,7 +3,7 @@ import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
 import { Budgets } from '../../../src/intake/budgets.ts';
-import { GossipDriver } from '../../../src/node/gossip/driver.ts';
+import { framedWire, GossipDriver } from '../../../src/node/gossip/driver.ts';
 import { encodeGossip } from '../../../src/wire/gossip.ts';
 
 const [n1, n2] = [nodeId('n1'), nodeId('n2')];
@@ -11,12 +11,11 @@ const clusterTag = 7;
 
 function driver(): GossipDriver {
   const made = new GossipDriver({
-    ...simulatedKeys(n1),
     self: n1,
     boot: 1,
     clusterTag,
     settings: { carrier: 'mesh' },
-    send() {},
+    wire: framedWire({ ...simulatedKeys(n1), clusterTag }, () => {}),
     joinTopic: () => Promise.reject(new Error('there is no gossipsub here')),
     mayWrite: () => true,
     clock: { monotonicMs: () => 1000, unixMs: () => 1_790_000_000_000 },

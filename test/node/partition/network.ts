@@ -8,7 +8,7 @@ import { Budgets } from '../../../src/intake/budgets.ts';
 import { Partition } from '../../../src/node/partition/partition.ts';
 import type { Entry } from '../../../src/raft/messages.ts';
 import { LightSeals } from '../../../sim/gossip/light-seals.ts';
-import { splitGossipOf } from '../../../sim/gossip/split-gossip.ts';
+import { splitGossipOf } from './split-gossip.ts';
 import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
 import { isPartitionFrame } from '../../../src/wire/partition.ts';
 import { type Hears, nodes } from '../../partition/support.ts';

@@ -1,5 +1,5 @@
-import type { Gossip, Moment } from '../../src/gossip/gossip.ts';
-import type { SplitGossip } from '../../src/node/partition/partition-ports.ts';
+import type { Gossip, Moment } from '../../../src/gossip/gossip.ts';
+import type { SplitGossip } from '../../../src/node/partition/partition-ports.ts';
 
 /** Adapts a bare gossip to the partition detector. Takes a function, because a restart replaces the gossip. */
 export const splitGossipOf = (gossip: () => Gossip, now: () => Moment): SplitGossip => ({
