@@ -71,8 +71,13 @@ export class Connection {
   }
 
   isUp(replica: Replica): boolean {
-    for (let node = 0; node < this.#ports.nodes; node++) if (this.#ports.replica(node) === replica) return true;
-    return false;
+    return this.nameOf(replica) !== '';
+  }
+
+  /** The name of a node that clients can reach; otherwise empty. In a world with votes it is not its id. */
+  nameOf(replica: Replica): string {
+    for (let node = 0; node < this.#ports.nodes; node++) if (this.#ports.replica(node) === replica) return `n${node + 1}`;
+    return '';
   }
 
   /** A new idempotency key. */

@@ -108,7 +108,7 @@ export class TaskClients {
       ttlMs: 3000,
       role: undefined,
       group: undefined,
-      node: replica.id,
+      node: connection.nameOf(replica),
     };
     connection.submit(replica, command, (result) => {
       if (result?.ok !== true || result.value.kind !== 'agent') return retry();

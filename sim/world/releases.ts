@@ -14,14 +14,6 @@ export function install(world: World, machine: Machine, release: number): void {
   machine.release = release;
 }
 
-/** Returns the function that starts the nodes again. */
-export function installOn(world: World, nodes: readonly number[], release: number): () => void {
-  for (const node of nodes) install(world, world.machine(node), release);
-  return () => {
-    for (const node of nodes) world.machine(node).start();
-  };
-}
-
 /**
  * Gives the newest release to each node that has met a later state than it knows, such as a learner that was away. A
  * real one stops then, and waits for its operator.

@@ -6,7 +6,7 @@ import type { Action, Plan, Step, Target } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
 import type { Manner } from './attackers.ts';
 import type { Machine } from './machine.ts';
-import { installOn, upgradeStragglers } from './releases.ts';
+import { install, upgradeStragglers } from './releases.ts';
 import { fromItsCopy, restoreLater } from './restore.ts';
 import type { World } from './world.ts';
 
@@ -95,10 +95,8 @@ function act(world: World, action: Action, forMs: number): (() => void) | undefi
     case 'upgrade':
       return finishUpgrade(world, resolve(world, action.who, []), forMs > 0);
     case 'restore':
-      for (const node of resolve(world, action.who, [])) restoreLater(world, world.machine(node), action.agoMs, forMs);
-      return undefined;
     case 'install':
-      return installOn(world, resolve(world, action.who, []), action.release);
+      return replace(world, action, forMs);
     case 'crash':
     case 'kill':
     case 'stop':
@@ -137,6 +135,18 @@ function attack(world: World, manner: Manner, nodes: readonly number[]): () => v
   chatter(world.queue, doorOf, () => nodes.some((node) => world.attackers.has(node, manner)));
   return () => {
     for (const node of nodes) world.attackers.end(node, manner);
+  };
+}
+
+/** Gives nodes other files or another program. */
+function replace(world: World, action: Extract<Action, { readonly kind: 'restore' | 'install' }>, forMs: number): () => void {
+  const machines = resolve(world, action.who, []).map((node) => world.machine(node));
+  for (const machine of machines) {
+    if (action.kind === 'restore') restoreLater(world, machine, action.agoMs, forMs);
+    else install(world, machine, action.release);
+  }
+  return () => {
+    if (action.kind === 'install') for (const machine of machines) machine.start();
   };
 }
 
