@@ -313,7 +313,13 @@ export class Gossip {
     if (!this.#sealer.isGenuine(batch)) return this.refusals.reject('forged', from);
     const updates = this.#sealer.open(batch);
     if (updates === undefined || !isOfHeader(updates, batch.header)) return this.refusals.reject('malformed', origin);
-    if (updates.some(({ vector }) => vector.some((dot) => this.#isAhead(dot)))) return this.#missed(from, batch.header, 'ahead', now);
+    const dots = updates.flatMap(({ vector }) => vector);
+    const isAhead = dots.some((dot) => this.#isAhead(dot));
+    // The origin's price covers neither made-up nodes nor a batch that isn't taken, which anyone can send again.
+    this.#chores.charge(
+      prices.dot * dots.filter(({ node }) => !this.#members.isKnown(node)).length + (isAhead ? prices.update * count : 0),
+    );
+    if (isAhead) return this.#missed(from, batch.header, 'ahead', now);
     this.#budgets.serve(origin, prices.signedUpdate * count, () => {});
     return this.#apply(from, batch.header, updates, now);
   }

@@ -474,6 +474,23 @@ describe('gossip: which node may write what', () => {
     expect(verdicts.filter((type) => type === 'taken')).to.have.lengthOf(7);
   });
 
+  it('makes a peer pay for the made-up nodes in a batch, and for a batch that is read but not taken', () => {
+    const readOf = (count: number, vector: readonly Dot[]): number => {
+      const circle = new Circle([n1, n2]);
+      const batches = Array.from({ length: 100 }, (_, i) => {
+        const [low, high] = [dot(n2, i * count + 1).counter, dot(n2, (i + 1) * count).counter];
+        const update = { key: 'a', vector, stamp: 1, generation: 1, role: 'owner', value: undefined } as const;
+        const updates = Array.from({ length: count }, (_one, j) => ({ ...update, counter: low + j }));
+        return circle.seals.sealer(n2).seal({ origin: n2, epoch: 1, low, high, stamp: 1, count }, updates);
+      });
+      circle.give(n1, n2, batches);
+      return batches.length - circle.node(n1).counters.flood;
+    };
+    const madeUp = Array.from({ length: 1000 }, (_, i) => dot(nodeId(`x${i}`), 1));
+
+    expect([readOf(7, madeUp), readOf(512, [dot(n1, 1, 9)])]).to.deep.equal([9, 40]);
+  });
+
   it('does not believe what a batch says of another node if it is far ahead, but asks', () => {
     const circle = new Circle([n1, n2, n3]);
     circle.write(n3, 'a', 'one');
