@@ -71,9 +71,9 @@ export class Mesh {
 
   /**
    * The receivers of an accepted batch; none if it has reached its time to live.
-   * @param hops the number of links that it has crossed.
+   * @param hops the number of links that it has crossed. A liar may say 0, to flood others at this node's expense.
    */
   relay(from: NodeId, origin: NodeId, hops: number): NodeId[] {
-    return hops < this.#settings.ttl ? targetsOf([...this.#peers], this.#settings, this.#random, [from, origin]) : [];
+    return Math.max(1, hops) < this.#settings.ttl ? targetsOf([...this.#peers], this.#settings, this.#random, [from, origin]) : [];
   }
 }

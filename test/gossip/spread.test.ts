@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { SeededRandom } from '../../src/core/random.ts';
-import { spreadFor, targetsOf } from '../../src/gossip/spread.ts';
+import { Mesh, spreadFor, targetsOf } from '../../src/gossip/spread.ts';
 import { n1, n2, n3, n4, n5 } from './support.ts';
 
 describe('gossip: fanout and time to live', () => {
@@ -17,6 +17,14 @@ describe('gossip: fanout and time to live', () => {
       expect(spreadFor(n)).to.deep.equal({ fanout, ttl });
     });
   }
+
+  it('let no batch be passed on in a small cluster, even if it claims to have crossed no link', () => {
+    const mesh = new Mesh(new SeededRandom(1));
+    mesh.setMembers(3);
+    for (const peer of [n2, n3]) mesh.linkUp(peer);
+
+    expect(mesh.relay(n2, n2, 0)).to.deep.equal([]);
+  });
 
   it('chooses so many peers, each once, and none of those that have it', () => {
     const random = new SeededRandom(1);
