@@ -2,7 +2,7 @@ import { AgingMap } from '../core/aging-map.ts';
 import { assert, defined } from '../core/assert.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { KeyLines } from './key-lines.ts';
-import { byTurn, type StoredTask, type Task, signatureOf } from './task.ts';
+import { byTurn, namedAgentOf, type StoredTask, type Task, signatureOf } from './task.ts';
 
 /**
  * Limit of delayed tasks that one entry makes ready, so that many tasks due at once don't hold up the log. The next
@@ -30,7 +30,7 @@ export interface PendingGroup {
   readonly lanes: ReadonlyMap<number, SortedList<StoredTask>>;
 }
 
-export type PendingView = Pick<PendingTasks, 'groups' | 'countBefore' | 'served' | 'nextDueTs' | 'questions'>;
+export type PendingView = Pick<PendingTasks, 'groups' | 'countBefore' | 'served' | 'nextDueTs' | 'questions' | 'waitsFor'>;
 
 interface Group extends PendingGroup {
   readonly lanes: Map<number, SortedList<StoredTask>>;
@@ -58,6 +58,21 @@ export class PendingTasks {
   /** Signatures of the tasks that were assigned last. */
   readonly #served = new AgingMap<string, true>();
   readonly #questions = new Set<StoredTask>();
+  /** How many tasks were passed to each agent by its name. */
+  readonly #passed = new Map<string, number>();
+
+  /** Whether a task was passed to this agent, which has yet to take it. */
+  waitsFor(agent: string): boolean {
+    return this.#passed.has(agent);
+  }
+
+  #countPassed(task: StoredTask, change: 1 | -1): void {
+    const agent = namedAgentOf(task);
+    if (agent === undefined) return;
+    const count = (this.#passed.get(agent) ?? 0) + change;
+    if (count === 0) this.#passed.delete(agent);
+    else this.#passed.set(agent, count);
+  }
 
   /** The tasks that only a person can take, so that they are found behind any backlog. */
   questions(): Iterable<Task> {
@@ -115,12 +130,14 @@ export class PendingTasks {
   }
 
   add(task: StoredTask, nowTs: number): void {
+    this.#countPassed(task, 1);
     if (task.requires.includes('person')) this.#questions.add(task);
     if (task.notBeforeTs > nowTs) this.#delayed.add(task);
     else this.#addReady(task);
   }
 
   remove(task: StoredTask): void {
+    this.#countPassed(task, -1);
     if (this.#questions.size > 0) this.#questions.delete(task);
     if (this.#delayed.size > 0 && this.#delayed.delete(task)) return;
     if (task.extras?.key === undefined) this.#removeFromLane(task);

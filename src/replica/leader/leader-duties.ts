@@ -383,7 +383,7 @@ export class LeaderDuties {
       this.#looks.pop();
       const agent = registry.get(look.agent);
       if (agent?.generation !== look.generation || agent.state === 'down') continue;
-      const isThinking = agent.soft === true && agent.load > 0;
+      const isThinking = agent.soft === true && agent.load > 0 && !this.#isAwaited(agent, state);
       if (!this.#accused.has(agent.id) && !isThinking && this.#liveness.accuse(agent, nowMs)) {
         silent.push(agent);
         held += agent.load;
@@ -393,6 +393,11 @@ export class LeaderDuties {
       this.#looks.push({ ...look, atMs: nowMs + (restMs > 0 ? Math.max(1, restMs) : agent.ttlMs / 2) });
     }
     return silent;
+  }
+
+  /** Whether the agent holds up others by more than its tasks. If it is dead, only marking it down ends that. */
+  #isAwaited({ id }: Agent, { tasks }: ClusterState): boolean {
+    return tasks.pending.waitsFor(id);
   }
 
   /**

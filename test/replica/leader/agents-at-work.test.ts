@@ -102,6 +102,18 @@ describe('replica: soft leases', () => {
     expect(states).to.deep.equal(['pending,running', 'running,pending', 'cancelled,running']);
   });
 
+  it('end with their silent agent for a task that was passed to it, which any other may then take', () => {
+    const { log, leader, states } = thinking();
+    log.submit('passed');
+    log.starts('passed');
+    leader.apply({ op: 'ReleaseTask', ...log.holding('passed'), to: 'agent:soft' });
+
+    leader.pass(600, ['a1']);
+
+    expect([...states(), log.starts('passed')]).to.deep.equal(['pending', 'pending', true]);
+    expect(log.state.tasks.pending.waitsFor('soft')).to.equal(false);
+  });
+
   it('are not for members of a group', () => {
     expect(new WorkLog().refusal(registration({ soft: true, group: 'g' }))).to.equal('invalid_argument');
   });
