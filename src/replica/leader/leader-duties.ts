@@ -23,6 +23,7 @@ import type { Pipeline, Proposed } from '../requests/pipeline.ts';
 import type { TaskProgress } from '../task-progress.ts';
 import { Demands, type OpenSlots } from './demands.ts';
 import { heirsOf, ordersFor } from './orders.ts';
+import { WantedFiles } from './wanted-files.ts';
 
 type Respond = (reply: Reply) => void;
 
@@ -100,6 +101,7 @@ export class LeaderDuties {
   #unseen: Agent[] = [];
   /** Agents that this leader has proposed to mark down. */
   readonly #accused = new Set<AgentId>();
+  readonly #wantedFiles = new WantedFiles();
   /** Index that this leader had applied when it began. Its predecessor may have made assignments up to there. */
   #beganAt: LogIndex = 0;
   #asked: AskedClaim[] = [];
@@ -135,6 +137,7 @@ export class LeaderDuties {
     this.#looks.clear();
     this.#unseen = [];
     this.#accused.clear();
+    this.#wantedFiles.clear();
     this.#asked = [];
     this.#tickInFlight = false;
     this.#workToDo = true;
@@ -234,7 +237,10 @@ export class LeaderDuties {
   /** Follows up on commands that were just proposed, and are not applied yet. */
   onProposed(proposed: readonly Proposed[], state: ClusterState, nowMs: number, propose: (command: Command) => LogIndex | undefined): void {
     for (const { commands } of proposed)
-      for (const command of commands) if (command.op === 'ReceiveTasks') this.#onReceived(command, state, nowMs);
+      for (const command of commands) {
+        if (command.op === 'ReceiveTasks') this.#onReceived(command, state, nowMs);
+        if (command.op === 'ReservePaths') this.#wantedFiles.onAsked(command, state.reservations);
+      }
     if (!this.#demands.isEmpty) this.#assignNew(proposed, state, nowMs, propose);
   }
 
@@ -396,8 +402,8 @@ export class LeaderDuties {
   }
 
   /** Whether the agent holds up others by more than its tasks. If it is dead, only marking it down ends that. */
-  #isAwaited({ id }: Agent, { tasks }: ClusterState): boolean {
-    return tasks.pending.waitsFor(id);
+  #isAwaited({ id }: Agent, { tasks, reservations }: ClusterState): boolean {
+    return tasks.pending.waitsFor(id) || this.#wantedFiles.areHeldBy(id, reservations);
   }
 
   /**

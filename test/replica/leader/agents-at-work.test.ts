@@ -28,6 +28,11 @@ function leading(log: WorkLog) {
   return {
     ask,
     apply,
+    reserve(id: string, path: string): void {
+      const command = { op: 'ReservePaths', ...named(id), paths: [path], ttlMs: 3_600_000, isShared: false, why: undefined } as const;
+      duties.onProposed([{ index: log.index + 1, ts: log.ts, commands: [command] }], log.state, nowMs, apply);
+      apply(command);
+    },
     beat: (id: string, seq?: number) => ask({ kind: 'beat', ...named(id), report: {}, seq }),
     claim: (id: string, slots: number) => ask({ kind: 'claim', ...named(id), slots, types: undefined, waitMs: 60_000, applied: log.index }),
     /** Lets time pass, in which these agents send heartbeats. */
@@ -112,6 +117,15 @@ describe('replica: soft leases', () => {
 
     expect([...states(), log.starts('passed')]).to.deep.equal(['pending', 'pending', true]);
     expect(log.state.tasks.pending.waitsFor('soft')).to.equal(false);
+  });
+
+  it('end with their silent agent once a reservation of it keeps another from its files', () => {
+    const { log, leader, states } = thinking();
+    leader.reserve('soft', 'src/**');
+    const after = (path: string) => (leader.reserve('a1', path), leader.pass(600, ['a1']), [...states(), log.state.reservations.size]);
+
+    expect(after('docs/a.md')).to.deep.equal(['running', 'running', 2]);
+    expect(after('src/a.ts')).to.deep.equal(['pending', 'pending', 1]);
   });
 
   it('are not for members of a group', () => {
