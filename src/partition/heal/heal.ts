@@ -10,7 +10,10 @@ import { isPrefix, type OwnLog, type Summary } from './summary.ts';
 const resendMs = 100;
 /** How long all rows must have been complete (step H7): three rows at the fast pace. */
 const completeForMs = 150;
-/** How long the leader then waits for members that say that they are still healing. A liar may say so for good. */
+/**
+ * How long the leader then waits for members that say that they are still healing, and a member for the commit index
+ * that its leader has named. A liar may say so for good.
+ */
 const patientForMs = 60_000;
 /** Within this time after a heal, the leader repeats its report to nodes that missed it. */
 const recentMs = 10_000;
@@ -229,7 +232,7 @@ export class Heal {
     const course = this.#course;
     if (course === undefined) return;
     course.completeSinceMs = facts.rowsComplete ? (course.completeSinceMs ?? nowMs) : undefined;
-    if (!this.#isMended(course, facts)) return;
+    if (!this.#isMended(course, facts, nowMs)) return;
     if (facts.leader === this.#self) {
       if (this.#isSettled(course, facts, nowMs)) this.#settle(course, facts, nowMs);
     } else if (facts.leader !== undefined && nowMs - course.toldMs >= resendMs) {
@@ -311,9 +314,11 @@ export class Heal {
    * True if this node has finished: it has met all lost peers and has everything that was committed then. Those that
    * claim another log don't count, because a liar could keep all others healing.
    */
-  #isMended(course: Course, facts: HealFacts): boolean {
+  #isMended(course: Course, facts: HealFacts, nowMs: number): boolean {
     const peers = [...this.#peers];
-    const leader = facts.leader === undefined ? undefined : this.#peers.get(facts.leader);
+    // A liar may have named an index that is never reached, and lead now.
+    const isPatient = nowMs - (course.completeSinceMs ?? nowMs) < patientForMs;
+    const leader = facts.leader !== undefined && isPatient ? this.#peers.get(facts.leader) : undefined;
     return (
       peers.every(([, { way }]) => way === 'whole' || way === 'diverged') &&
       facts.commitIndex >= Math.max(course.targetIndex, leader?.commitIndex ?? 0) &&
@@ -384,7 +389,7 @@ export class Heal {
    */
   #onSettled(from: NodeId, heal: number, report: HealReport, facts: HealFacts, nowMs: number): void {
     const course = this.#course;
-    if (from === facts.leader && course?.number === heal && this.#isMended(course, facts)) this.#end(report, nowMs);
+    if (from === facts.leader && course?.number === heal && this.#isMended(course, facts, nowMs)) this.#end(report, nowMs);
   }
 
   #end(report: HealReport, atMs: number): void {

@@ -177,6 +177,15 @@ describe('heal: the whole procedure', () => {
     expect(network.heal(network.leader).isActive).to.equal(false);
   });
 
+  it('waits only a minute for a commit index that its leader has made up', () => {
+    const network = split('1,2,3/4,5');
+    network.claims.set(network.leader, 2 ** 31);
+
+    network.set(everyone);
+
+    expect(network.untilWhole(70_000)).to.be.within(60_000, 65_000);
+  });
+
   it('a new leader finishes the heal that an old one began', () => {
     const network = split('1,2,3/4,5');
     network.commit(network.leader, 20_000, 2);
