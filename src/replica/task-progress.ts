@@ -67,14 +67,15 @@ export class TaskProgress {
     const events: StateEvent[] = [];
     for (const each of told) {
       const task = tasks.get(each.task);
-      if (task?.state !== 'running' || task.fence !== each.fence) continue;
+      // A report may overtake the entry that starts its task.
+      if (task?.fence !== each.fence || (task.state !== 'running' && task.state !== 'assigned')) continue;
       const before = this.of(task.id);
       this.#forget(task.id);
       const kept = this.#knownText + textIn(each) > maxKnownText ? { ...each, note: undefined } : each;
       this.#known.set(task.id, kept);
       this.#knownText += textIn(kept);
       const { progress, note } = kept;
-      if (before?.progress === progress && before.note === note) continue;
+      if (task.state === 'assigned' || (before?.progress === progress && before.note === note)) continue;
       const { type, state, attempt, fence, agent, queue } = task;
       const about = { task: task.id, type, state, attempt, fence, agent, queue, reason: undefined };
       events.push({ kind: 'task', index: applier.index, ts, ...about, progress, ...(note === undefined ? {} : { note }) });
@@ -83,7 +84,7 @@ export class TaskProgress {
   }
 
   onApplied(events: readonly StateEvent[]): void {
-    if (this.#known.size > 0) for (const event of events) if (event.kind === 'task') this.#forget(event.task);
+    if (this.#known.size > 0) for (const event of events) if (event.kind === 'task' && event.state !== 'running') this.#forget(event.task);
   }
 
   #forget(id: TaskId): void {

@@ -47,6 +47,21 @@ class Cluster {
 }
 
 describe('replica: progress of tasks', () => {
+  it('a node keeps a report that overtakes the start of the task', () => {
+    const cluster = new Cluster();
+    cluster.submit(registration());
+    cluster.submit(submission());
+    const fence = cluster.claim();
+    const late = cluster.replicas[2];
+    expect(late?.state.tasks.get(t1)?.state).to.equal('assigned');
+
+    late?.progress.learn([{ task: t1, fence, progress: 0.25, note: undefined }]);
+    cluster.renew(fence, undefined);
+
+    expect(late?.state.tasks.get(t1)?.state).to.equal('running');
+    expect(late?.progress.of(t1)?.progress).to.equal(0.25);
+  });
+
   it('every node knows how far the agent is, and tells watchers when that changes', () => {
     const cluster = new Cluster();
     cluster.submit(registration());
