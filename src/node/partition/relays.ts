@@ -5,7 +5,7 @@ import type { NodeKeys } from '../../replica/audit/log-head.ts';
 
 const oldLifeMs = 10_000;
 /** Added to the size of a relayed frame, because its receiver checks a signature at the expense of the relay. */
-const frameBytes = 2048;
+const frameBytes = 3072;
 
 /**
  * Frames relayed through a third node, because the two ends don't hear each other. There is one hop at most. The relay
