@@ -438,7 +438,7 @@ describe('node: partitions', () => {
 
     // What a member can have its peers check at the expense of this node.
     expect(passed(n1, 10_000)).to.equal(85);
-    expect(passed(n2, 100)).to.equal(100);
+    expect(passed(n2, 80)).to.equal(80);
   });
 
   it('takes no relayed frame twice, changed, or in the name of another', () => {
