@@ -1,10 +1,15 @@
 import { createHash } from 'node:crypto';
+import { failure, QuorateError } from '../core/errors.ts';
+import type { Interruption } from '../node/service.ts';
+import { settle } from '../node/waits.ts';
 import type { RouteAnswer } from './route.ts';
 
 /** Limit on the characters of all stored answers: a single claim may return 256 payloads. */
 const maxText = 64 * 1024 * 1024;
 /** Approximate memory that an answer takes in addition to its text. */
 const overhead = 500;
+/** Limit on the repeats that wait for one request. All of them wake whenever one ends without an answer to keep. */
+const maxRepeats = 64;
 
 type Shown = RouteAnswer & { readonly body: string };
 
@@ -14,24 +19,23 @@ type Shown = RouteAnswer & { readonly body: string };
  */
 export class FirstAnswers {
   readonly #kept = new Map<string, Shown>();
-  readonly #running = new Map<string, Promise<unknown>>();
+  /** The requests that are being executed, each with the repeats that wait for it. */
+  readonly #running = new Map<string, Set<() => void>>();
   #text = 0;
 
   /** `request`: the client's key and the whole request. Errors aren't stored: a repeat executes the request again. */
-  async give(request: readonly unknown[], answer: () => Promise<RouteAnswer> | RouteAnswer): Promise<RouteAnswer> {
+  async give(request: readonly unknown[], answer: () => Promise<RouteAnswer> | RouteAnswer, signal?: Interruption): Promise<RouteAnswer> {
     const name = nameOf(request);
-    while (this.#running.has(name)) await this.#running.get(name);
+    for (let others = this.#running.get(name); others !== undefined; others = this.#running.get(name)) await waitAmong(others, signal);
     const kept = this.#kept.get(name);
     const again = kept?.again === undefined ? kept : await kept.again();
     // Meanwhile the answer may have been undone, or another repeat may have begun.
-    if (kept?.again !== undefined && this.#kept.get(name) !== kept) return await this.give(request, answer);
+    if (kept?.again !== undefined && this.#kept.get(name) !== kept) return await this.give(request, answer, signal);
     if (again !== undefined) return again;
     this.forget(request);
     const first = Promise.resolve().then(answer);
-    this.#running.set(
-      name,
-      first.catch(() => undefined),
-    );
+    const repeats = new Set<() => void>();
+    this.#running.set(name, repeats);
     try {
       const found = await first;
       const shown = { ...found, body: typeof found.body === 'string' ? found.body : JSON.stringify(found.body) };
@@ -40,6 +44,7 @@ export class FirstAnswers {
       return isError || found.isPartial === true ? shown : this.#keep(name, shown);
     } finally {
       this.#running.delete(name);
+      for (const wake of repeats) wake();
     }
   }
 
@@ -62,6 +67,23 @@ export class FirstAnswers {
     }
     return answer;
   }
+}
+
+/** Waits for the end of a request. A repeat whose client has left must not stay: no limit counts it any more. */
+function waitAmong(repeats: Set<() => void>, signal: Interruption | undefined): Promise<void> {
+  if (repeats.size >= maxRepeats)
+    throw new QuorateError(
+      failure('overloaded', `${maxRepeats} repeats already wait for the request with this Idempotency-Key; retry later`),
+    );
+  return settle(
+    (done) => {
+      const wake = (): void => done({ ok: true, value: undefined });
+      repeats.add(wake);
+      return () => void repeats.delete(wake);
+    },
+    signal,
+    true,
+  );
 }
 
 const nameOf = (request: readonly unknown[]): string => createHash('sha256').update(JSON.stringify(request)).digest('base64');
