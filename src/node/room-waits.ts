@@ -1,4 +1,5 @@
 import type { Clock, Timers } from '../core/clock.ts';
+import { failure, QuorateError } from '../core/errors.ts';
 import { lackInQueue } from '../state/admission.ts';
 import type { ClusterState } from '../state/state.ts';
 import { burstOf } from '../tasks/bucket.ts';
@@ -7,6 +8,10 @@ import { waitUntil } from './waits.ts';
 
 /** How often a queue is looked at while submissions wait for it. */
 const lookMs = 20;
+/** Limit of waiting tasks at one node. Each takes some 4 KB, and a request of 13 KB may have 1,000. */
+const defaultWaiters = 32_768;
+/** One for all, because a thousand are refused together. */
+const tooMany = new QuorateError(failure('overloaded', 'the queue has no room, and too many submissions wait at this node; retry later'));
 
 interface Waiter {
   readonly count: number;
@@ -23,17 +28,26 @@ interface RoomParts {
 export class RoomWaits {
   readonly #parts: RoomParts;
   readonly #lines = new Map<string, Set<Waiter>>();
+  #free: number;
 
-  constructor(parts: RoomParts) {
+  constructor(parts: RoomParts, maxWaiters = defaultWaiters) {
     this.#parts = parts;
+    this.#free = maxWaiters;
   }
 
-  /** Resolves when the queue may take so many tasks, after `waitMs`, or when the signal aborts. */
+  /**
+   * Resolves when the queue may take so many tasks, after `waitMs`, or when the signal aborts. Rejects if too many
+   * tasks wait.
+   */
   until(queue: string, count: number, waitMs: number, signal: Interruption | undefined): Promise<void> {
     const watch = (end: () => void): (() => void) => {
+      if (count > this.#free) throw tooMany;
+      this.#free -= count;
       const [line, waiter] = [this.#lines.get(queue) ?? this.#begin(queue), { count, end }];
       line.add(waiter);
-      return () => void line.delete(waiter);
+      return () => {
+        if (line.delete(waiter)) this.#free += count;
+      };
     };
     return waitUntil(this.#parts.timers, watch, waitMs, signal);
   }
