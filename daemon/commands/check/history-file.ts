@@ -7,8 +7,18 @@ import { fitted, jsonIn } from '../../cli/record-file.ts';
 export type Lined = HistoryOperation & { readonly line: number };
 
 const help = 'docs/what-if.md describes the format';
-const name = z.union([z.string(), z.number()]);
-const value = z.unknown().optional();
+const maxDepth = 100;
+
+/** False if JSON.parse may have rounded a number in it, so that different values look equal, or if it is too deep. */
+function isComparable(json: unknown, depth = 0): boolean {
+  if (typeof json === 'number') return Math.abs(json) <= Number.MAX_SAFE_INTEGER;
+  if (typeof json !== 'object' || json === null) return true;
+  return depth < maxDepth && Object.values(json).every((part) => isComparable(part, depth + 1));
+}
+
+const inexact = `a number from 2^53 on can't be compared exactly, so write it as a text`;
+const name = z.union([z.string(), z.number()]).refine(isComparable, inexact);
+const value = z.unknown().refine(isComparable, `${inexact}; and nest at most ${maxDepth} levels`).optional();
 
 // Strict, because a misspelt `end` or `outcome` would change the verdict.
 const operationSchema = z.strictObject({
@@ -23,10 +33,10 @@ const operationSchema = z.strictObject({
     .nullish()
     .transform((end) => end ?? undefined),
   outcome: z.enum(['ok', 'fail', 'mismatch', 'unknown']).optional(),
-  note: value,
+  note: z.unknown().optional(),
 });
 
-const anyEvent = z.object({ process: name, type: z.string() });
+const anyEvent = z.object({ process: z.union([z.string(), z.number()]), type: z.string() });
 const eventSchema = z.object({
   process: name,
   type: z.enum(['invoke', 'ok', 'fail', 'info']),

@@ -72,6 +72,9 @@ describe('daemon: check', () => {
     [{ op: 'cas', value: 1, start: 5 }, 'a cas needs "expected"'],
     [{ op: 'append', start: 5 }, 'line 2: op: '],
     [[], 'line 2: '],
+    [read({ id: 2 ** 53 }, 2, 3), 'line 2: value: a number from 2^53 on'],
+    [{ ...read(1, 2, 3), key: -(2 ** 60) }, 'line 2: key: a number from 2^53 on'],
+    [read(JSON.parse('['.repeat(101) + ']'.repeat(101)), 2, 3), 'at most 100 levels'],
   ] as const) {
     it(`rejects ${JSON.stringify(line)}`, async () => {
       const { code, err } = await check([write(1, 0, 1), line]);
