@@ -56,7 +56,7 @@ const lyingKinds = ['lie', 'usurp', 'unseat', 'attack', 'twist', 'betray', 'forg
  */
 export function parsePlan(text: string): Plan {
   let plan: Plan = { ...calmPlan, founders: maxNodes };
-  const steps: Step[] = [];
+  const stepping: ReturnType<typeof readSteps>[] = [];
   const expecting: LineReader[] = [];
   for (const [number, line] of text.split('\n').entries()) {
     const words = line.replace(/#.*/, '').trim().split(/\s+/);
@@ -68,12 +68,16 @@ export function parsePlan(text: string): Plan {
       if (expecting.push(reader) > maxExpectations) reader.fail(`more than ${maxExpectations} expectations`);
       continue;
     }
-    if (word === 'at' || word === 'every' || word === 'on') steps.push(...readSteps(word, reader, plan.faultyMs, number + 1));
+    if (word === 'at' || word === 'every' || word === 'on') stepping.push(readSteps(word, reader));
     else if (word === 'link') plan = { ...plan, links: withLink(plan.links ?? [], reader) };
     else plan = { ...plan, ...readHeader(word, reader, line) };
     reader.end();
-    if (steps.length > maxSteps) throw new ScenarioError(`line ${number + 1}: more than ${maxSteps} steps`);
   }
+  const steps: Step[] = [];
+  for (const stepsUntil of stepping) steps.push(...stepsUntil(plan.faultyMs, maxSteps - steps.length));
+  const late = expecting.length === 0 ? undefined : steps.find(({ atMs }) => atMs > plan.faultyMs);
+  if (late !== undefined)
+    throw new ScenarioError(`a step begins at ${late.atMs / 1000}s, and the scenario ends at ${plan.faultyMs / 1000}s; raise seconds`);
   if (expecting.length > 0) plan = { ...plan, expectations: expecting.map((reader) => readExpectation(reader, plan.faultyMs)) };
   const { links = [], expectations = [], names = [] } = plan;
   if (names.length > plan.nodes) throw new ScenarioError(`there are ${names.length} names for ${plan.nodes} nodes`);
@@ -115,7 +119,8 @@ export function formatPlan(plan: Plan): string {
     ...(timeouts === undefined ? [] : [`timeouts heartbeat ${timeouts.heartbeatMs}ms election ${timeouts.electionTimeoutMs}ms`]),
     ...links.map(({ between, delayUs }) => `link ${between.map((node) => nameOf(node, names)).join(' ')} ${delayUs / 1000}ms`),
     ...(plan.isExact === true ? ['exact faults'] : []),
-    ...plan.steps.map((step) => formatStep(step, names)),
+    // A shrunk plan may end before some steps and expectations.
+    ...plan.steps.filter(({ atMs }) => expectations.length === 0 || atMs <= plan.faultyMs).map((step) => formatStep(step, names)),
     ...expectations.filter(({ afterMs, withinMs }) => afterMs + withinMs <= plan.faultyMs).map((one) => formatExpectation(one, names)),
   ];
   return `${lines.join('\n')}\n`;
@@ -175,7 +180,7 @@ function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
     case 'title':
       return { title: r.rest(line) };
     case 'nodes':
-      return { nodes: r.number('', 1, maxNodes), founders: r.maybe('founders') ? r.number('', 1, maxNodes) : maxNodes };
+      return { nodes: r.whole(1, maxNodes), founders: r.maybe('founders') ? r.whole(1, maxNodes) : maxNodes };
     case 'seconds':
       return { faultyMs: Math.round(r.number('', 0.001, 86_400) * 1000) };
     case 'network': {
@@ -280,7 +285,10 @@ function readExpectation(r: LineReader, faultyMs: number): Expectation {
   const what = r.word();
   if (what !== 'writable' && what !== 'leader') return r.fail(`expected writable or leader instead of ${what}`);
   const who = r.isAtTarget ? r.targets() : [];
+  const empty = who.find((target) => target === 'others' || target === 'it');
+  if (empty !== undefined) r.fail(`${empty} is no node in an expectation; name the nodes`);
   const given = r.maybe('within') ? r.duration() : undefined;
+  if (given === 0 && what === 'writable') r.fail('a write takes time; give it a longer window');
   const withinMs = given ?? (what === 'writable' ? Math.min(1000, faultyMs) : 0);
   const afterMs = r.maybe('after') || r.maybe('at') ? r.duration() : given === undefined ? faultyMs - withinMs : 0;
   r.end();
@@ -308,18 +316,20 @@ function readLimits(r: LineReader): SmallLimits {
   return limits;
 }
 
-function readSteps(word: 'at' | 'every' | 'on', r: LineReader, faultyMs: number, line: number): Step[] {
+/** The steps of a line depend on `seconds`, which may follow it. `room` is the number that may still be added. */
+function readSteps(word: 'at' | 'every' | 'on', r: LineReader): (faultyMs: number, room: number) => readonly Step[] {
   const seconds = (): number => Math.round(r.number('s', 0, 86_400) * 1000);
   const firstMs = word === 'on' ? 0 : seconds();
   const cued = word === 'on' || r.maybe('on') ? { on: readCue(r, word === 'on') } : undefined;
   const forMs = r.maybe('for') ? seconds() : 0;
   const action = readAction(r);
   if (cued === undefined && targetsOf(action).includes('it')) r.fail('`it` needs an event, as in: on election kill it');
-  if (word !== 'every') return [{ atMs: firstMs, forMs, action, ...cued }];
-  if (firstMs < 10) throw new ScenarioError(`line ${line}: the shortest interval is 0.01s`);
-  const steps: Step[] = [];
-  for (let atMs = firstMs; atMs < faultyMs; atMs += firstMs) steps.push({ atMs, forMs, action, ...cued });
-  return steps;
+  if (word === 'every' && firstMs < 10) r.fail('the shortest interval is 0.01s');
+  return (faultyMs, room) => {
+    const length = word === 'every' ? Math.ceil(faultyMs / firstMs) - 1 : 1;
+    if (length > room) r.fail(`more than ${maxSteps} steps`);
+    return Array.from({ length }, (_, i) => ({ atMs: (i + 1) * firstMs, forMs, action, ...cued }));
+  };
 }
 
 function readCue(r: LineReader, repeats: boolean): NonNullable<Step['on']> {
@@ -434,6 +444,11 @@ class LineReader {
     if (!(value >= min && value <= max))
       this.fail(`${word} is not a number from ${min} to ${max}${unit === '' ? '' : ` with the unit ${unit}`}`);
     return value;
+  }
+
+  whole(min: number, max: number): number {
+    const value = this.number('', min, max);
+    return Number.isInteger(value) ? value : this.fail(`${value} is not a whole number`);
   }
 
   /** Reads a range like `0.2..1ms`, in microseconds. */

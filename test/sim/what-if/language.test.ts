@@ -23,6 +23,11 @@ describe('simulator: scenarios of users', () => {
     });
     expect(formatPlan(plan)).to.contain('cut a > b');
     expect(parsePlan(formatPlan(plan))).to.deep.equal(plan);
+    expect(formatPlan({ ...plan, faultyMs: 500 })).not.to.contain('cut');
+  });
+
+  it('repeats a step until the end, also if `seconds` follows it', () => {
+    expect(parsePlan('every 15s kill n1\nseconds 60').steps.map(({ atMs }) => atMs)).to.deep.equal([15_000, 30_000, 45_000]);
   });
 
   it('says what is wrong with such a line', () => {
@@ -35,6 +40,12 @@ describe('simulator: scenarios of users', () => {
       ['link n1 n9 4ms', 'there is no n9'],
       ['expect leader n9', 'there is no n9'],
       ['expect leader paris', 'unexpected paris'],
+      ['expect not writable others', 'others is no node'],
+      ['expect not leader it', 'it is no node'],
+      ['expect not writable within 0s after 1s', 'a write takes time'],
+      ['at 30s for 5s crash all\nexpect writable', 'a step begins at 30s, and the scenario ends at 20s'],
+      ['seconds 86400\nevery 0.01s kill n1', 'line 2: more than 100000 steps'],
+      ['nodes 2.5', 'not a whole number'],
       ['expect peace', 'expected writable or leader'],
       ['seconds 12\nexpect writable within 3s after 10s', 'line 2: it ends at 13s'],
     ] as const)
