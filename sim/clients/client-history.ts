@@ -180,6 +180,7 @@ export function keysOutput(result: CommandResult, input: KeysInput): KeysOutput 
   if (result.ok) {
     const { index, value } = result;
     const outputOf = ({ kind }: RegisterInput): RegisterOutput => {
+      if (kind === 'check') return { kind: 'checked' };
       if (value.kind !== 'key') return { kind: 'deleted', index };
       return kind === 'delete' ? { kind: 'absent', index: value.version } : { kind: 'written', version: value.version };
     };

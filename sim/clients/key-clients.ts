@@ -11,7 +11,7 @@ const keys = 8;
 
 type Write = Exclude<RegisterInput, { readonly kind: 'get' }>;
 
-/** Clients that write, compare and set, delete and read a few keys. Some change or read two keys at once. */
+/** Clients that write, compare and set, delete and read a few keys. Some change, check or read two keys at once. */
 export class KeyClients {
   readonly #connection: Connection;
   readonly #history: ClientHistory;
@@ -37,7 +37,8 @@ export class KeyClients {
     // Deletions look alike in the log, so each gets an idempotency key.
     const idempotencyKey = isDelete || kind >= 12 ? connection.newRequest() : undefined;
     const writes: Record<string, Write> = { [key]: isDelete ? { kind: 'delete', ...condition } : { kind: 'put', value, ...condition } };
-    if (kind >= 13) writes[other] = kind === 14 ? { kind: 'delete' } : { kind: 'put', value };
+    if (kind === 15 && this.#counts.writes % 2 === 0) writes[other] = { kind: 'check', ifVersion: this.#versions.get(other) ?? 0 };
+    else if (kind >= 13) writes[other] = kind === 14 ? { kind: 'delete' } : { kind: 'put', value };
     const open = this.#history.keys(client, pair, writes, idempotencyKey ?? `put ${value}`);
     // Only a write with an idempotency key may be retried blindly.
     const attempts = idempotencyKey === undefined ? 1 : 4;

@@ -4,7 +4,9 @@ import type { Model } from './checker.ts';
 export type RegisterInput =
   | { readonly kind: 'get' }
   | { readonly kind: 'put'; readonly value: string; readonly ifVersion?: number }
-  | { readonly kind: 'delete'; readonly ifVersion?: number };
+  | { readonly kind: 'delete'; readonly ifVersion?: number }
+  /** Only within a transaction. */
+  | { readonly kind: 'check'; readonly ifVersion: number };
 
 export type RegisterOutput =
   | { readonly kind: 'value'; readonly value: string; readonly version: number }
@@ -15,6 +17,7 @@ export type RegisterOutput =
   | { readonly kind: 'deleted'; readonly index: number }
   /** Answer to a delete within a transaction, which doesn't say whether the key existed. */
   | { readonly kind: 'absent'; readonly index: number }
+  | { readonly kind: 'checked' }
   /** `version`: the key's current version, or 0 if it is missing. */
   | { readonly kind: 'version_mismatch'; readonly version: number };
 
@@ -38,7 +41,7 @@ export const registerModel: Model<RegisterState, RegisterInput, RegisterOutput> 
     if (output?.kind === 'version_mismatch')
       return input.ifVersion === undefined || input.ifVersion === output.version ? undefined : withVersion(state, output.version);
     const found = input.ifVersion === undefined ? state : withVersion(state, input.ifVersion);
-    if (found === undefined) return undefined;
+    if (found === undefined || input.kind === 'check') return found;
     return input.kind === 'put' ? put(found, input.value, output) : remove(found, output);
   },
 

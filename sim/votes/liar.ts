@@ -4,7 +4,7 @@ import type { ByzantineMessage, OutgoingStatement, StatementMessage } from '../.
 import type { OfPhase, Statement, Vote } from '../../src/byzantine/agreement/statement.ts';
 import { valuesOf } from '../../src/byzantine/agreement/statement.ts';
 import { tallyOf } from '../../src/byzantine/ballots/tally.ts';
-import type { Value, Witness } from '../../src/byzantine/ballots/witness.ts';
+import { expired, type Value, type Witness } from '../../src/byzantine/ballots/witness.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { Forge } from './seals.ts';
 
@@ -199,7 +199,8 @@ export class Liar {
   }
 
   /**
-   * Makes a valid witness for an outcome that the liar's own ballots can tip, or one with forged or repeated ballots.
+   * Makes a valid witness for an outcome that the liar's own ballots can tip, or one with forged or repeated ballots
+   * or expiries.
    */
   #witness(): Witness {
     const { motion, seals, sight, member } = this.#parts;
@@ -210,8 +211,11 @@ export class Liar {
     const kind = this.#below(8);
     const forged = Array.from({ length: motion.n }, (_, voter) => seals.ballot(member, { proposal, voter, choices }));
     const ballots = kind === 0 ? forged : kind === 1 ? forged.map(() => own) : [...others, own];
-    const outcome = tallyOf(motion, ballots, []).conclusive ?? choices;
-    const witness = { proposal, value: seals.valueOf(proposal, outcome), outcome, ballots, expiries: [] };
+    const items = bitmapOf(motion.items, () => true);
+    const isForged = kind === 2 && this.#below(2) === 0;
+    const expiries = kind === 2 ? forged.map((_, at) => seals.expiry(member, { proposal, voter: isForged ? at : member, items })) : [];
+    const outcome = kind === 2 ? choices.map(() => expired) : (tallyOf(motion, ballots, []).conclusive ?? choices);
+    const witness = { proposal, value: seals.valueOf(proposal, outcome), outcome, ballots, expiries };
     this.#witnesses = [...this.#witnesses.filter(({ value }) => value !== witness.value), witness].slice(-4);
     return witness;
   }

@@ -1,5 +1,6 @@
 import { maxWitnesses } from '../../../src/byzantine/agreement/witnesses.ts';
-import type { Witness } from '../../../src/byzantine/ballots/witness.ts';
+import { hasBit } from '../../../src/byzantine/ballots/ballot.ts';
+import { expired, type Witness } from '../../../src/byzantine/ballots/witness.ts';
 import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
 import type { Evidence } from '../../../src/byzantine/evidence.ts';
 import { byzantineQuorum } from '../../../src/byzantine/quorum.ts';
@@ -38,8 +39,8 @@ export class LiarsMoveNobody implements VoteInvariant {
 }
 
 /**
- * No option wins by the ballots of liars: at most one ballot of each liar counts (docs/simulator.md, "Byzantine
- * votes").
+ * No option wins and no item expires by the word of liars: at most one ballot and one expiry of each liar count
+ * (docs/simulator.md, "Byzantine votes").
  */
 export class HonestSupport implements VoteInvariant {
   readonly name = 'honest-support';
@@ -49,10 +50,14 @@ export class HonestSupport implements VoteInvariant {
     this.#facts = facts;
   }
 
-  onDecided(_member: MemberIndex, { outcome, ballots }: Witness): void {
+  onDecided(_member: MemberIndex, { outcome, ballots, expiries }: Witness): void {
     const { motion, liars } = this.#facts;
     const needed = motion.minSupport - liars.size;
     for (const [item, option] of outcome.entries()) {
+      if (option === expired) {
+        const signers = expiries.filter(({ expiry }) => !liars.has(expiry.voter) && hasBit(expiry.items, item)).length;
+        hold(signers >= byzantineQuorum(motion.n) - liars.size, this.name, () => `item ${item} expired with ${signers} honest expiries`);
+      }
       if (option >= motion.options) continue;
       const honest = ballots.filter(({ ballot }) => !liars.has(ballot.voter) && ballot.choices[item] === option).length;
       hold(honest >= needed, this.name, () => `item ${item} was decided with ${honest} honest ballots; ${needed} required`);
