@@ -27,11 +27,11 @@ export function restoreLater(world: World, machine: Machine, agoMs: number, forM
   queue.after(agoMs * 1000, () => {
     if (world.isHealed) return;
     const nodes = [machine.index];
-    const witnesses = world.machines.flatMap(({ id, process }) =>
-      process?.node.partition.protocol.detector.isHeard(machine.id, process.clock.monotonicMs()) === true && id !== machine.id
-        ? process
-        : [],
-    );
+    const witnesses = world.machines.flatMap(({ process, isPaused }) => {
+      // A paused node still believes that it hears what it heard before.
+      if (process === undefined || isPaused || !process.connections.isOpen(machine.id)) return [];
+      return process.node.partition.protocol.detector.isHeard(machine.id, process.clock.monotonicMs()) ? process : [];
+    });
     const isSurvivable = !world.isChanging && world.canSpare(nodes) && !world.mayFound(nodes);
     if (putBack === undefined || !isSurvivable || witnesses.length === 0 || machine.isRewritten) {
       counts.faultsLeftOut++;
