@@ -1,3 +1,4 @@
+import { maxBoot } from '../../src/gossip/dot.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { Term } from '../../src/core/ids.ts';
 import { members } from '../../src/raft/configuration.ts';
@@ -119,7 +120,8 @@ export class Attackers {
     if (forged !== undefined) this.counts.forgeries++;
     if (manners.has('forge')) return [forged ?? frame];
     const lie = fields.twist(sender, frame, (field) => this.#mayChange(attacker, field));
-    if (lie === undefined) return [frame];
+    // Its own node would be shown that row, count on from there, and never start again.
+    if (lie === undefined || (lie.field === 'watch.rows.rows.boot' && lie.value === maxBoot)) return [frame];
     this.counts.twists++;
     this.#ports.trace.note(index, () => `tells n${to + 1} that ${lie.field} is ${shown(lie.value)}`);
     return [lie.frame, frame];

@@ -1,3 +1,4 @@
+import { maxBoot } from '../gossip/dot.ts';
 import { copyBytes } from '../core/bytes.ts';
 import type { NodeId } from '../core/ids.ts';
 import type { Row } from '../partition/row.ts';
@@ -62,7 +63,7 @@ function unsignedFields(
 
 export function readRow(r: FieldReader, { members }: Places): Row | undefined {
   const node = members[r.int(0, members.length - 1)];
-  const boot = r.int();
+  const boot = r.int(0, maxBoot);
   const seq = r.int();
   const bits = r.bytes(Math.ceil(members.length / 8));
   const heard = members.filter((_, place) => ((bits[place >> 3] ?? 0) & (1 << (place & 7))) !== 0);

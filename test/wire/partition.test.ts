@@ -6,6 +6,14 @@ import { placesOf } from '../../src/wire/rows.ts';
 import { frames, n1, n2, places, update } from './sample-partition-frames.ts';
 
 describe('wire: frames of partitions', () => {
+  it('have no row of a start that no node can count', () => {
+    const beyond = frames.flatMap((frame) => (frame.kind === 'rows' ? frame.rows.map((row) => ({ ...row, boot: 2 ** 21 })) : []));
+
+    const bytes = encodePartitionFrame(7, places, { kind: 'rows', rows: beyond.slice(0, 1) });
+
+    expect(decodePartitionFrame(7, places, bytes)).to.equal('malformed');
+  });
+
   it('come back as they were', () => {
     for (const frame of frames) {
       const bytes = encodePartitionFrame(7, places, frame);
