@@ -9,7 +9,7 @@ const members = Array.from({ length: 1024 }, (_, i) => nodeId(`n${i}`));
 const places = placesOf(members);
 const row: Row = {
   node: places.members[1000] ?? members[0] ?? nodeId('none'),
-  boot: Number.MAX_SAFE_INTEGER,
+  boot: 2 ** 21 - 1,
   seq: Number.MAX_SAFE_INTEGER,
   heard: places.members.filter((_, i) => i % 3 !== 0),
   term: Number.MAX_SAFE_INTEGER,
