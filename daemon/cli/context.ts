@@ -25,3 +25,19 @@ export interface Context {
   /** Calls back when stdin ends. */
   readonly onStdinEnd: (callback: () => void) => void;
 }
+
+/** The context of a command without environment variables, terminal and stdin. */
+export const bareContext = (parts: Pick<Context, 'out' | 'err'> & Partial<Context>): Context => ({
+  env: {},
+  executable: '',
+  interrupt: new AbortController().signal,
+  blocking: (job) => job(),
+  stdinIsTerminal: false,
+  stdoutIsTerminal: false,
+  stderrIsTerminal: false,
+  readStdin: () => Promise.resolve(''),
+  readLine: () => Promise.resolve(''),
+  onStdinText: () => {},
+  onStdinEnd: () => {},
+  ...parts,
+});

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { expect } from 'chai';
 import { parse } from 'smol-toml';
 import { createProgram } from '../../daemon/program.ts';
-import { testContext } from './run.ts';
+import { bareContext } from '../../daemon/cli/context.ts';
 
 describe('daemon: mcp install', () => {
   let home: string;
@@ -16,7 +16,7 @@ describe('daemon: mcp install', () => {
   async function install(...flags: string[]): Promise<string> {
     let out = '';
     const args = ['mcp', 'install', ...flags];
-    const context = testContext({ err: () => {}, env: { HOME: home, XDG_CONFIG_HOME: home }, out: (text: string) => void (out += text) });
+    const context = bareContext({ err: () => {}, env: { HOME: home, XDG_CONFIG_HOME: home }, out: (text: string) => void (out += text) });
     await (await createProgram(context, args)).parseAsync(args, { from: 'user' });
     return out;
   }

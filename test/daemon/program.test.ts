@@ -11,7 +11,8 @@ import { eventText } from '../../daemon/commands/events.ts';
 import { examples } from '../../daemon/commands/examples.ts';
 import { keyTexts } from '../../daemon/node/keys.ts';
 import { parseLines } from '../../daemon/commands/task/submit-many.ts';
-import { run, testContext } from './run.ts';
+import { bareContext } from '../../daemon/cli/context.ts';
+import { run } from './run.ts';
 import { exitCodeOf } from '../../daemon/cli/errors.ts';
 import { nearest } from '../../daemon/cli/settings.ts';
 
@@ -123,7 +124,7 @@ describe('daemon: arguments', () => {
   });
 
   it('takes the same load for every benchmark of a part', async () => {
-    const program = await createProgram(testContext({ out: () => {}, err: () => {} }));
+    const program = await createProgram(bareContext({ out: () => {}, err: () => {} }));
     const benches = program.commands.find((command) => command.name() === 'bench')?.commands ?? [];
     const load = { nodes: '4', outstanding: '1,64,256,1024', seconds: '5', 'value-bytes': '256' };
 
@@ -184,7 +185,7 @@ describe('daemon: events', () => {
 
 describe('daemon: loading of commands', () => {
   it('finds each command by its name, without the others', async () => {
-    const context = testContext({ out: () => {}, err: () => {} });
+    const context = bareContext({ out: () => {}, err: () => {} });
     const namesFor = async (...args: string[]): Promise<readonly string[]> =>
       (await createProgram(context, args)).commands.map((command) => command.name());
     const all = await namesFor();
@@ -203,7 +204,7 @@ describe('daemon: examples of commands', () => {
       const name = [...path, command.name()];
       return command.commands.length === 0 ? [[name.join(' '), command] as const] : leaves(command, name);
     });
-  const program = (): Promise<Command> => createProgram(testContext({ out: () => {}, err: () => {} }));
+  const program = (): Promise<Command> => createProgram(bareContext({ out: () => {}, err: () => {} }));
 
   it('are there for every command, and for no other', async () => {
     expect(Object.keys(examples).toSorted()).to.deep.equal(
@@ -377,7 +378,7 @@ describe('daemon: docs (transcripts of the program)', () => {
   });
 
   it('have every command with its flags', async () => {
-    const program = await createProgram(testContext({ out: () => {}, err: () => {} }));
+    const program = await createProgram(bareContext({ out: () => {}, err: () => {} }));
     const commands = program
       .createHelp()
       .visibleCommands(program)

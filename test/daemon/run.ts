@@ -1,22 +1,6 @@
 import { createProgram } from '../../daemon/program.ts';
-import type { Context } from '../../daemon/cli/context.ts';
+import { bareContext, type Context } from '../../daemon/cli/context.ts';
 import { reportFailure } from '../../daemon/cli/report.ts';
-
-/** The context of a command without environment variables, terminal and stdin. */
-export const testContext = (parts: Pick<Context, 'out' | 'err'> & Partial<Context>): Context => ({
-  env: {},
-  executable: '',
-  interrupt: new AbortController().signal,
-  blocking: (job) => job(),
-  stdinIsTerminal: false,
-  stdoutIsTerminal: false,
-  stderrIsTerminal: false,
-  readStdin: () => Promise.resolve(''),
-  readLine: () => Promise.resolve(''),
-  onStdinText: () => {},
-  onStdinEnd: () => {},
-  ...parts,
-});
 
 export interface Ended {
   readonly code: number;
@@ -30,7 +14,7 @@ export const run = (...args: string[]): Promise<Ended> => runWith({}, ...args);
 /** The same in a given context. */
 export async function runWith(parts: Partial<Context>, ...args: string[]): Promise<Ended> {
   const written = { out: '', err: '' };
-  const context = testContext({
+  const context = bareContext({
     out: (text) => {
       written.out += text;
     },

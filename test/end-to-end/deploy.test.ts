@@ -9,7 +9,8 @@ import type { IContainer, ISecret } from 'kubernetes-models/v1';
 import { parse, parseAllDocuments } from 'yaml';
 import { readNode } from '../../daemon/node/new-cluster.ts';
 import { createProgram } from '../../daemon/program.ts';
-import { runWith, testContext } from '../daemon/run.ts';
+import { bareContext } from '../../daemon/cli/context.ts';
+import { runWith } from '../daemon/run.ts';
 import { executable, quorate } from './dev-cluster.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -31,7 +32,7 @@ function outputOf(...call: Parameters<typeof tool>): string {
 
 /** @throws Error unless the executable knows this command with its flags. Runs nothing. */
 async function expectKnown(args: readonly string[]): Promise<void> {
-  const program = await createProgram(testContext({ out: () => {}, err: () => {} }), args);
+  const program = await createProgram(bareContext({ out: () => {}, err: () => {} }), args);
   const accepted = new Error('accepted');
   program.hook('preAction', () => Promise.reject(accepted));
   expect(await program.parseAsync(args, { from: 'user' }).catch((error: unknown) => error), args.join(' ')).to.equal(accepted);

@@ -8,7 +8,7 @@ import { CliError } from '../../../daemon/cli/errors.ts';
 import { mergedKeys } from '../../../daemon/node/config.ts';
 import { joinCluster } from '../../../daemon/node/join.ts';
 import { fakeNode } from '../commands/fake-node.ts';
-import { testContext } from '../run.ts';
+import { bareContext } from '../../../daemon/cli/context.ts';
 import { createJoinToken } from '../../../src/node/join-token.ts';
 import { type Genesis, nodeId } from '../../../src/index.ts';
 import { freeRange } from '../../../daemon/node/addresses.ts';
@@ -57,7 +57,7 @@ describe('daemon: joining a cluster', () => {
     const ports = { 'http-port': String(await freeRange(1)), 'peer-port': String(await freeRange(1)) };
     const keys = mergedKeys({ env: {}, flags: { name: 'n4', genesis: '../genesis.json', ...ports } });
 
-    await joinCluster(dataDir, { url, token }, keys, testContext({ out: () => {}, err: () => {} }));
+    await joinCluster(dataDir, { url, token }, keys, bareContext({ out: () => {}, err: () => {} }));
 
     expect(readFileSync(join(dataDir, 'node.toml'), 'utf8')).to.equal('name = "n4"\ngenesis = "genesis.json"\n');
   });
@@ -65,7 +65,7 @@ describe('daemon: joining a cluster', () => {
   it('says that an address is not of this machine, not that its port is in use', async () => {
     const keys = mergedKeys({ env: {}, flags: { name: 'n4', genesis: 'genesis.json', 'peer-host': '192.0.2.1' } });
 
-    const refusal = await joinCluster(join(folder, 'n4'), { url, token }, keys, testContext({ out: () => {}, err: () => {} })).catch(
+    const refusal = await joinCluster(join(folder, 'n4'), { url, token }, keys, bareContext({ out: () => {}, err: () => {} })).catch(
       (error: unknown) => error,
     );
 
@@ -82,7 +82,7 @@ describe('daemon: joining a cluster', () => {
     });
     const dataDir = join(folder, 'n4');
 
-    await joinCluster(dataDir, { url, token }, keys, testContext({ out: () => {}, err: () => {} }));
+    await joinCluster(dataDir, { url, token }, keys, bareContext({ out: () => {}, err: () => {} }));
 
     const where = { name: 'n4', http: 'http://n4.example', peer: 'n4.example:7501', labels: { region: 'eu' }, role: 'spare' };
     expect(asked).to.deep.include({ ...where, hasKey: true });
@@ -95,7 +95,7 @@ describe('daemon: joining a cluster', () => {
   it('is for a new node also if its store is an empty volume, and for one that has lost its store only with a token', async () => {
     const ports = { 'http-port': String(await freeRange(1)), 'peer-port': String(await freeRange(1)) };
     const keys = mergedKeys({ env: {}, flags: { name: 'n4', genesis: 'genesis.json', ...ports } });
-    const context = testContext({ out: () => {}, err: () => {} });
+    const context = bareContext({ out: () => {}, err: () => {} });
     const [dataDir, lost] = [join(folder, 'n4'), join(folder, 'n3')];
     mkdirSync(join(dataDir, 'store'), { recursive: true });
     mkdirSync(lost);
@@ -110,7 +110,7 @@ describe('daemon: joining a cluster', () => {
   it('does not ask with an address that the others cannot call', async () => {
     const keys = mergedKeys({ env: {}, flags: { name: 'n4', 'peer-host': '0.0.0.0' } });
 
-    const error: unknown = await joinCluster(join(folder, 'n4'), { url, token }, keys, testContext({ out: () => {}, err: () => {} })).catch(
+    const error: unknown = await joinCluster(join(folder, 'n4'), { url, token }, keys, bareContext({ out: () => {}, err: () => {} })).catch(
       (why: unknown) => why,
     );
 
@@ -121,7 +121,7 @@ describe('daemon: joining a cluster', () => {
   it('says that the member which has its name can be removed first', async () => {
     const node = await fakeNode({ 'POST /v1/members/join': [409, { code: 'id_conflict', detail: 'the name n4 is already used' }] });
     const keys = mergedKeys({ env: {}, flags: { name: 'n4', 'peer-port': String(await freeRange(1)) } });
-    const context = testContext({ out: () => {}, err: () => {} });
+    const context = bareContext({ out: () => {}, err: () => {} });
 
     const error = await joinCluster(join(folder, 'n4'), { url: node.at[1] ?? '', token }, keys, context).catch((why: unknown) => why);
     node.stop();
@@ -135,7 +135,7 @@ describe('daemon: joining a cluster', () => {
     const dataDir = join(folder, 'n4');
     genesis = { ...founding, members: [{ ...member, nodeId: nodeId('n2') }] };
 
-    const error: unknown = await joinCluster(dataDir, { url, token }, keys, testContext({ out: () => {}, err: () => {} })).catch(
+    const error: unknown = await joinCluster(dataDir, { url, token }, keys, bareContext({ out: () => {}, err: () => {} })).catch(
       (why: unknown) => why,
     );
 

@@ -1,5 +1,5 @@
 import { switchName } from '../../../../sim/mutants/switches.ts';
-import type { Context } from '../../../cli/context.ts';
+import { bareContext } from '../../../cli/context.ts';
 
 // A process that runs commands of `quorate sim`, one after the other, each with another bug switched on.
 
@@ -29,21 +29,7 @@ function tell(kind: HuntNews['kind'], text = ''): void {
   process.send?.({ kind, text, cpuSeconds: (user + system) / 1e6 } satisfies HuntNews);
 }
 
-const context: Context = {
-  env: {},
-  executable: '',
-  interrupt: new AbortController().signal,
-  blocking: (job) => job(),
-  stdinIsTerminal: false,
-  stdoutIsTerminal: false,
-  stderrIsTerminal: false,
-  out: (text) => tell('run', text),
-  err() {},
-  readStdin: () => Promise.resolve(''),
-  readLine: () => Promise.resolve(''),
-  onStdinText() {},
-  onStdinEnd() {},
-};
+const context = bareContext({ out: (text) => tell('run', text), err() {} });
 
 async function hunt({ bug, args }: HuntOrder): Promise<void> {
   const { createProgram } = await import('../../../program.ts');
