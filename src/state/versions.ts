@@ -12,6 +12,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * | 2 | 0.2.0 | attempts, results, dead tasks, members and assignments |
  * | 3 | 0.3.0 | queues, gates, strategies, groups and schedules |
  * | 4 | 0.4.0 | messages, reservations and the handle key |
+ * | 5 | 0.5.0 | keys with a time to live, and the layout of the voters |
  *
  * Version 2 counts an attempt only once the agent has begun. It allows results of up to 256 KiB and keeps dead tasks
  * for 7 days. It adds `PurgeTask`, `RequeueTasks`, `ReceiveTasks`, `TransactKeys`, `AuditState`, and labels and roles
@@ -34,8 +35,10 @@ import { failure, type Failure } from '../core/errors.ts';
  * and a drain outlasts the loss of its agent. A task that was passed to an agent is open to all once that one loses it.
  * `SubmitTasks` limits the steps of the rules. A task with many predecessors counts as several moves when it ends.
  * A task avoids a soft agent that has released it to anyone, and waits for a named agent only while that is up.
+ *
+ * Version 5 adds what docs/operations.md describes.
  */
-export const newestVersion = 4;
+export const newestVersion = 5;
 
 /** Why a command is rejected while not all members know it. */
 export const upgradeNeeded = (op: string, needed: number, version: number): Failure =>
