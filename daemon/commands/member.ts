@@ -4,6 +4,7 @@ import { membersSchema } from '../cli/answers.ts';
 import { durationFrom, formerly, pairs } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../cli/errors.ts';
+import { ApiError } from '../cli/http.ts';
 import { isOperatorToken } from '../cli/operator-token.ts';
 import { openOperatorSession, openSession, operatorFlag, type Session } from '../cli/session.ts';
 import { readCertificate } from './decision.ts';
@@ -37,10 +38,11 @@ export function addMemberCommands(program: Command, context: Context): void {
 
   member
     .command('list')
-    .description('list the members')
+    .description('list the members, how far each is behind, and when the leader last heard it')
     .action(async (_flags: unknown, command: Command) => {
       const session = openSession(command, context);
-      show(session, await session.http.request('GET', '/v1/members'));
+      const answer = await session.http.request('GET', '/v1/members');
+      show(session, answer, await lagsOf(session));
     });
 
   member
@@ -169,13 +171,32 @@ function addRoleCommands(member: Command, context: Context): void {
     });
 }
 
-function show({ printer }: Session, answer: unknown): void {
-  const { items } = membersSchema.parse(answer);
-  printer.rows({ items }, items, ['NAME', 'ROLE', 'REGION', 'ZONE', 'HTTP', 'PEER', 'ID'], (one) => [
+const lagSchema = z.object({ nodeId: z.string(), lagEntries: z.number(), lagMs: z.number(), lastContactMs: z.number() });
+type Lag = z.infer<typeof lagSchema>;
+
+/** Only a leader knows the lags. The members are listed also without one, and soon. */
+async function lagsOf({ http, settings: { timeoutMs, endpoints } }: Session): Promise<readonly Lag[]> {
+  try {
+    const answer = await http.request('GET', '/v1/replication', { timeoutMs: Math.min(timeoutMs, 1000 * endpoints.length) });
+    return z.object({ members: z.array(lagSchema) }).parse(answer).members;
+  } catch (error) {
+    if (error instanceof ApiError) return [];
+    throw error;
+  }
+}
+
+const lagCells = ({ lagEntries, lagMs, lastContactMs }: Partial<Lag>): readonly string[] =>
+  lagEntries === undefined ? ['-', '-', '-'] : [String(lagEntries), String(lagMs), `${lastContactMs} ms ago`];
+
+function show({ printer }: Session, answer: unknown, lags?: readonly Lag[]): void {
+  const items = membersSchema.parse(answer).items.map((one) => ({ ...one, ...lags?.find(({ nodeId }) => nodeId === one.nodeId) }));
+  const lagHeads = lags === undefined ? [] : ['LAG', 'LAG MS', 'LAST CONTACT'];
+  printer.rows({ items }, items, ['NAME', 'ROLE', 'REGION', 'ZONE', ...lagHeads, 'HTTP', 'PEER', 'ID'], (one) => [
     one.name,
     one.voter ? 'voter' : one.spare === true ? 'spare' : 'learner',
     one.labels?.['region'] ?? '-',
     one.labels?.['zone'] ?? '-',
+    ...(lags === undefined ? [] : lagCells(one)),
     one.http,
     one.peer,
     one.nodeId,

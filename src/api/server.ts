@@ -33,6 +33,7 @@ import { messageRoutes } from './routes/messages.ts';
 import { nodeRoutes } from './routes/node.ts';
 import { queueStatsRoutes } from './routes/queue-stats.ts';
 import { queueRoutes } from './routes/queues.ts';
+import { replicationRoute } from './routes/replication.ts';
 import { reservationRoutes } from './routes/reservations.ts';
 import { scheduleRoutes } from './routes/schedules.ts';
 import { secretRoutes } from './routes/secrets.ts';
@@ -92,6 +93,7 @@ function routesOf(
     ...nodeRoutes(node, diagnostics, { host, hasOpenMetrics }),
     ...memberRoutes(node, () => onLeft('left the cluster')).map(administered),
     memberDrainRoute(node, drain, () => onLeft('drained')),
+    replicationRoute(node),
     ...kvRoutes(node),
     ...agentRoutes(node),
     ...messageRoutes(node),

@@ -30,6 +30,7 @@ import { readinessOf, type StatusParts, statusOf } from './node-status.ts';
 import type { NodePartition } from './partition/node-partition.ts';
 import type { Peers } from './peers.ts';
 import { QueueStats } from './queue-stats.ts';
+import { askReplication } from './replication.ts';
 import { withRetryAfter } from './retry-after.ts';
 import { RoomWaits } from './room-waits.ts';
 import { seatView } from './seat-views.ts';
@@ -45,6 +46,7 @@ import type {
   NodeService,
   NodeStatus,
   Page,
+  ReplicationStatus,
   RequestBounds,
   SnapshotDownload,
   StateDelta,
@@ -57,7 +59,7 @@ import type { Replica } from '../replica/replica.ts';
 import type { SignedRoster } from './signed-roster.ts';
 import type { ReplyTo } from '../replica/requests/requests.ts';
 import { writeSnapshotFile } from './snapshot-file.ts';
-import { readChunk, withoutSecrets } from './snapshot-reading.ts';
+import { chunksAfter, readChunk, withoutSecrets } from './snapshot-reading.ts';
 import { TaskOutputs } from './task-outputs.ts';
 import type { OpenedVote, VoteQuestion, VoteRequest } from '../voting/vote-views.ts';
 import type { Voting } from '../voting/votes.ts';
@@ -391,6 +393,10 @@ export class LocalService implements NodeService {
     return { version, members };
   }
 
+  replication(options: RequestBounds = {}): Promise<ReplicationStatus> {
+    return askReplication(this.#replica.requests, () => this.status().members, options);
+  }
+
   now(): number {
     return this.#parts.clock.monotonicMs();
   }
@@ -423,18 +429,8 @@ export class LocalService implements NodeService {
       throw new QuorateError(failure('unavailable', 'this node is replacing its snapshot; try again'), { cause });
     });
     const header = { clusterId: this.#parts.clusterId, nodeId: this.#replica.id, version: this.#parts.version, index, term, configuration };
-    return {
-      index,
-      term,
-      file: writeSnapshotFile({ ...header, chunks: first.chunks, leftOut: ['secrets'] }, withoutSecrets(this.#chunks(index, first))),
-    };
-  }
-
-  async *#chunks(index: LogIndex, first: { readonly data: Uint8Array; readonly chunks: number }): AsyncGenerator<Uint8Array> {
-    yield first.data;
-    for (let chunk = 1; chunk < first.chunks; chunk++) {
-      yield (await readChunk(this.#replica.snapshots, index, chunk)).data;
-    }
+    const chunks = withoutSecrets(chunksAfter(this.#replica.snapshots, index, first));
+    return { index, term, file: writeSnapshotFile({ ...header, chunks: first.chunks, leftOut: ['secrets'] }, chunks) };
   }
 
   // Votes.

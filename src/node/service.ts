@@ -2,6 +2,7 @@ import type { Answer } from '../core/errors.ts';
 import type { AgentId, LogIndex, NodeId, TaskId, Term } from '../core/ids.ts';
 import type { ConfigurationChange } from '../raft/configuration-change.ts';
 import type { Configuration, Position } from '../raft/messages.ts';
+import type { ProgressState } from '../raft/progress.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { LogChainStatus } from '../replica/audit/divergence.ts';
 import type { Trail } from '../replica/audit/trail.ts';
@@ -210,6 +211,32 @@ export interface UpgradeStatus {
   }[];
 }
 
+/** How far one member has come, as the leader knows it. */
+export interface MemberReplication {
+  readonly nodeId: NodeId;
+  readonly name: string;
+  readonly role: 'leader' | 'follower' | 'learner';
+  readonly region: string | null;
+  readonly zone: string | null;
+  readonly state: ProgressState;
+  /** The last index on its disk; 0 until it has told this leader. */
+  readonly matchIndex: LogIndex;
+  /** Committed indices that it lacks. */
+  readonly lagEntries: number;
+  /** Time since the first of them was committed, or since this leader began. */
+  readonly lagMs: number;
+  readonly lastContactMs: number;
+}
+
+export interface ReplicationStatus {
+  readonly leader: NodeId;
+  readonly term: Term;
+  readonly commitIndex: LogIndex;
+  /** Indices in the leader's log that are not committed yet. */
+  readonly pendingEntries: number;
+  readonly members: readonly MemberReplication[];
+}
+
 /** The part of a node's votes that the API reads. */
 export type VoteService = Pick<Voting, 'configuration' | 'configurationOf' | 'list' | 'view' | 'isVoid' | 'evidence'>;
 
@@ -315,6 +342,8 @@ export interface NodeService {
    * voters must be excluded by name.
    */
   upgrade(finish?: { readonly without: readonly NodeId[] }, options?: RequestBounds): Promise<UpgradeStatus>;
+  /** How far each member has come. Rejects with `upgrade_unfinished` if the leader's release is too old to tell. */
+  replication(options?: RequestBounds): Promise<ReplicationStatus>;
   /** The state at a linearizable point, which includes every write acknowledged before the request. */
   snapshot(options?: RequestBounds): Promise<SnapshotDownload>;
   /** The Byzantine votes that this node knows; undefined if it is not a member of the epoch. */

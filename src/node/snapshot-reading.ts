@@ -25,6 +25,16 @@ export function readChunk(
   });
 }
 
+/** The first chunk of a snapshot, which was read already, and then the others. */
+export async function* chunksAfter(
+  store: Pick<RaftStore, 'readChunk'>,
+  index: LogIndex,
+  first: { readonly data: Uint8Array; readonly chunks: number },
+): AsyncGenerator<Uint8Array> {
+  yield first.data;
+  for (let chunk = 1; chunk < first.chunks; chunk++) yield (await readChunk(store, index, chunk)).data;
+}
+
 /**
  * Loads the state one chunk at a time, so that it is in memory only once.
  *

@@ -18,6 +18,7 @@ import { decodeGuarded, encodeGuarded, type GuardedEntry } from './guarded.ts';
 import { maxChunkBytes, maxClaimWaitMs, maxEntryBytes, maxFrameMembers, maxSnapshotChunks } from './limits.ts';
 import { configurationFields, readConfiguration } from './raft-messages.ts';
 import { agentNameIn, type FieldReader, nodeNameIn, taskNameIn } from './reader.ts';
+import { readReplication, type Replication, replicationFields } from './replication.ts';
 
 /** An agent's report about itself, sent with a heartbeat. Every field may be absent. */
 export interface Report {
@@ -103,7 +104,16 @@ export type Reply =
   | { readonly kind: 'transfer'; readonly leader: NodeId }
   | { readonly kind: 'enact'; readonly index: LogIndex }
   /** The cluster's state version, and the versions that the members know. */
-  | { readonly kind: 'upgrade'; readonly version: number; readonly known: readonly KnownVersion[] }
+  | {
+      readonly kind: 'upgrade';
+      readonly version: number;
+      readonly known: readonly KnownVersion[];
+      /**
+       * Only between nodes that know state version 5. It has no question of its own, because it is needed most during
+       * an upgrade, when the leader may be of a release that can't read one.
+       */
+      readonly replication?: Replication | undefined;
+    }
   /** A chunk of the stored snapshot at `index`. */
   | { readonly kind: 'state'; readonly index: LogIndex; readonly chunk: number; readonly chunks: number; readonly data: Uint8Array }
   | { readonly kind: 'failure'; readonly failure: Failure };
@@ -256,7 +266,12 @@ export function replyFields(reply: Reply): readonly unknown[] {
     case 'enact':
       return ['enacted', reply.index];
     case 'upgrade':
-      return ['upgrade', reply.version, reply.known.map(({ node: of, knows, holds }) => [of, knows, holds])];
+      return [
+        'upgrade',
+        reply.version,
+        reply.known.map(({ node: of, knows, holds }) => [of, knows, holds]),
+        ...(reply.replication === undefined ? [] : replicationFields(reply.replication)),
+      ];
     case 'state':
       return ['state', reply.index, reply.chunk, reply.chunks, reply.data];
     case 'failure':
@@ -286,6 +301,7 @@ export function readReply(r: FieldReader): Reply {
         kind,
         version: r.int(1),
         known: r.list(maxFrameMembers, (i) => ({ node: nodeNameIn(i), knows: i.int(), holds: i.boolean() })),
+        ...r.optional(() => ({ replication: readReplication(r) })),
       };
     case 'state':
       return {

@@ -40,6 +40,30 @@ describe('api: members', function () {
     expect(names(JSON.parse(removed.stdout))).to.deep.equal(['node-1', 'node-2', 'node-3']);
   });
 
+  it('every node tells how far a member is behind, and member list shows it', async () => {
+    const { nodeId } = await createIdentity();
+    await post('/v1/members', { nodeId, name: 'node-6', http: 'http://127.0.0.1:18011', peer: '127.0.0.1:18012' });
+
+    const answers = await Promise.all(cluster.endpoints.map((url) => json(`${url}/v1/replication`)));
+    const listed = await quorate('--endpoints', base, 'member', 'list');
+    await json(`${base}/v1/members/node-6`, { method: 'DELETE' });
+
+    for (const answer of answers) {
+      const members = (answer?.['members'] ?? []) as Record<string, unknown>[];
+      expect(members.find(({ role }) => role === 'leader')).to.include({ nodeId: answer?.['leader'], lastContactMs: 0 });
+      expect(members[3]).to.include({
+        name: 'node-6',
+        role: 'learner',
+        state: 'probe',
+        matchIndex: 0,
+        lagEntries: answer?.['commitIndex'],
+      });
+      expect(members[3]?.['lagMs']).to.be.above(0);
+    }
+    expect(listed.stdout).to.match(/LAG\W+LAG MS\W+LAST CONTACT/);
+    expect(listed.stdout).to.match(/node-6\W+learner\W+[1-9]\d*\W+[1-9]\d*\W+[1-9]\d* ms ago/);
+  });
+
   it('a spare stays a learner, and is listed with its role, region and zone', async () => {
     const { nodeId } = await createIdentity();
     const where = ['--name', 'node-7', '--http', 'http://127.0.0.1:18005', '--peer', '127.0.0.1:18006'];

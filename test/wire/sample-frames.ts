@@ -99,6 +99,21 @@ export const frames: readonly Frame[] = [
       },
       { id: 6, reply: { kind: 'transfer', leader: node } },
       { id: 7, reply: { kind: 'upgrade', version: 2, known: [{ node, knows: 3, holds: false }] } },
+      {
+        id: 7,
+        reply: {
+          kind: 'upgrade',
+          version: 5,
+          known: [],
+          replication: {
+            leader: node,
+            term: 2,
+            commitIndex: 9,
+            lastIndex: 11,
+            members: [{ node, state: 'probe', match: 4, lagMs: 70, silentMs: 20 }],
+          },
+        },
+      },
       { id: 8, reply: { kind: 'state', index: 9, chunk: 1, chunks: 2, data: new Uint8Array([9]) } },
       { id: 9, reply: { kind: 'enact', index: 8 } },
       { id: 4, reply: { kind: 'failure', failure: { code: 'stale_fence', detail: 'd', data: { fence: 3 } } } },

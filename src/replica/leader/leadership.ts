@@ -3,10 +3,11 @@ import { nonceOf } from '../../core/random.ts';
 import { members } from '../../raft/configuration.ts';
 import { type Command, notYetKnown } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
+import { newestVersion } from '../../state/versions.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import { SchedulerMemory } from '../../tasks/scheduler-memory.ts';
 import { indexOfFence } from '../../tasks/task.ts';
-import type { Question, Reply } from '../../wire/questions.ts';
+import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
 import type { Pipeline, Proposed } from '../requests/pipeline.ts';
@@ -16,6 +17,7 @@ import type { TaskProgress } from '../task-progress.ts';
 import { Enactments } from './enactments.ts';
 import { type DutiesParts, LeaderDuties } from './leader-duties.ts';
 import { Membership } from './membership.ts';
+import { CommitTimes, replicationOf } from './replication.ts';
 import { refusalOfSender } from '../senders.ts';
 import { Timetable } from './timetable.ts';
 import { auditCommand, Upgrade } from './upgrade.ts';
@@ -43,6 +45,7 @@ export class Leader {
   /** Every node keeps what is learned there. */
   readonly memory: SchedulerMemory;
   readonly #timetable = new Timetable();
+  readonly #commitTimes = new CommitTimes();
   readonly #context: Context;
   readonly #parts: LeaderParts;
   readonly #duties: LeaderDuties;
@@ -77,6 +80,7 @@ export class Leader {
   begin(nowMs: number): void {
     this.#duties.begin(this.#context.applier.state, nowMs);
     this.#membership.begin(nowMs);
+    this.#commitTimes.note(this.#context.raft.commitIndex, nowMs);
     this.#answerEarly(nowMs);
   }
 
@@ -85,6 +89,7 @@ export class Leader {
     this.#hasProposedKey = false;
     this.#duties.end();
     this.#timetable.end();
+    this.#commitTimes.clear();
     this.#membership.end();
     this.#enactments.end();
     this.#upgrade.end();
@@ -124,7 +129,8 @@ export class Leader {
     const refusal = refusalOfSender(this.#context, from, question);
     if (refusal !== undefined) respond({ kind: 'failure', failure: refusal });
     else if (question.kind === 'members' || question.kind === 'transfer') this.#membership.answer(from, question, nowMs, respond);
-    else if (question.kind === 'upgrade') this.#upgrade.answer(question, from, nowMs, respond);
+    else if (question.kind === 'upgrade')
+      this.#upgrade.answer(question, from, nowMs, (reply) => respond(this.#withReplication(question, reply)));
     else if (question.kind === 'enact') this.#enactments.answer(question, respond);
     else if (question.kind !== 'state') this.#duties.answer(question, from, id, applier.state, nowMs, respond);
     else {
@@ -133,6 +139,12 @@ export class Leader {
         turns.ask();
       });
     }
+  }
+
+  #withReplication({ knows }: QuestionOf<'upgrade'>, reply: Reply): Reply {
+    const { knownVersion = newestVersion, clock } = this.#context;
+    if (reply.kind !== 'upgrade' || Math.min(knows, knownVersion) < 5) return reply;
+    return { ...reply, replication: replicationOf(this.#context, this.#commitTimes, clock.monotonicMs()) };
   }
 
   /** Matches tasks with free agents. Each assignment has to name a node from state version 2 on. */
@@ -204,6 +216,7 @@ export class Leader {
   onApplied(events: readonly StateEvent[], nowMs: number): void {
     this.memory.onApplied(events, this.#context.applier.state.queues);
     if (!this.#context.leader.isServing) return;
+    this.#commitTimes.note(this.#context.raft.commitIndex, nowMs);
     this.#duties.onApplied(events, this.#context.applier.state, nowMs);
     this.#answerEarly(nowMs);
   }
