@@ -40,12 +40,23 @@ export function benchElections(voters: number): ElectionFigures {
     standAbove() {},
   } as const;
   const clock = { monotonicMs: () => 0, unixMs: () => 0 };
+  const time = { agreed: () => 0 };
   const nodes = seeds.map((seed, i) => {
     const id = defined(ids[i], 'each seed has an id');
     const guard = new Guard({ rules, founding });
     return {
       id,
-      elections: new Elections({ id, clusterId: 'bench', guard, keys: nodeKeys(seed), clock, raft, electionTimeoutMs: 1000, ask() {} }),
+      elections: new Elections({
+        id,
+        clusterId: 'bench',
+        guard,
+        keys: nodeKeys(seed),
+        clock,
+        time,
+        raft,
+        electionTimeoutMs: 1000,
+        ask() {},
+      }),
     };
   });
   const [candidate, ...others] = nodes;

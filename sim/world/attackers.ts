@@ -122,6 +122,8 @@ export class Attackers {
     const lie = fields.twist(sender, frame, (field) => this.#mayChange(attacker, field));
     // Its own node would be shown that row, count on from there, and never start again.
     if (lie === undefined || (lie.field === 'watch.rows.rows.boot' && lie.value === maxBoot)) return [frame];
+    // A made-up row under its own name has a high number, which the others have to believe.
+    if (lie.field === 'watch.rows.rows.node' && lie.value === id && !manners.has('betray')) return [frame];
     this.counts.twists++;
     this.#ports.trace.note(index, () => `tells n${to + 1} that ${lie.field} is ${shown(lie.value)}`);
     return [lie.frame, frame];

@@ -7,7 +7,7 @@ import type { DiskRoom } from './disk-room.ts';
 import type { EventLog } from './event-log.ts';
 import type { Links } from './links.ts';
 import type { Liveness } from './liveness.ts';
-import type { LogTime } from './log-time.ts';
+import { LogTime } from './log-time.ts';
 import { FrameOutbox } from './outbox.ts';
 import type { ReplicaCounters, ReplicaOptions, ReplicaPorts } from './replica-options.ts';
 import type { Turns } from './turns.ts';
@@ -47,15 +47,16 @@ export function sendingParts(
   ports: ReplicaPorts,
   raft: Raft,
   room: DiskRoom,
-): Pick<Context, 'outbox' | 'elections'> {
+): Pick<Context, 'outbox' | 'elections' | 'time'> {
   const outbox = new FrameOutbox(options.clusterTag, {
     ...ports,
     diskShortage: () => room.told,
     electionFor: (to, messages) => elections.with(to, messages),
   });
   const ask = (leader: NodeId, epoch: number): void => outbox.frame(leader, { kind: 'unproven', epoch });
-  const elections = new Elections({ ...options, ...ports, raft, ask });
-  return { outbox, elections };
+  const time = new LogTime(options.id, ports.clock, ports.logger);
+  const elections = new Elections({ ...options, ...ports, raft, ask, time });
+  return { outbox, elections, time };
 }
 
 /** The part of Raft that others than the replica's parts may use. */

@@ -12,6 +12,8 @@ const slewing = 0.1;
  * synchronised clocks differ.
  */
 const toleranceMs = 5000;
+/** Clocks that differ by no more than this show the same time. */
+const agreeingMs = 1000;
 /**
  * A node that hears no other clock follows its own wall clock at up to this multiple of real time. So it makes up for
  * an hour in six minutes.
@@ -66,6 +68,16 @@ export class LogTime {
     this.#ts = Math.max(stateTs, this.#ts === undefined ? 0 : before + passedMs * (1 - slewing), Math.min(unixMs, most));
     this.#atMs = atMs;
     return Math.floor(this.#ts);
+  }
+
+  /**
+   * The time that most voters' clocks show. It is this node's own, unless more voters agree on another, and more than
+   * `liars`. A median won't do: a liar and one wrong clock among four could move it, and differently for each node.
+   */
+  agreed(voters: readonly NodeId[], liars: number): number {
+    const clocks = [...this.#clocks(voters).values()];
+    const support = (unixMs: number): number => clocks.filter((other) => Math.abs(other - unixMs) <= agreeingMs).length;
+    return clocks.reduce((best, unixMs) => (support(unixMs) > Math.max(liars, support(best)) ? unixMs : best));
   }
 
   /** Warns about a clock that differs from the others. Called once per heartbeat interval on the leader. */

@@ -18,7 +18,6 @@ import { EventLog } from './event-log.ts';
 import { Leader } from './leader/leadership.ts';
 import { Links } from './links.ts';
 import { Liveness } from './liveness.ts';
-import { LogTime } from './log-time.ts';
 import { pinged } from './outbox.ts';
 import {
   makeRaft,
@@ -108,7 +107,6 @@ export class Replica {
       raft,
       budgets,
       turns,
-      time: new LogTime(id, clock, logger),
       ...sendingParts(options, ports, raft, this.room),
       links: this.links,
       liveness: this.liveness,

@@ -15,6 +15,26 @@ function leader() {
   return { clock, pass, warnings, time: new LogTime(nodeId('n1'), clock, logger) };
 }
 
+describe('replica: the time that most voters agree on', () => {
+  const four = [...voters, nodeId('n4')];
+
+  function agreed(...aheadMs: readonly number[]): number {
+    const { clock, time } = leader();
+    for (const [i, ms] of aheadMs.entries()) time.hear(nodeId(`n${i + 2}`), clock.unix + ms, 0);
+    return time.agreed(four, 1) - clock.unix;
+  }
+
+  it('is that of two others if this clock is wrong, also while a liar names a third', () => {
+    expect(agreed(-9900, -9900, -1_000_000)).to.equal(-9900);
+    expect(agreed(9900, 1_000_000, 9900)).to.equal(9900);
+  });
+
+  it("stays this node's own against a liar alone, and against a liar that joins a wrong clock", () => {
+    expect(agreed(9900)).to.equal(0);
+    expect(agreed(9900, 9900, 20)).to.equal(0);
+  });
+});
+
 describe("replica: the log's time", () => {
   it("is the leader's wall clock", () => {
     const { pass, time } = leader();

@@ -85,14 +85,15 @@ export function contextOf({ applier = { state: new ClusterState(), index: 0 }, .
   const { options, ports } = surroundingsOf(given);
   const { id } = options;
   const raft = makeRaft(options, ports, new MemoryStore(emptyDisk, (job) => job()).state);
+  const time = new LogTime(id, ports.clock, ports.logger);
   return {
     ...options,
     ...ports,
     raft,
     budgets: new Budgets(ports.clock),
-    elections: new Elections({ ...options, ...ports, raft, ask() {} }),
+    elections: new Elections({ ...options, ...ports, raft, time, ask() {} }),
     turns: new Turns(ports, () => {}),
-    time: new LogTime(id, ports.clock, ports.logger),
+    time,
     outbox: new FrameOutbox(options.clusterTag, ports),
     links: new Links(id, options.electionTimeoutMs, 0),
     liveness: new Liveness(id, 0),

@@ -8,15 +8,17 @@ import { isFromLeader, type RaftMessage, type RequestVote } from '../../raft/mes
 import type { Raft } from '../../raft/raft.ts';
 import type { Election } from '../../wire/frames.ts';
 import type { NodeKeys } from '../audit/log-head.ts';
+import type { LogTime } from '../log-time.ts';
 import type { ReplicaOptions, ReplicaPorts } from '../replica-options.ts';
 import type { Guard } from './guard.ts';
 import { LaterTerms } from './later-terms.ts';
-import { Rotation } from './rotation.ts';
+import { type Candidacy, Rotation } from './rotation.ts';
 
 export interface ElectionParts
   extends Pick<ReplicaOptions, 'id' | 'clusterId' | 'guard' | 'electionTimeoutMs'>,
     Pick<ReplicaPorts, 'isVoter' | 'clock'> {
   readonly keys: NodeKeys;
+  readonly time: Pick<LogTime, 'agreed'>;
   readonly raft: Pick<Raft, 'term' | 'role' | 'leader' | 'configuration' | 'changesUpTo' | 'resign' | 'campaign' | 'standAbove'>;
   /** Asks a leader for the votes that elected it. */
   readonly ask: (leader: NodeId, epoch: number) => void;
@@ -154,8 +156,14 @@ export class Elections {
   }
 
   #candidate(guard: Guard): NodeId | undefined {
-    const { raft, clock } = this.#parts;
-    return this.#rotation.candidate({ raft, voters: guard.current.members.map(({ nodeId }) => nodeId), unixMs: clock.unixMs() });
+    return this.#rotation.candidate(this.#candidacy(guard));
+  }
+
+  /** One wrong clock must not keep a voter out of step: a liar withholds its vote, so all others may be needed. */
+  #candidacy(guard: Guard): Candidacy {
+    const { raft, clock, time } = this.#parts;
+    const voters = guard.current.members.map(({ nodeId }) => nodeId);
+    return { raft, voters, unixMs: raft.leader === undefined ? time.agreed(voters, faultTolerance(voters.length)) : clock.unixMs() };
   }
 
   #mayRaise(from: NodeId, message: RaftMessage, guard: Guard): boolean {
@@ -169,7 +177,7 @@ export class Elections {
     const isVoter = guard.hasVoted(from) || (isLed && liars > 0 ? this.#hasVote(from) : this.#knowsVoter(from));
     const candidate = this.#candidate(guard);
     if (isVoter && candidate !== undefined && candidate !== from)
-      return candidate === id && this.#rotation.mayCorrect(from, clock.unixMs());
+      return candidate === id && this.#rotation.mayCorrect(from, this.#candidacy(guard).unixMs);
     // Without a leader no voter waits, because its vote may be needed.
     if (isVoter && !isLed) return true;
     const isCounted = liars === 0 ? isVoter : members.some(({ nodeId }) => nodeId === from);

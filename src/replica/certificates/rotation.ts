@@ -24,8 +24,8 @@ export interface Candidacy {
  * Otherwise one liar could prevent every leader: it sees each candidate's request, and asks at once for votes of a
  * later term.
  *
- * The wall clock decides whose turn it is, so that all nodes agree without a message. If clocks differ by more than a
- * turn, they never agree. So after two rounds without a leader all may stand for as long, and then in turn again.
+ * The time that most clocks show decides whose turn it is, so that all nodes agree without a message. If all clocks
+ * differ, they may never agree. So after two rounds without a leader all may stand for as long, and then in turn again.
  */
 export class Rotation {
   readonly #turnMs: number;
