@@ -4,7 +4,7 @@ import { membersSchema } from '../cli/answers.ts';
 import { durationFrom, formerly, pairs } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../cli/errors.ts';
-import { ApiError } from '../cli/http.ts';
+import { ApiError, pause } from '../cli/http.ts';
 import { isOperatorToken } from '../cli/operator-token.ts';
 import { openOperatorSession, openSession, operatorFlag, type Session } from '../cli/session.ts';
 import { readCertificate } from './decision.ts';
@@ -13,6 +13,12 @@ type Member = z.infer<typeof membersSchema>['items'][number];
 
 interface CertificateFlags {
   readonly cert?: string;
+}
+
+interface DrainFlags {
+  readonly within?: number;
+  readonly force?: boolean;
+  readonly permit?: number;
 }
 
 interface AddFlags {
@@ -109,18 +115,45 @@ function addDrain(member: Command, context: Context): void {
     .option(...operatorFlag)
     .option('--within <duration>', 'stop after this time although it still has clients (default 30s)', durationFrom('0s', '1m'))
     .option('--force', 'stop it even if the other voters are no majority')
-    .action(async (name: string | undefined, flags: { readonly within?: number; readonly force?: boolean }, command: Command) => {
+    .option('--permit <duration>', 'first wait up to this long for the permit to restart, then go on without it', durationFrom('0s', '1h'))
+    .action(async (name: string | undefined, flags: DrainFlags, command: Command) => {
       const { within: withinMs = 30_000, force = false } = flags;
       const { http, session } = await operated(name, command, context, 'drain');
       const which = name ?? z.object({ nodeId: z.string() }).parse(await http.request('GET', '/v1/status')).nodeId;
-      const init = { body: { withinMs, force }, timeoutMs: withinMs + session.settings.timeoutMs };
-      const answer = await http.request('POST', `/v1/members/${encodeURIComponent(which)}/drain`, init);
+      const drain = (more: object): Promise<unknown> =>
+        http.request('POST', `/v1/members/${encodeURIComponent(which)}/drain`, {
+          body: { withinMs, force, ...more },
+          timeoutMs: withinMs + session.settings.timeoutMs,
+        });
+      const permitted = flags.permit === undefined ? undefined : await untilPermitted(session, flags.permit, () => drain({ permit: true }));
+      const answer = permitted ?? (await drain({}));
       const drained = z.object({ name: z.string(), clientsGone: z.boolean() }).parse(answer);
       session.printer.value(answer, () =>
         drained.clientsGone ? `${drained.name} is drained and stops` : `${drained.name} stops: the time is up, but it still has clients`,
       );
     });
 }
+
+/** Repeats a request while the permit can't be had. Returns undefined when the time is up. */
+async function untilPermitted({ printer, context }: Session, withinMs: number, request: () => Promise<unknown>): Promise<unknown> {
+  const endMs = performance.now() + withinMs;
+  let told = '';
+  do {
+    try {
+      return await request();
+    } catch (error) {
+      // Without a status, the node itself is gone.
+      if (!(error instanceof ApiError) || error.status === 0 || !passing.includes(error.code)) throw error;
+      if (error.message !== told) printer.note(`waiting: ${error.message}`);
+      told = error.message;
+    }
+    await pause(Math.min(500, endMs - performance.now()), context.interrupt);
+  } while (performance.now() < endMs);
+  printer.note('the time to wait for the permit is up; going on without it');
+  return undefined;
+}
+
+const passing = ['change_pending', 'would_lose_quorum', 'no_leader', 'no_quorum', 'outcome_unknown', 'timeout', 'unavailable', 'overloaded'];
 
 /** The way to the node that a command of its operator is for: the named member, or the only endpoint. */
 async function operated(name: string | undefined, command: Command, context: Context, verb: string) {

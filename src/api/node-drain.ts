@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { failure, QuorateError } from '../core/errors.ts';
+import { permitKey, permitMs, permitOf } from '../core/permit.ts';
 import { majority } from '../core/quorum.ts';
 import type { NodeService } from '../node/service.ts';
 import type { StreamSocket } from '../wire/stream.ts';
@@ -10,7 +11,7 @@ const lookMs = 50;
 /** Requests of monitors and of other nodes, which never stop. */
 const probes: ReadonlySet<string | undefined> = new Set(['/livez', '/readyz', '/metrics', '/v1/members/roster']);
 
-type DrainedNode = Pick<NodeService, 'status' | 'now' | 'drain' | 'hasWorkingAgents' | 'transferLeadership'>;
+type DrainedNode = Pick<NodeService, 'status' | 'now' | 'drain' | 'hasWorkingAgents' | 'transferLeadership' | 'readPoint' | 'state' | 'logTs' | 'submit'>;
 
 /**
  * Sends a node's clients to other nodes before it stops. Until then the node serves everything but claims, so an agent
@@ -51,6 +52,26 @@ export class NodeDrain {
     if (!force && !this.hasBegun) this.#checkQuorum();
     this.#endMs = Math.min(this.#endMs ?? Infinity, this.#node.now() + withinMs);
     return (this.#isEmptied ??= this.#empty());
+  }
+
+  /**
+   * Takes the permit to restart, unless this node has it. The node ends it when it is back.
+   *
+   * @throws QuorateError if another node has it, or if the other voters that this node reaches are no majority.
+   */
+  async takePermit(): Promise<void> {
+    const node = this.#node;
+    if (this.hasBegun) return;
+    await node.readPoint('linearizable');
+    const [{ keys }, { name }, unixMs] = [node.state(), node.status(), node.logTs()];
+    const out = permitOf(keys, unixMs);
+    if (out?.node === name) return;
+    const taken = (by: string): QuorateError => new QuorateError(failure('change_pending', `${by} has the permit to restart`));
+    if (out !== undefined) throw taken(out.node);
+    this.#checkQuorum();
+    const value = JSON.stringify({ node: name, untilMs: unixMs + permitMs });
+    const result = await node.submit({ op: 'PutKey', key: permitKey, value, ifVersion: keys.get(permitKey)?.version ?? 0 });
+    if (!result.ok) throw result.failure.code === 'version_mismatch' ? taken('another node') : new QuorateError(result.failure);
   }
 
   /** Ends the wait, because the node stops for another reason. */

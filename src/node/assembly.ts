@@ -17,6 +17,7 @@ import { NodeGossip } from './gossip/node-gossip.ts';
 import { LocalService } from './local-service.ts';
 import { NodePartition } from './partition/node-partition.ts';
 import { MemberWatch, Peers } from './peers.ts';
+import { PermitReturn } from './permit-return.ts';
 import { votesBeside } from './replica-votes.ts';
 import { StartCount } from './start-count.ts';
 import { StoreCheck } from './store-check.ts';
@@ -42,6 +43,7 @@ export class Assembly {
   readonly #budgets: Budgets<NodeId>;
   readonly #epochs: VoteEpochs | undefined;
   readonly #broadcasts: Broadcasts;
+  readonly #permitReturn: PermitReturn;
   readonly #memberWatch = new MemberWatch();
   #hasNewMembers = true;
   #connections: Connections | undefined;
@@ -60,6 +62,7 @@ export class Assembly {
     this.#epochs = this.#makeEpochs(contents.votes);
     this.#broadcasts = this.#makeBroadcasts();
     this.service = this.#makeService();
+    this.#permitReturn = new PermitReturn(this.service, () => !this.replica.requests.isBehind);
   }
 
   /** Undefined if this node is not a member of the epoch. */
@@ -89,6 +92,7 @@ export class Assembly {
     if (this.#options.isUnwatched !== true) this.partition.tick(lateMs);
     this.#epochs?.follow();
     this.votes?.tick();
+    this.#permitReturn.tick();
     this.#followMembers();
   }
 

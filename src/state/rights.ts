@@ -1,6 +1,7 @@
 import { type Failure, failure } from '../core/errors.ts';
 import { matches } from '../core/glob.ts';
 import { type AgentId, agentId, isName, type TaskId } from '../core/ids.ts';
+import { upgradeKeys } from '../core/permit.ts';
 import { indexOfFence } from '../tasks/task.ts';
 import type { Command } from './commands.ts';
 import { type Holding, isFenced } from './holding.ts';
@@ -20,6 +21,8 @@ export interface Subject {
   readonly swarms?: readonly (string | undefined)[];
   /** Keys, or the prefix of a list. */
   readonly keys?: readonly string[];
+  /** The keys are written or deleted. */
+  readonly isWrite?: boolean;
   /** Tasks that their agents hold. */
   readonly held?: readonly Holding[];
   /** Tasks that their submitter changes, or whose results it uses. */
@@ -43,8 +46,8 @@ const swarmsOf = ({ swarms }: { readonly swarms: readonly string[] }): readonly 
 
 export function subjectOf(command: Command): Subject {
   const { op } = command;
-  if (op === 'PutKey' || op === 'DeleteKey') return { keys: [command.key] };
-  if (op === 'TransactKeys') return { keys: command.changes.map(({ key }) => key) };
+  if (op === 'PutKey' || op === 'DeleteKey') return { keys: [command.key], isWrite: true };
+  if (op === 'TransactKeys') return { keys: command.changes.map(({ key }) => key), isWrite: true };
   if (op === 'SealSecret' || op === 'DeleteSecret') return { keys: [command.name] };
   if (op === 'RegisterAgent')
     return { agent: command.agent, isNew: true, swarms: swarmsOf(command), isPerson: command.capabilities.includes('person') };
@@ -128,6 +131,9 @@ export function refusalBeyond(
     const queue = about.queues?.find((name) => name !== undefined && queues.get(name)?.settings.swarm !== swarm);
     if (queue !== undefined) return refused(`queue ${queue}, which is for another, or for none`, `swarm ${swarm}`);
   }
+  // The permit stops autopilot, and lets nodes restart.
+  if (version >= 5 && about.isWrite === true && about.keys?.some((name) => name.startsWith(upgradeKeys)) === true)
+    return failure('forbidden', `keys that begin with ${upgradeKeys} need the scope admin; token ${id} has ${scopes.join(', ')}`, { scope: 'admin' });
   const key = about.keys?.find((name) => keys !== undefined && !name.startsWith(keys));
   return key === undefined ? undefined : refused(JSON.stringify(key), `keys that begin with ${keys}`);
 }

@@ -12,6 +12,7 @@ const drainBody = z
   .strictObject({
     withinMs: z.int().min(0).max(maxWithinMs).default(30_000).describe('after this time the node stops although it still has clients'),
     force: z.boolean().default(false).describe('stop it even if the other voters are no majority'),
+    permit: z.boolean().default(false).describe('take the permit to restart first; 409 `change_pending` while another node has it'),
   })
   .prefault({});
 
@@ -29,7 +30,7 @@ export const memberDrainRoute = (node: NodeService, drain: NodeDrain, onDrained:
     query: noQuery,
     body: drainBody,
     answers: { 200: drainedAnswer },
-    handle: async ({ params, body: { withinMs, force } }) => {
+    handle: async ({ params, body: { withinMs, force, permit } }) => {
       const { members, nodeId, name } = node.status();
       if (params.nodeId !== nodeId && params.nodeId !== name) {
         const other = members.find((member) => member.nodeId === params.nodeId || member.name === params.nodeId);
@@ -37,6 +38,7 @@ export const memberDrainRoute = (node: NodeService, drain: NodeDrain, onDrained:
         const detail = `this is ${name}, and a node drains only itself; ask ${other.name} at ${other.http}, with the token of its operator`;
         throw new QuorateError(failure('wrong_state', detail));
       }
+      if (permit) await drain.takePermit();
       // The drain goes on if the client stops waiting.
       const clientsGone = await drain.run(withinMs, force);
       onDrained();
