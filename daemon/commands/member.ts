@@ -153,7 +153,16 @@ async function untilPermitted({ printer, context }: Session, withinMs: number, r
   return undefined;
 }
 
-const passing = ['change_pending', 'would_lose_quorum', 'no_leader', 'no_quorum', 'outcome_unknown', 'timeout', 'unavailable', 'overloaded'];
+const passing = [
+  'change_pending',
+  'would_lose_quorum',
+  'no_leader',
+  'no_quorum',
+  'outcome_unknown',
+  'timeout',
+  'unavailable',
+  'overloaded',
+];
 
 /** The way to the node that a command of its operator is for: the named member, or the only endpoint. */
 async function operated(name: string | undefined, command: Command, context: Context, verb: string) {

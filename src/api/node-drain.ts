@@ -11,7 +11,10 @@ const lookMs = 50;
 /** Requests of monitors and of other nodes, which never stop. */
 const probes: ReadonlySet<string | undefined> = new Set(['/livez', '/readyz', '/metrics', '/v1/members/roster']);
 
-type DrainedNode = Pick<NodeService, 'status' | 'now' | 'drain' | 'hasWorkingAgents' | 'transferLeadership' | 'readPoint' | 'state' | 'logTs' | 'submit'>;
+type DrainedNode = Pick<
+  NodeService,
+  'status' | 'now' | 'drain' | 'hasWorkingAgents' | 'transferLeadership' | 'readPoint' | 'state' | 'logTs' | 'submit'
+>;
 
 /**
  * Sends a node's clients to other nodes before it stops. Until then the node serves everything but claims, so an agent

@@ -1,6 +1,6 @@
 /**
- * The permit to restart a node: one at a time in the whole cluster (docs/upgrades.md). It is a plain key that is changed
- * by compare-and-set, because every release knows such commands.
+ * The permit to restart a node: one at a time in the whole cluster. It is a plain key that is changed by
+ * compare-and-set, because every release knows such commands.
  */
 export interface Permit {
   /** The node's name. */

@@ -133,7 +133,9 @@ export function refusalBeyond(
   }
   // The permit stops autopilot, and lets nodes restart.
   if (version >= 5 && about.isWrite === true && about.keys?.some((name) => name.startsWith(upgradeKeys)) === true)
-    return failure('forbidden', `keys that begin with ${upgradeKeys} need the scope admin; token ${id} has ${scopes.join(', ')}`, { scope: 'admin' });
+    return failure('forbidden', `keys that begin with ${upgradeKeys} need the scope admin; token ${id} has ${scopes.join(', ')}`, {
+      scope: 'admin',
+    });
   const key = about.keys?.find((name) => keys !== undefined && !name.startsWith(keys));
   return key === undefined ? undefined : refused(JSON.stringify(key), `keys that begin with ${keys}`);
 }

@@ -37,6 +37,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * A task avoids a soft agent that has released it to anyone, and waits for a named agent only while that is up.
  *
  * Version 5 adds what docs/operations.md describes.
+ * Only administrators write the keys that begin with `quorate/upgrade/`.
  */
 export const newestVersion = 5;
 
