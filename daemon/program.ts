@@ -36,6 +36,8 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Add>
     audit: async () => (await import('./commands/audit.ts')).addAuditCommands,
     explain: async () => (await import('./commands/explain/explain.ts')).addExplainCommands,
     partition: async () => (await import('./commands/partition/partition.ts')).addPartitionCommands,
+    probe: async () => (await import('./commands/probe/command.ts')).addProbeCommand,
+    plan: async () => (await import('./commands/plan/command.ts')).addPlanCommand,
     debug: async () => (await import('./commands/debug.ts')).addDebugCommands,
   },
   'Run a cluster:': {

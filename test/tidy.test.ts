@@ -48,7 +48,7 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   preact: ['ui'],
   '@preact/': ['ui'],
   ws: ['src/api', 'src/client'],
-  'prom-client': ['src/node'],
+  'prom-client': ['src/node', 'daemon/commands/probe'],
   commander: ['daemon', 'tools'],
   pino: ['daemon'],
   'smol-toml': ['daemon'],

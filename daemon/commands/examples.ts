@@ -96,6 +96,8 @@ export const examples: Readonly<Record<string, string>> = {
   status: 'quorate status --wait 30s',
   ui: 'quorate ui review-17',
   doctor: 'quorate doctor --data-dir /var/lib/quorate',
+  probe: 'quorate probe --listen 7601 --quiet',
+  plan: 'quorate plan --prometheus http://127.0.0.1:9090 --growth 10%/month --target-p99 20ms',
   events: 'quorate events --follow --type task,vote,member',
   'debug bundle': 'quorate debug bundle report.json',
   'audit tail': 'quorate audit tail --follow',

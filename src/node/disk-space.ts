@@ -82,9 +82,17 @@ export function heapWatch(state: () => ClusterState, measure = oldHeap, clock: P
     const deletedBytes = usedBytes < last.usedBytes ? 0 : last.deletedBytes + Math.max(0, last.stateBytes - stateBytes);
     last = { atMs, usedBytes, stateBytes, deletedBytes };
     const takenBytes = Math.max(usedBytes - deletedBytes, 2 * stateBytes);
-    status = { freeBytes: Math.max(0, limitBytes - takenBytes), neededBytes: Math.max(leastHeapBytes, 0.15 * limitBytes) };
+    status = { freeBytes: Math.max(0, limitBytes - takenBytes), neededBytes: neededOf(limitBytes) };
     return status;
   };
+}
+
+const neededOf = (limitBytes: number): number => Math.max(leastHeapBytes, 0.15 * limitBytes);
+
+/** The memory of a state, and the most that it may take before this node rejects new keys and tasks. */
+export function stateMemory(state: ClusterState): { readonly bytes: number; readonly limitBytes: number } {
+  const { limitBytes } = oldHeap();
+  return { bytes: bytesOf(state), limitBytes: Math.floor((limitBytes - neededOf(limitBytes)) / 2) };
 }
 
 /** Commands that add to the state and finish no work. */

@@ -5,6 +5,7 @@ import type { Command, SessionCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { Flaw } from '../../state/field.ts';
 import { openingOf } from '../../state/sessions.ts';
+import { Durations } from '../../tasks/figures.ts';
 import { commandChecksum, decodeSessionCommand, encodeEntry, encodeSessionCommand, refusalOfEncoded } from '../../wire/commands.ts';
 import { maxEntryBytes } from '../../wire/limits.ts';
 import { maxRelayedBytes } from '../../wire/partition.ts';
@@ -49,6 +50,7 @@ interface Pending extends Pick<Queued, 'sent' | 'bytes'> {
   readonly from: Sender;
   readonly session: number;
   readonly key: number | string;
+  readonly beganMs: number;
   deadlineMs: number;
   /** When it was last passed on. Before that, since when there has been a leader to pass it on to. */
   sinceMs: number;
@@ -102,6 +104,8 @@ const maxOpened = 1000;
  * node's own session.
  */
 export class Pipeline {
+  /** From the arrival of a client's command until this node has applied it. */
+  readonly durations = new Durations();
   readonly #context: Context;
   readonly #room: Room<Sender>;
   /** By session, then by number. A command that opens a session is found by its nonce and token. */
@@ -180,14 +184,16 @@ export class Pipeline {
     }
     const from = command.by ?? this.#context.applier.state.sessions.ownerOf(session) ?? session;
     if (!this.#room.take(from, bytes.length)) return done({ ok: false, failure: overloaded });
+    const beganMs = this.#context.clock.monotonicMs();
     const pending: Pending = {
       from,
       session,
       key,
       sent: command,
       bytes,
+      beganMs,
       deadlineMs,
-      sinceMs: this.#context.clock.monotonicMs(),
+      sinceMs: beganMs,
       done,
       isOpen: true,
       sentMs: undefined,
@@ -208,7 +214,9 @@ export class Pipeline {
     if (pending === undefined) return;
     // Another member has used this number. The session refuses the command itself, which then gets another one.
     if (command.checksum !== undefined && command.checksum !== (pending.sent.checksum ?? commandChecksum(pending.bytes))) return;
-    if (pending.sentMs !== undefined) this.#latencyMs += (this.#context.clock.monotonicMs() - pending.sentMs - this.#latencyMs) / 16;
+    const nowMs = this.#context.clock.monotonicMs();
+    this.durations.observe(nowMs - pending.beganMs);
+    if (pending.sentMs !== undefined) this.#latencyMs += (nowMs - pending.sentMs - this.#latencyMs) / 16;
     this.#window.hear(pending.sinceMs);
     this.#answer(pending, result);
   }

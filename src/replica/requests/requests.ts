@@ -144,6 +144,10 @@ export class Requests {
     return this.#queues.pipeline.size;
   }
 
+  get writeDurations(): Pipeline['durations'] {
+    return this.#queues.pipeline.durations;
+  }
+
   /**
    * Tells this node whether it was removed from the cluster. If so, it rejects new requests and fails the pending ones.
    */

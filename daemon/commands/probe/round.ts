@@ -1,0 +1,75 @@
+import { randomUUID } from 'node:crypto';
+import * as z from 'zod';
+import { CliError } from '../../cli/errors.ts';
+import { ApiError, type Http } from '../../cli/http.ts';
+
+/** `wrong`: the read lacked the write that was acknowledged before it. `refused`: the token, key or host is wrong. */
+export const results = ['ok', 'timeout', 'unavailable', 'refused', 'wrong'] as const;
+
+export type Outcome =
+  | { readonly result: 'ok'; readonly writeMs: number; readonly readMs: number }
+  | { readonly result: Exclude<(typeof results)[number], 'ok'>; readonly error: string };
+
+export type Round = Outcome & { readonly endpoint: string };
+
+const written = z.object({ version: z.number() });
+const read = z.object({ version: z.number(), value: z.string() });
+const refusals: ReadonlySet<number> = new Set([400, 401, 403, 421]);
+
+/**
+ * Writes a key and reads it, as a plain client would. It stays with a node while that serves, and otherwise asks the
+ * next one, in the same round if time is left.
+ */
+export class Prober {
+  readonly #nodes: readonly (readonly [endpoint: string, http: Http])[];
+  readonly #limitMs: number;
+  #current = 0;
+
+  constructor(nodes: readonly (readonly [endpoint: string, http: Http])[], limitMs: number) {
+    this.#nodes = nodes;
+    this.#limitMs = limitMs;
+  }
+
+  /** @throws CliError if it is interrupted. */
+  async round(key: string): Promise<Round> {
+    const endsMs = performance.now() + this.#limitMs;
+    let round: Round = { endpoint: '', result: 'unavailable', error: 'no endpoint is known' };
+    const first = this.#current;
+    for (const [endpoint, http] of [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)]) {
+      round = { endpoint, ...(await writeAndRead(http, key, endsMs).catch((error: unknown) => failureOf(error, endsMs))) };
+      if (round.result === 'ok' || round.result === 'wrong') break;
+      // A round that overlaps may have moved on already.
+      if (this.#nodes[this.#current]?.[0] === endpoint) this.#current = (this.#current + 1) % this.#nodes.length;
+      if (round.result === 'timeout') break;
+    }
+    return round;
+  }
+}
+
+async function writeAndRead(http: Http, key: string, endsMs: number): Promise<Outcome> {
+  const [path, value, beganMs] = [`/v1/kv/${encodeURIComponent(key)}`, randomUUID(), performance.now()];
+  const { version } = written.parse(await http.request('PUT', path, { body: { value }, timeoutMs: Math.max(1, endsMs - beganMs) }));
+  const writtenMs = performance.now();
+  const found = await http.request('GET', path, { timeoutMs: Math.max(1, endsMs - writtenMs) }).then(
+    (answer) => read.parse(answer),
+    (error: unknown) => {
+      if (error instanceof ApiError && error.code === 'not_found') return { version: 0, value: '' };
+      throw error;
+    },
+  );
+  // A later version is another probe's write, or an earlier round's that arrived late.
+  if (found.version < version || (found.version === version && found.value !== value))
+    return {
+      result: 'wrong',
+      error: `version ${version} was acknowledged, and a read then found version ${found.version} with another value`,
+    };
+  return { result: 'ok', writeMs: writtenMs - beganMs, readMs: performance.now() - writtenMs };
+}
+
+function failureOf(error: unknown, endsMs: number): Outcome {
+  if (error instanceof CliError && !(error instanceof ApiError)) throw error;
+  if (!(error instanceof ApiError)) return { result: 'unavailable', error: 'the answer is not that of a node' };
+  if (refusals.has(error.status)) return { result: 'refused', error: error.message };
+  // Timers may fire a millisecond early.
+  return { result: performance.now() >= endsMs - 2 ? 'timeout' : 'unavailable', error: error.message };
+}

@@ -1,0 +1,77 @@
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { expect } from 'chai';
+import { run, runWith } from '../run.ts';
+
+type Behaviour = 'serve' | 'hang' | 'forget' | number;
+
+describe('daemon: probe', () => {
+  const servers: Server[] = [];
+  afterEach(() => {
+    for (const server of servers.splice(0)) server.close().closeAllConnections();
+  });
+
+  /** A store of one key. It treats its n-th write as the n-th behaviour says, and serves the later ones. */
+  async function store(...behaviours: Behaviour[]): Promise<string> {
+    let record = { version: 0, value: '' };
+    const answer = async (request: IncomingMessage, response: ServerResponse) => {
+      if (request.method === 'GET') return response.end(JSON.stringify(record));
+      const { value } = JSON.parse(await text(request)) as { value: string };
+      const [behaviour = 'serve', version] = [behaviours.shift(), record.version + 1];
+      if (behaviour === 'serve') record = { version, value };
+      if (typeof behaviour === 'number') return response.writeHead(behaviour).end('{"code":"no_quorum"}');
+      return behaviour === 'hang' ? undefined : response.end(JSON.stringify({ version }));
+    };
+    const server = createServer((request, response) => void answer(request, response));
+    servers.push(server);
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  }
+
+  async function probe(endpoints: string, ...flags: string[]) {
+    const { code, out } = await run('probe', '--endpoints', endpoints, '--interval', '20ms', '-o', 'json', ...flags);
+    const lines = out.split('\n').flatMap((line) => (line === '' ? [] : [JSON.parse(line) as Record<string, unknown>]));
+    return { code, summary: lines.pop(), rounds: lines, results: lines.map(({ result }) => result) };
+  }
+
+  it('counts each round of an outage, and says what it has cost', async () => {
+    const { code, results, summary } = await probe(await store('serve', 503, 503, 'serve', 503), '--count', '5');
+
+    expect([code, results]).to.deep.equal([8, ['ok', 'unavailable', 'unavailable', 'ok', 'unavailable']]);
+    expect(summary).to.include({ rounds: 5, failed: 3, succeeded: 0.4, longestOutageMs: 40, budgetSpent: 60 / 259_200 });
+  });
+
+  it('goes on while a round hangs, and reports the rounds in order', async () => {
+    const { results, rounds } = await probe(await store('hang'), '--count', '2', '--timeout', '600ms');
+
+    expect(results).to.deep.equal(['timeout', 'ok']);
+    expect(Date.parse(String(rounds[1]?.['time'])) - Date.parse(String(rounds[0]?.['time']))).to.be.below(600);
+  });
+
+  it('asks the next node in the same round', async () => {
+    const second = await store();
+
+    const { code, rounds } = await probe(`${await store(503)},${second}`, '--count', '1');
+
+    expect(code).to.equal(0);
+    expect(rounds[0]).to.include({ result: 'ok', endpoint: second });
+  });
+
+  it('fails for one acknowledged write that a read lacks, whatever the objective', async () => {
+    const { code, results } = await probe(await store('serve', 'forget'), '--count', '2', '--objective', '50', '--interval', '200ms');
+
+    expect([code, results]).to.deep.equal([8, ['ok', 'wrong']]);
+  });
+
+  it('ends with 7 if its first round is refused, and with a summary and 0 at a signal', async () => {
+    const signal = new AbortController();
+    const lines: string[] = [];
+    const out = (line: string): void => void (lines.push(line) && signal.abort('SIGTERM'));
+
+    expect(await probe(await store(401))).to.include({ code: 7 });
+    expect(await runWith({ interrupt: signal.signal, out }, 'probe', '--endpoints', await store())).to.include({ code: 0 });
+    expect(lines[1]).to.match(/^1 rounds, 0 failed.*\n30000 rounds without a failure are needed to show 99.99 %/);
+  });
+});
