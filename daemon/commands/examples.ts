@@ -136,6 +136,7 @@ export const examples: Readonly<Record<string, string>> = {
   'member drain': 'quorate member drain node-3 --data-dir /var/lib/quorate --within 1m',
   'member promote': 'quorate member promote node-4',
   'member demote': 'quorate member demote node-3',
+  'member exchange': 'quorate member exchange node-3 node-4',
   'member replace': 'quorate member replace node-3 node-4',
   'member transfer-leader': 'quorate member transfer-leader node-2',
   'upgrade status': 'quorate upgrade status',

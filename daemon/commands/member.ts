@@ -105,6 +105,7 @@ export function addMemberCommands(program: Command, context: Context): void {
 
   addDrain(member, context);
   addRoleCommands(member, context);
+  addExchange(member, context);
 }
 
 function addDrain(member: Command, context: Context): void {
@@ -210,6 +211,17 @@ function addRoleCommands(member: Command, context: Context): void {
       const body = name === undefined ? {} : { to: named(members, name).nodeId };
       const answer = await session.http.request('POST', '/v1/leader/transfer', { body });
       session.printer.value(answer, () => `${named(members, z.object({ leader: z.string() }).parse(answer).leader).name} leads`);
+    });
+}
+
+function addExchange(member: Command, context: Context): void {
+  const exchange = member.command('exchange').description('make a spare or learner a voter and a voter a spare, in one step');
+  withCertificate(exchange.argument('<old>', 'the voter').argument('<new>', 'the spare or learner'))
+    .option('--learner', 'the old voter becomes a learner, which autopilot never promotes')
+    .action(async (old: string, name: string, flags: CertificateFlags & { readonly learner?: boolean }, command: Command) => {
+      const session = openSession(command, context);
+      const body = { old, new: name, role: flags.learner === true ? 'learner' : 'spare', ...(await certificateOf(flags)) };
+      show(session, await session.http.request('POST', '/v1/members/exchange', { body, isRepeatable: true }));
     });
 }
 

@@ -11,6 +11,7 @@ interface StartFlags extends Readonly<Record<string, unknown>> {
   readonly stopOnStdinEnd?: boolean;
   readonly devFaults?: boolean;
   readonly join?: string;
+  readonly spare?: boolean;
 }
 
 /** `start`: runs a node. Its settings come from node.toml, the environment and these flags. */
@@ -23,6 +24,7 @@ export function addStartCommand(program: Command, context: Context): void {
       '--join <url>',
       'URL of a member of the cluster to join; needs a --token of `quorate member token` (env QUORATE_JOIN, QUORATE_JOIN_TOKEN)',
     );
+  start.addOption(start.createOption('--spare', 'with --join: join as a spare, like --role spare').conflicts('role'));
   for (const { key, argument, help, value } of keyTexts({}))
     start.option(`--${key} <${argument}>`, value === undefined || value === '""' ? help : `${help} (default ${value.replaceAll('"', '')})`);
   for (const key of Object.keys(formerKeys)) start.addOption(start.createOption(`--${key} <value>`).hideHelp());
@@ -34,6 +36,8 @@ export function addStartCommand(program: Command, context: Context): void {
     if (dataDir === undefined || dataDir === '') throw usageError('no data directory is given', 'set --data-dir or QUORATE_DATA_DIR');
     const url = flags.join ?? env['QUORATE_JOIN'];
     if (url !== undefined && !URL.canParse(url)) throw usageError(`--join: ${url} is not a URL`, 'write it like http://127.0.0.1:7401');
+    if (flags.spare === true && url === undefined)
+      throw usageError('--spare is for a node that joins', 'add --join URL --token TOKEN, or leave it out');
     // Ignores QUORATE_TOKEN, which may be set for client commands in the same shell.
     const globals = command.optsWithGlobals<GlobalFlags>();
     const token = globals.token ?? env['QUORATE_JOIN_TOKEN'] ?? (await tokenInFile(env['QUORATE_JOIN_TOKEN_FILE']));
@@ -57,7 +61,7 @@ const notSettings: ReadonlySet<string> = new Set(['data-dir', 'join']);
 
 /** Returns the flags that are settings, by their names in node.toml. */
 function settingFlags(command: Command, flags: StartFlags): Record<string, string> {
-  const given: Record<string, string> = {};
+  const given: Record<string, string> = flags.spare === true ? { role: 'spare' } : {};
   for (const option of command.options) {
     const value = flags[option.attributeName()];
     if (typeof value === 'string' && !notSettings.has(option.name())) given[option.name()] = value;

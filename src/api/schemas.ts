@@ -344,6 +344,12 @@ export const memberBody = z.strictObject({
   replaces: name.optional(),
   certificate: certificate.optional(),
 });
+export const exchangeBody = z.strictObject({
+  old: name,
+  new: name,
+  role: z.enum(['spare', 'learner']).default('spare'),
+  certificate: certificate.optional(),
+});
 export const removalBody = z.strictObject({ certificate: certificate.optional() }).optional();
 export const leaveBody = z
   .strictObject({ certificate: certificate.optional(), force: z.boolean().default(false) })

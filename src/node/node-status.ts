@@ -23,7 +23,8 @@ export interface StatusParts {
 export function statusOf({ name, clusterId, version, replica, peers, partition, disk, votes }: StatusParts, nowMs: number): NodeStatus {
   const { raft, links, appliedIndex, divergence } = replica;
   const leader = raft.leader === undefined ? undefined : peers.infoOf(raft.leader);
-  const members = peers.members();
+  // A voter's record says what it becomes when it is demoted.
+  const members = peers.members().map(({ spare, ...member }) => (member.voter || spare === undefined ? member : { ...member, spare }));
   const { logEnd } = raft.status();
   return {
     nodeId: replica.id,

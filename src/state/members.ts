@@ -10,7 +10,7 @@ export interface MemberInfo {
   readonly peer: string;
   /** Its location: `region` and `zone`. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
-  /** A learner that may take the place of a lost voter. */
+  /** While it doesn't vote, it may take the place of a lost voter. */
   readonly spare?: boolean | undefined;
 }
 

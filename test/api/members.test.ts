@@ -76,6 +76,22 @@ describe('api: members', function () {
     expect(removed.code, removed.stderr).to.equal(0);
   });
 
+  it('exchanges a voter for a learner, and says what the old one is for', async () => {
+    const rolesOf = (answer: Record<string, unknown> | undefined) =>
+      ((answer?.['items'] ?? []) as Record<string, unknown>[]).map(({ voter, spare }) => `${String(voter)} ${String(spare)}`);
+    const third = ((await json(`${base}/v1/members`))?.['items'] as { nodeId: string }[])[2]?.nodeId;
+    await post('/v1/members', { nodeId: third, role: 'learner' });
+
+    const first = await post('/v1/members/exchange', { old: 'node-2', new: 'node-3' });
+    const voters = await post('/v1/members/exchange', { old: 'node-1', new: 'node-3' });
+    const second = await post('/v1/members/exchange', { old: 'node-3', new: 'node-2', role: 'learner' });
+    await post('/v1/members', { nodeId: third, role: 'voter' });
+
+    expect(rolesOf(first)).to.deep.equal(['true undefined', 'false true', 'true undefined']);
+    expect(voters).to.include({ status: 409, detail: 'node node-3 is a voter already; name a spare or a learner' });
+    expect(rolesOf(second)).to.deep.equal(['true undefined', 'true undefined', 'false undefined']);
+  });
+
   it('a member that moves keeps its role and its labels', async () => {
     const { nodeId } = await createIdentity();
     const where = { nodeId, name: 'node-8', http: 'http://127.0.0.1:18007', peer: '127.0.0.1:18008', labels: { region: 'eu' } };

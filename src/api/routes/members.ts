@@ -1,12 +1,15 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type NodeId, nodeId } from '../../core/ids.ts';
+import type { CurrentMember } from '../../node/genesis.ts';
 import { createJoinToken, isProvedJoin, tokenHash } from '../../node/join-token.ts';
 import type { Interruption, NodeService } from '../../node/service.ts';
 import type { MemberChange } from '../../raft/configuration-change.ts';
+import { exchangeOf } from '../../replica/leader/changes.ts';
 import type { MemberRecord } from '../../state/members.ts';
 import { joinedAnswer, leftAnswer, membersAnswer, rosterAnswer, tokenAnswer, transferAnswer, upgradeAnswer } from '../answers.ts';
 import { resultOf, route, type Route, type RouteAnswer, type Submit } from '../route.ts';
 import {
+  exchangeBody,
   joinBody,
   leaveBody,
   memberBody,
@@ -73,14 +76,13 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
       if (role === 'voter') {
         await change(node, { by, signal, certificate }, { type: 'add-voter', node: id }, ...leaving);
       } else {
-        // Otherwise it would be promoted again automatically.
-        const known = node.state().members.get(id);
-        if (known !== undefined && (known.promote || role === 'spare')) await putMember(node, submit, { ...known, ...recordOf(role) });
+        await putRole(node, submit, id, role);
         await change(node, { by, signal, certificate }, { type: 'add-learner', node: id });
       }
       return current(node, signal);
     },
   }),
+  exchangeRoute(node),
   route({
     method: 'POST',
     path: '/v1/members/tokens',
@@ -206,6 +208,36 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
   }),
 ];
 
+const exchangeRoute = (node: NodeService): Route =>
+  route({
+    method: 'POST',
+    path: '/v1/members/exchange',
+    needs: 'admin',
+    summary:
+      'Exchange the voter `old` for the spare or learner `new` in one joint change, by their ids or names; role: what `old` becomes; certificate: approves the change, where one is required',
+    query: noQuery,
+    body: exchangeBody,
+    answers: { 200: membersAnswer },
+    handle: async ({ body, by, submit, signal }) => {
+      await node.readPoint('linearizable', { signal });
+      const [old, next] = [idOf(node, body.old), idOf(node, body.new)];
+      if (old === next) throw new QuorateError(failure('invalid_argument', `body new: ${body.new} can't be exchanged for itself`));
+      const isVoter = (id: NodeId): boolean => memberOf(node, id).voter;
+      // If both have the same role, the leader says what is wrong.
+      if (isVoter(old) !== isVoter(next)) await putRole(node, submit, old, body.role);
+      await change(node, { by, signal, certificate: body.certificate }, ...exchangeOf(old, next).changes);
+      return current(node, signal);
+    },
+  });
+
+/** Stores what a member is for once it doesn't vote. This comes before its demotion, or it could be promoted again. */
+async function putRole(node: NodeService, submit: Submit, id: NodeId, role: 'spare' | 'learner'): Promise<void> {
+  const { voter: _, ...member } = memberOf(node, id);
+  const founder = node.genesis().members.find((each) => each.nodeId === id);
+  const known = node.state().members.get(id) ?? { ...member, promote: false, spare: founder?.voter === false };
+  if (known.promote || (known.spare === true) !== (role === 'spare')) await putMember(node, submit, { ...known, ...recordOf(role) });
+}
+
 /** The role as a member's record stores it. `spare` is omitted unless true, because older releases don't know it. */
 const recordOf = (role: 'voter' | 'spare' | 'learner'): Pick<MemberRecord, 'promote' | 'spare'> => ({
   promote: role === 'voter',
@@ -276,8 +308,10 @@ async function withNames<T>(node: NodeService, request: Promise<T>): Promise<T> 
 }
 
 /** @throws QuorateError if no member has this name or id. */
-function idOf(node: NodeService, nameOrId: string): NodeId {
+function memberOf(node: NodeService, nameOrId: string): CurrentMember {
   const found = node.status().members.find(({ name, nodeId: id }) => name === nameOrId || id === nameOrId);
   if (found === undefined) throw new QuorateError(failure('not_found', `there is no member ${nameOrId}`));
-  return found.nodeId;
+  return found;
 }
+
+const idOf = (node: NodeService, nameOrId: string): NodeId => memberOf(node, nameOrId).nodeId;

@@ -4,13 +4,13 @@ import { byzantineQuorum } from '../../byzantine/quorum.ts';
 import { majority } from '../../core/quorum.ts';
 import { prices } from '../../intake/budgets.ts';
 import { changeConfiguration, isJoint, isVoter, members } from '../../raft/configuration.ts';
-import { type ConfigurationChange, leaveJoint, type MemberChange } from '../../raft/configuration-change.ts';
-import type { Configuration } from '../../raft/messages.ts';
+import { type ConfigurationChange, leaveJoint } from '../../raft/configuration-change.ts';
 import type { MemberTable } from '../../state/members.ts';
 import type { QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
 import type { Pipeline } from '../requests/pipeline.ts';
+import { afterLeaving, flawOfExchange, isInForce, promotionOf } from './changes.ts';
 
 type Respond = (reply: Reply) => void;
 
@@ -254,7 +254,7 @@ export class Membership {
       this.#change = { change: text, index: raft.appliedIndex, waiting: [respond] };
       return undefined;
     }
-    const wrong = this.#refusal(change, nowMs, asked.probe?.index ?? Infinity);
+    const wrong = flawOfExchange(configuration, change) ?? this.#refusal(change, nowMs, asked.probe?.index ?? Infinity);
     if (wrong?.code === 'would_lose_quorum' && asked.probe?.patrols !== 0) {
       const { index, patrols } = asked.probe ?? this.#probe();
       return this.#postpone({ change, respond, probe: { index, patrols: patrols - 1 } });
@@ -453,27 +453,4 @@ export class Membership {
   }
 }
 
-const promotionOf = (node: NodeId): ConfigurationChange => ({ transition: 'auto', changes: [{ type: 'add-voter', node }], context: '' });
-
 const refused = (code: FailureCode, detail: string): Reply => ({ kind: 'failure', failure: failure(code, detail) });
-
-function afterLeaving(configuration: Configuration): Configuration {
-  const left = changeConfiguration(configuration, leaveJoint);
-  return left.ok ? left.configuration : configuration;
-}
-
-/** True if the change is already made, as for a repeated request. */
-function isInForce(configuration: Configuration, { changes }: ConfigurationChange): boolean {
-  return !isJoint(configuration) && changes.every((change) => isMade(configuration, change));
-}
-
-function isMade({ voters, learners }: Configuration, { type, node }: MemberChange): boolean {
-  switch (type) {
-    case 'add-voter':
-      return voters.includes(node);
-    case 'add-learner':
-      return learners.includes(node);
-    case 'remove':
-      return !voters.includes(node) && !learners.includes(node);
-  }
-}

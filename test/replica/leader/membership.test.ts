@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { calmPlan } from '../../../sim/plan/plan.ts';
 import { World } from '../../../sim/world/world.ts';
 import { nodeId, type NodeId } from '../../../src/core/ids.ts';
+import { exchangeOf } from '../../../src/replica/leader/changes.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import type { Answer } from '../../../src/core/errors.ts';
 import type { ConfigurationChange, MemberChange } from '../../../src/raft/configuration-change.ts';
@@ -123,6 +124,17 @@ describe('node: changes of the members', () => {
 
     expect(joined).to.include(n4);
     expect(leader.raft.configuration.learners).to.deep.equal([n4]);
+  });
+
+  it('makes one of two exchanges of the same voter, so that the number of voters stays', () => {
+    const cluster = new Cluster(5, 3);
+    const n5 = nodeId('n5');
+    cluster.change(0, change({ type: 'add-learner', node: n4 }, { type: 'add-learner', node: n5 }));
+
+    const [first, late] = [n4, n5].map((spare) => cluster.change(1, exchangeOf(n1, spare)));
+
+    expect(first?.ok === true && first.value).to.deep.include({ voters: [n2, n3, n4], learners: [n1, n5] });
+    expect([codeOf(late), codeOf(cluster.change(1, exchangeOf(n2, n3)))]).to.deep.equal(['wrong_state', 'wrong_state']);
   });
 
   it('answers a joint change once the joint configuration is left', () => {
