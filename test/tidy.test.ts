@@ -13,7 +13,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 const floors: readonly (readonly string[])[] = [
   ['src/core'],
   ['src/raft', 'src/byzantine', 'src/registry', 'src/detector', 'src/partition', 'src/transport', 'src/intake'],
-  ['src/tasks', 'src/gossip', 'src/storage', 'src/crypto'],
+  ['src/tasks', 'src/placement', 'src/gossip', 'src/storage', 'src/crypto'],
   ['src/state', 'src/voting', 'src/verify'],
   ['src/wire'],
   ['src/replica'],
@@ -29,7 +29,7 @@ const narrow: Readonly<Record<string, readonly string[]>> = {
   'src/verify': ['src/byzantine', 'src/crypto'],
   'src/client': ['src/byzantine', 'src/core', 'src/crypto', 'src/state', 'src/tasks', 'src/verify', 'src/wire'],
   'src/mcp': ['src/core'],
-  daemon: ['src', 'src/api', 'src/client', 'src/core', 'src/mcp', 'src/state', 'src/verify', 'sim'],
+  daemon: ['src', 'src/api', 'src/client', 'src/core', 'src/mcp', 'src/placement', 'src/state', 'src/verify', 'sim'],
 };
 
 /** Packages that only some folders may import. */

@@ -15,6 +15,7 @@ import {
   nodeId,
   writeDurably,
 } from '../../src/index.ts';
+import { layoutSchema } from '../../src/api/layout-schema.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { fillDirectory } from '../cli/files.ts';
@@ -62,6 +63,7 @@ const genesisSchema = z.strictObject({
     .max(newestStateVersion, `this release knows state versions up to ${newestStateVersion}: use a later one`)
     .optional(),
   votes: z.strictObject({ guardMembership: z.boolean() }).optional(),
+  layout: layoutSchema.optional(),
   cell: z
     .strictObject({ number: z.int().min(0), of: z.int().min(1).max(maxCells) })
     .refine(({ number, of }) => number < of && Number.isInteger(Math.log2(of)), 'must be a number below a power of two')

@@ -3,7 +3,6 @@ import { equalBytes } from '../../src/core/bytes.ts';
 import { type AgentId, type LogIndex, type NodeId, nodeId, type TaskId } from '../../src/core/ids.ts';
 import { voteLabel } from '../../src/replica/certificates/elections.ts';
 import type { ReplicaPorts } from '../../src/replica/replica-options.ts';
-import { configurationOf } from '../../src/raft/configuration.ts';
 import type { Configuration } from '../../src/raft/messages.ts';
 import type { RaftStore, StoredState } from '../../src/storage/store.ts';
 import type { ClusterState } from '../../src/state/state.ts';
@@ -62,9 +61,9 @@ export class Observer {
   readonly attackers = new Set<NodeId>();
   #tell: ReturnType<typeof audiences>;
 
-  constructor(nodes: readonly NodeId[], founders: readonly NodeId[], more: readonly Invariant[], hasGuests = false, heartbeatMs?: number) {
+  constructor(nodes: readonly NodeId[], founding: Configuration, more: readonly Invariant[], hasGuests = false, heartbeatMs?: number) {
     this.#nodes = new Map(nodes.map((id) => [id, new Watched(id)]));
-    this.#agreed = new AgreedLog(configurationOf(founders));
+    this.#agreed = new AgreedLog(founding);
     const disks = new Map([...this.#nodes].map(([id, { disk }]) => [id, disk]));
     const all = [
       ...allInvariants({ agreed: this.#agreed, disks, rewritten: this.#rewritten, attackers: this.attackers, hasGuests, heartbeatMs }),

@@ -1,4 +1,6 @@
+import { totalOf } from '../../src/placement/layout.ts';
 import { newestVersion } from '../../src/state/versions.ts';
+import { isTarget, LineReader, ScenarioError } from './line-reader.ts';
 import {
   type Action,
   calmPlan,
@@ -13,11 +15,7 @@ import {
   type Target,
   type Timeouts,
 } from './plan.ts';
-
-/** Thrown for a text that is not a scenario. The message names the line and the expected word. */
-export class ScenarioError extends Error {
-  override readonly name = 'ScenarioError';
-}
+import { formatRegions, readLeadLast, readRegions } from './regions-text.ts';
 
 const maxSteps = 100_000;
 const maxExpectations = 1000;
@@ -48,9 +46,9 @@ const lyingKinds = ['lie', 'usurp', 'unseat', 'attack', 'twist', 'betray', 'forg
 
 /**
  * Reads a scenario: header lines (`title`, `nodes`, `seconds`, `network`, `disk`, `storage`, `clients`, `snapshot`,
- * `append`, `state`, `audit`, `reads`, `mixed settings`, `names`, `timeouts`, `link`, `exact faults`), then steps
- * (`at 2s for 3s split n1 n2 | others`, `every 6s for 3s …`, `on election …`) and `expect` lines. `#` begins a comment.
- * The whole language is described in docs/simulator.md and docs/what-if.md.
+ * `append`, `state`, `audit`, `reads`, `mixed settings`, `names`, `timeouts`, `link`, `exact faults`, `regions`),
+ * then steps (`at 2s for 3s split n1 n2 | others`, `every 6s for 3s …`, `on election …`) and `expect` lines. `#` begins
+ * a comment. The whole language is described in docs/simulator.md and docs/what-if.md.
  *
  * @throws ScenarioError
  */
@@ -61,7 +59,7 @@ export function parsePlan(text: string): Plan {
   for (const [number, line] of text.split('\n').entries()) {
     const words = line.replace(/#.*/, '').trim().split(/\s+/);
     if (words[0] === '') continue;
-    const reader = new LineReader(words, number + 1, plan.names);
+    const reader = new LineReader(words, number + 1, plan);
     const word = reader.word();
     if (word === 'expect') {
       // Read last, because its times depend on `seconds`.
@@ -70,6 +68,8 @@ export function parsePlan(text: string): Plan {
     }
     if (word === 'at' || word === 'every' || word === 'on') stepping.push(readSteps(word, reader));
     else if (word === 'link') plan = { ...plan, links: withLink(plan.links ?? [], reader) };
+    else if (word === 'regions') plan = { ...plan, ...readRegions(reader) };
+    else if (word === 'lead') plan = { ...plan, regions: readLeadLast(reader, plan) };
     else plan = { ...plan, ...readHeader(word, reader, line) };
     reader.end();
   }
@@ -80,6 +80,8 @@ export function parsePlan(text: string): Plan {
     throw new ScenarioError(`a step begins at ${late.atMs / 1000}s, and the scenario ends at ${plan.faultyMs / 1000}s; raise seconds`);
   if (expecting.length > 0) plan = { ...plan, expectations: expecting.map((reader) => readExpectation(reader, plan.faultyMs)) };
   const { links = [], expectations = [], names = [] } = plan;
+  if (plan.regions !== undefined && (plan.nodes !== totalOf(plan.regions.nodes) || plan.founders !== totalOf(plan.regions.layout.voters)))
+    throw new ScenarioError('the regions say how many nodes there are; leave out nodes and names');
   if (names.length > plan.nodes) throw new ScenarioError(`there are ${names.length} names for ${plan.nodes} nodes`);
   for (const targets of [
     ...steps.map(({ action }) => targetsOf(action)),
@@ -99,8 +101,7 @@ export function formatPlan(plan: Plan): string {
   const { network: n, disk, clients, names, timeouts, links = [], expectations = [] } = plan;
   const lines = [
     `title ${plan.title}`,
-    ...(names === undefined ? [] : [`names ${names.join(' ')}`]),
-    `nodes ${plan.nodes}${plan.founders < plan.nodes ? ` founders ${plan.founders}` : ''}`,
+    ...(plan.regions === undefined ? formatNodes(plan) : formatRegions(plan.regions, names)),
     `seconds ${plan.faultyMs / 1000}`,
     `network delay ${n.minDelayUs / 1000}..${n.maxDelayUs / 1000}ms loss ${n.lossChance / 100}% duplicate ${n.duplicateChance / 100}% tail ${n.tailChance / 100}%${n.isTcp === true ? ' tcp' : ''}`,
     `disk ${disk.minWriteUs / 1000}..${disk.maxWriteUs / 1000}ms`,
@@ -126,6 +127,11 @@ export function formatPlan(plan: Plan): string {
   return `${lines.join('\n')}\n`;
 }
 
+const formatNodes = ({ names, nodes, founders }: Plan): readonly string[] => [
+  ...(names === undefined ? [] : [`names ${names.join(' ')}`]),
+  `nodes ${nodes}${founders < nodes ? ` founders ${founders}` : ''}`,
+];
+
 /** The word for a node or a role. */
 export const nameOf = (target: Target, names: readonly string[] = []): string =>
   typeof target === 'number' ? (names[target] ?? `n${target + 1}`) : target;
@@ -147,6 +153,8 @@ export function formatAction(action: Action, own?: readonly string[]): string {
   switch (action.kind) {
     case 'shatter':
       return 'shatter';
+    case 'prefer':
+      return `prefer ${action.regions.join(',')}`;
     case 'ambush':
       return `ambush ${action.frames} frames`;
     case 'split':
@@ -345,6 +353,8 @@ function readAction(r: LineReader): Action {
   switch (kind) {
     case 'shatter':
       return { kind };
+    case 'prefer':
+      return { kind, regions: r.regions() };
     case 'ambush': {
       const frames = r.number('', 0, 10_000);
       r.expect('frames');
@@ -378,112 +388,4 @@ function readAction(r: LineReader): Action {
     default:
       return { kind: plainKinds.find((plain) => plain === kind) ?? r.fail(`unknown action ${kind}`), who: r.targets() };
   }
-}
-
-/** The words of one line. */
-class LineReader {
-  readonly #words: readonly string[];
-  readonly #line: number;
-  readonly #names: readonly string[];
-  #at = 0;
-
-  constructor(words: readonly string[], line: number, names: readonly string[] = []) {
-    this.#names = names;
-    this.#words = words;
-    this.#line = line;
-  }
-
-  get isAtEnd(): boolean {
-    return this.#at >= this.#words.length;
-  }
-
-  get isAtTarget(): boolean {
-    const word = this.#words[this.#at] ?? '';
-    return isTarget(word) || this.#names.includes(word);
-  }
-
-  /** Reads `300ms` or `3s`, in milliseconds. */
-  duration(): number {
-    return Math.round(
-      this.#words[this.#at]?.endsWith('ms') === true ? this.number('ms', 0, 86_400_000) : this.number('s', 0, 86_400) * 1000,
-    );
-  }
-
-  fail(message: string): never {
-    throw new ScenarioError(`line ${this.#line}: ${message}`);
-  }
-
-  word(): string {
-    return this.#words[this.#at++] ?? this.fail('the line ends too early');
-  }
-
-  maybe(word: string): boolean {
-    if (this.#words[this.#at] !== word) return false;
-    this.#at++;
-    return true;
-  }
-
-  expect(word: string): void {
-    if (!this.maybe(word)) this.fail(`expected ${word} instead of ${this.#words[this.#at] ?? 'the end'}`);
-  }
-
-  end(): void {
-    const extra = this.#words[this.#at];
-    if (extra !== undefined) this.fail(`unexpected ${extra} at the end`);
-  }
-
-  /** The rest of the line after its first word, as written. */
-  rest(line: string): string {
-    this.#at = this.#words.length;
-    return line.trim().slice('title'.length).trim();
-  }
-
-  number(unit: string, min: number, max: number): number {
-    const word = this.word();
-    const value = word.endsWith(unit) ? Number(word.slice(0, word.length - unit.length)) : Number.NaN;
-    if (!(value >= min && value <= max))
-      this.fail(`${word} is not a number from ${min} to ${max}${unit === '' ? '' : ` with the unit ${unit}`}`);
-    return value;
-  }
-
-  whole(min: number, max: number): number {
-    const value = this.number('', min, max);
-    return Number.isInteger(value) ? value : this.fail(`${value} is not a whole number`);
-  }
-
-  /** Reads a range like `0.2..1ms`, in microseconds. */
-  range(): [number, number] {
-    const word = this.word();
-    const match = /^([\d.]+)\.\.([\d.]+)ms$/.exec(word);
-    const min = Math.round(Number(match?.[1]) * 1000);
-    const max = Math.round(Number(match?.[2]) * 1000);
-    if (!(min >= 0 && max >= min && max <= 60_000_000)) this.fail(`${word} is not a range like 0.2..1ms`);
-    return [min, max];
-  }
-
-  targets(): Target[] {
-    const found: Target[] = [];
-    while (this.isAtTarget) {
-      const word = this.word();
-      found.push(this.#names.includes(word) ? this.#names.indexOf(word) : targetOf(word));
-    }
-    if (found.length === 0) this.fail(`expected n1, leader, follower, others or all instead of ${this.#words[this.#at] ?? 'the end'}`);
-    return found;
-  }
-
-  groups(separator: string, min: number, max: number): Target[][] {
-    const groups = [this.targets()];
-    while (this.maybe(separator)) groups.push(this.targets());
-    if (groups.length < min || groups.length > max)
-      this.fail(`expected ${min === max ? min : `${min} or more`} groups with ${separator} between them`);
-    return groups;
-  }
-}
-
-const isTarget = (word: string): boolean => /^(n[1-9]\d?|leader|follower|others|all|it)$/.test(word);
-
-function targetOf(word: string): Target {
-  return word === 'leader' || word === 'follower' || word === 'others' || word === 'all' || word === 'it'
-    ? word
-    : Number(word.slice(1)) - 1;
 }

@@ -1,3 +1,5 @@
+import type { ByRegion, Layout } from '../../src/placement/layout.ts';
+
 /**
  * The nodes that a step affects: a number from 0, or a role at the moment when the step begins. `others`: all nodes
  * that the step doesn't name. `it`: the node at which the event happened that the step follows.
@@ -20,6 +22,8 @@ export type Action =
   | { readonly kind: 'ambush'; readonly frames: number }
   /** Makes these nodes the voters, in as many membership changes as it takes. */
   | { readonly kind: 'members'; readonly who: readonly Target[] }
+  /** Writes a layout that has these regions as its leaders, and is otherwise the same. */
+  | { readonly kind: 'prefer'; readonly regions: readonly string[] }
   /** Transfers leadership to the first of these nodes. */
   | { readonly kind: 'transfer'; readonly who: readonly Target[] }
   /**
@@ -143,6 +147,17 @@ export interface LinkDelay {
   readonly delayUs: number;
 }
 
+/** Where the nodes are. Those that the layout doesn't need as voters begin as spares (`sim/plan/regions.ts`). */
+export interface Regions {
+  readonly nodes: ByRegion;
+  /** That of the genesis. */
+  readonly layout: Layout;
+  /** The round trip between any two regions, unless `links` has another. */
+  readonly rttMs: number;
+  /** Nodes with the setting `lead = "last"`. */
+  readonly last: readonly number[];
+}
+
 /** The nodes' settings `heartbeat` and `election-timeout`. */
 export interface Timeouts {
   readonly heartbeatMs: number;
@@ -218,7 +233,7 @@ export interface Clients {
 export interface Plan {
   readonly title: string;
   readonly nodes: number;
-  /** The first so many nodes are members from the beginning. */
+  /** The first so many nodes are the voters at the beginning. With regions the others are spares, else no members. */
   readonly founders: number;
   /** Virtual milliseconds with faults. After them the faults end and the cluster must recover. */
   readonly faultyMs: number;
@@ -249,6 +264,7 @@ export interface Plan {
   readonly reads: 'safe' | 'lease';
   readonly timeouts?: Timeouts;
   readonly links?: readonly LinkDelay[];
+  readonly regions?: Regions;
   /** Names of the first nodes, for people. */
   readonly names?: readonly string[];
   /** No crash or kill is skipped to keep a majority. A kill resets all connections, and a crash none. */
@@ -291,4 +307,5 @@ export const calmPlan: Plan = {
 };
 
 /** True for the default timeouts and links, for which the bounds on how clients are treated are made. */
-export const isUsual = ({ timeouts, links }: Plan): boolean => timeouts === undefined && links === undefined;
+export const isUsual = ({ timeouts, links, regions }: Plan): boolean =>
+  timeouts === undefined && links === undefined && regions === undefined;

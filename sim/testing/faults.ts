@@ -1,7 +1,8 @@
 import type { WorkerTask } from '../../src/client/handler.ts';
 import { defined } from '../../src/core/assert.ts';
 import type { Random } from '../../src/core/random.ts';
-import { formatAction, ScenarioError } from '../plan/plan-text.ts';
+import { ScenarioError } from '../plan/line-reader.ts';
+import { formatAction } from '../plan/plan-text.ts';
 import { schedule } from '../world/steps.ts';
 import type { World } from '../world/world.ts';
 import type { Aim, Program } from './program.ts';

@@ -1,4 +1,5 @@
-import { parsePlan, ScenarioError } from '../plan/plan-text.ts';
+import { ScenarioError } from '../plan/line-reader.ts';
+import { parsePlan } from '../plan/plan-text.ts';
 import type { Plan } from '../plan/plan.ts';
 
 /** `kill` resets the connections of a process; after `crash`, a loss of power, the nodes have to detect its silence. */

@@ -1,5 +1,5 @@
 import type { Invariant } from '../invariants/invariant.ts';
-import { ScenarioError } from '../plan/plan-text.ts';
+import { ScenarioError } from '../plan/line-reader.ts';
 import { placeHere, RealWaitError } from './ambient.ts';
 import { type Settings, settingsOf } from './options.ts';
 import { type Finding, failureOf } from './report.ts';

@@ -1,4 +1,5 @@
-import { flawOfTimeouts, formatExpectation, ScenarioError } from '../plan/plan-text.ts';
+import { ScenarioError } from '../plan/line-reader.ts';
+import { flawOfTimeouts, formatExpectation } from '../plan/plan-text.ts';
 import { calmNetwork, calmPlan, defaultTimeouts, type Expectation, type Plan } from '../plan/plan.ts';
 import { expectAll, workingLeader } from '../world/expectations.ts';
 import { schedule } from '../world/steps.ts';

@@ -1,4 +1,5 @@
-import { formatPlan, isOwnName, nameOf, ScenarioError } from '../plan/plan-text.ts';
+import { ScenarioError } from '../plan/line-reader.ts';
+import { formatPlan, isOwnName, nameOf } from '../plan/plan-text.ts';
 import { type Action, maxNodes, type Step, type Timeouts } from '../plan/plan.ts';
 import { changed, usualPlan } from './cluster.ts';
 import { type Fault, faultsIn, type Witness } from './losses.ts';

@@ -5,6 +5,7 @@ import type { LogFields, Logger } from '../../src/core/logger.ts';
 import { Assembly } from '../../src/node/assembly.ts';
 import type { AssemblyOptions, AssemblyPorts } from '../../src/node/assembly-ports.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
+import type { Configuration } from '../../src/raft/messages.ts';
 import type { NodeKeys } from '../../src/replica/audit/log-head.ts';
 import type { Guard } from '../../src/replica/certificates/guard.ts';
 import type { ReplicaOptions } from '../../src/replica/replica-options.ts';
@@ -16,6 +17,7 @@ import { HttpDoor } from '../clients/http-door.ts';
 import { cancellable, type Door, urlOf } from '../clients/people.ts';
 import type { Observer } from '../invariants/observer.ts';
 import { defaultTimeouts, type Plan, type SmallLimits, type Timeouts, type WorkCosts } from '../plan/plan.ts';
+import { placeOf } from '../plan/regions.ts';
 import type { OpenedDisk } from '../storage/simulated-disk.ts';
 import type { Trace } from '../trace.ts';
 import { simulatedKeys } from './simulated-keys.ts';
@@ -30,7 +32,8 @@ const storeCheckMs = 1000;
 export interface NodeSettings extends Timeouts, Pick<ReplicaOptions, 'snapshotBytes' | 'appendBytes' | 'readMode' | 'auditEveryMs'> {
   /** Of all machines. */
   readonly ids: readonly NodeId[];
-  readonly founders: readonly NodeId[];
+  readonly founding: Configuration;
+  readonly regions: Plan['regions'];
   readonly stateVersion: number;
   readonly hasVotes: boolean;
   /** The newest state version that the node knows at first. */
@@ -39,6 +42,10 @@ export interface NodeSettings extends Timeouts, Pick<ReplicaOptions, 'snapshotBy
   readonly work: WorkCosts;
   readonly isUnwatched: boolean;
 }
+
+/** The members with which a world begins. */
+export const foundingOf = ({ founders, regions }: Plan, ids: readonly NodeId[]): Configuration =>
+  configurationOf(ids.slice(0, founders), regions === undefined ? [] : ids.slice(founders));
 
 /** Returns a node's settings. With `mixed`, nodes differ in how much they keep and send. */
 export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number): NodeSettings {
@@ -49,7 +56,8 @@ export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number): N
     : { snapshotBytes, appendBytes };
   return {
     ids,
-    founders: ids.slice(0, plan.founders),
+    founding: foundingOf(plan, ids),
+    regions: plan.regions,
     readMode: reads,
     auditEveryMs: auditMs,
     stateVersion,
@@ -93,13 +101,19 @@ export interface ProcessParts extends Start, Pick<AssemblyPorts, 'randomOf' | 'o
 const nameOf = (index: number): string => `n${index + 1}`;
 
 function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release }: ProcessParts): AssemblyOptions {
-  const { ids, founders, snapshotBytes, appendBytes, readMode, auditEveryMs, heartbeatMs, electionTimeoutMs } = settings;
+  const { ids, founding, regions, snapshotBytes, appendBytes, readMode, auditEveryMs, heartbeatMs, electionTimeoutMs } = settings;
   // No node joins by a token here, so the genesis has the addresses of all machines.
-  const members = ids.map((nodeId, at) => ({ nodeId, name: nameOf(at), http: urlOf(at), peer: `${nameOf(at)}:7400` }));
+  const members = ids.map((nodeId, at) => ({
+    nodeId,
+    name: nameOf(at),
+    http: urlOf(at),
+    peer: `${nameOf(at)}:7400`,
+    ...placeOf(regions, at),
+  }));
   return {
     replica: {
       id,
-      founding: configurationOf(founders),
+      founding,
       clusterId: 'simulated',
       clusterTag: 7,
       heartbeatMs,
@@ -116,7 +130,7 @@ function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release
     },
     name: nameOf(index),
     version: 'simulated',
-    genesis: { version: 1, clusterId: 'simulated', members },
+    genesis: { version: 1, clusterId: 'simulated', members, layout: regions?.layout, votes: { guardMembership: settings.hasVotes } },
     roster,
     boot,
     lastBoot,

@@ -6,6 +6,7 @@ import type { Action, Plan, Step, Target } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
 import type { Manner } from './attackers.ts';
 import type { Machine } from './machine.ts';
+import { prefer } from './prefer.ts';
 import { install, upgradeStragglers } from './releases.ts';
 import { fromItsCopy, restoreLater } from './restore.ts';
 import type { World } from './world.ts';
@@ -67,17 +68,13 @@ function act(world: World, action: Action, forMs: number): (() => void) | undefi
       const [from = [], to = []] = resolveGroups(world, action.groups);
       return cutAll(world, pairs(from, to, false));
     }
-    case 'clog': {
-      const [from = [], to = []] = resolveGroups(world, action.groups);
-      const links = pairs(from, to, false);
-      for (const [a, b] of links) world.clog(a, b, true);
-      return () => {
-        for (const [a, b] of links) world.clog(a, b, false);
-      };
-    }
+    case 'clog':
+      return clogAll(world, resolveGroups(world, action.groups));
     case 'members':
       world.wantMembers(resolve(world, action.who, []));
       return undefined;
+    case 'prefer':
+      return prefer(world, action.regions);
     case 'transfer':
       world.transfer(resolve(world, action.who, []));
       return undefined;
@@ -289,6 +286,14 @@ function cutAll(world: World, links: readonly Link[]): () => void {
   for (const [a, b] of links) world.cut(a, b);
   return () => {
     for (const [a, b] of links) world.join(a, b);
+  };
+}
+
+function clogAll(world: World, [from = [], to = []]: readonly (readonly number[])[]): () => void {
+  const links = pairs(from, to, false);
+  for (const [a, b] of links) world.clog(a, b, true);
+  return () => {
+    for (const [a, b] of links) world.clog(a, b, false);
   };
 }
 

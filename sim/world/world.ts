@@ -24,12 +24,13 @@ import { WorkIsInOrder } from '../invariants/work/all.ts';
 import { noFaults } from './fault-counts.ts';
 import { Machine, type MachineWorld } from './machine.ts';
 import { startUnixMs } from './machine-clock.ts';
-import { settingsOf } from './node-process.ts';
+import { foundingOf, settingsOf } from './node-process.ts';
 import { assertMicrotasksRun, runMicrotasks } from '../clients/microtasks.ts';
 import { People } from '../clients/people.ts';
 import { VirtualNetwork } from './network.ts';
 import { Operator } from './operator.ts';
 import { calmDisk, isBetrayed, isUsual, type Plan } from '../plan/plan.ts';
+import { linksBetween } from '../plan/regions.ts';
 import { LevelDisk } from '../storage/level-disk.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';
 import { streams } from './streams.ts';
@@ -107,7 +108,7 @@ export class World implements MachineWorld {
 
   constructor(options: WorldOptions) {
     this.#options = options;
-    const { nodes, founders, network, disk } = options.plan;
+    const { nodes, network, disk, regions, links = [] } = options.plan;
     this.trace = new Trace(() => this.queue.nowUs, options);
     this.network = new VirtualNetwork(nodes, this.queue, this.stream(streams.network), (from, to, frame) => {
       this.attackers.hear(to, frame);
@@ -123,7 +124,7 @@ export class World implements MachineWorld {
       isHealed: () => this.isHealed,
     });
     this.network.faults = network;
-    for (const link of options.plan.links ?? []) this.network.setDelay(link);
+    for (const link of [...linksBetween(regions), ...links]) this.network.setDelay(link);
     this.#disks = disk;
     this.#diskRandom = this.stream(streams.disk);
     this.#crashRandom = this.stream(streams.crash);
@@ -159,7 +160,7 @@ export class World implements MachineWorld {
       ...(canary === true ? [new Canary()] : []),
       ...(onTla === undefined ? [] : [new TlaTrace(() => this.queue.nowUs, onTla)]),
     ];
-    this.observer = new Observer(ids, ids.slice(0, founders), more, options.hasGuests, options.plan.timeouts?.heartbeatMs);
+    this.observer = new Observer(ids, foundingOf(options.plan, ids), more, options.hasGuests, options.plan.timeouts?.heartbeatMs);
     if (isBetrayed(options.plan)) this.observer.keepOnly([...invariants, this.cues]);
     this.machines = this.#makeMachines(ids);
     const operator = (purpose: number): Operator =>

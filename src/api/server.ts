@@ -26,6 +26,7 @@ import { eventRoutes } from './routes/events.ts';
 import { groupRoutes } from './routes/groups.ts';
 import { holdingsRoute } from './routes/holdings.ts';
 import { kvRoutes } from './routes/kv.ts';
+import { layoutRoutes } from './routes/layout.ts';
 import { mcpRoute } from './routes/mcp.ts';
 import { memberDrainRoute } from './routes/member-drain.ts';
 import { memberRoutes } from './routes/members.ts';
@@ -94,6 +95,7 @@ function routesOf(
     ...memberRoutes(node, () => onLeft('left the cluster')).map(administered),
     memberDrainRoute(node, drain, () => onLeft('drained')),
     replicationRoute(node),
+    ...layoutRoutes(node),
     ...kvRoutes(node),
     ...agentRoutes(node),
     ...messageRoutes(node),

@@ -6,10 +6,12 @@ import { publicKeyOf } from '../byzantine/encoding/peer-id.ts';
 import type { EpochConfiguration } from '../byzantine/epoch.ts';
 import type { LogIndex, NodeId } from '../core/ids.ts';
 import { nodeHashes, verifySignature } from '../crypto/node.ts';
+import type { Layout } from '../placement/layout.ts';
 import { configurationOf } from '../raft/configuration.ts';
 import type { Configuration } from '../raft/messages.ts';
 import { Guard } from '../replica/certificates/guard.ts';
 import type { MemberInfo } from '../state/members.ts';
+import type { ClusterState } from '../state/state.ts';
 
 /** A member at the founding. */
 interface Founder extends Omit<MemberInfo, 'spare'> {
@@ -44,6 +46,8 @@ export interface Genesis {
         readonly guardMembership: boolean;
       }
     | undefined;
+  /** Where the voters should be, until the log has a layout. */
+  readonly layout?: Layout | undefined;
   // For later releases, because nothing can be added after the founding.
   /** The part of all ids that this cluster has; by default all. */
   readonly cell?: { readonly number: number; readonly of: number } | undefined;
@@ -55,6 +59,10 @@ export interface Genesis {
   /** SHA-256 of the first administrator token, in hexadecimal digits. */
   readonly token?: string | undefined;
 }
+
+/** The layout in force, if the cluster has one. */
+export const layoutOf = ({ placement }: Pick<ClusterState, 'placement'>, genesis: Genesis): Layout | undefined =>
+  placement.layout?.value ?? genesis.layout;
 
 /** Converts a founder to the form of other members. */
 export const infoOf = ({ voter = true, ...member }: Founder): MemberInfo => (voter ? member : { ...member, spare: true });

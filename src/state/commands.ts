@@ -32,6 +32,7 @@ import { purgeTask } from './commands/purge-task.ts';
 import { putHandleKey } from './commands/put-handle-key.ts';
 import { putJoinToken } from './commands/put-join-token.ts';
 import { putKey } from './commands/put-key.ts';
+import { putLayout } from './commands/put-layout.ts';
 import { putMember } from './commands/put-member.ts';
 import { putQueue } from './commands/put-queue.ts';
 import { putRoutes } from './commands/put-routes.ts';
@@ -84,6 +85,7 @@ const types = [
   agentsDown,
   tick,
   putMember,
+  putLayout,
   forgetMember,
   putJoinToken,
   joinMember,

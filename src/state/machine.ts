@@ -9,6 +9,7 @@ import type { IdempotencyKeys } from './idempotency.ts';
 import type { KeyValue } from './key-value.ts';
 import type { MemberTable } from './members.ts';
 import type { Messages } from './messages.ts';
+import type { Placement } from './placement.ts';
 import type { Reservations } from './reservations.ts';
 import type { ResultValue } from './results.ts';
 import type { Schedule } from './schedules.ts';
@@ -26,6 +27,7 @@ export interface Machine extends TaskMachine {
   readonly sessions: Sessions;
   readonly idempotency: IdempotencyKeys;
   readonly members: MemberTable;
+  readonly placement: Placement;
   readonly secrets: Secrets;
   readonly decisions: Decisions;
   readonly tokens: Tokens;

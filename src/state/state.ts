@@ -22,6 +22,7 @@ import { KeyValue } from './key-value.ts';
 import type { CommandOutcome, Machine } from './machine.ts';
 import { type EpochRecord, EpochTable, MemberTable } from './members.ts';
 import { Messages } from './messages.ts';
+import type { Placement } from './placement.ts';
 import { Reservations } from './reservations.ts';
 import { refusalBeyond, subjectOf } from './rights.ts';
 import type { Schedule } from './schedules.ts';
@@ -64,6 +65,7 @@ export class ClusterState {
   readonly sessions: Sessions;
   readonly idempotency: IdempotencyKeys;
   readonly members = new MemberTable();
+  readonly placement: Placement = { layout: undefined };
   readonly secrets = new Secrets();
   readonly tokens = new Tokens();
   readonly messages = new Messages();
@@ -283,6 +285,7 @@ export class ClusterState {
       sessions,
       idempotency,
       members,
+      placement: this.placement,
       secrets,
       decisions,
       tokens,

@@ -38,6 +38,7 @@ import { failure, type Failure } from '../core/errors.ts';
  *
  * Version 5 adds what docs/operations.md describes.
  * Only administrators write the keys that begin with `quorate/upgrade/`.
+ * `PutLayout` says where the voters should be.
  */
 export const newestVersion = 5;
 

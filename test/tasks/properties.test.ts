@@ -53,6 +53,7 @@ interface Step {
 }
 
 const ops: readonly Step['op'][] = [
+  'PutLayout',
   'OpenSession',
   'PutKey',
   'DeleteKey',
@@ -218,6 +219,8 @@ function commandOf(step: Step, state: ClusterState): Command {
       };
     case 'DeleteQueue':
       return { op: step.op, queue: queueOf(step) };
+    case 'PutLayout':
+      return { op: step.op, layout: { survive: 'zone', voters: { b: 1, a: 3 }, leaders: ['a'] }, ifVersion: step.bit ? undefined : 0 };
     case 'PutRoutes':
       return {
         op: step.op,

@@ -81,6 +81,7 @@ const commands: readonly Command[] = [
   { op: 'SubmitTasks', tasks: [submitted] },
   { op: 'PutQueue', queue: 'q', patch: '{"weight":2}', paused: true, who: 'kim', reason: undefined },
   { op: 'DeleteQueue', queue: 'q' },
+  { op: 'PutLayout', layout: { survive: 'region', voters: { a: 2, b: 2, c: 2 }, leaders: ['b', 'a'] }, ifVersion: 0 },
   { op: 'PutRoutes', rules: [{ id: 'r', when: { type: { re: 'a.*' } }, to: [{ queue: 'q', weight: 2 }], by: 'user' }], ifVersion: 0 },
   { op: 'OpenGate', task, gate: 'approval', open: true, who: 'kim', reason: 'fine' },
   { op: 'TakeTask', task, agent, generation: 3 },

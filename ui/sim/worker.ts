@@ -1,6 +1,7 @@
 import './platform/polyfill.ts';
 import { Recorder, type Recording, recordingOf } from '../../sim/picture/recording.ts';
-import { formatPlan, ScenarioError } from '../../sim/plan/plan-text.ts';
+import { ScenarioError } from '../../sim/plan/line-reader.ts';
+import { formatPlan } from '../../sim/plan/plan-text.ts';
 import { scenarioOf, scenarios } from '../../sim/plan/scenarios.ts';
 import { run, type RunResult } from '../../sim/run.ts';
 import type { Mark } from '../../sim/trace.ts';

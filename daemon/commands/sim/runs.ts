@@ -24,7 +24,7 @@ export interface SimFlags extends JobFlags {
  */
 export async function chosen(name: string, { nodes, steps }: Pick<SimFlags, 'nodes' | 'steps'>): Promise<ReadonlyMap<string, Scenario>> {
   const { scenarios, scenarioOf } = await import('../../../sim/plan/scenarios.ts');
-  const { ScenarioError } = await import('../../../sim/plan/plan-text.ts');
+  const { ScenarioError } = await import('../../../sim/plan/line-reader.ts');
   const known = scenarios.get(name);
   if (known === undefined && name !== 'all' && !/[./]/.test(name))
     throw usageError(`there is no scenario ${name}`, '`quorate sim list` names them all');

@@ -7,6 +7,7 @@ import type { FirstAnswer, IdempotencyKeys } from '../idempotency.ts';
 import type { KeyEntry, KeyValue } from '../key-value.ts';
 import type { StateLimits } from '../../tasks/limits.ts';
 import type { EpochRecord, EpochTable, MemberRecord, MemberTable } from '../members.ts';
+import type { Placement } from '../placement.ts';
 import type { Secret, Secrets, StoredSealKey } from '../secrets.ts';
 import type { Session, Sessions } from '../sessions.ts';
 import type { Token, Tokens } from '../tokens.ts';
@@ -16,6 +17,7 @@ import { readDecision, writeDecision } from './decision-record.ts';
 import { readSecret, sealedKinds, writeSecrets } from './secret-records.ts';
 import { readWork, workKinds, workRecords, type WorkTables } from './work-records.ts';
 import { readTeamwork, teamworkKinds, teamworkRecords, type TeamworkTables } from './teamwork-records.ts';
+import { placementKinds, placementRecords, readLayout } from './placement-records.ts';
 import { readAgent, writeAgent } from './agent-record.ts';
 import { readOrphan, readTask, writeTask } from './task-record.ts';
 import { asLabels, asText, RecordFields, readStoredResult, type SnapshotRecord, writeResult } from './snapshot-fields.ts';
@@ -40,6 +42,7 @@ const recordKinds = [
   'split',
   'taken',
   'sealkey',
+  ...placementKinds,
   ...workKinds,
   ...teamworkKinds,
   'agent',
@@ -51,7 +54,9 @@ const recordKinds = [
   'idempotent',
   'end',
 ] as const;
-type PartKind = Exclude<(typeof recordKinds)[number], 'state' | 'end'>;
+type PartKind = Exclude<(typeof recordKinds)[number], 'state' | 'end' | (typeof workKinds | typeof teamworkKinds)[number]>;
+
+const isAmong = <Kind extends string>(kinds: readonly Kind[], kind: string): kind is Kind => kinds.some((one) => one === kind);
 
 interface Parts extends WorkTables, TeamworkTables {
   readonly limits: StateLimits;
@@ -61,6 +66,7 @@ interface Parts extends WorkTables, TeamworkTables {
   readonly sessions: Sessions;
   readonly idempotency: IdempotencyKeys;
   readonly members: MemberTable;
+  readonly placement: Placement;
   readonly epochs: EpochTable;
   readonly decisions: Decisions;
   readonly secrets: Secrets;
@@ -83,6 +89,7 @@ interface View {
   readonly access: Iterable<Token>;
   readonly retired: Iterable<string>;
   readonly sealKeys: Iterable<StoredSealKey>;
+  readonly placement: Iterable<SnapshotRecord>;
   readonly work: Iterable<SnapshotRecord>;
   readonly teamwork: Iterable<SnapshotRecord>;
   readonly agents: Iterable<Agent>;
@@ -116,9 +123,10 @@ export function writeRecords(parts: Parts, at: Moment): Iterable<SnapshotRecord>
 }
 
 /** Tables that are small enough to be copied. */
-const smallOf = ({ epochs, decisions, secrets, tokens, queues, rules, seats, schedules, handles, messages, reservations }: Parts) => ({
-  teamwork: teamworkRecords({ handles, messages, reservations }),
-  work: workRecords({ queues, rules, seats, schedules }),
+const smallOf = ({ epochs, decisions, secrets, tokens, placement, ...tables }: Parts) => ({
+  teamwork: teamworkRecords(tables),
+  work: workRecords(tables),
+  placement: placementRecords(placement),
   epochs: [...epochs.all()],
   lost: epochs.lost,
   decisions: [...decisions.all()],
@@ -185,6 +193,7 @@ function* body(view: View, at: Moment): Generator<SnapshotRecord, void, undefine
   for (const token of view.access) yield writeToken(token);
   for (const id of view.retired) yield ['retired', id];
   yield* writeSecrets(view.secrets, view.sealKeys);
+  yield* view.placement;
   if (at.version > 2) yield* view.work;
   yield* view.teamwork;
   for (const agent of view.agents) yield writeAgent(agent);
@@ -215,7 +224,7 @@ function readMember(fields: RecordFields): MemberRecord {
 
 /** Records about the old members and their clients, which a new cluster with other members must not use, or can't. */
 const kindsOfMembers = ['member', 'token', 'access', 'retired', 'epoch', 'loss', 'decision', 'forgotten', 'sealkey', ...sealedKinds];
-const ofMembers: ReadonlySet<unknown> = new Set([...kindsOfMembers, 'handlekey']);
+const ofMembers: ReadonlySet<unknown> = new Set([...kindsOfMembers, ...placementKinds, 'handlekey']);
 
 /**
  * The same state for a new cluster with other members. It leaves out the old members' addresses, tokens and decisions,
@@ -274,6 +283,8 @@ export class RecordReader {
     }
     if (kind === 'state') readHeader(fields, this.#begin);
     else if (kind === 'end') this.#hasEnded = fields.number() === this.#count;
+    else if (isAmong(workKinds, kind)) readWork(this.#parts, kind, fields);
+    else if (isAmong(teamworkKinds, kind)) readTeamwork(this.#parts, kind, fields);
     else readPart(this.#parts, kind, fields);
     this.#count += 1;
   }
@@ -327,17 +338,8 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
     case 'sealkey':
       readSecret(secrets, kind, fields);
       break;
-    case 'queue':
-    case 'routes':
-    case 'seat':
-    case 'schedule':
-      readWork(parts, kind, fields);
-      break;
-    case 'handlekey':
-    case 'message':
-    case 'mailbox':
-    case 'reservation':
-      readTeamwork(parts, kind, fields);
+    case 'layout':
+      readLayout(parts.placement, fields);
       break;
     case 'agent':
       registry.restore(readAgent(fields));

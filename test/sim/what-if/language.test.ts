@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { EventQueue } from '../../../sim/event-queue.ts';
-import { formatPlan, parsePlan, ScenarioError } from '../../../sim/plan/plan-text.ts';
+import { ScenarioError } from '../../../sim/plan/line-reader.ts';
+import { formatPlan, parsePlan } from '../../../sim/plan/plan-text.ts';
 import { spreadOf, upperMean } from '../../../sim/what-if/figures.ts';
 import { VirtualNetwork } from '../../../sim/world/network.ts';
 import { SeededRandom } from '../../../src/core/random.ts';

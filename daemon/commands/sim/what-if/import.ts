@@ -1,5 +1,6 @@
 import * as z from 'zod';
-import { parsePlan, ScenarioError } from '../../../../sim/plan/plan-text.ts';
+import { ScenarioError } from '../../../../sim/plan/line-reader.ts';
+import { parsePlan } from '../../../../sim/plan/plan-text.ts';
 import { defaultTimeouts } from '../../../../sim/plan/plan.ts';
 import { type Incident, scenarioFrom } from '../../../../sim/what-if/incident.ts';
 import { usageError } from '../../../cli/errors.ts';

@@ -1,4 +1,4 @@
-import { ScenarioError } from '../../../../sim/plan/plan-text.ts';
+import { ScenarioError } from '../../../../sim/plan/line-reader.ts';
 import { defaultTimeouts, type Plan } from '../../../../sim/plan/plan.ts';
 import { scenarioOf } from '../../../../sim/plan/scenarios.ts';
 import { Violation } from '../../../../sim/violation.ts';

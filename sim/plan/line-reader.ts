@@ -1,0 +1,127 @@
+import type { Plan, Target } from './plan.ts';
+import { nodesIn } from './regions.ts';
+
+/** Thrown for a text that is not a scenario. The message names the line and the expected word. */
+export class ScenarioError extends Error {
+  override readonly name = 'ScenarioError';
+}
+
+/** The words of one line. */
+export class LineReader {
+  readonly #words: readonly string[];
+  readonly #line: number;
+  readonly #names: readonly string[];
+  readonly #regions: Plan['regions'];
+  #at = 0;
+
+  constructor(words: readonly string[], line: number, { names = [], regions }: Pick<Plan, 'names' | 'regions'>) {
+    this.#regions = regions;
+    this.#names = names;
+    this.#words = words;
+    this.#line = line;
+  }
+
+  get isAtEnd(): boolean {
+    return this.#at >= this.#words.length;
+  }
+
+  get isAtTarget(): boolean {
+    const word = this.#words[this.#at] ?? '';
+    return isTarget(word) || this.#names.includes(word) || nodesIn(this.#regions, word).length > 0;
+  }
+
+  /** Reads `300ms` or `3s`, in milliseconds. */
+  duration(): number {
+    return Math.round(
+      this.#words[this.#at]?.endsWith('ms') === true ? this.number('ms', 0, 86_400_000) : this.number('s', 0, 86_400) * 1000,
+    );
+  }
+
+  fail(message: string): never {
+    throw new ScenarioError(`line ${this.#line}: ${message}`);
+  }
+
+  word(): string {
+    return this.#words[this.#at++] ?? this.fail('the line ends too early');
+  }
+
+  maybe(word: string): boolean {
+    if (this.#words[this.#at] !== word) return false;
+    this.#at++;
+    return true;
+  }
+
+  expect(word: string): void {
+    if (!this.maybe(word)) this.fail(`expected ${word} instead of ${this.#words[this.#at] ?? 'the end'}`);
+  }
+
+  end(): void {
+    const extra = this.#words[this.#at];
+    if (extra !== undefined) this.fail(`unexpected ${extra} at the end`);
+  }
+
+  /** The rest of the line after its first word, as written. */
+  rest(line: string): string {
+    this.#at = this.#words.length;
+    return line.trim().slice('title'.length).trim();
+  }
+
+  number(unit: string, min: number, max: number): number {
+    const word = this.word();
+    const value = word.endsWith(unit) ? Number(word.slice(0, word.length - unit.length)) : Number.NaN;
+    if (!(value >= min && value <= max))
+      this.fail(`${word} is not a number from ${min} to ${max}${unit === '' ? '' : ` with the unit ${unit}`}`);
+    return value;
+  }
+
+  whole(min: number, max: number): number {
+    const value = this.number('', min, max);
+    return Number.isInteger(value) ? value : this.fail(`${value} is not a whole number`);
+  }
+
+  /** Reads a range like `0.2..1ms`, in microseconds. */
+  range(): [number, number] {
+    const word = this.word();
+    const match = /^([\d.]+)\.\.([\d.]+)ms$/.exec(word);
+    const min = Math.round(Number(match?.[1]) * 1000);
+    const max = Math.round(Number(match?.[2]) * 1000);
+    if (!(min >= 0 && max >= min && max <= 60_000_000)) this.fail(`${word} is not a range like 0.2..1ms`);
+    return [min, max];
+  }
+
+  /** Reads `b,a`. */
+  regions(): readonly string[] {
+    const regions = this.word().split(',');
+    const unknown = regions.find((region) => nodesIn(this.#regions, region).length === 0);
+    return unknown === undefined ? regions : this.fail(`there is no region ${unknown}`);
+  }
+
+  /** The name of a region stands for all its nodes. */
+  targets(): Target[] {
+    const found: Target[] = [];
+    while (this.isAtTarget) {
+      const word = this.word();
+      const region = nodesIn(this.#regions, word);
+      if (region.length > 0) found.push(...region);
+      else found.push(this.#names.includes(word) ? this.#names.indexOf(word) : targetOf(word));
+    }
+    if (found.length === 0) this.fail(`expected n1, leader, follower, others or all instead of ${this.#words[this.#at] ?? 'the end'}`);
+    return found;
+  }
+
+  groups(separator: string, min: number, max: number): Target[][] {
+    const groups = [this.targets()];
+    while (this.maybe(separator)) groups.push(this.targets());
+    if (groups.length < min || groups.length > max)
+      this.fail(`expected ${min === max ? min : `${min} or more`} groups with ${separator} between them`);
+    return groups;
+  }
+}
+
+export const isTarget = (word: string): boolean => /^(n[1-9]\d?|leader|follower|others|all|it)$/.test(word);
+
+function targetOf(word: string): Target {
+  return word === 'leader' || word === 'follower' || word === 'others' || word === 'all' || word === 'it'
+    ? word
+    : Number(word.slice(1)) - 1;
+}

@@ -1,0 +1,10 @@
+import { layoutOf } from '../../src/node/genesis.ts';
+import type { World } from './world.ts';
+
+/** Asks the leader, if there is one, to write a layout with these leaders. */
+export function prefer(world: World, leaders: readonly string[]): undefined {
+  const { replica, door } = world.machine(world.leader ?? 0);
+  const layout = replica && door && layoutOf(replica.state, door.service.genesis());
+  if (layout !== undefined)
+    replica?.requests.submit({ op: 'PutLayout', layout: { ...layout, leaders }, ifVersion: undefined }, undefined, undefined, () => {});
+}

@@ -1,0 +1,69 @@
+import * as z from 'zod';
+import { failure, QuorateError } from '../../core/errors.ts';
+import { guardsMembership, layoutOf } from '../../node/genesis.ts';
+import type { NodeService } from '../../node/service.ts';
+import { flawOfLayout } from '../../placement/layout.ts';
+import { surveyOf } from '../../placement/survey.ts';
+import { answerParts } from '../answers.ts';
+import { layoutSchema } from '../layout-schema.ts';
+import { indexHeader, resultOf, route, type Route } from '../route.ts';
+import { noQuery, readQuery } from '../schemas.ts';
+
+const { index, named } = answerParts;
+const count = z.int().min(0);
+
+const layoutAnswer = named(
+  'Layout',
+  z.object({
+    layout: z.object({ survive: z.enum(['zone', 'region']), voters: z.record(z.string(), count), leaders: z.array(z.string()) }).nullable(),
+    version: index.describe('0 for the layout of the genesis, or none'),
+    regions: z.array(
+      z.object({
+        name: z.string().describe('empty for the members without a region'),
+        voters: count,
+        wanted: count.describe('voters by the layout'),
+        spares: count,
+        learners: count,
+        without: z.object({ voters: count, majority: z.boolean(), certificateQuorum: z.boolean() }).describe('what is left if it is lost'),
+      }),
+    ),
+    problems: z.array(z.string()).describe('how the members break the layout; empty if it is whole'),
+  }),
+);
+
+function layoutView(node: NodeService) {
+  const layout = layoutOf(node.state(), node.genesis());
+  const version = node.state().placement.layout?.version ?? 0;
+  return { layout: layout ?? null, version, ...surveyOf(layout, node.status().members, guardsMembership(node.genesis())) };
+}
+
+/** Where the voters should be, and where they are. */
+export const layoutRoutes = (node: NodeService): Route[] => [
+  route({
+    method: 'GET',
+    path: '/v1/layout',
+    needs: 'read',
+    summary: 'The layout of the voters, the members of each region, and what is left without it',
+    query: readQuery,
+    answers: { 200: layoutAnswer },
+    handle: async ({ query: { consistency }, read }) => {
+      await read(consistency);
+      return { body: layoutView(node) };
+    },
+  }),
+  route({
+    method: 'PUT',
+    path: '/v1/layout',
+    needs: 'admin',
+    summary: 'Replace the layout; with `ifVersion`, only if that is still its version',
+    query: noQuery,
+    body: layoutSchema.extend({ ifVersion: index.optional() }),
+    answers: { 200: layoutAnswer },
+    handle: async ({ body: { ifVersion, ...layout }, submit }) => {
+      const flaw = flawOfLayout(layout, guardsMembership(node.genesis()));
+      if (flaw !== undefined) throw new QuorateError(failure('invalid_argument', flaw));
+      const result = resultOf(await submit({ op: 'PutLayout', layout, ifVersion }));
+      return { headers: indexHeader(result.index), body: layoutView(node) };
+    },
+  }),
+];
