@@ -79,7 +79,7 @@ describe('api: members', function () {
   it('exchanges a voter for a learner, and says what the old one is for', async () => {
     const rolesOf = (answer: Record<string, unknown> | undefined) =>
       ((answer?.['items'] ?? []) as Record<string, unknown>[]).map(({ voter, spare }) => `${String(voter)} ${String(spare)}`);
-    const third = ((await json(`${base}/v1/members`))?.['items'] as { nodeId: string }[])[2]?.nodeId;
+    const third = (((await json(`${base}/v1/members`))?.['items'] ?? []) as { nodeId: string }[])[2]?.nodeId;
     await post('/v1/members', { nodeId: third, role: 'learner' });
 
     const first = await post('/v1/members/exchange', { old: 'node-2', new: 'node-3' });
