@@ -1,19 +1,19 @@
 import { isIP } from 'node:net';
 import { type Command, InvalidArgumentError } from 'commander';
+import { regionOf, totalOf } from '../../src/placement/layout.ts';
 import { list, port, wholeNumber } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
+import { type RegionFlags, type RegionPlan, regionPlanOf, textOfLayout, withRegionOptions } from '../cli/regions.ts';
 import { openSession } from '../cli/session.ts';
 import type { GlobalFlags } from '../cli/settings.ts';
 
-interface InitFlags {
-  readonly nodes: number;
+interface InitFlags extends RegionFlags {
   readonly dir?: string;
   readonly hosts?: readonly string[];
   readonly release?: string;
   readonly httpPort: number;
   readonly peerPort: number;
-  readonly guardMembership?: boolean;
 }
 
 export const guardMembershipHelp = 'require a certificate to change voters once there are 4 or more (default with 4 or more nodes)';
@@ -31,10 +31,11 @@ function hostList(text: string): readonly string[] {
 /** `cluster init`. */
 export function addClusterCommands(program: Command, context: Context): void {
   const cluster = program.command('cluster').description('create a cluster');
-  cluster
+  const init = cluster
     .command('init')
     .description('create the genesis of a cluster and a data directory for each node; with -o k8s-secret, print a Secret instead')
-    .requiredOption('--nodes <n>', 'number of nodes', wholeNumber(1, 99))
+    .option('--nodes <n>', 'number of nodes (required, except with --regions)', wholeNumber(1, 99));
+  withRegionOptions(init)
     .option('--dir <dir>', 'new or empty directory (required, except with -o k8s-secret)')
     .option('--hosts <hosts>', 'comma-separated machine of each node; all then have the same ports and ask for tokens', hostList)
     .option('--http-port <port>', 'client port of the first node; the others use the next ones', port, 7401)
@@ -43,8 +44,11 @@ export function addClusterCommands(program: Command, context: Context): void {
     .option('--guard-membership', guardMembershipHelp)
     .option('--no-guard-membership', noGuardMembershipHelp)
     .action(async (flags: InitFlags, command: Command) => {
-      if (command.optsWithGlobals<GlobalFlags>().output === 'k8s-secret') return context.out(await secretOf(flags));
-      const { dir, release, ...plan } = flags;
+      const regions = regionPlanOf(flags);
+      const nodes = regions === undefined ? flags.nodes : totalOf(regions.nodes);
+      if (nodes === undefined) throw usageError('the number of nodes is not given', 'set --nodes or --regions');
+      if (command.optsWithGlobals<GlobalFlags>().output === 'k8s-secret') return context.out(await secretOf(flags, nodes, regions));
+      const { dir, release, ...plan } = { ...flags, nodes, regions };
       const { printer } = openSession(command, context);
       if (dir === undefined) throw usageError('no directory is given', 'set --dir');
       if (release !== undefined) throw usageError('--release needs -o k8s-secret', 'add that, or leave it out');
@@ -52,16 +56,25 @@ export function addClusterCommands(program: Command, context: Context): void {
         throw usageError(`--hosts names ${plan.hosts.length} machines for ${plan.nodes} nodes`, 'name one for each node');
       const { initCluster } = await import('../node/genesis.ts');
       const genesis = await initCluster({ ...plan, directory: dir });
-      printer.rows(genesis, genesis.members, ['NODE', 'HTTP', 'PEER', 'ID'], ({ name, http, peer, nodeId }) => [name, http, peer, nodeId]);
+      const placed = <T>(...cells: readonly T[]): readonly T[] => (regions === undefined ? [] : cells);
+      printer.rows(genesis, genesis.members, ['NODE', ...placed('REGION', 'ROLE'), 'HTTP', 'PEER', 'ID'], (member) => [
+        member.name,
+        ...placed(regionOf(member), member.voter === false ? 'spare' : 'voter'),
+        member.http,
+        member.peer,
+        member.nodeId,
+      ]);
+      if (printer.format === 'table' && regions !== undefined) printer.note(`Layout: ${textOfLayout(regions.layout)}`);
       const copy = plan.hosts === undefined ? '' : "move each node's directory to its machine, and there: ";
       if (printer.format === 'table') printer.note(`Next: ${copy}quorate start --data-dir ${dir}/node-1`);
       return undefined;
     });
 }
 
-async function secretOf({ nodes, release = 'quorate', httpPort, peerPort, guardMembership, dir, hosts }: InitFlags): Promise<string> {
+async function secretOf(flags: InitFlags, nodes: number, regions: RegionPlan | undefined): Promise<string> {
+  const { release = 'quorate', httpPort, peerPort, guardMembership, dir, hosts } = flags;
   if (dir !== undefined || hosts !== undefined || httpPort !== 7401 || peerPort !== 7501)
     throw usageError('-o k8s-secret writes no directory, and the chart sets hosts and ports', 'leave out --dir, --hosts and the ports');
   const { k8sSecret } = await import('../node/k8s-secret.ts');
-  return await k8sSecret(release, nodes, guardMembership);
+  return await k8sSecret(release, nodes, guardMembership, regions);
 }

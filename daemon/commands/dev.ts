@@ -1,9 +1,11 @@
 import type { Command } from 'commander';
+import { regionOf } from '../../src/placement/layout.ts';
 import { duration, formerly, port, wholeNumber } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
-import { interrupted } from '../cli/errors.ts';
+import { interrupted, usageError } from '../cli/errors.ts';
 import { devDirectory } from '../cli/known-clusters.ts';
 import { visible } from '../cli/output.ts';
+import { type RegionFlags, regionPlanOf, withRegionOptions } from '../cli/regions.ts';
 import { openSession, printerOf } from '../cli/session.ts';
 import type { DevCluster } from '../dev/dev-cluster.ts';
 import { guardMembershipHelp, noGuardMembershipHelp } from './cluster.ts';
@@ -17,8 +19,8 @@ interface LogFlags extends DirFlags {
   readonly lines: number;
 }
 
-interface UpFlags extends DirFlags {
-  readonly nodes?: number;
+interface UpFlags extends DirFlags, RegionFlags {
+  readonly rtt?: number;
   readonly httpPort?: number;
   readonly peerPort?: number;
   readonly heartbeat?: number;
@@ -27,7 +29,6 @@ interface UpFlags extends DirFlags {
   readonly traceSample?: string;
   readonly notifyUrl?: string;
   readonly detach?: boolean;
-  readonly guardMembership?: boolean;
 }
 
 const nodeArgument = [
@@ -46,7 +47,8 @@ export function addDevCommands(program: Command, context: Context): void {
   const devCommand: DevCommand = (name, description) =>
     dev.command(name).description(description).option('--dir <dir>', 'directory of the cluster', devDirectory);
 
-  const upCommand = devCommand('up', 'start a cluster; Ctrl-C stops it')
+  const upCommand = withRegionOptions(devCommand('up', 'start a cluster; Ctrl-C stops it'))
+    .option('--rtt <duration>', 'delay the frames between nodes of different regions, so that a round trip takes this long', duration)
     .option('--nodes <n>', 'number of nodes (default: those of the cluster in the directory, else 3)', wholeNumber(1, 99))
     .option('--http-port <port>', 'client port of the first node (default 7401)', port)
     .option('--peer-port <port>', 'peer port of the first node (default 7501)', port)
@@ -141,14 +143,33 @@ async function up(cluster: DevCluster, flags: UpFlags, command: Command, context
     ...(flags.traceSample === undefined ? [] : ['--trace-sample', flags.traceSample]),
     ...(flags.notifyUrl === undefined ? [] : ['--notify-url', flags.notifyUrl]),
   ];
-  const statuses = await cluster.up({ nodes, httpPort, peerPort, guardMembership, startFlags, detach });
-  const rows = statuses.map(({ name, nodeId, role, term, members }) => ({
+  const { rtt: rttMs } = flags;
+  // An election takes two round trips, and must end before the next begins.
+  if (rttMs !== undefined && 3 * rttMs > (electionTimeout ?? 1000))
+    throw usageError(`no leader would last with a round trip of ${rttMs} ms`, `add --election-timeout ${10 * rttMs}ms, ten round trips`);
+  const statuses = await cluster.up({
+    nodes,
+    httpPort,
+    peerPort,
+    guardMembership,
+    regions: regionPlanOf(flags),
+    rttMs,
+    startFlags,
+    detach,
+  });
+  const rows = statuses.map(({ name, nodeId, role, term, members }) => {
+    const own = members.find((member) => member.nodeId === nodeId);
+    const region = regionOf(own ?? {});
+    return { name, url: own?.http ?? '', role: own?.spare === true && !own.voter ? 'spare' : role, term, ...(region !== '' && { region }) };
+  });
+  const placed = (cell: string): readonly string[] => (rows.some(({ region }) => region !== undefined) ? [cell] : []);
+  printer.rows({ nodes: rows }, rows, ['NODE', ...placed('REGION'), 'URL', 'ROLE', 'TERM'], ({ name, region = '-', url, role, term }) => [
     name,
-    url: members.find((member) => member.nodeId === nodeId)?.http ?? '',
+    ...placed(region),
+    url,
     role,
-    term,
-  }));
-  printer.rows({ nodes: rows }, rows, ['NODE', 'URL', 'ROLE', 'TERM'], ({ name, url, role, term }) => [name, url, role, String(term)]);
+    String(term),
+  ]);
   const first = rows[0]?.url ?? '';
   const isDefault = openSession(command, context).settings.endpoints.includes(first);
   if (printer.format === 'table') printer.note(`Next: quorate status${isDefault ? '' : ` --endpoints ${first}`}`);

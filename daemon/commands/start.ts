@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { duration } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
 import { readText } from '../cli/payload.ts';
@@ -10,6 +11,7 @@ interface StartFlags extends Readonly<Record<string, unknown>> {
   readonly dataDir?: string;
   readonly stopOnStdinEnd?: boolean;
   readonly devFaults?: boolean;
+  readonly devRtt?: number;
   readonly join?: string;
   readonly spare?: boolean;
 }
@@ -30,6 +32,7 @@ export function addStartCommand(program: Command, context: Context): void {
   for (const key of Object.keys(formerKeys)) start.addOption(start.createOption(`--${key} <value>`).hideHelp());
   start.addOption(start.createOption('--stop-on-stdin-end', 'stop when stdin ends').hideHelp());
   start.addOption(start.createOption('--dev-faults', 'impair links as faults.json says').hideHelp());
+  start.addOption(start.createOption('--dev-rtt <duration>', 'pretend this round trip to other regions').argParser(duration).hideHelp());
   start.action(async (flags: StartFlags, command: Command) => {
     const { env } = context;
     const dataDir = flags.dataDir ?? env['QUORATE_DATA_DIR'];
@@ -48,6 +51,7 @@ export function addStartCommand(program: Command, context: Context): void {
         flags: settingFlags(start, flags),
         stopOnStdinEnd: flags.stopOnStdinEnd === true,
         devFaults: flags.devFaults === true,
+        rttMs: flags.devRtt,
         join: url === undefined ? undefined : { url, token, tls: tlsIn(globals, env) },
       },
       context,

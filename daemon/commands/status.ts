@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
 import * as z from 'zod';
+import { type Located, regionOf, zoneOf } from '../../src/placement/layout.ts';
 import { statusSchema } from '../cli/answers.ts';
 import { duration } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
@@ -96,7 +97,7 @@ async function showStatus(session: Session): Promise<readonly Check[]> {
   const checks = healthChecks(status, views);
   const rows = views.map(({ status: own, misplaced, isStarting, wantsToken, ...member }) => ({
     ...member,
-    role: own?.role ?? (member.voter ? 'voter' : 'learner'),
+    role: !member.voter && member.spare === true ? 'spare' : (own?.role ?? (member.voter ? 'voter' : 'learner')),
     health: healthOf({ status: own, misplaced, isStarting, wantsToken, ...member }),
     term: own?.term,
     commitIndex: own?.commitIndex,
@@ -125,8 +126,11 @@ async function showStatus(session: Session): Promise<readonly Check[]> {
   const unencrypted = withoutTls(views);
   if (unencrypted !== undefined) printer.line(printer.colors.yellow(unencrypted));
   const text = (value: number | undefined): string => String(value ?? '-');
-  printer.rows(answer, rows, ['NODE', 'HTTP', 'ROLE', 'TERM', 'COMMIT', 'APPLIED', 'HEALTH'], (row) => [
+  const placeOf = (member: Located): string => [regionOf(member) || '-', zoneOf(member)].filter((part) => part !== '').join('/');
+  const placed = (cell: string): readonly string[] => (rows.some((row) => placeOf(row) !== '-') ? [cell] : []);
+  printer.rows(answer, rows, ['NODE', ...placed('REGION/ZONE'), 'HTTP', 'ROLE', 'TERM', 'COMMIT', 'APPLIED', 'HEALTH'], (row) => [
     row.name,
+    ...placed(placeOf(row)),
     row.http,
     row.role,
     text(row.term),

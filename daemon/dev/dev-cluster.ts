@@ -4,11 +4,13 @@ import { open, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import type { Genesis } from '../../src/index.ts';
+import { countByRegion, textOfByRegion, totalOf } from '../../src/placement/layout.ts';
 import { type Status, statusSchema } from '../cli/answers.ts';
-import { CliError, exitCodes, interrupted, messageOf } from '../cli/errors.ts';
+import { CliError, exitCodes, interrupted, messageOf, usageError } from '../cli/errors.ts';
 import { makeDirectory } from '../cli/files.ts';
 import { Http, pause } from '../cli/http.ts';
 import { adminTokenFile, readToken } from '../cli/operator-token.ts';
+import type { RegionPlan } from '../cli/regions.ts';
 import type { Environment } from '../cli/settings.ts';
 import { checkFree } from '../node/addresses.ts';
 import { faultsFile, faultsOf, parsePartition } from '../node/link-faults.ts';
@@ -35,6 +37,10 @@ export interface UpOptions {
   readonly httpPort: number | undefined;
   readonly peerPort: number | undefined;
   readonly guardMembership: boolean | undefined;
+  /** In place of `nodes`. If absent, those of an existing cluster, else none. */
+  readonly regions?: RegionPlan | undefined;
+  /** The round trip between two regions. */
+  readonly rttMs?: number | undefined;
   readonly startFlags: readonly string[];
   /** Whether the daemons outlive this process. */
   readonly detach: boolean;
@@ -78,7 +84,8 @@ export class DevCluster {
       );
     const genesis = await this.#genesis(options);
     await checkFree(genesis.members.flatMap(({ http, peer }) => [new URL(http).host, peer]));
-    const record: DevRecord = { nodes: [], startFlags: [...options.startFlags] };
+    const delay = options.rttMs === undefined ? [] : ['--dev-rtt', `${options.rttMs}ms`];
+    const record: DevRecord = { nodes: [], startFlags: [...options.startFlags, ...delay] };
     this.#isDetached = options.detach;
     await this.#setFaults(genesis.members.map(({ name }) => name));
     try {
@@ -245,16 +252,28 @@ export class DevCluster {
     return text.trimEnd().split('\n').at(-1)?.slice(0, 500) ?? '';
   }
 
-  async #genesis({ nodes, httpPort, peerPort, guardMembership }: UpOptions): Promise<Genesis> {
+  async #genesis({ nodes, httpPort, peerPort, guardMembership, regions, rttMs }: UpOptions): Promise<Genesis> {
     // Imported here because it loads a whole node, which the other commands don't need.
     const { initCluster, readGenesis } = await import('../node/genesis.ts');
     const path = join(this.#directory, 'genesis.json');
+    const noRegions = (): CliError =>
+      usageError('--rtt is the round trip between regions, and the cluster has none', 'create it with --regions a=3,b=3,c=2');
     if (!existsSync(path)) {
+      if (rttMs !== undefined && regions === undefined) throw noRegions();
+      const count = regions === undefined ? (nodes ?? 3) : totalOf(regions.nodes);
       const ports = { httpPort: httpPort ?? 7401, peerPort: peerPort ?? 7501 };
-      return await initCluster({ nodes: nodes ?? 3, directory: this.#directory, ...ports, guardMembership, isToy: true });
+      return await initCluster({ nodes: count, directory: this.#directory, ...ports, guardMembership, regions, isToy: true });
     }
     const genesis = await readGenesis(path);
     const remove = `use another --dir, or remove ${this.#directory} if its data is not needed`;
+    const found = genesis.layout === undefined ? 'no regions' : `the regions ${textOfByRegion(countByRegion(genesis.members))}`;
+    if (regions !== undefined && found !== `the regions ${textOfByRegion(regions.nodes)}`)
+      throw new CliError(
+        exitCodes.conflict,
+        `the cluster in ${this.#directory} has ${found}, not ${textOfByRegion(regions.nodes)}`,
+        remove,
+      );
+    if (rttMs !== undefined && genesis.layout === undefined) throw noRegions();
     const size = genesis.members.length;
     if (nodes !== undefined && size !== nodes)
       throw new CliError(

@@ -9,7 +9,6 @@ import {
   type Genesis,
   isName,
   isPeerId,
-  type MemberInfo,
   newestStateVersion,
   type NodeId,
   nodeId,
@@ -17,9 +16,11 @@ import {
 } from '../../src/index.ts';
 import { layoutSchema } from '../../src/api/layout-schema.ts';
 import { codeOf } from '../../src/core/errors.ts';
+import { type Layout, type NewNode, seatsOf } from '../../src/placement/layout.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { fillDirectory } from '../cli/files.ts';
 import { adminTokenFile } from '../cli/operator-token.ts';
+import type { RegionPlan } from '../cli/regions.ts';
 import { hostPort } from './addresses.ts';
 import { nodeToml } from './keys.ts';
 
@@ -126,6 +127,8 @@ export interface ClusterPlan {
   readonly hosts?: readonly string[] | undefined;
   /** Whether changes of 4 or more voters need a certificate. Default: yes with 4 or more founders. */
   readonly guardMembership?: boolean | undefined;
+  /** Has as many nodes as `nodes`. They are numbered region by region. */
+  readonly regions?: RegionPlan | undefined;
   /** For development: every local program may act as the operator of these nodes. */
   readonly isToy?: boolean;
 }
@@ -150,22 +153,31 @@ interface Place {
   readonly host: string;
   readonly httpPort: number;
   readonly peerPort: number;
+  readonly seat?: NewNode | undefined;
 }
 
 /** A new cluster with nodes at these places: its genesis, and the texts of its files. */
-export async function foundCluster(places: readonly Place[], guardMembership: boolean | undefined) {
+export async function foundCluster(places: readonly Place[], guardMembership: boolean | undefined, layout?: Layout) {
   const nodes = await Promise.all(places.map(async (place) => ({ ...place, ...(await newKey()) })));
-  const members = nodes.map(
-    (node): MemberInfo => ({
-      nodeId: node.id,
-      name: node.name,
-      http: `http://${hostPort(node.host, node.httpPort)}`,
-      peer: hostPort(node.host, node.peerPort),
-    }),
-  );
+  const members = nodes.map((node): Genesis['members'][number] => ({
+    nodeId: node.id,
+    name: node.name,
+    http: `http://${hostPort(node.host, node.httpPort)}`,
+    peer: hostPort(node.host, node.peerPort),
+    ...(node.seat && { labels: { region: node.seat.region } }),
+    ...(node.seat?.isVoter === false && { voter: false }),
+  }));
   const votes = guardMembership === undefined ? {} : { votes: { guardMembership } };
   const { token, hash } = createClientToken('admin');
-  const genesis: Genesis = { version: 1, clusterId: randomUUID(), members, stateVersion: newestStateVersion, ...votes, token: hash };
+  const genesis: Genesis = {
+    version: 1,
+    clusterId: randomUUID(),
+    members,
+    stateVersion: newestStateVersion,
+    ...votes,
+    ...(layout && { layout }),
+    token: hash,
+  };
   return { genesis, nodes, genesisText: `${JSON.stringify(genesis, undefined, 2)}\n`, tokenText: `${token}\n` };
 }
 
@@ -181,7 +193,8 @@ const onItsOwn = (host: string) => {
  * @throws CliError if the directory isn't empty or the ports overlap.
  */
 export async function initCluster(plan: ClusterPlan): Promise<Genesis> {
-  const { nodes: count, directory, httpPort, peerPort, hosts, guardMembership, isToy = false } = plan;
+  const { nodes: count, directory, httpPort, peerPort, hosts, guardMembership, regions, isToy = false } = plan;
+  const seats = regions === undefined ? [] : seatsOf(regions.nodes, regions.layout);
   const ports = hosts === undefined ? count : 1;
   if (Math.abs(httpPort - peerPort) < ports)
     throw usageError(`the ${ports} ports starting at ${httpPort} and at ${peerPort} overlap`, 'choose ports further apart');
@@ -191,12 +204,13 @@ export async function initCluster(plan: ClusterPlan): Promise<Genesis> {
     host: hosts?.[i] ?? '127.0.0.1',
     httpPort: httpPort + (i % ports),
     peerPort: peerPort + (i % ports),
+    seat: seats[i],
   }));
   return await fillDirectory(directory, privateMode, async () => {
-    const { genesis, nodes, genesisText, tokenText } = await foundCluster(places, guardMembership);
+    const { genesis, nodes, genesisText, tokenText } = await foundCluster(places, guardMembership, regions?.layout);
     for (const node of nodes) {
       const dataDir = join(directory, node.name);
-      const keys = { name: node.name, 'http-port': node.httpPort, 'peer-port': node.peerPort, toy: isToy };
+      const keys = { name: node.name, 'http-port': node.httpPort, 'peer-port': node.peerPort, region: node.seat?.region ?? '', toy: isToy };
       await mkdir(dataDir, { mode: privateMode });
       await writeDurably(join(dataDir, 'key'), node.key);
       await writeDurably(join(dataDir, 'node.toml'), nodeToml({ ...keys, ...(hosts && onItsOwn(node.host)) }), 0o644);

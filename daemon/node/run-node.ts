@@ -28,6 +28,8 @@ export interface RunOptions {
   readonly stopOnStdinEnd: boolean;
   /** Impair links as a file in the data directory says (`link-faults.ts`). */
   readonly devFaults: boolean;
+  /** The round trip to pretend to members of other regions. */
+  readonly rttMs?: number | undefined;
   /** Set for a new node that is to join a running cluster. */
   readonly join: JoinOptions | undefined;
   /** Holds the client port until the API takes it over. */
@@ -41,7 +43,7 @@ export interface RunOptions {
  * @throws CliError if it can't start or continue.
  */
 export async function runNode(
-  { dataDir, keys, starting, stopOnStdinEnd, devFaults, join: joining }: RunOptions,
+  { dataDir, keys, starting, stopOnStdinEnd, devFaults, rttMs, join: joining }: RunOptions,
   context: Context,
 ): Promise<'stopped' | 'damaged'> {
   const settings = settingsOf(keys);
@@ -64,6 +66,7 @@ export async function runNode(
     dataDir,
     genesis,
     roster,
+    rttMs,
     beforeLinks: async () => {
       const url = await runningAt(loadIdentity(privateKey).nodeId, (roster ?? genesis).members, ask, context.interrupt);
       if (url !== undefined) throw runsTwice(dataDir, url);

@@ -99,6 +99,8 @@ export const statusAnswer = named(
       damagedStores: z.int().describe('damaged stores that were replaced and are kept beside the store'),
     }),
     logChain,
+    region: text.nullable(),
+    zone: text.nullable(),
     stateVersion: z.int(),
     audit: z
       .object({ index, hash: text, knows: z.int(), equal: z.array(text), differing: z.array(text), silent: z.array(text) })

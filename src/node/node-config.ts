@@ -34,6 +34,8 @@ export interface NodeConfig {
   readonly requestTimeoutMs?: number;
   /** While this is set, no upgrade is finished, and all nodes can return to the previous release. */
   readonly holdUpgrade?: boolean;
+  /** For clusters on one machine: the round trip that this node pretends to have to members of other regions. */
+  readonly rttMs?: number | undefined;
   readonly gossip?: GossipSettings;
   /** Kinds of Byzantine votes that this node approves automatically; `*` is all. By default none: an operator votes. */
   readonly autoApprove?: readonly string[];

@@ -26,11 +26,14 @@ export function statusOf({ name, clusterId, version, replica, peers, partition, 
   // A voter's record says what it becomes when it is demoted.
   const members = peers.members().map(({ spare, ...member }) => (member.voter || spare === undefined ? member : { ...member, spare }));
   const { logEnd } = raft.status();
+  const labels = peers.infoOf(replica.id)?.labels;
   return {
     nodeId: replica.id,
     name,
     clusterId,
     version,
+    region: labels?.['region'] ?? null,
+    zone: labels?.['zone'] ?? null,
     role: roleOf(raft.role, raft.configuration.learners.includes(replica.id)),
     term: raft.term,
     leader: leader === undefined ? null : { nodeId: leader.nodeId, http: leader.http },

@@ -25,6 +25,8 @@ import { Metrics } from './metrics.ts';
 import type { NodeConfig } from './node-config.ts';
 import type { Peers } from './peers.ts';
 import { ReachedFile } from './reached-file.ts';
+import type { NodeId } from '../core/ids.ts';
+import { regionOf } from '../placement/layout.ts';
 import { ticksPerHeartbeat } from '../replica/replica-options.ts';
 import { openSealKey, ShareHolder } from './share-holder.ts';
 import { loadState } from './snapshot-reading.ts';
@@ -189,6 +191,8 @@ export class Node {
   async #start({ config, identity, opened }: NodeOrigin, metrics: Metrics): Promise<void> {
     const assembly = this.#assembly;
     await this.#reached.read();
+    const { rttMs } = config;
+    const regionOfNode = (node: NodeId): string => regionOf(this.peers.infoOf(node) ?? {});
     const transport = await startLibp2pTransport({
       privateKey: identity.privateKey,
       listen: { host: config.peerHost, port: config.peerPort },
@@ -196,6 +200,7 @@ export class Node {
       members: this.peers.dialable(),
       reached: this.#reached,
       handlers: assembly,
+      distanceMs: rttMs === undefined ? undefined : (peer) => (regionOfNode(peer) === regionOfNode(identity.nodeId) ? 0 : rttMs / 2),
       beforeFirstLink: () =>
         new Promise((resolve, reject) => assembly.startCount.count((error) => (error === undefined ? resolve() : reject(error)))),
       logger: config.logger,

@@ -37,6 +37,9 @@ export interface NodeStatus {
   readonly name: string;
   readonly clusterId: string;
   readonly version: string;
+  /** The labels of this node; null without them. */
+  readonly region: string | null;
+  readonly zone: string | null;
   readonly role: 'leader' | 'follower' | 'candidate' | 'learner';
   readonly term: Term;
   readonly leader: { readonly nodeId: NodeId; readonly http: string } | null;

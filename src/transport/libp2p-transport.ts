@@ -8,6 +8,7 @@ import { assert } from '../core/assert.ts';
 import type { NodeId } from '../core/ids.ts';
 import { nodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
+import { DelayLine } from './delay-line.ts';
 import { DirectConnections } from './direct.ts';
 import { nodeIdOf } from './identity.ts';
 import {
@@ -54,6 +55,8 @@ interface Libp2pTransportInit {
   readonly logger: Logger;
   readonly clusterId: string;
   readonly limits?: Partial<TransportLimits>;
+  /** For tests and demonstrations: time for which all that comes from a peer is held back, as if it were far away. */
+  readonly distanceMs?: ((peer: NodeId) => number) | undefined;
 }
 
 /**
@@ -65,6 +68,8 @@ export interface LinkFaults {
   readonly deafTo: readonly NodeId[];
   /** Nothing is sent to these peers. */
   readonly muteTo: readonly NodeId[];
+  /** Frames from these peers arrive this much later, in their order. So does the news of a closed connection. */
+  readonly delayMs?: ReadonlyMap<NodeId, number> | undefined;
 }
 
 /** The transport can't listen on the configured address. */
@@ -110,6 +115,8 @@ export class PeerTransport {
   readonly #addresses: PeerAddresses<TransportMember>;
   #deafTo: ReadonlySet<NodeId> = new Set();
   #muteTo: ReadonlySet<NodeId> = new Set();
+  #delayMs: LinkFaults['delayMs'];
+  readonly #lines = new Map<NodeId, DelayLine>();
   /** Peers with a `redial` in progress. */
   readonly #redialling = new Set<NodeId>();
   /** The links that wait for a dial, and would take a connection of the peer instead. */
@@ -252,7 +259,8 @@ export class PeerTransport {
   }
 
   /** For tests and demonstrations: impairs exactly these links, until the next call. */
-  impair({ deafTo, muteTo }: LinkFaults): void {
+  impair({ deafTo, muteTo, delayMs }: LinkFaults): void {
+    this.#delayMs = delayMs;
     this.#deafTo = new Set(deafTo);
     this.#muteTo = new Set(muteTo);
     for (const [peer, link] of this.#links) this.#tellTopic(peer, link.up);
@@ -266,6 +274,7 @@ export class PeerTransport {
   async #stop(): Promise<void> {
     const links = [...this.#links.values()];
     this.#links.clear();
+    for (const line of this.#lines.values()) line.clear();
     await Promise.all([this.#topic?.stop(), ...links.map((link) => link.retire())]);
     this.#direct?.close();
     // libp2p waits up to half a second for each connection to close properly, then aborts it.
@@ -273,23 +282,12 @@ export class PeerTransport {
   }
 
   #newLink(peer: NodeId): PeerLink {
-    const { handlers, logger } = this.#init;
+    const { logger } = this.#init;
     const direct = this.#direct;
     assert(direct !== undefined, 'links are made once the transport starts');
     return new PeerLink({
       peer,
-      handlers: {
-        onFrame: (from, frame) => {
-          if (!this.#deafTo.has(from)) handlers.onFrame(from, frame);
-        },
-        onHeard: (from, isRest) => {
-          if (!this.#deafTo.has(from)) handlers.onHeard?.(from, isRest);
-        },
-        onLink: (to, up) => {
-          this.#tellTopic(to, up);
-          handlers.onLink(to, up);
-        },
-      },
+      handlers: this.#handlersOf(peer),
       logger,
       limits: this.#limits,
       counters: this.#counters,
@@ -303,6 +301,33 @@ export class PeerTransport {
         for (const connection of this.#connections(peer)) connection.abort(new Error(reason));
       },
     });
+  }
+
+  /** The owner's handlers behind the link's faults and delay. */
+  #handlersOf(peer: NodeId): TransportHandlers {
+    const { handlers, distanceMs } = this.#init;
+    const line = this.#lines.get(peer) ?? new DelayLine();
+    this.#lines.set(peer, line);
+    const delayMs = (): number => (distanceMs?.(peer) ?? 0) + (this.#delayMs?.get(peer) ?? 0);
+    const isDirect = (): boolean => line.isEmpty && delayMs() === 0;
+    return {
+      onFrame: (from, frame) => {
+        if (this.#deafTo.has(from) || line.isFull) return undefined;
+        if (isDirect()) return handlers.onFrame(from, frame);
+        const copy = Uint8Array.from(frame);
+        return line.add(delayMs(), copy.length, () => handlers.onFrame(from, copy));
+      },
+      onHeard: (from, isRest) => {
+        if (this.#deafTo.has(from) || line.isFull) return;
+        if (isDirect()) handlers.onHeard?.(from, isRest);
+        else line.add(delayMs(), 0, () => handlers.onHeard?.(from, isRest));
+      },
+      onLink: (to, up) => {
+        this.#tellTopic(to, up);
+        if (isDirect()) handlers.onLink(to, up);
+        else line.add(delayMs(), 0, () => handlers.onLink(to, up));
+      },
+    };
   }
 
   /**

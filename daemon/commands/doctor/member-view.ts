@@ -9,6 +9,8 @@ export interface MemberView {
   readonly name: string;
   readonly http: string;
   readonly voter: boolean;
+  readonly spare?: boolean | undefined;
+  readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly status: Status | undefined;
   /** It runs, and has yet to read its store. */
   readonly isStarting?: boolean | undefined;
@@ -56,22 +58,22 @@ export const viewsOf = (
   answers: readonly Answer[] = [],
 ): Promise<readonly MemberView[]> =>
   Promise.all(
-    asked.members.map(async ({ nodeId, name, http, voter }) => {
+    asked.members.map(async ({ nodeId, name, http, voter, spare, labels }) => {
       const isMember = (status: Status | undefined): boolean => status?.nodeId === nodeId && status.clusterId === asked.clusterId;
       const way = wayTo({ voter }, session);
       const found = nodeId === asked.nodeId ? asked : await askStatus(http, way);
       if (found !== undefined && isMember(found)) {
         const hasForgotten = found.role === 'leader' && !found.members.some((one) => one.nodeId === asked.nodeId);
         const misplaced = `${name} leads a cluster of its own, without ${asked.name}: it started from scratch on an empty disk`;
-        if (!hasForgotten || found.commitIndex > asked.commitIndex) return { nodeId, name, http, voter, status: found };
-        return { nodeId, name, http, voter, status: undefined, misplaced };
+        if (!hasForgotten || found.commitIndex > asked.commitIndex) return { nodeId, name, http, voter, spare, labels, status: found };
+        return { nodeId, name, http, voter, spare, labels, status: undefined, misplaced };
       }
       const elsewhere = answers.find(({ status }) => isMember(status));
       const stranger = found && `at the address of ${name} (${http}) answers ${found.name} of cluster ${found.clusterId}`;
       const misplaced = elsewhere === undefined ? stranger : `${name} answers at ${elsewhere.url}, but the cluster looks for it at ${http}`;
       const refusal = misplaced === undefined ? await refusalOf(http, way) : undefined;
       const wantsToken = !voter && refusal?.status === 401;
-      return { nodeId, name, http, voter, status: undefined, misplaced, isStarting: isStarting(refusal), wantsToken };
+      return { nodeId, name, http, voter, spare, labels, status: undefined, misplaced, isStarting: isStarting(refusal), wantsToken };
     }),
   );
 
