@@ -20,6 +20,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Add>
     group: async () => (await import('./commands/group.ts')).addGroupCommands,
     reservation: async () => (await import('./commands/reservation.ts')).addReservationCommands,
     kv: async () => (await import('./commands/kv.ts')).addKvCommands,
+    session: async () => (await import('./commands/session.ts')).addSessionCommands,
   },
   'Decisions:': {
     waiting: async () => (await import('./commands/people/waiting.ts')).addWaitingCommand,
@@ -93,9 +94,11 @@ export async function createProgram(context: Context, args: readonly string[] = 
     .option('--ca <file>', 'certificates (PEM) to trust for https endpoints (env QUORATE_CA; default: those of Node.js)')
     .option('--timeout <duration>', 'time limit of a request (env QUORATE_TIMEOUT, default 10s)')
     .option('--consistency <level>', 'consistency of reads: linearizable, leader or local (env QUORATE_CONSISTENCY, default linearizable)')
+    .option('--max-age <duration>', "read the node's own state if it is at most this old, otherwise linearizably")
     .hook('preAction', (_program, command) => {
-      if (program.opts()['consistency'] !== undefined && !reads.test(pathOf(command)))
-        context.err(`--consistency has no effect on \`quorate ${pathOf(command)}\`\n`);
+      const { consistency, maxAge } = program.opts();
+      if ((consistency ?? maxAge) !== undefined && !reads.test(pathOf(command)))
+        context.err(`${maxAge === undefined ? '--consistency' : '--max-age'} has no effect on \`quorate ${pathOf(command)}\`\n`);
     });
   const parts = Object.entries(groups).flatMap(([heading, group]) =>
     Object.entries(group).map(([names, load]) => ({ heading, names: names.split(' '), load })),
@@ -140,7 +143,7 @@ const ownVersion = (): string => {
 
 /** Commands that read the replicated state and take --consistency. */
 const reads =
-  /^(agent (get|list|query|messages)|(token|reservation) list|swarm (list|members)|task (get|list|wait|submit|tree|output)|queue stats|(dlq|queue|group|schedule) (get|list)|route (list|test)|waiting|kv (get|list|watch)|explain (agent|task)|vote (decisions|epoch))$/;
+  /^(agent (get|list|query|messages)|(token|reservation) list|swarm (list|members)|task (get|list|wait|submit|tree|output)|queue stats|(dlq|queue|group|schedule) (get|list)|route (list|test)|waiting|(kv|session) (get|list|watch)|explain (agent|task)|vote (decisions|epoch))$/;
 
 /** Returns for example `kv get`. */
 function pathOf(command: Command): string {

@@ -303,9 +303,9 @@ class Client:
                 return None
             raise
 
-    def put(self, key: str, value: str, *, if_version: int | None = None) -> Record:
-        """Returns `version`. With `if_version=0`, writes only if there is no such key."""
-        return self.request("PUT", _path("kv", key), {"value": value, **_fields(if_version=if_version)})
+    def put(self, key: str, value: str, *, if_version: int | None = None, ttl_ms: int | None = None) -> Record:
+        """Returns `version`. With `if_version=0`, writes only if there is no such key. With `ttl_ms`, it expires."""
+        return self.request("PUT", _path("kv", key), {"value": value, **_fields(if_version=if_version, ttl_ms=ttl_ms)})
 
     def delete(self, key: str, *, if_version: int | None = None) -> Record:
         return self.request("DELETE", _path("kv", key), if_version=if_version)

@@ -36,6 +36,8 @@ export interface HttpSettings {
   readonly tls?: HttpsOptions | undefined;
   /** Time limit of one request, without the time that the node is asked to wait. */
   readonly timeoutMs: number;
+  /** Added to every local read. */
+  readonly maxAgeMs?: number | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -50,8 +52,9 @@ export class Http {
   }
 
   /** Returns the JSON of the answer. @throws ApiError if the request fails; CliError if it is interrupted. */
-  request(method: Method, path: string, init?: RequestOptions): Promise<unknown> {
-    return this.#http.request(method, path, init).catch(fail);
+  request(method: Method, path: string, init: RequestOptions = {}): Promise<unknown> {
+    const maxAge = init.query?.['consistency'] === 'local' ? this.#settings.maxAgeMs : undefined;
+    return this.#http.request(method, path, { ...init, query: { ...init.query, maxAge } }).catch(fail);
   }
 
   /** Streams the body of the answer. `withinMs` limits the whole download. @throws ApiError if no node answers. */

@@ -58,12 +58,12 @@ function sessionOf(command: Command, context: Context, dataDir: string | undefin
   const flags = command.optsWithGlobals<GlobalFlags>();
   const cluster = clusterInUse(flags, env);
   const given = clientSettings(flags, env, cluster);
-  const { endpoints, timeoutMs, format } = given;
+  const { endpoints, timeoutMs, maxAgeMs, format } = given;
   const file = env['QUORATE_TOKEN_FILE'] || cluster.tokenFile;
   const token = dataDir === undefined ? (given.token ?? (file === undefined ? undefined : readToken(file))) : tokenIn(dataDir);
   const tls = tlsIn(flags, env);
   const ask = (urls: readonly string[], limitMs = timeoutMs): Http =>
-    new Http({ endpoints: urls, token, tls, timeoutMs: limitMs, signal: interrupt });
+    new Http({ endpoints: urls, token, tls, maxAgeMs, timeoutMs: limitMs, signal: interrupt });
   return {
     http: ask(endpoints),
     at: (url, limitMs) => ask([url], limitMs),

@@ -20,6 +20,8 @@ export interface ClientSettings {
   /** The time limit that the user gave. Commands that wait have no other limit. */
   readonly givenTimeoutMs: number | undefined;
   readonly consistency: (typeof consistencies)[number] | undefined;
+  /** Bound on the age of local reads. */
+  readonly maxAgeMs?: number | undefined;
   readonly format: Format;
   /** Source of each value that isn't a default: a flag, a variable, or a context. */
   readonly origins: Readonly<Record<string, string>>;
@@ -33,6 +35,7 @@ export interface GlobalFlags {
   readonly ca?: string;
   readonly timeout?: string;
   readonly consistency?: string;
+  readonly maxAge?: string;
   readonly output?: string;
 }
 
@@ -46,7 +49,7 @@ export interface Nodes {
 export function clientSettings(flags: GlobalFlags, env: Environment, nodes: Nodes = { endpoints: [], from: '' }): ClientSettings {
   const origins: Record<string, string> = { endpoints: nodes.from };
   const pick = (
-    flag: Exclude<keyof GlobalFlags, 'context' | 'endpoints' | 'ca'>,
+    flag: Exclude<keyof GlobalFlags, 'context' | 'endpoints' | 'ca' | 'maxAge'>,
   ): { readonly text: string; readonly from: string } | undefined => {
     const variable = `QUORATE_${flag.toUpperCase()}`;
     const [text = '', from] = flags[flag] === undefined ? [env[variable], variable] : [flags[flag], `--${flag}`];
@@ -64,9 +67,19 @@ export function clientSettings(flags: GlobalFlags, env: Environment, nodes: Node
     timeoutMs: givenTimeoutMs ?? 10_000,
     givenTimeoutMs,
     consistency: oneOf(consistencies, pick('consistency')),
+    ...agedReads(flags),
     format: oneOf(formats, pick('output')) ?? 'table',
     origins,
   });
+}
+
+/** `--max-age` makes reads local. */
+function agedReads({ maxAge, consistency = 'local' }: GlobalFlags): Partial<ClientSettings> {
+  if (maxAge === undefined) return {};
+  const maxAgeMs = durationMs(maxAge);
+  if (maxAgeMs === undefined) throw usageError(`--max-age: ${maxAge} is not a duration`, 'write it like 500ms, 5s or 2m');
+  if (consistency !== 'local') throw usageError(`--max-age is for local reads, not for ${consistency} ones`, 'leave out --consistency');
+  return { consistency, maxAgeMs };
 }
 
 /** @throws CliError if it isn't a URL. `from` names its source in the message. */

@@ -2,8 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { type Command, InvalidArgumentError } from 'commander';
 import * as z from 'zod';
 import { isReachableKey } from '../../src/api/text.ts';
+import { keyTtlMs } from '../../src/state/bounds.ts';
 import { keySchema, pageOf, statusSchema, writtenSchema } from '../cli/answers.ts';
-import { type PageFlags, wholeNumber, withPages } from '../cli/arguments.ts';
+import { durationFrom, durationText, type PageFlags, wholeNumber, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
 import { ApiError, everyItem } from '../cli/http.ts';
@@ -15,7 +16,8 @@ function pathOf(key: string): string {
   return `/v1/kv/${encodeURIComponent(key)}`;
 }
 
-const wholeVersion = wholeNumber(0, Number.MAX_SAFE_INTEGER);
+export const timeToLive = durationFrom(durationText(keyTtlMs.min), durationText(keyTtlMs.max));
+export const wholeVersion = wholeNumber(0, Number.MAX_SAFE_INTEGER);
 
 type Keyed<T> = readonly (readonly [key: string, T])[];
 
@@ -52,12 +54,15 @@ export function addKvCommands(program: Command, context: Context): void {
     .argument('<key>')
     .argument('<value>', 'text, @file, or - for stdin')
     .option('--if-version <version>', 'only if the key has this version; 0 if it must not exist', wholeVersion)
-    .action(async (key: string, value: string, { ifVersion }: { readonly ifVersion?: number }, command: Command) => {
-      const { http, printer } = openSession(command, context);
-      const body = { value: await textOf(value, context), ...(ifVersion === undefined ? {} : { ifVersion }) };
-      const answer = await http.request('PUT', pathOf(key), { body, isRepeatable: true, idempotencyKey: randomUUID() });
-      printer.value(answer, () => `${key} at version ${writtenSchema.parse(answer).version ?? ''}`);
-    });
+    .option('--ttl <duration>', 'delete it once it was neither written nor renewed for this long', timeToLive)
+    .action(
+      async (key: string, value: string, { ifVersion, ttl }: { readonly ifVersion?: number; readonly ttl?: number }, command: Command) => {
+        const { http, printer } = openSession(command, context);
+        const body = { value: await textOf(value, context), ifVersion, ttlMs: ttl };
+        const answer = await http.request('PUT', pathOf(key), { body, isRepeatable: true, idempotencyKey: randomUUID() });
+        printer.value(answer, () => `${key} at version ${writtenSchema.parse(answer).version ?? ''}`);
+      },
+    );
 
   kv.command('delete')
     .description('delete a key')

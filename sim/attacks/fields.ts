@@ -54,6 +54,7 @@ const choices: readonly (readonly string[])[] = [
   ['available', 'busy', 'draining'],
   ['auto', 'joint-implicit', 'joint-explicit'],
   ['owner', 'observer'],
+  ['probe', 'replicate', 'snapshot'],
   splitClasses,
 ];
 

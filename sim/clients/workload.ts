@@ -3,6 +3,8 @@ import type { Replica } from '../../src/replica/replica.ts';
 import { type ClientPorts, Connection, type WorkloadCounts } from './clients.ts';
 import { KeyClients } from './key-clients.ts';
 import type { Clients } from '../plan/plan.ts';
+import type { SessionChecks } from '../invariants/sessions.ts';
+import { SessionClients } from './session-clients.ts';
 import { TaskClients } from './task-clients.ts';
 import { QueueClients } from './work/queue-clients.ts';
 
@@ -23,17 +25,20 @@ export class Workload {
   readonly #connection: Connection;
   readonly #keys: KeyClients;
   readonly #tasks: TaskClients;
+  readonly #sessions: SessionClients;
   readonly #makeQueueClients: () => QueueClients;
   #queues: QueueClients | undefined;
 
-  constructor(ports: ClientPorts, tenantsRandom: Random) {
+  constructor(ports: ClientPorts, tenantsRandom: Random, sessionsRandom: Random, sessionChecks: SessionChecks) {
+    this.#sessions = new SessionClients({ ...ports, random: sessionsRandom }, sessionChecks);
     this.#makeQueueClients = () => new QueueClients(new Connection({ ...ports, random: tenantsRandom }), ports.observer);
     this.#connection = new Connection(ports);
     this.#keys = new KeyClients(this.#connection, ports.history, ports.observer, this.counts);
     this.#tasks = new TaskClients(this.#connection, ports.history, ports.observer, this.counts);
   }
 
-  start({ writers, readers, agents, people, tenants = 0 }: Clients): void {
+  start({ writers, readers, agents, people, tenants = 0, sessions = 0 }: Clients): void {
+    this.#sessions.start(sessions);
     const soon = (withinUs: number, job: () => void): void => this.#connection.after(this.#connection.below(withinUs), job);
     for (let client = 0; client < writers; client++) soon(100_000, () => this.#keys.write(client));
     for (let client = 0; client < readers; client++) soon(100_000, () => this.#keys.read(writers + client));
@@ -49,6 +54,7 @@ export class Workload {
   /** Stops submitting tasks; agents go on until the queue is empty. */
   drain(): void {
     this.#tasks.drain();
+    this.#sessions.drain();
     this.#queues?.drain();
   }
 

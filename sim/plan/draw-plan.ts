@@ -62,6 +62,7 @@ function drawFaults(seed: number, founders: number, faultyMs: number): Plan {
       deciders: 0,
       people: drawPeople(seed),
       ...drawTenants(seed),
+      ...drawSessions(seed),
     },
     snapshotBytes: 1000 * 2 ** below(5),
     appendBytes: sometimes(1_000_000, 1 + below(400)),
@@ -117,6 +118,12 @@ function drawPeople(seed: number): number {
 function drawTenants(seed: number): { readonly tenants?: number } {
   const random = new SeededRandom(seed + 2 ** 51);
   return random.below(8) === 0 ? { tenants: 1 + random.below(4) } : {};
+}
+
+/** The same for clients with sessions, in one plan of three. */
+function drawSessions(seed: number): { readonly sessions?: number } {
+  const random = new SeededRandom(seed + 2 ** 45);
+  return random.below(3) === 0 ? { sessions: 1 + random.below(6) } : {};
 }
 
 /**

@@ -224,6 +224,8 @@ export interface Clients {
    * Clients that use queues, gates, groups and schedules. With any, six agents and an operator of their own join them.
    */
   readonly tenants?: number;
+  /** Clients that each keep a key with a time to live. With any, others read with `maxAge`. */
+  readonly sessions?: number;
 }
 
 /**

@@ -19,6 +19,7 @@ import { majority } from '../../src/core/quorum.ts';
 import { isQuorum } from '../invariants/quorums.ts';
 import { VotersKnowTheVersion } from '../invariants/releases.ts';
 import { EndedTasksStay } from '../invariants/retention.ts';
+import { sessionChecksOf } from '../invariants/sessions.ts';
 import { treatment } from '../invariants/treatment.ts';
 import { WorkIsInOrder } from '../invariants/work/all.ts';
 import { noFaults } from './fault-counts.ts';
@@ -142,7 +143,9 @@ export class World implements MachineWorld {
       );
     this.history = new ClientHistory(() => this.queue.nowUs, retention?.purgedUs);
     const { canary, onTla, invariants = [] } = options;
+    const sessionChecks = sessionChecksOf(() => this.queue.nowUs, options.plan);
     const more = [
+      ...((options.plan.clients.sessions ?? 0) > 0 ? sessionChecks : []),
       ...(retention === undefined ? [] : [retention]),
       this.history,
       new VotersKnowTheVersion((id) => this.machine(ids.indexOf(id)).release),
@@ -171,7 +174,7 @@ export class World implements MachineWorld {
       });
     this.#operators = [operator(streams.operator), operator(streams.secondOperator)];
     if (options.plan.clients.people > 0) this.people = this.#invitePeople();
-    this.workload = new Workload(this.#clientPorts(), this.stream(streams.tenants));
+    this.workload = new Workload(this.#clientPorts(), this.stream(streams.tenants), this.stream(streams.sessions), sessionChecks);
   }
 
   #clientPorts(): ClientPorts {

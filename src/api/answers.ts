@@ -114,7 +114,7 @@ export const upgradeAnswer = named(
 );
 
 export const indexAnswer = z.object({ index });
-const key = named('Key', z.object({ key: text, value: text, version: index }));
+const key = named('Key', z.object({ key: text, value: text, version: index, ttlMs: ms.optional() }));
 export const keyAnswer = key;
 export const keysAnswer = pageOf(key);
 export const writtenKeyAnswer = z.object({ key: text, version: index, index });

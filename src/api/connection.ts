@@ -26,6 +26,7 @@ import {
   type Message,
   requestsIn,
   taskReportIn,
+  touchFor,
 } from './stream-requests.ts';
 import { EventFeed } from './stream-events.ts';
 import { Replies } from './stream-replies.ts';
@@ -65,6 +66,7 @@ export type StreamService = Pick<
   | 'readPoint'
   | 'atReadPoint'
   | 'state'
+  | 'timeToLive'
   | 'heartbeat'
   | 'taskHeartbeat'
   | 'claim'
@@ -249,7 +251,8 @@ export class ClientConnection {
   /** Reads a key. Promises would take a fifth of its time. */
   #get(id: number, r: FieldReader, answer: (value: unknown) => void, fail: (error: unknown) => void): void {
     const key = r.text(maxKeyLength);
-    const consistency = r.oneOf(['linearizable', 'leader', 'local']) ?? 'linearizable';
+    const level = r.oneOf(['linearizable', 'leader', 'local']) ?? 'linearizable';
+    const consistency = (level === 'local' ? r.optional(() => ({ maxAgeMs: r.int() })) : undefined) ?? level;
     try {
       checkRequest('get', r, this.#caller, { keys: [key] });
     } catch (error) {
@@ -262,7 +265,9 @@ export class ClientConnection {
         const refused = this.#caller.refusalOf('read');
         if (refused !== undefined) return [new QuorateError(refused), 0];
         const record = this.#node.state().keys.get(key);
-        return record === undefined ? [null, 0] : [{ value: record.value, version: record.version }, record.value.length];
+        if (record === undefined) return [null, 0];
+        const { value: text, version, ttlMs } = record;
+        return [ttlMs === undefined ? { value: text, version } : { value: text, version, ttlMs }, text.length];
       });
       const end = (found: unknown): void => (found instanceof QuorateError ? fail(found) : answer(found));
       return value instanceof Promise ? void value.then(end, fail) : end(value);
@@ -302,6 +307,8 @@ export class ClientConnection {
         check();
         return await this.#openSession(nonce);
       }
+      case 'touch':
+        return await touchFor(this.#caller, node, r);
       case 'beat': {
         const beat = beatIn(r);
         await knowRegistration(node, beat.generation);

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { problemAnswer } from './answers.ts';
-import type { Route } from './route.ts';
+import { isReadQuery, type Route } from './route.ts';
+import { maxAgeQuery } from './schemas.ts';
 
 type Json = Record<string, unknown>;
 
@@ -39,7 +40,9 @@ const readHeaders = {
   'Quorate-Index': header('Log index that the response reflects'),
   'Quorate-Term': header('Raft term at that time'),
   'Quorate-Consistency': header('Consistency of the read', 'string'),
-  'Quorate-Age-Ms': header('With `consistency=local`: how long ago the node last heard from a leader'),
+  'Quorate-Age-Ms': header(
+    'With `consistency=local`: how long ago the node last heard from a leader. With `maxAge`: the most that the state is behind',
+  ),
 };
 
 const bearer = (description: string): Json => ({ type: 'http', scheme: 'bearer', description });
@@ -57,12 +60,13 @@ const idempotencyKey = {
 };
 
 function operation({ method, path, needs, summary, params, query, body, answers }: Route, shownPath: string, schemas: Schemas): Json {
+  const isRead = isReadQuery(query);
   const parameters = [
     ...fields(params, 'path', schemas),
     ...fields(query, 'query', schemas),
+    ...fields(isRead ? maxAgeQuery : undefined, 'query', schemas),
     ...(method === 'POST' || method === 'PUT' ? [{ $ref: '#/components/parameters/IdempotencyKey' }] : []),
   ];
-  const isRead = query instanceof z.ZodObject && 'consistency' in query.shape;
   const headers = Object.keys(readHeaders).filter((name) => isRead || (path.startsWith('/v1/') && name === 'Quorate-Index'));
   const responses = Object.entries(answers).map(([status, answer]) => [
     status,

@@ -2,13 +2,13 @@ import type { FastifyReply } from 'fastify';
 import * as z from 'zod';
 import { failure, QuorateError } from '../core/errors.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
-import type { ReadConsistency } from '../replica/requests/reads.ts';
+import type { Freshness } from '../replica/requests/reads.ts';
 import type { Command } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import type { Subject } from '../state/rights.ts';
 import type { Scope } from '../state/tokens.ts';
 import type { Need } from './needs.ts';
-import { emptyBody } from './schemas.ts';
+import { emptyBody, maxAgeQuery } from './schemas.ts';
 
 /** A request whose parts were validated by the route's schemas. */
 interface Request<Params, Query, Body> {
@@ -28,7 +28,7 @@ interface Request<Params, Query, Body> {
    * Waits until the state can be read with the requested consistency, and for a turn. Sets the headers that describe
    * the read, for error responses too.
    */
-  readonly read: (consistency: ReadConsistency) => Promise<void>;
+  readonly read: (consistency: Freshness) => Promise<void>;
   /** To await before building an answer that thousands may get together. */
   readonly turn: () => Promise<void>;
   /** Reserves room for an answer of this size before an effect that needs it. Returns false if there is none. */
@@ -112,24 +112,43 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
     handle(parts, { header, idempotencyKey, by, submit, check, read, turn, reserve, signal, reply, target }) {
       // A condition in the body of a DELETE would be ignored otherwise, and the request carried out without it.
       if (body === undefined && parts.body !== undefined) parsePart(emptyBody, parts.body, 'body');
+      const aged = hasMaxAge(parts.query) && isReadQuery(query) ? agedRead(parts.query) : undefined;
+      const fields = aged?.fields ?? parts.query;
       return definition.handle({
         header,
         idempotencyKey,
         by,
         submit,
         check,
-        read,
+        read: aged === undefined ? read : () => read(aged.freshness),
         turn,
         reserve,
         signal,
         reply,
         target,
         params: parsePart(params, parts.params, 'path'),
-        query: hasFields(parts.query) ? parsePart(query, parts.query, 'query') : (emptyQuery ??= parsePart(query, {}, 'query')),
+        query: hasFields(fields) ? parsePart(query, fields, 'query') : (emptyQuery ??= parsePart(query, {}, 'query')),
         body: parsePart(body, parts.body, 'body'),
       });
     },
   };
+}
+
+/** True for the query of a route that reads the state. It takes `maxAge` besides its own fields. */
+export const isReadQuery = (query: z.ZodType): boolean => query instanceof z.ZodObject && 'consistency' in query.shape;
+
+const hasMaxAge = (query: unknown): query is { readonly maxAge: unknown } =>
+  typeof query === 'object' && query !== null && 'maxAge' in query;
+
+/** Separates `maxAge` from the route's own fields. It makes the read a local one. */
+function agedRead(query: { readonly maxAge: unknown; readonly consistency?: unknown }): {
+  readonly freshness: Freshness;
+  readonly fields: object;
+} {
+  const { maxAge, consistency = 'local', ...others } = query;
+  if (consistency !== 'local')
+    throw new QuorateError(failure('invalid_argument', 'query maxAge: only for consistency=local', { path: 'maxAge', in: 'query' }));
+  return { freshness: { maxAgeMs: parsePart(maxAgeQuery, { maxAge }, 'query').maxAge }, fields: { ...others, consistency } };
 }
 
 const hasFields = (value: unknown): boolean => typeof value === 'object' && value !== null && Object.keys(value).length > 0;
@@ -167,13 +186,13 @@ const optionFor = (schema: z.ZodUnion, value: unknown): z.ZodType =>
   schema;
 
 /** Response headers that describe the read. */
-export async function readHeaders(node: NodeService, consistency: ReadConsistency, signal: Interruption): Promise<Record<string, string>> {
-  const { index, term, ageMs } = await node.readPoint(consistency, { signal });
+export async function readHeaders(node: NodeService, asked: Freshness, signal: Interruption): Promise<Record<string, string>> {
+  const { index, term, ageMs, consistency } = await node.readPoint(asked, { signal });
   return {
     'quorate-index': String(index),
     'quorate-term': String(term),
     'quorate-consistency': consistency,
-    ...(consistency === 'local' ? { 'quorate-age-ms': String(ageMs) } : {}),
+    ...(consistency === 'local' || typeof asked === 'object' ? { 'quorate-age-ms': String(consistency === 'local' ? ageMs : 0) } : {}),
   };
 }
 

@@ -3,6 +3,7 @@ import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { namePattern, nodeId, taskId } from '../core/ids.ts';
 import {
   dayMs,
+  keyTtlMs,
   leaseMs,
   maxAfter,
   maxAhead,
@@ -51,15 +52,12 @@ const tag = z.string().refine(isTag, { error: tagRule, abort: true }).describe(t
 const tags = z.array(tag).max(maxTags);
 const index = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
 
-/** `30s`, `500ms`, `1m` or a number of milliseconds; longer waits are reduced to a minute. */
-const duration = z
-  .string()
-  .regex(/^\d{1,9}(ms|s|m)?$/, 'must be a duration like 30s, 500ms or 1m')
-  .transform((text) => {
-    const value = Number.parseInt(text, 10);
-    const unitMs = text.endsWith('ms') ? 1 : text.endsWith('s') ? 1000 : text.endsWith('m') ? 60_000 : 1;
-    return Math.min(value * unitMs, maxWaitMs);
-  });
+/** `30s`, `500ms`, `1m` or a number of milliseconds. */
+const durationText = z.string().regex(/^\d{1,9}(ms|s|m)?$/, 'must be a duration like 30s, 500ms or 1m');
+const msOf = (text: string): number =>
+  Number.parseInt(text, 10) * (text.endsWith('ms') ? 1 : text.endsWith('s') ? 1000 : text.endsWith('m') ? 60_000 : 1);
+/** Longer waits are reduced to a minute. */
+const duration = durationText.transform((text) => Math.min(msOf(text), maxWaitMs));
 
 const count = (max: number) =>
   z
@@ -85,6 +83,9 @@ export const readQuery = z.strictObject({ consistency });
 /** For a node's own view, which clients also need when there is no quorum. */
 const viewed = z.enum(['linearizable', 'leader', 'local']).default('local');
 export const viewQuery = z.strictObject({ consistency: viewed });
+export const maxAgeQuery = z.strictObject({
+  maxAge: durationText.transform(msOf).describe("read this node's state if it is at most this old, otherwise linearizably"),
+});
 export const noQuery = z.strictObject({});
 export const emptyBody = z.strictObject({}).optional();
 export const readyQuery = z.strictObject({ verbose: z.string().optional() });
@@ -92,7 +93,12 @@ export const readyQuery = z.strictObject({ verbose: z.string().optional() });
 const key = z.string().min(1).max(maxKeyLength).refine(isReachableKey, 'no URL can name this key');
 const keyValue = z.string().max(maxValueLength);
 export const keyParams = z.strictObject({ '*': key });
-export const keyBody = z.strictObject({ value: keyValue, ifVersion: index.optional() });
+export const keyTtl = z
+  .int()
+  .min(keyTtlMs.min)
+  .max(keyTtlMs.max)
+  .describe('it is deleted once it was neither written nor renewed for this long');
+export const keyBody = z.strictObject({ value: keyValue, ifVersion: index.optional(), ttlMs: keyTtl.optional() });
 const keyChange = z
   .strictObject({ key, value: keyValue.optional(), delete: z.boolean().default(false), ifVersion: index.optional() })
   .refine(isOneChange, changeRule);

@@ -4,7 +4,7 @@ import fastify, { type FastifyError, type FastifyInstance, type FastifyReply, ty
 import { codeOf, QuorateError } from '../core/errors.ts';
 import type { Logger } from '../core/logger.ts';
 import type { NodeService } from '../node/service.ts';
-import type { ReadConsistency } from '../replica/requests/reads.ts';
+import type { Freshness } from '../replica/requests/reads.ts';
 import { A2aError } from './a2a/rpc-error.ts';
 import { anyAnswer } from './answers.ts';
 import { type BrowserGuard, browserGuard, type BrowserRules } from './access.ts';
@@ -38,6 +38,7 @@ import { replicationRoute } from './routes/replication.ts';
 import { reservationRoutes } from './routes/reservations.ts';
 import { scheduleRoutes } from './routes/schedules.ts';
 import { secretRoutes } from './routes/secrets.ts';
+import { sessionRoutes } from './routes/sessions.ts';
 import { taskRoutes } from './routes/tasks.ts';
 import { tokenRoutes } from './routes/tokens.ts';
 import { treeRoutes } from './routes/trees.ts';
@@ -97,6 +98,7 @@ function routesOf(
     replicationRoute(node),
     ...layoutRoutes(node),
     ...kvRoutes(node),
+    ...sessionRoutes(node),
     ...agentRoutes(node),
     ...messageRoutes(node),
     ...reservationRoutes(node),
@@ -331,7 +333,7 @@ async function serve(
   if (flaw !== undefined) return sendProblem(reply, flaw);
   const key = header('idempotency-key');
   const { params, query, body } = request;
-  const read = async (consistency: ReadConsistency): Promise<void> => {
+  const read = async (consistency: Freshness): Promise<void> => {
     void reply.headers(await readHeaders(node, consistency, signal));
     // Thousands of reads may be confirmed together, for example of a key that many clients watch.
     await turn();

@@ -1,8 +1,8 @@
 import { type Failure, failure, QuorateError } from '../core/errors.ts';
 import { type AgentId, agentId } from '../core/ids.ts';
-import type { HeardReport, NodeService, NodeStatus, TaskReport } from '../node/service.ts';
+import type { HeardReport, KeyLife, NodeService, NodeStatus, TaskReport } from '../node/service.ts';
 import { type ClaimRequest, handedLength } from '../replica/requests/claims.ts';
-import { maxOutputBytes, maxProgress, maxProgressNoteLength } from '../state/bounds.ts';
+import { maxKeyLength, maxOutputBytes, maxProgress, maxProgressNoteLength } from '../state/bounds.ts';
 import type { Subject } from '../state/rights.ts';
 import type { SessionCommand } from '../state/commands.ts';
 import { Flaw } from '../state/field.ts';
@@ -107,6 +107,14 @@ export async function claimFor(
     );
     throw error;
   }
+}
+
+/** Renews the key that a `touch` names. */
+export async function touchFor(caller: Caller, node: Pick<NodeService, 'timeToLive'>, r: FieldReader): Promise<KeyLife> {
+  const key = r.text(maxKeyLength, 1);
+  checkRequest('touch', r, caller, { keys: [key], isWrite: true });
+  const { version, expiresInMs } = await node.timeToLive(key, true);
+  return { version, expiresInMs };
 }
 
 /** The part of a node's status that every client may know. Agents are registered with the name. */

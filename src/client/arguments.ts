@@ -6,7 +6,7 @@ import type { CommandOf } from '../state/commands.ts';
 import { Flaw } from '../state/field.ts';
 import { optionNames, submissionOf, type TaskBody } from '../state/submission.ts';
 import { queuedFields, usageField } from '../state/work-fields.ts';
-import type { AgentRegistration, KeyChange, TaskSubmission, Usage } from './types.ts';
+import type { AgentRegistration, Consistency, KeyChange, ReadOptions, TaskSubmission, Usage } from './types.ts';
 
 // Checks of what callers pass. Programs without types may pass anything, and every failure is a `QuorateError`.
 
@@ -66,6 +66,17 @@ export function checkWrite(options: { readonly ifVersion?: number | undefined })
   checkFields('write', options, writeFields);
   if (options.ifVersion === null)
     throw new QuorateError(failure('invalid_argument', 'ifVersion is null; use 0 for a key that must not exist'));
+}
+
+/** The query of a read. @throws QuorateError if its options contradict each other. */
+export function freshnessOf({ consistency, maxAgeMs }: ReadOptions): {
+  readonly consistency: Consistency | undefined;
+  readonly maxAge?: number;
+} {
+  if (maxAgeMs === undefined) return { consistency };
+  if ((consistency ?? 'local') === 'local' && Number.isSafeInteger(maxAgeMs) && maxAgeMs >= 0)
+    return { consistency: 'local', maxAge: maxAgeMs };
+  throw new QuorateError(failure('invalid_argument', 'maxAgeMs must be a whole number from 0, and is only for the consistency local'));
 }
 
 /** @throws QuorateError for a change of a transaction that would do something else than it says. */

@@ -5,25 +5,14 @@ import type { Command } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import { keyConflict } from '../state/submission.ts';
 import { isTerminal } from '../tasks/task.ts';
-import { maxErrorLength, maxResultLength, maxValueLength } from '../state/bounds.ts';
+import { maxErrorLength, maxResultLength } from '../state/bounds.ts';
 import { isOfEarlierRelease, ofKind, orNone } from './answers.ts';
-import {
-  agentNamed,
-  checkAgent,
-  checkChange,
-  checkGeneration,
-  checkKeyName,
-  checkLength,
-  checkUsage,
-  checkWrite,
-  jsonOf,
-  submission,
-  taskNamed,
-} from './arguments.ts';
+import { agentNamed, checkAgent, checkGeneration, checkUsage, freshnessOf, jsonOf, submission, taskNamed } from './arguments.ts';
 import { Beats } from './beats.ts';
 import { submitInBulk, untilRoom } from './bulk.ts';
 import { eventsOf } from './events.ts';
 import { endpointsOf, Http, type Method, type RequestOptions } from './http.ts';
+import { type KeyPorts, keyCalls, sessionCalls } from './key-calls.ts';
 import { secretCalls } from './secret-calls.ts';
 import { mayPass } from './session.ts';
 import { ClientStream } from './stream.ts';
@@ -44,8 +33,6 @@ import type {
   DrainOptions,
   EventOptions,
   HeartbeatAnswer,
-  KeyChange,
-  KeyRecord,
   ReadOptions,
   RegisteredOptions,
   ReportOptions,
@@ -117,51 +104,6 @@ export class QuorateClient {
     this.#http = httpTo(urls);
     this.#each = urls.map((url) => httpTo([url]));
   }
-
-  readonly kv = {
-    /** Writes a key. With `ifVersion`, only if that is still its version; 0 means only if the key doesn't exist. */
-    put: async (key: string, value: string, options: WriteOptions & { readonly ifVersion?: number | undefined } = {}) => {
-      checkKeyName(key);
-      checkLength(`value of ${key}`, value, maxValueLength);
-      checkWrite(options);
-      const { index } = await this.#write({ op: 'PutKey', key, value, ifVersion: options.ifVersion }, options);
-      return { version: index };
-    },
-    get: async (key: string, options: ReadOptions = {}): Promise<KeyRecord | undefined> => {
-      checkKeyName(key);
-      const record = await this.#request<Omit<KeyRecord, 'key'> | null>('get', [key, options.consistency ?? 'linearizable'], options);
-      return record === null ? undefined : { key, ...record };
-    },
-    /** @throws QuorateError `not_found` if the key doesn't exist. */
-    delete: async (key: string, options: WriteOptions & { readonly ifVersion?: number | undefined } = {}): Promise<void> => {
-      checkKeyName(key);
-      checkWrite(options);
-      await this.#write({ op: 'DeleteKey', key, ifVersion: options.ifVersion }, options);
-    },
-    /**
-     * Writes, deletes and checks up to 128 keys, all or none. If a version differs, fails with `version_mismatch`, and
-     * `failure.data` names the key and its version. Returns the version of all written keys.
-     */
-    txn: async (changes: readonly KeyChange[], options: WriteOptions = {}): Promise<{ version: number }> => {
-      for (const change of changes) checkChange(change);
-      const { index } = await this.#write(
-        {
-          op: 'TransactKeys',
-          changes: changes.map(({ key, value, delete: isDelete = false, ifVersion }) => ({ key, value, delete: isDelete, ifVersion })),
-        },
-        options,
-      );
-      return { version: index };
-    },
-    /** All keys that begin with `prefix`, in order, fetched page by page. */
-    list: (prefix = '', options: ReadOptions = {}): AsyncGenerator<KeyRecord> => this.#list('/v1/kv', { prefix }, options),
-    /**
-     * Yields the key now and after every change; `undefined` if it doesn't exist. Changes in quick succession may
-     * arrive as one. Ends when the signal aborts.
-     */
-    watch: (key: string, options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<KeyRecord | undefined> =>
-      this.#watch(key, options.signal),
-  };
 
   readonly tasks = {
     /** Submits a task. With an id of your own or an idempotency key, a repeat has no effect. */
@@ -249,6 +191,15 @@ export class QuorateClient {
     get: (path, options, query) => this.#get(path, options, query),
     list: (path, options, query = {}) => this.#list(path, query, options),
   };
+  readonly #keyPorts: KeyPorts = {
+    ...this.#calls,
+    write: (command, options) => this.#write(command, options),
+    request: (kind, args, options) => this.#request(kind, args, options),
+    watch: (path, signal) => this.#watch(path, signal),
+  };
+  readonly kv = keyCalls(this.#keyPorts);
+  /** Keys with a time to live, for the sessions of an application (docs/sessions.md). */
+  readonly sessions = sessionCalls(this.#keyPorts);
   readonly queues = queueCalls(this.#calls);
   readonly routes = routeCalls(this.#calls);
   readonly groups = groupCalls(this.#calls);
@@ -413,9 +364,9 @@ export class QuorateClient {
   }
 
   /** A request over HTTP. A PUT may be repeated, and so may a POST with its key. */
-  async #send<T>(method: Method, path: string, body: unknown, { signal, timeoutMs, consistency }: ReadOptions): Promise<T> {
+  async #send<T>(method: Method, path: string, body: unknown, { signal, timeoutMs, ...read }: ReadOptions): Promise<T> {
     const idempotencyKey = method === 'POST' ? this.surroundings.id() : undefined;
-    const init = { query: { consistency }, body, signal, timeoutMs, idempotencyKey, isRepeatable: method !== 'DELETE' };
+    const init = { query: freshnessOf(read), body, signal, timeoutMs, idempotencyKey, isRepeatable: method !== 'DELETE' };
     return (await this.#http.request(method, path, init)) as T;
   }
 
@@ -426,11 +377,16 @@ export class QuorateClient {
 
   async #get<T>(
     path: string,
-    { signal, timeoutMs, consistency }: ReadOptions,
+    { signal, timeoutMs, ...read }: ReadOptions,
     query: RequestOptions['query'] = {},
     nodeWaitMs?: number,
   ): Promise<T> {
-    return (await this.#http.request('GET', path, { query: { ...query, consistency }, signal, timeoutMs, waitMs: nodeWaitMs })) as T;
+    return (await this.#http.request('GET', path, {
+      query: { ...query, ...freshnessOf(read) },
+      signal,
+      timeoutMs,
+      waitMs: nodeWaitMs,
+    })) as T;
   }
 
   async *#list<T>(path: string, query: RequestOptions['query'], options: ReadOptions): AsyncGenerator<T> {
@@ -446,15 +402,13 @@ export class QuorateClient {
     } while (cursor !== undefined);
   }
 
-  async *#watch(key: string, signal: AbortSignal | undefined): AsyncGenerator<KeyRecord | undefined> {
-    checkKeyName(key);
-    const path = `/v1/kv/${encodeURIComponent(key)}`;
+  async *#watch<T extends { readonly version: number }>(path: string, signal: AbortSignal | undefined): AsyncGenerator<T | undefined> {
     const isOver = (): boolean => signal?.aborted === true || this.#closed.signal.aborted;
-    let last: KeyRecord | undefined;
+    let last: T | undefined;
     for (let isFirst = true; !isOver(); isFirst = false) {
       const query = isFirst ? {} : { index: last?.version ?? 0 };
       const read = () =>
-        this.#get<KeyRecord | undefined>(path, { signal, timeoutMs: answerMs }, query, isFirst ? undefined : this.#waitMs).catch(orNone);
+        this.#get<T | undefined>(path, { signal, timeoutMs: answerMs }, query, isFirst ? undefined : this.#waitMs).catch(orNone);
       const found = await this.#patiently(signal, read).catch((error: unknown) => {
         if (!isOver()) throw error;
         return undefined;

@@ -2,6 +2,7 @@
 // global side effects.
 
 export { createClient, QuorateClient } from './client.ts';
+export type { ConditionalOptions, Lifetime, PutOptions, SessionRecord } from './key-calls.ts';
 export type { QueueStatsRecord } from './queue-stats.ts';
 export type { SecretRequest } from './secrets.ts';
 export type {

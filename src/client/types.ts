@@ -46,6 +46,11 @@ export interface ReadOptions extends CallOptions {
    * without confirming that it still leads. `local`: the state of the node that answers, however stale.
    */
   readonly consistency?: Consistency | undefined;
+  /**
+   * Makes it a `local` read that reflects every write acknowledged more than this long before the call. If the node's
+   * state is older, the read is linearizable.
+   */
+  readonly maxAgeMs?: number | undefined;
 }
 
 export interface KeyRecord {
@@ -53,6 +58,8 @@ export interface KeyRecord {
   readonly value: string;
   /** Log index of the last write. Pass it as `ifVersion` to write only if the key hasn't changed since. */
   readonly version: number;
+  /** Set if it expires. */
+  readonly ttlMs?: number;
 }
 
 /** One change of a transaction. With neither `value` nor `delete` it only checks the version. */

@@ -8,7 +8,7 @@ import type { Configuration, SnapshotMeta } from '../raft/messages.ts';
 import { type Command, type CommandOf, notYetKnown, refusalOf, type SessionCommand } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import type { HandedTask, ClaimRequest } from '../replica/requests/claims.ts';
-import type { ReadConsistency, ReadPoint } from '../replica/requests/reads.ts';
+import type { Freshness, ReadPoint } from '../replica/requests/reads.ts';
 import type { ClusterState } from '../state/state.ts';
 import { isTerminal, type Task } from '../tasks/task.ts';
 import { isPeerId } from '../transport/identity.ts';
@@ -43,6 +43,7 @@ import type {
   BeatAnswer,
   BeatOptions,
   Interruption,
+  KeyLife,
   NodeService,
   NodeStatus,
   Page,
@@ -260,12 +261,16 @@ export class LocalService implements NodeService {
     return this.#parts.disk.refusalOf(command);
   }
 
-  readPoint(consistency: ReadConsistency, options: RequestBounds = {}): Promise<ReadPoint> {
+  readPoint(consistency: Freshness, options: RequestBounds = {}): Promise<ReadPoint> {
     return settle((done) => this.#replica.requests.read(consistency, options.timeoutMs, done), options.signal, false);
   }
 
-  atReadPoint(consistency: ReadConsistency, done: (answer: Answer<ReadPoint>) => void): void {
+  atReadPoint(consistency: Freshness, done: (answer: Answer<ReadPoint>) => void): void {
     this.#replica.requests.read(consistency, undefined, done);
+  }
+
+  timeToLive(key: string, renews: boolean, { timeoutMs, signal }: RequestBounds = {}): Promise<KeyLife> {
+    return settle((done) => this.#replica.requests.timeToLive(key, renews, timeoutMs, done), signal, false);
   }
 
   onConnectionLost(agent: AgentId, generation: number): void {

@@ -16,7 +16,7 @@ import type { HandedTask, ClaimRequest } from '../replica/requests/claims.ts';
 import type { AgentEvidence, EffectiveStatus } from '../replica/liveness.ts';
 import type { PartitionStatus } from './partition/partition-views.ts';
 import type { PartitionState } from '../partition/partition-state.ts';
-import type { ReadConsistency, ReadPoint } from '../replica/requests/reads.ts';
+import type { Freshness, ReadPoint } from '../replica/requests/reads.ts';
 import type { AuditResult } from '../replica/audit/state-audit.ts';
 import type { Command, CommandOf, SessionCommand } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
@@ -157,6 +157,11 @@ export interface TaskBeatAnswer {
   readonly cancelRequested: boolean;
 }
 
+export interface KeyLife {
+  readonly version: LogIndex;
+  readonly expiresInMs: number;
+}
+
 export interface Health {
   readonly ok: boolean;
   readonly checks: readonly { readonly name: string; readonly ok: boolean; readonly detail: string }[];
@@ -282,14 +287,19 @@ export interface NodeService {
   submitEncoded(command: SessionCommand, bytes: Uint8Array, done: (answer: Answer<CommandResult>) => void): void;
 
   /** Resolves when `state()` may be read with that consistency. Rejects with no_quorum, no_leader or timeout. */
-  readPoint(consistency: ReadConsistency, options?: RequestBounds): Promise<ReadPoint>;
+  readPoint(consistency: Freshness, options?: RequestBounds): Promise<ReadPoint>;
   /** The same without a promise. `done` may be called at once, or within a turn: it must not throw. */
-  atReadPoint(consistency: ReadConsistency, done: (answer: Answer<ReadPoint>) => void): void;
+  atReadPoint(consistency: Freshness, done: (answer: Answer<ReadPoint>) => void): void;
   /**
    * The state machine. Read it synchronously after a `readPoint`, never change it, and don't keep it: an installed
    * snapshot replaces it.
    */
   state(): ClusterState;
+  /**
+   * Asks the leader how long a key has left to live, and `renews` it first. Rejects with `not_found`, or with
+   * `wrong_state` if it has no time to live.
+   */
+  timeToLive(key: string, renews: boolean, options?: RequestBounds): Promise<KeyLife>;
   agent(id: AgentId): AgentView | undefined;
   agents(query: AgentFilter, limit: number, cursor: string | undefined): Page<AgentView>;
 

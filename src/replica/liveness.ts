@@ -94,6 +94,11 @@ export class Liveness {
     this.#health.tick(nowMs);
   }
 
+  /** The time on a clock that stops while this node doesn't listen. */
+  listenedMs(nowMs: number): number {
+    return this.#health.listenedMs(nowMs);
+  }
+
   /** Takes the longest delay of the event loop since the last call. */
   onLoopDelay(delayMs: number): void {
     this.#health.onLoopDelay(delayMs);

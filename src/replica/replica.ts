@@ -124,7 +124,7 @@ export class Replica {
     this.#pipeline = new Pipeline(context);
     const first = firstIdOf(random);
     this.#questions = new Questions(context, first);
-    this.#reads = new Reads(first);
+    this.#reads = new Reads(first, clock);
     const deliveries = new Deliveries(context, this.#pipeline);
     this.#claims = new Claims(context, this.#questions, deliveries);
     this.progress = new TaskProgress(context);

@@ -3,6 +3,10 @@
 
 export const maxKeyLength = 1024;
 export const maxValueLength = 1024 * 1024;
+/** Time to live of a key. */
+export const keyTtlMs = { min: 100, max: 365 * 86_400_000 };
+/** Keys of one `ExpireKeys`. So many of the longest fit into a command. */
+export const maxExpiredKeys = 256;
 /** Changes in one transaction; the limit of etcd. */
 export const maxKeyChanges = 128;
 /** JSON text of a payload. */

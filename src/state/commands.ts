@@ -19,6 +19,7 @@ import { deleteSchedule } from './commands/delete-schedule.ts';
 import { deleteSecret } from './commands/delete-secret.ts';
 import { deregisterAgent } from './commands/deregister-agent.ts';
 import { drainAgent } from './commands/drain-agent.ts';
+import { expireKeys } from './commands/expire-keys.ts';
 import { expireLeases } from './commands/expire-leases.ts';
 import { failTask } from './commands/fail-task.ts';
 import { fireSchedule } from './commands/fire-schedule.ts';
@@ -82,6 +83,7 @@ const types = [
   cancelAck,
   assignTasks,
   expireLeases,
+  expireKeys,
   agentsDown,
   tick,
   putMember,

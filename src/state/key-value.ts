@@ -9,6 +9,8 @@ export interface KeyEntry {
   readonly value: string;
   /** Index of the entry that wrote it. */
   readonly version: LogIndex;
+  /** The leader deletes it once it was neither written nor renewed for this long. */
+  readonly ttlMs?: number;
 }
 
 /**
@@ -19,6 +21,7 @@ export class KeyValue {
   readonly #entries = new Map<string, KeyEntry>();
   readonly #order = new SortedList<string>((a, b) => (a < b ? -1 : a > b ? 1 : 0));
   readonly #former = new Former<string, KeyEntry>();
+  readonly #expiring = new Set<string>();
   #text = 0;
 
   get size(): number {
@@ -28,6 +31,11 @@ export class KeyValue {
   /** Total length of keys and values in UTF-16 code units. */
   get text(): number {
     return this.#text;
+  }
+
+  /** The keys with a time to live, in an order that differs between nodes. */
+  get expiring(): ReadonlySet<string> {
+    return this.#expiring;
   }
 
   get(key: string): KeyEntry | undefined {
@@ -61,7 +69,7 @@ export class KeyValue {
   }
 
   /** Only for `apply`. */
-  put(key: string, value: string, version: LogIndex): void {
+  put(key: string, value: string, version: LogIndex, ttlMs?: number): void {
     const before = this.#entries.get(key);
     if (before === undefined) {
       this.#order.add(key);
@@ -70,7 +78,9 @@ export class KeyValue {
       this.#text += value.length - before.value.length;
       this.#former.keep(key, () => before);
     }
-    this.#entries.set(key, { key, value, version });
+    this.#entries.set(key, ttlMs === undefined ? { key, value, version } : { key, value, version, ttlMs });
+    if (ttlMs !== undefined) this.#expiring.add(key);
+    else if (before?.ttlMs !== undefined) this.#expiring.delete(key);
   }
 
   /** Only for `apply`. */
@@ -78,6 +88,7 @@ export class KeyValue {
     this.#former.keep(entry.key, () => entry);
     this.#entries.delete(entry.key);
     this.#order.delete(entry.key);
+    this.#expiring.delete(entry.key);
     this.#text -= entry.key.length + entry.value.length;
   }
 }

@@ -39,6 +39,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * Version 5 adds what docs/operations.md describes.
  * Only administrators write the keys that begin with `quorate/upgrade/`.
  * `PutLayout` says where the voters should be.
+ * A key may have a time to live: `ttlMs` of `PutKey`, and `ExpireKeys`.
  */
 export const newestVersion = 5;
 

@@ -10,7 +10,15 @@ import {
   maxMemberChanges,
 } from '../raft/configuration-change.ts';
 import type { Configuration } from '../raft/messages.ts';
-import { maxConcurrency, maxErrorLength, maxNameLength, maxProgress, maxProgressNoteLength, maxTags } from '../state/bounds.ts';
+import {
+  maxConcurrency,
+  maxErrorLength,
+  maxKeyLength,
+  maxNameLength,
+  maxProgress,
+  maxProgressNoteLength,
+  maxTags,
+} from '../state/bounds.ts';
 import { Flaw } from '../state/field.ts';
 import { usageField } from '../state/work-fields.ts';
 import type { UsageReport } from '../tasks/usage.ts';
@@ -79,6 +87,8 @@ export type Question =
       readonly finish: boolean;
       readonly without: readonly NodeId[];
     }
+  /** Asks how long a key has left to live, and `renews` it first. From state version 5 on. */
+  | { readonly kind: 'ttl'; readonly key: string; readonly renews: boolean }
   /** Asks for a chunk of the leader's state at this index or later. */
   | { readonly kind: 'state'; readonly index: LogIndex; readonly chunk: number }
   /** Asks to move leadership away from `from`, to `to` or to any suitable voter. */
@@ -114,6 +124,7 @@ export type Reply =
        */
       readonly replication?: Replication | undefined;
     }
+  | { readonly kind: 'ttl'; readonly version: LogIndex; readonly expiresInMs: number }
   /** A chunk of the stored snapshot at `index`. */
   | { readonly kind: 'state'; readonly index: LogIndex; readonly chunk: number; readonly chunks: number; readonly data: Uint8Array }
   | { readonly kind: 'failure'; readonly failure: Failure };
@@ -167,6 +178,8 @@ export function questionFields(question: Question): readonly unknown[] {
       return ['transfer', question.from, question.to ?? null];
     case 'upgrade':
       return ['upgrade', question.knows, question.holds, question.finish, question.without];
+    case 'ttl':
+      return ['ttl', question.key, question.renews];
     case 'state':
       return ['state', question.index, question.chunk];
     case 'enact':
@@ -177,7 +190,7 @@ export function questionFields(question: Question): readonly unknown[] {
 }
 
 export function readQuestion(r: FieldReader): Question {
-  const kind = r.oneOf(['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enact', 'upgrade', 'state']) ?? 'beat';
+  const kind = r.oneOf(['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enact', 'upgrade', 'state', 'ttl']) ?? 'beat';
   switch (kind) {
     case 'beat':
       return { kind, agent: agentNameIn(r), generation: r.int(), report: readReport(r), ...r.optional(() => ({ seq: r.int() })) };
@@ -204,6 +217,8 @@ export function readQuestion(r: FieldReader): Question {
       return { kind, change: readChange(r) };
     case 'transfer':
       return { kind, from: nodeNameIn(r), to: r.optional(() => nodeNameIn(r)) };
+    case 'ttl':
+      return { kind, key: r.text(maxKeyLength, 1), renews: r.boolean() };
     case 'state':
       return { kind, index: r.int(), chunk: r.int(0, maxSnapshotChunks) };
     case 'enact':
@@ -272,6 +287,8 @@ export function replyFields(reply: Reply): readonly unknown[] {
         reply.known.map(({ node: of, knows, holds }) => [of, knows, holds]),
         ...(reply.replication === undefined ? [] : replicationFields(reply.replication)),
       ];
+    case 'ttl':
+      return ['ttl', reply.version, reply.expiresInMs];
     case 'state':
       return ['state', reply.index, reply.chunk, reply.chunks, reply.data];
     case 'failure':
@@ -282,7 +299,7 @@ export function replyFields(reply: Reply): readonly unknown[] {
 }
 
 export function readReply(r: FieldReader): Reply {
-  const kind = r.oneOf(['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enacted', 'upgrade', 'state', 'failure']) ?? 'claim';
+  const kind = r.oneOf(['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enacted', 'upgrade', 'state', 'ttl', 'failure']) ?? 'claim';
   switch (kind) {
     case 'beat':
       return { kind, ttlMs: r.int(), cancelled: r.names(maxConcurrency, taskId), ...r.optional(() => readOrders(r)) };
@@ -303,6 +320,8 @@ export function readReply(r: FieldReader): Reply {
         known: r.list(maxFrameMembers, (i) => ({ node: nodeNameIn(i), knows: i.int(), holds: i.boolean() })),
         ...r.optional(() => ({ replication: readReplication(r) })),
       };
+    case 'ttl':
+      return { kind, version: r.int(1), expiresInMs: r.int() };
     case 'state':
       return {
         kind,

@@ -215,13 +215,14 @@ export class MemoryCluster implements Surroundings {
         this.#logFreeMs = Math.max(this.#logFreeMs, this.now()) + bytes.length / this.bytesPerMs;
         this.after(this.#logFreeMs - this.now(), answer);
       },
+      timeToLive: () => Promise.reject(new Error('no key expires here')),
       readPoint: async () => {
         await admit('read');
-        return { index: this.state.index, term: 1, ageMs: 0 };
+        return { index: this.state.index, term: 1, ageMs: 0, consistency: 'linearizable' };
       },
       atReadPoint: (_consistency, answer) =>
         void admit('read').then(
-          () => answer({ ok: true, value: { index: this.state.index, term: 1, ageMs: 0 } }),
+          () => answer({ ok: true, value: { index: this.state.index, term: 1, ageMs: 0, consistency: 'linearizable' } }),
           (error: QuorateError) => answer({ ok: false, failure: error.failure }),
         ),
       heartbeat: async (agent, generation, _report, { hasRoom = () => true } = {}) => {

@@ -44,3 +44,17 @@ describe('end to end: bench kv', () => {
     }
   });
 });
+
+describe('end to end: bench session', () => {
+  it('loses no session and ends none early while a leader is killed, and sees abandoned ones expire', async () => {
+    const short = ['--seconds', '1', '--outstanding', '2', '--rate', '100', '--sessions', '20', '--ttl', '600ms', '--kills', '1'];
+
+    const { code, stdout, stderr } = await quorate('bench', 'session', ...short, '-o', 'json');
+
+    const rows = stdout.split(/\n(?=.)/).map((line): Record<string, unknown> => JSON.parse(line));
+    expect(code, stderr).to.equal(0);
+    expect(rows.map(({ phase }) => phase)).to.deep.equal(['closed', 'steady', 'kills']);
+    expect(rows[2]).to.include({ kills: 1, lost: 0, endedEarly: 0, neverEnded: 0 });
+    expect(rows[2]?.['expired']).to.be.above(5);
+  });
+});

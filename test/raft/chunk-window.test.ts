@@ -69,6 +69,16 @@ describe('raft: chunks in flight', () => {
     expect((link.wanted - before) * bytes).to.be.within(11 * mebibyte, 14 * mebibyte);
   });
 
+  it('are more than 8 in each round trip of 80 ms', () => {
+    const link = new Link(80, 1000);
+    link.run(50);
+    const before = link.wanted;
+
+    link.run(10 * 4);
+
+    expect((link.wanted - before) / 10).to.be.above(8);
+  });
+
   it('fill a slow link, and let heartbeats through', () => {
     for (const roundTripMs of [20, 100, 300]) {
       const link = new Link(roundTripMs, 30);

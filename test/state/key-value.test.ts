@@ -1,7 +1,10 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
+import { maxExpiredKeys, maxKeyLength } from '../../src/state/bounds.ts';
 import type { Command } from '../../src/state/commands.ts';
 import { KeyValue } from '../../src/state/key-value.ts';
+import { ClusterState } from '../../src/state/state.ts';
+import { encodeSessionCommand, refusalOfEncoded } from '../../src/wire/commands.ts';
 import { Log } from './support.ts';
 
 const put = (key: string, value: string, ifVersion?: number): Command => ({ op: 'PutKey', key, value, ifVersion });
@@ -17,6 +20,45 @@ describe('tasks: keys', () => {
 
     expect(value).to.deep.equal({ kind: 'key', version: 3 });
     expect(log.state.keys.get('a')).to.deep.equal({ key: 'a', value: '2', version: 3 });
+  });
+
+  it('an expiry deletes only the version that it names, and only if that has a time to live', () => {
+    const log = new Log();
+    for (const key of ['due', 'written', 'kept']) log.must({ op: 'PutKey', key, value: '1', ifVersion: undefined, ttlMs: 1000 });
+    log.must({ op: 'PutKey', key: 'written', value: '2', ifVersion: undefined, ttlMs: 2000 });
+    log.must(put('kept', '2'));
+
+    log.must({
+      op: 'ExpireKeys',
+      expired: [
+        { key: 'due', version: 1 },
+        { key: 'written', version: 2 },
+        { key: 'kept', version: 5 },
+      ],
+    });
+
+    for (const { keys } of [log.state, ClusterState.restore([...log.state.snapshot()])]) {
+      expect([...keys]).to.deep.equal([
+        { key: 'kept', value: '2', version: 5 },
+        { key: 'written', value: '2', version: 4, ttlMs: 2000 },
+      ]);
+      expect([...keys.expiring]).to.deep.equal(['written']);
+    }
+  });
+
+  it('a time to live needs state version 5', () => {
+    const log = new Log();
+    log.state = new ClusterState({}, 4);
+
+    expect(log.refusal({ op: 'PutKey', key: 'k', value: '', ifVersion: undefined, ttlMs: 1000 })).to.equal('upgrade_unfinished');
+  });
+
+  it('the most and longest keys fit into one expiry', () => {
+    const expired = Array.from({ length: maxExpiredKeys }, () => ({ key: '€'.repeat(maxKeyLength), version: 2 ** 50 }));
+
+    const bytes = encodeSessionCommand({ session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: { op: 'ExpireKeys', expired } });
+
+    expect(refusalOfEncoded(bytes)).to.equal(undefined);
   });
 
   it('a guarded write asks for the version it has seen, 0 for none, and is told the present one', () => {

@@ -94,6 +94,7 @@ const ops: readonly Step['op'][] = [
   'Schedule',
   'Schedule',
   'ExpireLeases',
+  'ExpireKeys',
   'RequeueTasks',
   'ReceiveTasks',
   'SendMessage',
@@ -164,6 +165,12 @@ function commandOf(step: Step, state: ClusterState): Command {
         key: `k${step.task}`,
         value: `v${step.small}`,
         ifVersion: step.bit ? undefined : (state.keys.get(`k${step.task}`)?.version ?? 0),
+        ttlMs: step.small > 1 ? 1000 : undefined,
+      };
+    case 'ExpireKeys':
+      return {
+        op: step.op,
+        expired: [{ key: `k${step.task}`, version: (state.keys.get(`k${step.task}`)?.version ?? 1) + Number(step.bit) }],
       };
     case 'DeleteKey':
       return { op: step.op, key: `k${step.task}`, ifVersion: undefined };

@@ -79,6 +79,7 @@ export const frames: readonly Frame[] = [
       },
       { id: 4, question: { kind: 'members', change: { transition: 'auto', changes: [{ type: 'remove', node }], context: '' } } },
       { id: 5, question: { kind: 'transfer', from: node, to: undefined } },
+      { id: 6, question: { kind: 'ttl', key: 'sessions/a', renews: true } },
       { id: 6, question: { kind: 'upgrade', knows: 3, holds: true, finish: true, without: [node] } },
       { id: 7, question: { kind: 'state', index: 9, chunk: 1 } },
       { id: 8, question: { kind: 'enact', action: { kind: 'k', subject: 's', payload: 'p' }, certificate: new Uint8Array([1]) } },
@@ -98,6 +99,7 @@ export const frames: readonly Frame[] = [
         },
       },
       { id: 6, reply: { kind: 'transfer', leader: node } },
+      { id: 7, reply: { kind: 'ttl', version: 9, expiresInMs: 1000 } },
       { id: 7, reply: { kind: 'upgrade', version: 2, known: [{ node, knows: 3, holds: false }] } },
       {
         id: 7,

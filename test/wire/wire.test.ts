@@ -46,6 +46,8 @@ const commands: readonly Command[] = [
   { op: 'ReservePaths', agent: agentId('a'), generation: 2, paths: ['lib/**'], ttlMs: 1000, isShared: false, why: undefined },
   { op: 'ReleaseReservation', fence: 65_536 },
   { op: 'PutHandleKey', hex: 'a'.repeat(64) },
+  { op: 'PutKey', key: 'k', value: 'v', ifVersion: undefined, ttlMs: 1000 },
+  { op: 'ExpireKeys', expired: [{ key: 'k', version: 7 }] },
   { op: 'PutSealKey', node, generation: 1, key: 'k'.repeat(43), signature: 's' },
   {
     op: 'SealSecret',

@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { type Command, Option } from 'commander';
-import { duration, formerly, seedNumber, someOf, wholeNumber, wholeNumbers } from '../../cli/arguments.ts';
+import { duration, durationFrom, formerly, seedNumber, someOf, wholeNumber, wholeNumbers } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { wantsJson } from '../../cli/session.ts';
@@ -12,6 +12,7 @@ import type { KvBench, KvFigures } from './kv.ts';
 import { loadNames } from './loads.ts';
 import type { ClusterFigures, LatencyFigures } from './measuring.ts';
 import type { RegistryBench, RegistryFigures } from './registry.ts';
+import type { SessionBench, SessionFigures } from './session.ts';
 import type { BalanceBench, TasksBench, TasksFigures } from './tasks.ts';
 import type { VoteBench, VoteFigures } from './vote.ts';
 
@@ -89,6 +90,7 @@ export function addBenchCommands(program: Command, context: Context): void {
   addTasksBench(bench, context);
   addRegistryBench(bench, context);
   addBalanceBench(bench, context);
+  addSessionBench(bench, context);
   addFailoverBench(bench, context);
   addChaosBench(bench, context);
   addGossipBench(bench, context);
@@ -216,6 +218,37 @@ function addBalanceBench(bench: Command, context: Context): void {
         const text = `${opsPerSecond} tasks/s at ${agents} agents, ${p50Ms} ms at the median, ${p99Ms} ms at p99; ${spread}`;
         print(command, context, figures, text);
       }
+    });
+}
+
+function addSessionBench(bench: Command, context: Context): void {
+  withLoad(bench.command('session'))
+    .description('latency of sessions, also while leaders are killed; fails if one is lost or ends early')
+    .option('--outstanding <list>', 'comma-separated numbers of writes in flight', wholeNumbers(1, 4096), [1, 64])
+    .option('--rate <n>', 'calls per second after that, half of them renewals', wholeNumber(1, 100_000), 1000)
+    .option('--sessions <n>', 'sessions that are kept alive', wholeNumber(1, 100_000), 500)
+    .option('--ttl <duration>', 'their time to live in milliseconds, or with a unit', durationFrom('100ms', '1m'), 2000)
+    .option('--kills <n>', 'leaders to kill at that rate, each restarted before the next', wholeNumber(0, 1000), 3)
+    .action(async ({ ttl: ttlMs, ...flags }: Omit<Flags<SessionBench>, 'ttlMs'> & { readonly ttl: number }, command: Command) => {
+      if (flags.kills > 0 && flags.nodes < 3) throw usageError('fewer than 3 nodes stop without their leader', 'set --kills 0');
+      const { benchSession, sessionText } = await import('./session.ts');
+      const report = table<SessionFigures>(command, context, {
+        phase: ({ phase }) => phase,
+        outstanding,
+        'ops/s': perSecond,
+        'write p50/p99': both,
+        'touch p50/p99': ({ touch }) => (touch === null ? '-' : both(touch)),
+        slowest: ({ maxMs }) => maxMs,
+        failed,
+      });
+      const rows: SessionFigures[] = [];
+      await benchSession({ ...flags, ...context, ttlMs }, (row) => {
+        rows.push(row);
+        report(row);
+      });
+      if (!wantsJson(command, context)) context.out(`${sessionText(rows)}\n`);
+      if (rows.some(({ lost, endedEarly, neverEnded }) => lost + endedEarly + neverEnded > 0))
+        throw new CliError(exitCodes.unhealthy, 'a session was lost, ended early or never ended', 'report this as a bug');
     });
 }
 

@@ -26,13 +26,13 @@ export const kvRoutes = (node: NodeService): Route[] => [
     method: 'PUT',
     path: '/v1/kv/*',
     needs: 'keys',
-    summary: 'Write a key; ifVersion makes it conditional, 0 means only if absent',
+    summary: 'Write a key; ifVersion makes it conditional, 0 means only if absent; with ttlMs it expires',
     params: keyParams,
     query: noQuery,
     body: keyBody,
     answers: { 200: writtenKeyAnswer },
-    handle: async ({ params: { '*': key }, body: { value, ifVersion }, idempotencyKey, submit }) => {
-      const { index } = resultOf(await submit({ op: 'PutKey', key, value, ifVersion }, idempotencyKey));
+    handle: async ({ params: { '*': key }, body: { value, ifVersion, ttlMs }, idempotencyKey, submit }) => {
+      const { index } = resultOf(await submit({ op: 'PutKey', key, value, ifVersion, ttlMs }, idempotencyKey));
       return { headers: indexHeader(index), body: { key, version: index, index } };
     },
   }),
@@ -53,7 +53,7 @@ export const kvRoutes = (node: NodeService): Route[] => [
       }
       const record = node.state().keys.get(key);
       if (record === undefined) throw new QuorateError(failure('not_found', `there is no key ${JSON.stringify(key)}`, { version: 0 }));
-      return { body: { key, value: record.value, version: record.version } };
+      return { body: record };
     },
   }),
   route({

@@ -12,9 +12,11 @@ import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
 import type { Pipeline, Proposed } from '../requests/pipeline.ts';
 import type { Questions } from '../requests/questions.ts';
+import type { Reads } from '../requests/reads.ts';
 import type { SnapshotKeeper } from '../snapshots/snapshots.ts';
 import type { TaskProgress } from '../task-progress.ts';
 import { Enactments } from './enactments.ts';
+import { KeyTimers } from './key-timers.ts';
 import { type DutiesParts, LeaderDuties } from './leader-duties.ts';
 import { Membership } from './membership.ts';
 import { CommitTimes, replicationOf } from './replication.ts';
@@ -25,6 +27,7 @@ import { auditCommand, Upgrade } from './upgrade.ts';
 export interface LeaderParts {
   readonly pipeline: Pipeline;
   readonly questions: Questions;
+  readonly reads: Reads;
   readonly progress: TaskProgress;
   readonly divergence: Divergence;
   readonly snapshots: SnapshotKeeper;
@@ -49,6 +52,7 @@ export class Leader {
   readonly #context: Context;
   readonly #parts: LeaderParts;
   readonly #duties: LeaderDuties;
+  readonly #keyTimers: KeyTimers;
   readonly #membership: Membership;
   readonly #enactments: Enactments;
   readonly #upgrade: Upgrade;
@@ -72,6 +76,7 @@ export class Leader {
     this.memory = new SchedulerMemory((agent) => context.liveness.sign(agent)?.said?.report);
     this.#duties = new LeaderDuties({ ...context, links: { isReachable, mayDeliver }, pipeline, progress, memory: this.memory });
     this.#upgrade = new Upgrade(context, divergence, pipeline);
+    this.#keyTimers = new KeyTimers(context, parts.reads);
     this.#enactments = new Enactments(context, divergence, pipeline);
     this.#membership = new Membership(context, divergence, pipeline);
   }
@@ -79,6 +84,7 @@ export class Leader {
   /** Starts serving. */
   begin(nowMs: number): void {
     this.#duties.begin(this.#context.applier.state, nowMs);
+    this.#keyTimers.begin();
     this.#membership.begin(nowMs);
     this.#commitTimes.note(this.#context.raft.commitIndex, nowMs);
     this.#answerEarly(nowMs);
@@ -88,6 +94,7 @@ export class Leader {
   end(): void {
     this.#hasProposedKey = false;
     this.#duties.end();
+    this.#keyTimers.end();
     this.#timetable.end();
     this.#commitTimes.clear();
     this.#membership.end();
@@ -131,6 +138,7 @@ export class Leader {
     else if (question.kind === 'members' || question.kind === 'transfer') this.#membership.answer(from, question, nowMs, respond);
     else if (question.kind === 'upgrade')
       this.#upgrade.answer(question, from, nowMs, (reply) => respond(this.#withReplication(question, reply)));
+    else if (question.kind === 'ttl') this.#keyTimers.answer(question, nowMs, respond);
     else if (question.kind === 'enact') this.#enactments.answer(question, respond);
     else if (question.kind !== 'state') this.#duties.answer(question, from, id, applier.state, nowMs, respond);
     else {
@@ -171,6 +179,7 @@ export class Leader {
     if (!leader.isServing) return;
     const { state } = applier;
     this.#duties.patrol(state, pipeline.now(), nowMs, this.#propose);
+    this.#keyTimers.patrol(nowMs, this.#propose);
     this.#timetable.patrol(state.schedules.values(), pipeline.now(), this.#propose);
     this.#membership.patrol(state.members, nowMs);
     this.#upgrade.patrol(nowMs);
@@ -217,6 +226,7 @@ export class Leader {
     this.memory.onApplied(events, this.#context.applier.state.queues);
     if (!this.#context.leader.isServing) return;
     this.#commitTimes.note(this.#context.raft.commitIndex, nowMs);
+    this.#keyTimers.onApplied(events, nowMs);
     this.#duties.onApplied(events, this.#context.applier.state, nowMs);
     this.#answerEarly(nowMs);
   }

@@ -40,10 +40,10 @@ const askedPerSecond = 62_500;
 /** Questions by which a leader changes the cluster. It may have done so if its answer is lost. */
 const changing: ReadonlySet<Question['kind']> = new Set(['members', 'transfer', 'enact']);
 /**
- * Signs of life. An agent's time passes while they wait for an election, so its client asks another node, which may
- * still have a leader.
+ * Signs of life. The time of an agent or a key passes while they wait for an election, so the client asks another node,
+ * which may still have a leader.
  */
-const urgent: ReadonlySet<Question['kind']> = new Set(['beat', 'taskBeat']);
+const urgent: ReadonlySet<Question['kind']> = new Set(['beat', 'taskBeat', 'ttl']);
 /** More than the questions that are ever on their way together. */
 const idsApart = 2 ** 20;
 
@@ -170,6 +170,7 @@ export class Questions {
 /** Estimated size: 100 bytes, plus the fields that can be large. */
 export function bytesOf(question: Question): number {
   if (question.kind === 'enact') return 100 + question.certificate.length + question.action.payload.length;
+  if (question.kind === 'ttl') return 100 + 3 * question.key.length;
   if (question.kind === 'taskBeat') return 100 + (question.note?.length ?? 0);
   return 100 + (question.kind === 'claim' ? (question.types ?? []).join('').length : 0);
 }
@@ -198,6 +199,7 @@ function agentIn(question: Question, { registry, tasks }: ClusterState): Agent |
     case 'enact':
     case 'upgrade':
     case 'state':
+    case 'ttl':
       return undefined;
     default:
       return unreachable(question);

@@ -1,3 +1,4 @@
+import type { Clock } from '../../core/clock.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { LogIndex, Term } from '../../core/ids.ts';
 
@@ -7,12 +8,17 @@ import type { LogIndex, Term } from '../../core/ids.ts';
  */
 export type ReadConsistency = 'linearizable' | 'leader' | 'local';
 
+/** With `maxAgeMs`: this node's state if that holds every write acknowledged longer ago; otherwise linearizable. */
+export type Freshness = ReadConsistency | { readonly maxAgeMs: number };
+
 /** The point in the log that an answer reflects. */
 export interface ReadPoint {
   readonly index: LogIndex;
   readonly term: Term;
-  /** Time since this node last heard from a leader; 0 on the leader. */
+  /** With `maxAgeMs`, the age that a round has proved. Otherwise the time since this node last heard from a leader. */
   readonly ageMs: number;
+  /** How it was read. With `maxAgeMs`, that depends on the age of the state. */
+  readonly consistency: ReadConsistency;
 }
 
 interface Read {
@@ -20,8 +26,21 @@ interface Read {
   readonly done: (answer: Answer<undefined>) => void;
 }
 
+/** A time on both clocks. */
+interface Moment {
+  readonly monotonicMs: number;
+  readonly unixMs: number;
+}
+
+const never: Moment = { monotonicMs: -Infinity, unixMs: -Infinity };
+
+/** The larger of what the clocks say: the monotonic one stands still while a machine sleeps, the other may be set. */
+const ageOf = ({ monotonicMs, unixMs }: Moment, clock: Clock): number =>
+  Math.max(clock.monotonicMs() - monotonicMs, clock.unixMs() - unixMs);
+
 interface Round {
   readonly reads: readonly Read[];
+  readonly began: Moment;
   readonly askedMs: number;
 }
 
@@ -31,17 +50,22 @@ const maxReads = 65_536;
 /**
  * Linearizable reads (ReadIndex, Raft thesis §6.4). All reads that are queued when a round begins share it, so a
  * majority confirms any number of them at once. A read is answered once this node has applied the index that its round
- * returned.
+ * returned. The state then holds all that was committed before the round began, which bounds its age.
  */
 export class Reads {
   #queued: Read[] = [];
   readonly #rounds = new Map<number, Round>();
-  #waiting: { readonly index: LogIndex; readonly reads: readonly Read[] }[] = [];
+  #waiting: (Round & { readonly index: LogIndex })[] = [];
+  /** When the newest round began, and the newest one whose index is applied. */
+  #begun = never;
+  #proved = never;
+  readonly #clock: Clock;
   #nextContext: number;
   #size = 0;
 
   /** @param firstContext differs from that of an earlier process of this node, whose answers may still arrive. */
-  constructor(firstContext: number) {
+  constructor(firstContext: number, clock: Clock) {
+    this.#clock = clock;
     this.#nextContext = firstContext;
   }
 
@@ -58,10 +82,21 @@ export class Reads {
     return this.#queued.length > 0;
   }
 
+  /** The state holds every write that was acknowledged longer ago than this. */
+  get ageMs(): number {
+    return ageOf(this.#proved, this.#clock);
+  }
+
+  /** True if no round waits to begin, and none has begun in this time. */
+  isIdleFor(ms: number): boolean {
+    return !this.hasQueued && ageOf(this.#begun, this.#clock) >= ms;
+  }
+
   /** Begins a round for all queued reads. The caller passes the returned context to Raft. */
   beginRound(nowMs: number): number {
     const context = this.#nextContext++;
-    this.#rounds.set(context, { reads: this.#queued, askedMs: nowMs });
+    this.#begun = { monotonicMs: nowMs, unixMs: this.#clock.unixMs() };
+    this.#rounds.set(context, { reads: this.#queued, began: this.#begun, askedMs: nowMs });
     this.#queued = [];
     return context;
   }
@@ -70,7 +105,7 @@ export class Reads {
     const round = this.#rounds.get(context);
     if (round === undefined) return;
     this.#rounds.delete(context);
-    this.#waiting.push({ index, reads: round.reads });
+    this.#waiting.push({ ...round, index });
   }
 
   /** The round failed: its reads wait for the next one. */
@@ -85,7 +120,10 @@ export class Reads {
     while (this.#waiting.length > 0) {
       const due = this.#waiting.findIndex(({ index }) => index <= applied);
       if (due < 0) return;
-      for (const { reads } of this.#waiting.splice(due, 1)) this.#answer(reads, { ok: true, value: undefined });
+      for (const { reads, began } of this.#waiting.splice(due, 1)) {
+        if (began.monotonicMs >= this.#proved.monotonicMs) this.#proved = began;
+        this.#answer(reads, { ok: true, value: undefined });
+      }
     }
   }
 
@@ -98,12 +136,12 @@ export class Reads {
     const isLate = ({ deadlineMs }: Read): boolean => nowMs >= deadlineMs;
     const unconfirmed = this.#queued.filter(isLate);
     const again: number[] = [];
-    for (const [context, { reads, askedMs }] of this.#rounds) {
+    for (const [context, { reads, began, askedMs }] of this.#rounds) {
       if (nowMs - askedMs < lostAfterMs) continue;
       unconfirmed.push(...reads.filter(isLate));
       const rest = reads.filter((read) => !isLate(read));
       if (rest.length > 0) {
-        this.#rounds.set(context, { reads: rest, askedMs: nowMs });
+        this.#rounds.set(context, { reads: rest, began, askedMs: nowMs });
         again.push(context);
       } else {
         this.#rounds.delete(context);
@@ -113,7 +151,7 @@ export class Reads {
     if (unconfirmed.length + unapplied.length === 0) return again;
     this.#queued = this.#queued.filter((read) => !isLate(read));
     this.#waiting = this.#waiting
-      .map(({ index, reads }) => ({ index, reads: reads.filter((read) => !isLate(read)) }))
+      .map((round) => ({ ...round, reads: round.reads.filter((read) => !isLate(read)) }))
       .filter(({ reads }) => reads.length > 0);
     this.#answer(unconfirmed, {
       ok: false,

@@ -2,7 +2,7 @@ import { type Answer, failure, type Failure } from '../../core/errors.ts';
 import type { AgentId, NodeId } from '../../core/ids.ts';
 import type { Command, SessionCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
-import { newestVersion } from '../../state/versions.ts';
+import { newestVersion, upgradeNeeded } from '../../state/versions.ts';
 import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Context } from '../context.ts';
 import type { Pulse } from '../pulse.ts';
@@ -10,7 +10,7 @@ import type { ClaimRequest, Claims, HandedTask } from './claims.ts';
 import type { Deliveries } from './deliveries.ts';
 import type { Pipeline } from './pipeline.ts';
 import type { Questions } from './questions.ts';
-import type { ReadConsistency, ReadPoint, Reads } from './reads.ts';
+import type { Freshness, ReadConsistency, ReadPoint, Reads } from './reads.ts';
 
 /** The queues in which requests wait. */
 export interface RequestQueues {
@@ -84,8 +84,9 @@ export class Requests {
     return this.#context.turns.ask();
   }
 
-  read(consistency: ReadConsistency, timeoutMs: number | undefined, done: Done<ReadPoint>): void {
-    const answer = (): void => done({ ok: true, value: this.#readPoint() });
+  read(consistency: Freshness, timeoutMs: number | undefined, done: Done<ReadPoint>): void {
+    if (typeof consistency === 'object') return this.#readWithin(consistency.maxAgeMs, timeoutMs, done);
+    const answer = (): void => done({ ok: true, value: this.#readPoint(consistency) });
     const { leader, turns, electionTimeoutMs } = this.#context;
     // A leader that takes longer for a write sends no heartbeats, and the others may have elected another one.
     const isLeading = leader.isServing && turns.savingMs < electionTimeoutMs;
@@ -95,6 +96,28 @@ export class Requests {
     if (refused !== undefined) return done({ ok: false, failure: refused });
     this.#queues.reads.add(this.#deadline(timeoutMs), (confirmed) => (confirmed.ok ? answer() : done(confirmed)));
     return this.#context.turns.ask();
+  }
+
+  /** Once the state is half as old as it may be, begins a round that no read waits for. */
+  #readWithin(maxAgeMs: number, timeoutMs: number | undefined, done: Done<ReadPoint>): void {
+    const { reads } = this.#queues;
+    const { ageMs } = reads;
+    if (ageMs >= maxAgeMs || this.#suspended !== undefined) return this.read('linearizable', timeoutMs, done);
+    if (ageMs >= maxAgeMs / 2 && reads.isIdleFor(maxAgeMs / 2)) this.read('linearizable', undefined, () => {});
+    return done({ ok: true, value: { ...this.#readPoint('local'), ageMs: Math.ceil(ageMs) } });
+  }
+
+  /** Asks the leader how long a key has left to live, and `renews` it first. */
+  timeToLive(key: string, renews: boolean, timeoutMs: number | undefined, done: Done<ReplyTo<QuestionOf<'ttl'>>>): void {
+    const { applier } = this.#context;
+    const ask = (): void => this.ask({ kind: 'ttl', key, renews }, timeoutMs, done);
+    if (applier.state.version >= 5) return ask();
+    // A leader of an earlier release can't read the question. But this node may only be behind.
+    return this.read('linearizable', timeoutMs, (read) => {
+      const { version } = applier.state;
+      if (read.ok && version >= 5) ask();
+      else done(read.ok ? { ok: false, failure: upgradeNeeded('a time to live', 5, version) } : read);
+    });
   }
 
   /** Asks the leader for something that only its memory holds, or that only a leader does. */
@@ -247,10 +270,10 @@ export class Requests {
   }
 
   /** The point in the log that an answer given now reflects. */
-  #readPoint(): ReadPoint {
+  #readPoint(consistency: ReadConsistency): ReadPoint {
     const { applier, clock, leader, raft } = this.#context;
     const ageMs = leader.isServing ? 0 : Math.max(0, Math.round(clock.monotonicMs() - leader.heardMs));
-    return { index: applier.index, term: raft.term, ageMs };
+    return { index: applier.index, term: raft.term, ageMs, consistency };
   }
 
   /** Reason why a request can't be decided here at present, if known. */

@@ -1,15 +1,20 @@
 import type { LogIndex } from '../../core/ids.ts';
 import { accepted, type CommandOutcome, lackOfKeyRoom, refused } from '../machine.ts';
-import { maxKeyLength, maxValueLength } from '../bounds.ts';
+import { keyTtlMs, maxKeyLength, maxValueLength } from '../bounds.ts';
 import { command } from '../command.ts';
-import { optional, text, whole } from '../field.ts';
+import { optional, since, text, whole } from '../field.ts';
 
-/** Writes a key. If `ifVersion` is 0, the key must not exist. */
+/** Writes a key. If `ifVersion` is 0, the key must not exist. Without `ttlMs` it stays, even if it had one before. */
 export const putKey = command({
   op: 'PutKey',
   number: 2,
-  fields: { key: text(1, maxKeyLength), value: text(0, maxValueLength), ifVersion: optional(whole(0)) },
-  apply(machine, { key, value, ifVersion }) {
+  fields: {
+    key: text(1, maxKeyLength),
+    value: text(0, maxValueLength),
+    ifVersion: optional(whole(0)),
+    ttlMs: since(5, whole(keyTtlMs.min, keyTtlMs.max)),
+  },
+  apply(machine, { key, value, ifVersion, ttlMs }) {
     const { keys, index, ts, events } = machine;
     const before = keys.get(key);
     const version = before?.version ?? 0;
@@ -17,7 +22,7 @@ export const putKey = command({
     const growth = before === undefined ? key.length + value.length : value.length - before.value.length;
     const lack = lackOfKeyRoom(machine, before === undefined ? 1 : 0, growth);
     if (lack !== undefined) return lack;
-    keys.put(key, value, index);
+    keys.put(key, value, index, ttlMs);
     events.push({ kind: 'key', index, ts, key, version: index });
     return accepted({ kind: 'key', version: index });
   },

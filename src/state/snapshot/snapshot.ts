@@ -184,7 +184,8 @@ function* body(view: View, at: Moment): Generator<SnapshotRecord, void, undefine
   yield at.version === 1 ? ['state', format, at.index, at.ts] : ['state', format, at.index, at.ts, at.version];
   // First, so that a node can check them before it takes the rest from a leader.
   if (at.version > 1) yield* epochsIn(view);
-  for (const { key, value, version } of view.keys) yield ['key', key, value, version];
+  for (const { key, value, version, ttlMs } of view.keys)
+    yield ttlMs === undefined ? ['key', key, value, version] : ['key', key, value, version, ttlMs];
   for (const member of view.members) yield writeMember(member);
   for (const [hash, endTs] of view.tokens) yield ['token', hash, endTs];
   if (at.version === 1) yield* epochsIn(view);
@@ -305,7 +306,12 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
   const { limits, keys, registry, tasks, idempotency, members, epochs, decisions, secrets, tokens } = parts;
   switch (kind) {
     case 'key':
-      keys.put(fields.text(), fields.text(), fields.number());
+      keys.put(
+        fields.text(),
+        fields.text(),
+        fields.number(),
+        fields.maybe(() => fields.number()),
+      );
       break;
     case 'member':
       members.put(readMember(fields));

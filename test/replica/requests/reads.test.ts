@@ -6,9 +6,10 @@ import type { Question } from '../../../src/wire/questions.ts';
 import { contextOf } from '../support.ts';
 
 const first = 7 * 2 ** 20;
+const clock = { monotonicMs: () => 0, unixMs: () => 0 };
 
 function readsOf(...deadlines: number[]) {
-  const reads = new Reads(first);
+  const reads = new Reads(first, clock);
   const answers: string[] = [];
   for (const deadlineMs of deadlines) reads.add(deadlineMs, (answer) => answers.push(answer.ok ? 'ok' : answer.failure.code));
   return { reads, answers };
@@ -27,8 +28,23 @@ describe('node: linearizable reads', () => {
     expect(answers).to.deep.equal(['ok', 'ok']);
   });
 
+  it('prove an age from when their round first began, once its index is applied, by the clock that says more', () => {
+    const now = { monotonicMs: 100, unixMs: 7100 };
+    const reads = new Reads(first, { monotonicMs: () => now.monotonicMs, unixMs: () => now.unixMs });
+    const ageAt = (monotonicMs: number, unixMs: number): number => (Object.assign(now, { monotonicMs, unixMs }), reads.ageMs);
+    reads.add(5000, () => {});
+    const context = reads.beginRound(100);
+    reads.onTick(600, 500);
+    reads.onReadState(context, 10);
+
+    const unapplied = ageAt(700, 7700);
+    reads.onApplied(10);
+
+    expect([unapplied, ageAt(700, 7700), ageAt(700, 60_100), ageAt(800, 0)]).to.deep.equal([Infinity, 600, 53_000, 700]);
+  });
+
   it('ignore an answer to the process that ran before', () => {
-    const before = new Reads(3 * 2 ** 20).beginRound(0);
+    const before = new Reads(3 * 2 ** 20, clock).beginRound(0);
     const { reads, answers } = readsOf(5000);
     reads.beginRound(0);
 

@@ -49,7 +49,7 @@ describe('simulator: the liar by fields', () => {
     const kinds = [
       ...messageTypes.map((type) => `replica.raft.messages.${type}`),
       ...['raft.election', 'unproven', 'forward.commands.command.PutKey', 'heads', 'progress', 'alive'].map((kind) => `replica.${kind}`),
-      ...['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enact', 'upgrade', 'state'].flatMap((kind) => [
+      ...['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enact', 'upgrade', 'state', 'ttl'].flatMap((kind) => [
         `replica.ask.questions.question.${kind}`,
         `replica.reply.replies.reply.${kind}`,
       ]),

@@ -5,6 +5,7 @@ import type { RunResult } from '../../../sim/run.ts';
  * other invariant that a run names needs one.
  */
 const floors: Readonly<Record<string, number>> = {
+  'age-holds': 100,
   agreement: 300,
   'answered-in-time': 200,
   'applied-is-committed': 100_000,
@@ -72,6 +73,7 @@ const floors: Readonly<Record<string, number>> = {
   'served-where-others-are': 60,
   'signed-votes-are-durable': 200,
   'snapshot-is-there': 50,
+  'sessions-last': 100,
   'snapshot-matches-log': 200,
   'starts-in-time': 700,
   'state-machine-safety': 10_000,

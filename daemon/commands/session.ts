@@ -1,0 +1,135 @@
+import { randomUUID } from 'node:crypto';
+import type { Command } from 'commander';
+import * as z from 'zod';
+import { isReachableKey } from '../../src/api/text.ts';
+import { pageOf } from '../cli/answers.ts';
+import { durationText, type PageFlags, withPages } from '../cli/arguments.ts';
+import type { Context } from '../cli/context.ts';
+import { exitCodes, usageError } from '../cli/errors.ts';
+import { ApiError, pause } from '../cli/http.ts';
+import { jsonOf, textOf } from '../cli/payload.ts';
+import { openSession, type Session } from '../cli/session.ts';
+import { timeToLive, wholeVersion } from './kv.ts';
+
+const lifeSchema = z.object({ version: z.number(), expiresInMs: z.number() });
+const recordSchema = z.looseObject({ id: z.string(), data: z.unknown(), version: z.number(), ttlMs: z.number().optional() });
+
+interface WriteFlags {
+  readonly ttl: number;
+  readonly ifVersion?: number;
+}
+
+function pathOf(id: string): string {
+  if (id === '' || !isReachableKey(id)) throw usageError(`"${id}" can't be the id of a session: no URL can name it`);
+  return `/v1/sessions/${encodeURIComponent(id)}`;
+}
+
+function lifeText(id: string, answer: unknown): string {
+  const { version, expiresInMs } = lifeSchema.parse(answer);
+  return `${id} at version ${version}, expires in ${durationText(expiresInMs)}`;
+}
+
+/** `session put`, `get`, `touch`, `delete`, `list`, `watch`. */
+export function addSessionCommands(program: Command, context: Context): void {
+  const session = program.command('session').description("keep an application's sessions, which expire unless they are renewed");
+  addWrites(session, context);
+
+  session
+    .command('get')
+    .description('print the data of a session, without renewing it; with -o json also its version and the time left')
+    .argument('<id>')
+    .action(async (id: string, _flags: unknown, command: Command) => {
+      const { http, printer, settings } = openSession(command, context);
+      const answer = await http.request('GET', pathOf(id), { query: { consistency: settings.consistency } });
+      printer.value(answer, () => JSON.stringify(recordSchema.parse(answer).data));
+    });
+
+  withPages(session.command('list').description('list sessions').option('--prefix <prefix>', 'only ids with this prefix', '')).action(
+    async (flags: PageFlags & { readonly prefix: string }, command: Command) => {
+      const { http, printer, settings } = openSession(command, context);
+      const answer = await http.request('GET', '/v1/sessions', { query: { ...flags, consistency: settings.consistency } });
+      const page = pageOf(recordSchema).parse(answer);
+      printer.rows(answer, page.items, ['ID', 'VERSION', 'TTL', 'DATA'], ({ id, version, ttlMs, data }) => [
+        id,
+        String(version),
+        ttlMs === undefined ? '-' : durationText(ttlMs),
+        JSON.stringify(data),
+      ]);
+      printer.more(page.cursor);
+    },
+  );
+
+  session
+    .command('watch')
+    .description('print a session now, at every write and when it ends')
+    .argument('<id>')
+    .action((id: string, _flags: unknown, command: Command) => watch(id, openSession(command, context)));
+}
+
+function addWrites(session: Command, context: Context): void {
+  session
+    .command('put')
+    .description('write a session, which also renews it')
+    .argument('<id>')
+    .argument('<data>', 'JSON, @file, or - for stdin')
+    .requiredOption('--ttl <duration>', 'it ends once it was neither written nor renewed for this long', timeToLive)
+    .option('--if-version <version>', 'only if it has this version; 0 if it must not exist', wholeVersion)
+    .action(async (id: string, data: string, { ttl: ttlMs, ifVersion }: WriteFlags, command: Command) => {
+      const { http, printer } = openSession(command, context);
+      const body = { data: jsonOf(await textOf(data, context), 'the data'), ttlMs, ifVersion };
+      const answer = await http.request('PUT', pathOf(id), { body, isRepeatable: true, idempotencyKey: randomUUID() });
+      printer.value(answer, () => lifeText(id, answer));
+    });
+
+  session
+    .command('touch')
+    .description('give a session its full time again')
+    .argument('<id>')
+    .action(async (id: string, _flags: unknown, command: Command) => {
+      const { http, printer } = openSession(command, context);
+      const answer = await http.request('POST', `${pathOf(id)}/touch`, { isRepeatable: true });
+      printer.value(answer, () => lifeText(id, answer));
+    });
+
+  session
+    .command('delete')
+    .description('end a session')
+    .argument('<id>')
+    .option('--if-version <version>', 'only if it has this version', wholeVersion)
+    .action(async (id: string, { ifVersion }: Partial<WriteFlags>, command: Command) => {
+      const { http, printer } = openSession(command, context);
+      const answer = await http.request('DELETE', pathOf(id), { query: { ifVersion } });
+      printer.value(answer, () => `${id} deleted at index ${lifeSchema.parse(answer).version}`);
+    });
+}
+
+const [waitMs, retryMs] = [10_000, 500];
+/** For so long all nodes may be restarting, or have no leader. */
+const patienceMs = 60_000;
+
+/** Writes in quick succession may be printed as one. */
+async function watch(id: string, { http, printer, settings: { consistency }, context }: Session): Promise<void> {
+  /** 0 while the session doesn't exist. */
+  let version: number | undefined;
+  let giveUpMs = 0;
+  for (;;) {
+    let record: z.infer<typeof recordSchema> | undefined;
+    try {
+      const init = { query: { consistency, index: version }, waitMs: version === undefined ? undefined : waitMs };
+      record = recordSchema.parse(await http.request('GET', pathOf(id), init));
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      const mayPass = error.exitCode === exitCodes.unavailable || error.exitCode === exitCodes.timeout;
+      if (mayPass && performance.now() < giveUpMs) {
+        await pause(retryMs, context.interrupt);
+        continue;
+      }
+      if (error.code !== 'not_found') throw error;
+    }
+    giveUpMs = performance.now() + waitMs + patienceMs;
+    if ((record?.version ?? 0) === version) continue;
+    version = record?.version ?? 0;
+    const text = record === undefined ? 'does not exist' : `version ${version}  ${JSON.stringify(record.data)}`;
+    printer.event(record ?? { id, deleted: true }, () => `${id}  ${text}`);
+  }
+}

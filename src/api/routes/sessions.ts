@@ -1,0 +1,148 @@
+import * as z from 'zod';
+import { failure, QuorateError } from '../../core/errors.ts';
+import { sessionPrefix } from '../../core/session-keys.ts';
+import type { Interruption, NodeService } from '../../node/service.ts';
+import { maxKeyLength } from '../../state/bounds.ts';
+import type { KeyEntry } from '../../state/key-value.ts';
+import { answerParts } from '../answers.ts';
+import { indexHeader, resultOf, route, type Route } from '../route.ts';
+import { keyDeleteQuery, keyListQuery, keyQuery, keyTtl, noQuery, schemaParts } from '../schemas.ts';
+import { isReachableKey, shownJson } from '../text.ts';
+import { fitting } from '../views.ts';
+
+const { index, named, pageOf } = answerParts;
+
+const params = z.strictObject({
+  id: z
+    .string()
+    .min(1)
+    .max(maxKeyLength - sessionPrefix.length)
+    .refine(isReachableKey, 'no URL can name this session'),
+});
+const data = z
+  .unknown()
+  .refine((value) => value !== undefined, 'is required')
+  .describe('any JSON value');
+const sessionBody = z.strictObject({ data, ttlMs: keyTtl, ifVersion: schemaParts.index.optional() });
+
+const expiresInMs = z.int().describe('it lasts at least this long from when the request was sent, unless it is written or deleted');
+const lifeAnswer = z.object({ id: z.string(), version: index, expiresInMs });
+const sessionAnswer = named(
+  'Session',
+  z.object({
+    id: z.string(),
+    data: z.unknown(),
+    version: index,
+    ttlMs: z.int().optional().describe('absent if its key was written without one'),
+    expiresInMs: z.int().optional().describe("time left on the leader's timer; absent in lists and local reads"),
+  }),
+);
+
+const viewOf = ({ key, value, version, ttlMs }: KeyEntry) => ({
+  id: key.slice(sessionPrefix.length),
+  data: shownJson(value),
+  version,
+  ttlMs,
+});
+
+const missing = (id: string): QuorateError =>
+  new QuorateError(failure('not_found', `there is no session ${JSON.stringify(id)}; it may have expired`, { version: 0 }));
+
+/** The routes of sessions, which are keys with a time to live (docs/sessions.md). */
+export const sessionRoutes = (node: NodeService): Route[] => [
+  route({
+    method: 'GET',
+    path: '/v1/sessions',
+    needs: 'keys',
+    summary: 'Sessions whose ids begin with a prefix, in order',
+    query: keyListQuery,
+    answers: { 200: pageOf(sessionAnswer) },
+    handle: async ({ query: { consistency, prefix, limit, cursor }, read, check }) => {
+      check({ keys: [sessionPrefix + prefix] });
+      await read(consistency);
+      const found = node.state().keys.list(sessionPrefix + prefix, cursor === undefined ? undefined : sessionPrefix + cursor, limit);
+      const items = fitting(found, ({ key, value }) => key.length + value.length).map(viewOf);
+      const isLast = items.length === found.length && found.length < limit;
+      return { body: { items, ...(isLast ? {} : { cursor: items.at(-1)?.id }) } };
+    },
+  }),
+  route({
+    method: 'PUT',
+    path: '/v1/sessions/:id',
+    needs: 'keys',
+    summary: 'Write a session, which also renews it; ifVersion makes it conditional, 0 means only if absent',
+    params,
+    query: noQuery,
+    body: sessionBody,
+    answers: { 200: lifeAnswer },
+    handle: async ({ params: { id }, body: { ttlMs, ifVersion, ...body }, idempotencyKey, submit }) => {
+      const [key, value] = [sessionPrefix + id, JSON.stringify(body.data)];
+      const { index: version } = resultOf(await submit({ op: 'PutKey', key, value, ifVersion, ttlMs }, idempotencyKey));
+      return { headers: indexHeader(version), body: { id, version, expiresInMs: ttlMs } };
+    },
+  }),
+  route({
+    method: 'GET',
+    path: '/v1/sessions/:id',
+    needs: 'keys',
+    summary:
+      'Read a session without renewing it; with index, blocks until its version is greater or it ends, or for the time of wait (default 30s)',
+    params,
+    query: keyQuery,
+    answers: { 200: sessionAnswer },
+    handle: async ({ params: { id }, query: { consistency, index: seen, wait }, read, check, signal }) => {
+      const key = sessionPrefix + id;
+      check({ keys: [key] });
+      await read(consistency);
+      if (seen !== undefined) {
+        await node.waitForKey(key, seen, wait, signal);
+        await read(consistency);
+      }
+      const entry = node.state().keys.get(key);
+      if (entry === undefined) throw missing(id);
+      const isAsked = consistency !== 'local' && entry.ttlMs !== undefined;
+      return { body: { ...viewOf(entry), expiresInMs: isAsked ? await leftMs(node, key, signal) : undefined } };
+    },
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/sessions/:id/touch',
+    needs: 'keys',
+    summary: 'Give a session its full time again, without a write; 404 if it has ended',
+    params,
+    query: noQuery,
+    answers: { 200: lifeAnswer },
+    handle: async ({ params: { id }, check, signal }) => {
+      check({ keys: [sessionPrefix + id] });
+      const life = await node.timeToLive(sessionPrefix + id, true, { signal }).catch((error: unknown) => {
+        throw error instanceof QuorateError && error.code === 'not_found' ? missing(id) : error;
+      });
+      return { body: { id, version: life.version, expiresInMs: life.expiresInMs } };
+    },
+  }),
+  route({
+    method: 'DELETE',
+    path: '/v1/sessions/:id',
+    needs: 'keys',
+    summary: 'End a session',
+    params,
+    query: keyDeleteQuery,
+    answers: { 200: lifeAnswer.extend({ version: index.describe('index of the deletion'), expiresInMs: z.literal(0) }) },
+    handle: async ({ params: { id }, query: { ifVersion }, submit }) => {
+      const result = await submit({ op: 'DeleteKey', key: sessionPrefix + id, ifVersion });
+      if (!result.ok && result.failure.code === 'not_found') throw missing(id);
+      const { index: version } = resultOf(result);
+      return { headers: indexHeader(version), body: { id, version, expiresInMs: 0 } };
+    },
+  }),
+];
+
+/** The time that a key has left. Since the read, it may have ended or been written without a time to live. */
+async function leftMs(node: NodeService, key: string, signal: Interruption): Promise<number> {
+  try {
+    return (await node.timeToLive(key, false, { signal })).expiresInMs;
+  } catch (error) {
+    if (error instanceof QuorateError && (error.code === 'not_found' || error.code === 'wrong_state')) return 0;
+    throw error;
+  }
+}
