@@ -73,6 +73,15 @@ function drawFaults(seed: number, founders: number, faultyMs: number): Plan {
 }
 
 /**
+ * The drawn faults for Raft and its store alone: only clients of keys, and no watch or gossip. These parts cost most of
+ * a run, and the watch hides some bugs of Raft by refusing requests first.
+ */
+export function drawBarePlan(seed: number, founders: number, faultyMs: number, storage: Plan['storage']): Plan {
+  const plan = drawFaults(seed, founders, faultyMs);
+  return { ...plan, storage, watch: 'off', clients: { writers: 1 + (seed % 3), readers: 1, agents: 0, deciders: 0, people: 0 } };
+}
+
+/**
  * Adds up to F attackers to a drawn plan, with few clients. They go on while the cluster recovers. The voters change
  * only by votes.
  */

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { codeOf } from '../../src/core/errors.ts';
-import { drawAttackedPlan, drawBetrayedPlan, drawPlan } from './draw-plan.ts';
+import { drawAttackedPlan, drawBarePlan, drawBetrayedPlan, drawPlan } from './draw-plan.ts';
 import { parsePlan } from './plan-text.ts';
 import type { Plan } from './plan.ts';
 
@@ -13,6 +13,11 @@ export interface Scenario {
 /** Scenario texts are not compiled: the compiled code finds them from `dist/bundle` or `dist/sim/plan`. */
 const directories = ['../../sim/scenarios/', '../../../sim/scenarios/'].map((path) => new URL(path, import.meta.url));
 
+const bare = (title: string, storage: Plan['storage']): Scenario => ({
+  title,
+  plan: (seed, nodes, faultyMs) => drawBarePlan(seed, nodes ?? (seed % 2 === 0 ? 3 : 5), faultyMs ?? 10_000, storage),
+});
+
 /** `random`, which draws all its faults from the seed, and every text in `sim/scenarios`. */
 export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   [
@@ -23,6 +28,8 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
         drawPlan(seed, nodes ?? (seed % 2 === 0 ? 3 : 5), faultyMs ?? 20_000),
     },
   ],
+  ['bare-raft', bare('drawn faults for Raft alone, without tasks, watch and gossip; cheap runs', 'memory')],
+  ['bare-store', bare('the same with the production store on simulated disks', 'level')],
   [
     'attackers',
     {
