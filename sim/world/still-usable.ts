@@ -72,16 +72,22 @@ function use(world: World, what: string, ask: (replica: Replica, done: Done) => 
   const { queue } = world;
   const fromUs = queue.nowUs;
   const failures = ['no answer'];
+  let asked: Replica | undefined;
   const again = (): void => {
-    const leader = leaderOf(world);
-    if (leader === undefined) return queue.after(100_000, again);
-    return ask(leader, (answer) => {
+    asked = leaderOf(world);
+    if (asked === undefined) return queue.after(100_000, again);
+    return ask(asked, (answer) => {
+      asked = undefined;
       if (answer.ok) failures.length = 0;
       else failures.push(answer.failure.detail);
       if (!answer.ok) queue.after(100_000, again);
     });
   };
   again();
-  for (let spentUs = 0; failures.length > 0 && spentUs < patienceUs; spentUs += lookUs) world.runUntil(fromUs + spentUs);
+  for (let spentUs = 0; failures.length > 0 && spentUs < patienceUs; spentUs += lookUs) {
+    world.runUntil(fromUs + spentUs);
+    // A process that has ended never answers. Its disk may have failed just before the faults ended.
+    if (asked !== undefined && !world.machines.some(({ replica }) => replica === asked)) again();
+  }
   hold(failures.length === 0, 'still-usable', () => `the cluster has healed, but can't ${what}: ${failures.at(-1)}`);
 }

@@ -17,6 +17,7 @@ type SubmitTask = CommandOf<'SubmitTask'>;
 export interface Submitter {
   readonly node: Pick<NodeService, 'state' | 'logTs' | 'now' | 'waitForRoom'>;
   readonly submit: Submit;
+  readonly by?: string | undefined;
   readonly key: string | undefined;
   readonly header: (name: string) => string | undefined;
   /** How long it may wait for room in a queue. */
@@ -125,7 +126,7 @@ async function submitTask(
 
 /** Submits again whenever the queue that had no room may have some, until the request's wait is over. */
 async function submitPatiently(
-  { node, submit, waitMs, signal }: Submitter,
+  { node, submit, by, waitMs, signal }: Submitter,
   command: Command,
   key: string | undefined,
 ): Promise<CommandResult> {
@@ -135,7 +136,7 @@ async function submitPatiently(
     if (result.ok || waitMs === 0 || result.failure.code !== 'overloaded') return result;
     const { queue, count } = result.failure.data ?? {};
     if (typeof queue !== 'string' || typeof count !== 'number') return result;
-    await node.waitForRoom(queue, count, endMs - node.now(), signal);
+    await node.waitForRoom({ queue, count, by, waitMs: endMs - node.now(), signal });
     if (signal.aborted || node.now() >= endMs) return result;
   }
 }

@@ -49,6 +49,7 @@ import type {
   Page,
   ReplicationStatus,
   RequestBounds,
+  RoomRequest,
   SnapshotDownload,
   StateDelta,
   SubmitOptions,
@@ -478,8 +479,8 @@ export class LocalService implements NodeService {
     return find();
   }
 
-  waitForRoom(queue: string, count: number, waitMs: number, signal?: Interruption): Promise<void> {
-    return this.#roomWaits.until(queue, count, waitMs, signal);
+  waitForRoom(request: RoomRequest): Promise<void> {
+    return this.#roomWaits.until(request);
   }
 
   async waitForKey(key: string, than: LogIndex, waitMs: number, signal?: Interruption): Promise<void> {

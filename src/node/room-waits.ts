@@ -1,15 +1,16 @@
 import type { Clock, Timers } from '../core/clock.ts';
 import { failure, QuorateError } from '../core/errors.ts';
+import { Room } from '../intake/room.ts';
 import { lackInQueue } from '../state/admission.ts';
 import type { ClusterState } from '../state/state.ts';
 import { burstOf } from '../tasks/bucket.ts';
-import type { Interruption } from './service.ts';
+import type { RoomRequest } from './service.ts';
 import { waitUntil } from './waits.ts';
 
 /** How often a queue is looked at while submissions wait for it. */
 const lookMs = 20;
-/** Limit of waiting tasks at one node. Each takes some 4 KB, and a request of 13 KB may have 1,000. */
-const defaultWaiters = 32_768;
+/** Limit of waiting tasks at a node; a token gets half. Each takes some 4 KB, and a request of 13 KB may have 1,000. */
+const defaultWaiters = 65_536;
 /** One for all, because a thousand are refused together. */
 const tooMany = new QuorateError(failure('overloaded', 'the queue has no room, and too many submissions wait at this node; retry later'));
 
@@ -28,25 +29,24 @@ interface RoomParts {
 export class RoomWaits {
   readonly #parts: RoomParts;
   readonly #lines = new Map<string, Set<Waiter>>();
-  #free: number;
+  readonly #room: Room<string | undefined>;
 
   constructor(parts: RoomParts, maxWaiters = defaultWaiters) {
     this.#parts = parts;
-    this.#free = maxWaiters;
+    this.#room = new Room(Infinity, maxWaiters);
   }
 
   /**
    * Resolves when the queue may take so many tasks, after `waitMs`, or when the signal aborts. Rejects if too many
    * tasks wait.
    */
-  until(queue: string, count: number, waitMs: number, signal: Interruption | undefined): Promise<void> {
+  until({ queue, count, by, waitMs, signal }: RoomRequest): Promise<void> {
     const watch = (end: () => void): (() => void) => {
-      if (count > this.#free) throw tooMany;
-      this.#free -= count;
+      if (!this.#room.take(by, count)) throw tooMany;
       const [line, waiter] = [this.#lines.get(queue) ?? this.#begin(queue), { count, end }];
       line.add(waiter);
       return () => {
-        if (line.delete(waiter)) this.#free += count;
+        if (line.delete(waiter)) this.#room.free(by, count);
       };
     };
     return waitUntil(this.#parts.timers, watch, waitMs, signal);

@@ -248,6 +248,15 @@ export interface ReplicationStatus {
 /** The part of a node's votes that the API reads. */
 export type VoteService = Pick<Voting, 'configuration' | 'configurationOf' | 'list' | 'view' | 'isVoid' | 'evidence'>;
 
+export interface RoomRequest {
+  readonly queue: string;
+  readonly count: number;
+  /** Id of the client's token, if it has one. */
+  readonly by: string | undefined;
+  readonly waitMs: number;
+  readonly signal: Interruption;
+}
+
 /**
  * A node's service for its HTTP API and stream. Every method works on every node and forwards to the leader if needed.
  * Expected failures are values or `QuorateError`s; promises reject only with `QuorateError`.
@@ -384,7 +393,7 @@ export interface NodeService {
   /** Resolves with the task when it is terminal, or in its current state after `waitMs`; undefined if unknown. */
   waitForTask(task: TaskId, waitMs: number, signal?: Interruption): Promise<Task | undefined>;
   /** Resolves when the queue may have room for so many tasks, or after `waitMs`. */
-  waitForRoom(queue: string, count: number, waitMs: number, signal?: Interruption): Promise<void>;
+  waitForRoom(request: RoomRequest): Promise<void>;
   /**
    * Resolves when the key's version is greater than `version`, when the key is missing and may have been deleted after
    * `version` (unless that is 0), or after `waitMs`.

@@ -17,6 +17,8 @@ export interface MutantResult {
   readonly invariant?: string;
   /** Run that found the bug. */
   readonly seed?: number;
+  /** Run that failed, but fails without the bug too. So it has found something else. */
+  readonly failsWithout?: number;
   /** Command that repeats that run with the bug, if the program with the bug was kept. */
   readonly again?: string;
   /** Faults after shrinking and the seconds that it took, if requested. */

@@ -36,8 +36,8 @@ export const taskRoutes = (node: NodeService): Route[] => [
     query: submitQuery,
     body: tasksBody,
     answers: { 200: submittedAnswer, 201: taskChangeAnswer },
-    handle: ({ body, query: { wait = 0 }, idempotencyKey, header, submit, signal }) => {
-      const submitter = { node, submit, key: idempotencyKey, header, waitMs: wait, signal };
+    handle: ({ body, query: { wait = 0 }, idempotencyKey, header, submit, by, signal }) => {
+      const submitter = { node, submit, by, key: idempotencyKey, header, waitMs: wait, signal };
       return Array.isArray(body) ? submitMany(submitter, body) : submitOne(submitter, body);
     },
   }),

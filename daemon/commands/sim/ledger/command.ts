@@ -83,7 +83,8 @@ async function mutants({ context, printer }: Session, names: readonly string[], 
     );
 }
 
-function outcomeOf({ caught, mutant, seeds, seconds: spent, scenario, seed, invariant, again }: MutantResult): string {
+function outcomeOf({ caught, mutant, seeds, seconds: spent, scenario, seed, invariant, again, failsWithout }: MutantResult): string {
+  if (failsWithout !== undefined) return `MISSED ${mutant}: seed ${failsWithout} of ${scenario} fails without the bug too`;
   const what = caught ? `: seed ${seed} of ${scenario} breaks ${invariant}` : '';
   return `${caught ? 'found ' : 'MISSED'} ${mutant} after ${seeds} seeds, ${spent} CPU s${what}${again === undefined ? '' : `\n  again: ${again}`}`;
 }

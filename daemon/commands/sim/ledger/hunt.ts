@@ -101,7 +101,7 @@ export async function huntAll(hunt: Hunt, mutants: readonly Mutant[], report: (r
     const hunter = new Hunter(shared.hunter);
     try {
       for (const mutant of waiting) {
-        const result = await huntOne({ ...hunt, signal }, mutant, shared.switched.has(mutant.name) ? hunter : undefined);
+        const result = await huntOne({ ...hunt, signal }, mutant, hunter, shared.switched.has(mutant.name));
         if (signal.aborted) return;
         report(result);
       }
@@ -116,8 +116,8 @@ export async function huntAll(hunt: Hunt, mutants: readonly Mutant[], report: (r
   failed.signal.throwIfAborted();
 }
 
-/** @param warm a process that has a switch for the bug. Without one, the bug gets its own program and process. */
-async function huntOne({ root, budget, signal }: Hunt, mutant: Mutant, warm: Hunter | undefined): Promise<MutantResult> {
+/** @param isSwitched true if `warm` has a switch for the bug. Without one, the bug gets its own program and process. */
+async function huntOne({ root, budget, signal }: Hunt, mutant: Mutant, warm: Hunter, isSwitched: boolean): Promise<MutantResult> {
   const { name, title, source, scenario } = mutant;
   const { command, times } = worldOf(mutant);
   const order = { bug: name, args: [...command, '--seeds', String(budget.seeds * times), '--first-failure', '--output', 'json'] };
@@ -128,7 +128,7 @@ async function huntOne({ root, budget, signal }: Hunt, mutant: Mutant, warm: Hun
   let own: PlantedProgram | undefined;
   let isKept = false;
   try {
-    let hunted = warm && (await huntIn(warm));
+    let hunted = isSwitched ? await huntIn(warm) : undefined;
     if (hunted === undefined || hunted.last?.kind === 'loaded-clean') {
       own = await programWith(root, mutant);
       const cold = new Hunter(own.hunter);
@@ -138,7 +138,12 @@ async function huntOne({ root, budget, signal }: Hunt, mutant: Mutant, warm: Hun
     if (hunted.runs === 0 && hunted.last !== undefined) throw new MutantError(`${name}: ${hunted.last.text}`);
     const { verdict = 'ok', invariant = verdict, seed = 0 } = runSchema.parse(JSON.parse(hunted.lastRun));
     const result = { mutant: name, title, source, scenario, seeds: hunted.runs, seconds: Number(hunted.cpuSeconds.toFixed(1)) };
-    if (verdict === 'ok') return { ...result, caught: false };
+    if (!isFailed(hunted)) return { ...result, caught: false };
+    const control = await warm.hunt(
+      { bug: 'none', args: [...command, '--seeds', '1', '--seed', String(seed), '--output', 'json'] },
+      signal,
+    );
+    if (isFailed(control)) return { ...result, caught: false, failsWithout: seed };
     const found = { ...result, caught: true, invariant, seed };
     const isShrunk = budget.shrink !== undefined && !worlds.has(scenario);
     if (!isShrunk && budget.keep !== true) return found;
@@ -150,6 +155,8 @@ async function huntOne({ root, budget, signal }: Hunt, mutant: Mutant, warm: Hun
     if (own !== undefined && !isKept) rmSync(own.folder, { recursive: true });
   }
 }
+
+const isFailed = ({ lastRun }: Hunted): boolean => !['ok', 'no-quorum', undefined].includes(runSchema.parse(JSON.parse(lastRun)).verdict);
 
 async function shrinkIn({ folder, main }: PlantedProgram, found: MutantResult, budget: MutantBudget, signal: AbortSignal) {
   const file = join(folder, 'small.txt');
