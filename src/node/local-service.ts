@@ -19,6 +19,7 @@ import type { OutputPiece } from '../wire/output.ts';
 import type { Question, QuestionOf } from '../wire/questions.ts';
 import { agentPage, viewOfAgent } from './agent-views.ts';
 import type { Broadcasts } from './broadcasts.ts';
+import { copyMetrics } from './copy-metrics.ts';
 import type { Trail } from '../replica/audit/trail.ts';
 import { type ToldEvent, toldOf } from '../replica/event-log.ts';
 import { clusterTag, type Genesis } from './genesis.ts';
@@ -159,7 +160,7 @@ export class LocalService implements NodeService {
   }
 
   async metrics(): Promise<string> {
-    return (await this.#parts.metrics.text()) + workMetrics(this.state(), this.queueStats, this.logTs());
+    return (await this.#parts.metrics.text()) + workMetrics(this.state(), this.queueStats, this.logTs()) + copyMetrics(this.state().copies);
   }
 
   get partition(): ServiceParts['partition'] {

@@ -45,6 +45,7 @@ import { receiveTasks } from './commands/receive-tasks.ts';
 import { registerAgent } from './commands/register-agent.ts';
 import { releaseReservation } from './commands/release-reservation.ts';
 import { releaseTask } from './commands/release-task.ts';
+import { reportCopy } from './commands/report-copy.ts';
 import { reportUsage } from './commands/report-usage.ts';
 import { requeueTasks } from './commands/requeue-tasks.ts';
 import { reservePaths } from './commands/reserve-paths.ts';
@@ -125,6 +126,7 @@ const types = [
   reservePaths,
   releaseReservation,
   putHandleKey,
+  reportCopy,
 ] as const;
 
 type In<Type> = Type extends CommandType<string, infer One> ? One : never;

@@ -4,6 +4,7 @@ import type { Seat } from '../registry/seats.ts';
 import type { RuleTable } from '../tasks/routing.ts';
 import type { TaskMachine } from '../tasks/task-machine.ts';
 import { needsLength, type StoredTask, type Task } from '../tasks/task.ts';
+import type { Copies } from './copies.ts';
 import type { Decisions } from './decisions.ts';
 import type { IdempotencyKeys } from './idempotency.ts';
 import type { KeyValue } from './key-value.ts';
@@ -29,6 +30,7 @@ export interface Machine extends TaskMachine {
   readonly members: MemberTable;
   readonly placement: Placement;
   readonly secrets: Secrets;
+  readonly copies: Copies;
   readonly decisions: Decisions;
   readonly tokens: Tokens;
   readonly messages: Messages;

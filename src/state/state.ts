@@ -15,6 +15,7 @@ import { passOnEnds } from '../tasks/unblocking.ts';
 import { type Command, execute, fingerprint, isLeadersCommand, notYetKnown, type SessionCommand } from './commands.ts';
 import type { CommandResult } from './results.ts';
 import type { SnapshotRecord } from './snapshot/snapshot-fields.ts';
+import type { Copies } from './copies.ts';
 import { Decisions } from './decisions.ts';
 import { deedOf, enact, type GuardedCommand } from './enact.ts';
 import { IdempotencyKeys } from './idempotency.ts';
@@ -68,6 +69,7 @@ export class ClusterState {
   readonly placement: Placement = { layout: undefined };
   readonly secrets = new Secrets();
   readonly tokens = new Tokens();
+  readonly copies: Copies = new Map();
   readonly messages = new Messages();
   readonly reservations = new Reservations();
   readonly handles: Machine['handles'] = { key: undefined };
@@ -282,6 +284,7 @@ export class ClusterState {
       messages: this.messages,
       reservations: this.reservations,
       handles: this.handles,
+      copies: this.copies,
       sessions,
       idempotency,
       members,

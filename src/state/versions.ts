@@ -37,6 +37,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * A task avoids a soft agent that has released it to anyone, and waits for a named agent only while that is up.
  *
  * Version 5 adds what docs/operations.md describes.
+ * `ReportCopy` notes the last copy and the last drill. Fences lie closer together from index 2^36 on.
  * Only administrators write the keys that begin with `quorate/upgrade/`.
  * `PutLayout` says where the voters should be.
  * A key may have a time to live: `ttlMs` of `PutKey`, and `ExpireKeys`.

@@ -83,20 +83,23 @@ interface HistoryItem {
   readonly note?: string;
 }
 
-/**
- * Limit of assignments in one AssignTasks command. Must be below 2^16, so that fences are unique; larger batches gain
- * nothing.
- */
+/** Limit of assignments in one AssignTasks command. At most `narrow`, so that fences are unique. */
 export const maxAssignmentsPerCommand = 512;
 
-/**
- * The fence of the `k`th assignment at `index`. It rises with every assignment of every task, and is exact in a double
- * up to index 2^37.
- */
-export const fenceOf = (index: LogIndex, k: number): number => index * 2 ** 16 + k;
+/** Fences of one index: `wide` below `narrowFrom`, then `narrow`, because a recovery skips more than 2^53 / wide. */
+const [wide, narrow, narrowFrom] = [2 ** 16, 2 ** 9, 2 ** 36];
+const firstNarrow = narrowFrom * wide;
+
+/** The last index whose fences are exact in a double, about 8.8 * 10^12. */
+export const lastFencedIndex = narrowFrom + (2 ** 53 - firstNarrow) / narrow - 1;
+
+/** The fence of the `k`th assignment at `index`. It rises with every assignment of every task. */
+export const fenceOf = (index: LogIndex, k: number): number =>
+  (index < narrowFrom ? index * wide : firstNarrow + (index - narrowFrom) * narrow) + k;
 
 /** Index of the assignment with this fence. */
-export const indexOfFence = (fence: number): LogIndex => Math.floor(fence / 2 ** 16);
+export const indexOfFence = (fence: number): LogIndex =>
+  fence < firstNarrow ? Math.floor(fence / wide) : narrowFrom + Math.floor((fence - firstNarrow) / narrow);
 
 /** A task as callers see it. The state machine changes its own copies. */
 export interface Task {

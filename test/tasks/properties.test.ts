@@ -102,6 +102,7 @@ const ops: readonly Step['op'][] = [
   'ReservePaths',
   'ReleaseReservation',
   'PutHandleKey',
+  'ReportCopy',
   'AgentsDown',
   'Tick',
   'Tick',
@@ -276,6 +277,8 @@ function commandOf(step: Step, state: ClusterState): Command {
       return { op: step.op, agent, generation, paths: [`d${step.task % 2}/*`, 'f'], ttlMs: 9000, isShared: step.bit, why: undefined };
     case 'ReleaseReservation':
       return { op: step.op, fence: state.reservations.next?.fence ?? 0 };
+    case 'ReportCopy':
+      return { op: step.op, kind: step.small % 2 === 0 ? 'drill' : 'failure', index: step.small, stateHash: '', tookMs: 1, ageMs: 2 };
     case 'PutHandleKey':
       return { op: step.op, hex: `${step.small}`.repeat(64) };
     case 'RegisterAgent':

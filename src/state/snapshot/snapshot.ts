@@ -2,6 +2,7 @@ import { type LogIndex, type NodeId, nodeId, taskId } from '../../core/ids.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { Registry } from '../../registry/registry.ts';
 import { frozenEntries } from '../../registry/former.ts';
+import type { Copies } from '../copies.ts';
 import type { Decision, Decisions } from '../decisions.ts';
 import type { FirstAnswer, IdempotencyKeys } from '../idempotency.ts';
 import type { KeyEntry, KeyValue } from '../key-value.ts';
@@ -13,6 +14,7 @@ import type { Session, Sessions } from '../sessions.ts';
 import type { Token, Tokens } from '../tokens.ts';
 import { readResults, readSession, writeSession } from './session-record.ts';
 import { readToken, writeToken } from './token-record.ts';
+import { copyRecords, readCopy } from './copy-records.ts';
 import { readDecision, writeDecision } from './decision-record.ts';
 import { readSecret, sealedKinds, writeSecrets } from './secret-records.ts';
 import { readWork, workKinds, workRecords, type WorkTables } from './work-records.ts';
@@ -45,6 +47,7 @@ const recordKinds = [
   ...placementKinds,
   ...workKinds,
   ...teamworkKinds,
+  'copy',
   'agent',
   'purged',
   'orphan',
@@ -71,6 +74,7 @@ interface Parts extends WorkTables, TeamworkTables {
   readonly decisions: Decisions;
   readonly secrets: Secrets;
   readonly tokens: Tokens;
+  readonly copies: Copies;
 }
 
 /** A record as it enters the hash of a state. */
@@ -92,6 +96,7 @@ interface View {
   readonly placement: Iterable<SnapshotRecord>;
   readonly work: Iterable<SnapshotRecord>;
   readonly teamwork: Iterable<SnapshotRecord>;
+  readonly copies: Iterable<SnapshotRecord>;
   readonly agents: Iterable<Agent>;
   readonly purged: Iterable<readonly [StoredTask['id'], PurgedTask]>;
   readonly orphans: Iterable<Orphan>;
@@ -127,6 +132,7 @@ const smallOf = ({ epochs, decisions, secrets, tokens, placement, ...tables }: P
   teamwork: teamworkRecords(tables),
   work: workRecords(tables),
   placement: placementRecords(placement),
+  copies: copyRecords(tables.copies),
   epochs: [...epochs.all()],
   lost: epochs.lost,
   decisions: [...decisions.all()],
@@ -197,6 +203,7 @@ function* body(view: View, at: Moment): Generator<SnapshotRecord, void, undefine
   yield* view.placement;
   if (at.version > 2) yield* view.work;
   yield* view.teamwork;
+  yield* view.copies;
   for (const agent of view.agents) yield writeAgent(agent);
   for (const [id, { digest, state, ts }] of view.purged) yield ['purged', id, digest, state, ts];
   for (const { task, fence, index, ts, result } of view.orphans) yield ['orphan', task, fence, index, ts, result];
@@ -225,7 +232,7 @@ function readMember(fields: RecordFields): MemberRecord {
 
 /** Records about the old members and their clients, which a new cluster with other members must not use, or can't. */
 const kindsOfMembers = ['member', 'token', 'access', 'retired', 'epoch', 'loss', 'decision', 'forgotten', 'sealkey', ...sealedKinds];
-const ofMembers: ReadonlySet<unknown> = new Set([...kindsOfMembers, ...placementKinds, 'handlekey']);
+const ofMembers: ReadonlySet<unknown> = new Set([...kindsOfMembers, ...placementKinds, 'handlekey', 'copy']);
 
 /**
  * The same state for a new cluster with other members. It leaves out the old members' addresses, tokens and decisions,
@@ -346,6 +353,9 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
       break;
     case 'layout':
       readLayout(parts.placement, fields);
+      break;
+    case 'copy':
+      readCopy(parts.copies, fields);
       break;
     case 'agent':
       registry.restore(readAgent(fields));
