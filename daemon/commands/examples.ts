@@ -171,6 +171,7 @@ export const examples: Readonly<Record<string, string>> = {
   'bench balance': 'quorate bench balance --agents 16',
   'bench failover': 'quorate bench failover --trials 200',
   'bench chaos': 'quorate bench chaos --duration 10m',
+  'bench ha': 'quorate bench ha leader_failure',
   'bench gossip': 'quorate bench gossip --nodes 60',
 
   'context add': 'quorate context add prod --endpoints http://10.0.0.1:7401,http://10.0.0.2:7401 --genesis genesis.json',

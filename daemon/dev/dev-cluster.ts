@@ -162,8 +162,8 @@ export class DevCluster {
     return names;
   }
 
-  /** Stops the node if it runs, starts it, and waits until it answers. */
-  async restart(number: number): Promise<string> {
+  /** Stops the node if it runs, starts it, also with another release, and waits until it answers. */
+  async restart(number: number, executable = this.#executable): Promise<string> {
     const { record, node } = await this.#node(number);
     if (this.#isAlive(node)) {
       signalTo(node, 'SIGTERM');
@@ -172,7 +172,7 @@ export class DevCluster {
       if (this.#isAlive(node)) signalTo(node, 'SIGKILL');
       await this.#gone([node], stopMs);
     }
-    const started = { ...node, pid: await this.#spawn(node.name, record.startFlags) };
+    const started = { ...node, pid: await this.#spawn(node.name, record.startFlags, executable) };
     this.#note(started);
     const endMs = performance.now() + readyMs;
     while ((await this.#status(started)) === undefined) await this.#nextPoll([started], endMs);
@@ -293,13 +293,13 @@ export class DevCluster {
     return genesis;
   }
 
-  async #spawn(name: string, startFlags: readonly string[]): Promise<number> {
+  async #spawn(name: string, startFlags: readonly string[], executable = this.#executable): Promise<number> {
     const dataDir = join(this.#directory, name);
     await makeDirectory(dataDir, 0o700);
     const log = await open(this.#logPath(name), 'a');
     try {
       const args = [
-        this.#executable,
+        executable,
         'start',
         '--data-dir',
         dataDir,

@@ -8,6 +8,7 @@ import type { GossipBenchFlags } from './gossip.ts';
 import type { RoundFigures } from './chaos.ts';
 import type { FailoverBench } from './failover.ts';
 import type { Figure } from './figure.ts';
+import { addHaBench } from './ha-command.ts';
 import type { KvBench, KvFigures } from './kv.ts';
 import { loadNames } from './loads.ts';
 import type { ClusterFigures, LatencyFigures } from './measuring.ts';
@@ -93,6 +94,7 @@ export function addBenchCommands(program: Command, context: Context): void {
   addSessionBench(bench, context);
   addFailoverBench(bench, context);
   addChaosBench(bench, context);
+  addHaBench(bench, context);
   addGossipBench(bench, context);
 }
 

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { inspectSnapshot } from '../../../src/index.ts';
 import { pageOf, type Status, statusSchema, taskSchema } from '../../cli/answers.ts';
+import { interrupted } from '../../cli/errors.ts';
 import { everyItem, Http, pause } from '../../cli/http.ts';
 import { historySchema, type SplitAnswer } from '../partition/answers.ts';
 import type { ChaosLoad } from './chaos-load.ts';
@@ -12,6 +13,18 @@ export interface TaskFigures {
   readonly givenUp: number;
   readonly unfinished: number;
   readonly completedTwice: number;
+}
+
+/** The result of the checks at the end of a run. */
+export interface Verdict {
+  readonly acknowledged: number;
+  readonly lost: number;
+  readonly tasks: TaskFigures;
+  /** Log index at which all states were compared. */
+  readonly index: number;
+  readonly stateHash: string;
+  /** Failed checks. */
+  readonly violations: readonly string[];
 }
 
 const taskPages = pageOf(taskSchema);
@@ -51,6 +64,37 @@ export class ChaosChecks {
         (status) => status?.partition.state === 'healthy' && status.leader !== null && status.leader.nodeId === first?.leader?.nodeId,
       );
     });
+  }
+
+  /** Waits until all nodes are ready. Returns false after the time limit. */
+  async areReady(): Promise<boolean> {
+    const ask = (endpoint: string): Promise<unknown> => this.#http([endpoint], 1000).request('GET', '/readyz');
+    return (await this.#until(() => Promise.all(this.#endpoints.map(ask)).then(() => true))) !== undefined;
+  }
+
+  /** Ends the load. No acknowledged write may be missing, no task completed twice, and all states must be equal. */
+  async judge(load: ChaosLoad): Promise<Verdict> {
+    const violations: string[] = [];
+    const check = (isWell: boolean, text: string): void => {
+      if (!isWell) violations.push(text);
+    };
+    await load.stop();
+    const { acknowledged, written } = load.writers;
+    const lost = await this.lostWrites(written);
+    check(lost === 0, `${lost} acknowledged writes are lost`);
+    const tasks = await this.endedTasks(load);
+    check(tasks.unfinished === 0, `${tasks.unfinished} accepted tasks neither succeeded nor died`);
+    check(tasks.completedTwice === 0, `${tasks.completedTwice} tasks were completed twice`);
+    // Doesn't count tasks whose submission was in flight at the end.
+    const extra = load.completed - tasks.succeeded - load.submitted.length;
+    check(extra <= 0, `workers were told of ${extra} completions more than there are tasks that succeeded`);
+    await load.close();
+    check(await this.haveEqualLogs(), 'the logs of the nodes are not equal');
+    const states = await this.states();
+    check(states !== undefined, 'the nodes do not come to rest at one index');
+    check(new Set(states?.hashes).size <= 1, `the states at index ${states?.index} differ: ${states?.hashes.join(' ')}`);
+    const [index, stateHash] = [states?.index ?? 0, states?.hashes[0] ?? ''];
+    return { acknowledged, lost, tasks, index, stateHash, violations: [...load.violations, ...violations] };
   }
 
   /** Returns each node's records of splits that began or ended after `sinceMs` (Unix time) or aren't over. */
@@ -119,7 +163,7 @@ export class ChaosChecks {
   async #until(isSo: () => Promise<boolean>): Promise<number | undefined> {
     const startedMs = performance.now();
     while (!(await isSo().catch(() => false))) {
-      this.#signal.throwIfAborted();
+      if (this.#signal.aborted) throw interrupted();
       if (performance.now() > startedMs + waitMs) return undefined;
       await pause(50, this.#signal);
     }

@@ -1,6 +1,7 @@
 import { createClient, createWorker, type QuorateClient, type Worker } from '../../../src/index.ts';
 import { keySchema } from '../../cli/answers.ts';
 import { ApiError, Http, pause } from '../../cli/http.ts';
+import { type PauseFigures, Pauses } from '../../cli/pauses.ts';
 import { Loops } from './loops.ts';
 import { misbehave } from './misbehaviour.ts';
 import { type Write, Writers } from './writers.ts';
@@ -10,9 +11,25 @@ export interface LoadOptions {
   /** Maximum rate of all writers together. Each has one write in flight. */
   readonly writesPerSecond: number;
   readonly tasksPerSecond: number;
+  /** Adds clients that misbehave. Their floods are faults of their own. */
+  readonly hasMisbehaviour: boolean;
+  /** Round trip between regions. */
+  readonly rttMs?: number | undefined;
 }
 
-/** Half of the writers use the client library. The others send plain HTTP to a different node each time. */
+/** The writes and submissions of one kind of client that have ended. */
+export interface RequestFigures {
+  requests: number;
+  failures: number;
+  slowestMs: number;
+}
+
+const noRequests = (): Record<'library' | 'http', RequestFigures> => ({
+  library: { requests: 0, failures: 0, slowestMs: 0 },
+  http: { requests: 0, failures: 0, slowestMs: 0 },
+});
+
+/** Half of the writers use the client library. The others send plain HTTP to one node after the other. */
 const writers = 8;
 const submitters = 2;
 const workers = 5;
@@ -26,13 +43,14 @@ const failEvery = 40;
 const maxViolations = 20;
 /** Delay between two misbehaviours. */
 const misdeedMs = 250;
+/** A pause between two writes is a usual one up to this, beyond what their rate and the distances explain. */
+const usualMs = 100;
 
 export const taskIdOf = (lane: number, i: number): string => `chaos-${lane}-${i}`;
 
 /**
  * Clients of a cluster under faults. Writers write keys and read some of them back. Submitters retry each task until it
- * is accepted. Workers complete the tasks. Other clients misbehave. Every write and task is named after its writer and
- * number.
+ * is accepted. Workers complete the tasks. Every write and task is named after its writer and number.
  */
 export class ChaosLoad {
   readonly writers = new Writers(writers);
@@ -47,25 +65,42 @@ export class ChaosLoad {
   readonly #loops = new Loops();
   readonly #clients: QuorateClient[] = [];
   readonly #workers: Worker[] = [];
+  readonly #inFlight = new Set<Promise<unknown>>();
+  #requests = noRequests();
+  #pauses: Pauses;
+  #nextWriteMs = 0;
+  #retried = 0;
 
   constructor(options: LoadOptions) {
     this.#options = options;
+    this.#pauses = this.#newPauses();
   }
 
   async start(): Promise<void> {
     const { writesPerSecond, tasksPerSecond } = this.#options;
     await Promise.all(Array.from({ length: workers }, (_, i) => this.#startWorker(i)));
     const clients = this.writers.written.map((_, lane) => (lane % 2 === 0 ? this.#client(lane) : undefined));
-    const put = ({ lane, i, key, value }: Write): Promise<unknown> =>
-      clients[lane]?.kv.put(key, value) ?? this.#http(this.#any(i)).request('PUT', `/v1/kv/${key}`, { body: { value } });
+    const put = (write: Write): Promise<void> => this.#put(write, clients[write.lane]);
     this.writers.start(this.#loops, (1000 * writers) / writesPerSecond, put, (write) => this.#readBack(write));
-    misbehave(this.#loops, this.#options.endpoints, misdeedMs, (text) => this.#violate(text));
+    if (this.#options.hasMisbehaviour) misbehave(this.#loops, this.#options.endpoints, misdeedMs, (text) => this.#violate(text));
     for (const lane of this.submitted.keys()) this.#loops.add(this.#submit(lane, (1000 * submitters) / tasksPerSecond));
   }
 
   /** Failed attempts, each of which was retried. */
   get repeated(): number {
-    return this.#loops.repeated;
+    return this.#loops.repeated + this.#retried;
+  }
+
+  /** Returns the figures since the last call. */
+  takeFigures(): PauseFigures & ReturnType<typeof noRequests> {
+    const figures = { ...this.#requests, ...this.#pauses.at(performance.now()) };
+    [this.#requests, this.#pauses] = [noRequests(), this.#newPauses()];
+    return figures;
+  }
+
+  /** Waits for the requests that are in flight now. */
+  async untilAnswered(): Promise<void> {
+    await Promise.allSettled(this.#inFlight);
   }
 
   /** Stops writers and submitters. The workers continue. */
@@ -77,6 +112,50 @@ export class ChaosLoad {
     await this.stop();
     await Promise.all(this.#workers.map((worker) => worker.drain({ deadlineMs: 2000 })));
     for (const client of this.#clients) client.close();
+  }
+
+  async #put(write: Write, client: QuorateClient | undefined): Promise<void> {
+    // If the writers wrote at the same moments, the time between those would hide short pauses.
+    const dueMs = Math.max(performance.now(), this.#nextWriteMs);
+    this.#nextWriteMs = dueMs + 1000 / this.#options.writesPerSecond;
+    if (dueMs > performance.now() + 1) await pause(dueMs - performance.now(), this.#loops.signal);
+    await (client === undefined
+      ? this.#count('http', this.#putPlainly(write))
+      : this.#count('library', client.kv.put(write.key, write.value)));
+    this.#pauses.onWritten(performance.now());
+  }
+
+  /** Knows nothing of the nodes' health. Retries once, halfway round the list: neighbours may share a region. */
+  #putPlainly({ lane, i, key, value }: Write): Promise<unknown> {
+    const { endpoints } = this.#options;
+    const at = lane + i + this.#loops.repeated;
+    const put = (node: number): Promise<unknown> =>
+      this.#http(endpoints[node % endpoints.length] ?? '').request('PUT', `/v1/kv/${key}`, { body: { value } });
+    return put(at).catch(() => {
+      this.#retried++;
+      return put(at + Math.floor(endpoints.length / 2));
+    });
+  }
+
+  async #count(door: 'library' | 'http', request: Promise<unknown>): Promise<void> {
+    const startedMs = performance.now();
+    this.#inFlight.add(request);
+    try {
+      await request;
+    } catch (error) {
+      this.#requests[door].failures++;
+      throw error;
+    } finally {
+      const figures = this.#requests[door];
+      figures.requests++;
+      figures.slowestMs = Math.max(figures.slowestMs, Math.round(performance.now() - startedMs));
+      this.#inFlight.delete(request);
+    }
+  }
+
+  #newPauses(): Pauses {
+    const { writesPerSecond, rttMs = 0 } = this.#options;
+    return new Pauses(usualMs + 1000 / writesPerSecond + rttMs, performance.now());
   }
 
   async #startWorker(i: number): Promise<void> {
@@ -120,7 +199,10 @@ export class ChaosLoad {
     await this.#loops.repeat(everyMs, async () => {
       const i = this.submitted[lane] ?? 0;
       const id = taskIdOf(lane, i);
-      await client.tasks.submit({ id, type: 'chaos', requires: ['chaos'], leaseMs: 3000, maxAttempts: 10, backoff });
+      await this.#count(
+        'library',
+        client.tasks.submit({ id, type: 'chaos', requires: ['chaos'], leaseMs: 3000, maxAttempts: 10, backoff }),
+      );
       this.submitted[lane] = i + 1;
     });
   }

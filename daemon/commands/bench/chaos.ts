@@ -1,11 +1,8 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { interrupted } from '../../cli/errors.ts';
 import { pause } from '../../cli/http.ts';
-import { DevCluster } from '../../dev/dev-cluster.ts';
-import { freeRange } from '../../node/addresses.ts';
-import { ChaosChecks, type TaskFigures } from './chaos-checks.ts';
+import type { DevCluster } from '../../dev/dev-cluster.ts';
+import { ChaosChecks, type Verdict } from './chaos-checks.ts';
+import { withChaosCluster } from './chaos-cluster.ts';
 import { ChaosLoad } from './chaos-load.ts';
 import { drawRound, type FaultKind, faultKinds, type LinkFault, type NodeFault, type Round } from './chaos-plan.ts';
 
@@ -35,27 +32,19 @@ export interface RoundFigures {
   readonly reports: readonly string[];
 }
 
-export interface ChaosFigures {
+export interface ChaosFigures extends Verdict {
   readonly bench: 'chaos';
   readonly round: 'all';
   readonly seed: number;
   readonly seconds: number;
   readonly rounds: number;
   readonly faults: Readonly<Record<FaultKind, number>>;
-  readonly acknowledged: number;
-  readonly lost: number;
   /** Failed attempts of clients, each of which was retried. */
   readonly repeated: number;
   readonly readBack: number;
-  readonly tasks: TaskFigures;
   readonly longestMs: number;
   readonly healP50Ms: number;
   readonly healMaxMs: number;
-  /** Log index at which all states were compared. */
-  readonly index: number;
-  readonly stateHash: string;
-  /** Failed checks. */
-  readonly violations: readonly string[];
   /** Directory with the nodes' logs; null if it was removed. */
   readonly directory: string | null;
 }
@@ -75,23 +64,10 @@ const recordMs = 10_000;
 export async function benchChaos(options: ChaosOptions, report: (figures: RoundFigures) => void): Promise<ChaosFigures> {
   const { SeededRandom } = await import('../../../src/core/random.ts');
   const random = new SeededRandom(options.seed);
-  const directory = await mkdtemp(join(tmpdir(), 'quorate-chaos-'));
-  const cluster = new DevCluster(directory, options.executable, options.interrupt);
-  // The logs of the nodes have the details.
-  let isKept = true;
-  try {
-    const [httpPort, peerPort] = [await freeRange(options.nodes), await freeRange(options.nodes)];
-    const startFlags = ['--snapshot-bytes', String(snapshotBytes)];
-    await cluster.up({ nodes: options.nodes, httpPort, peerPort, guardMembership: undefined, startFlags, detach: false });
-    const endpoints = Array.from({ length: options.nodes }, (_, i) => `http://127.0.0.1:${httpPort + i}`);
-    const run = new ChaosRun(options, cluster, endpoints, (bound) => random.below(bound));
-    const figures = await run.run(report);
-    isKept = figures.violations.length > 0;
-    return { ...figures, directory: isKept ? directory : null };
-  } finally {
-    await cluster.down();
-    if (!isKept || options.interrupt.aborted) await rm(directory, { recursive: true, force: true });
-  }
+  const { executable, interrupt, nodes } = options;
+  return withChaosCluster({ executable, interrupt, nodes, startFlags: ['--snapshot-bytes', String(snapshotBytes)] }, (cluster, endpoints) =>
+    new ChaosRun(options, cluster, endpoints, (bound) => random.below(bound)).run(report),
+  );
 }
 
 class ChaosRun {
@@ -108,7 +84,7 @@ class ChaosRun {
     this.#options = options;
     this.#cluster = cluster;
     this.#below = below;
-    this.#load = new ChaosLoad({ ...options, endpoints });
+    this.#load = new ChaosLoad({ ...options, endpoints, hasMisbehaviour: true });
     this.#checks = new ChaosChecks(endpoints, options.interrupt);
   }
 
@@ -208,23 +184,7 @@ class ChaosRun {
   async #judge(startedMs: number): Promise<Omit<ChaosFigures, 'directory'>> {
     const [load, checks] = [this.#load, this.#checks];
     const seconds = (performance.now() - startedMs) / 1000;
-    const check = (isWell: boolean, text: string): void => {
-      if (!isWell) this.#violations.push(text);
-    };
-    await load.stop();
-    const lost = await checks.lostWrites(load.writers.written);
-    check(lost === 0, `${lost} acknowledged writes are lost`);
-    const tasks = await checks.endedTasks(load);
-    check(tasks.unfinished === 0, `${tasks.unfinished} accepted tasks neither succeeded nor died`);
-    check(tasks.completedTwice === 0, `${tasks.completedTwice} tasks were completed twice`);
-    // Doesn't count tasks whose submission was in flight at the end.
-    const extra = load.completed - tasks.succeeded - load.submitted.length;
-    check(extra <= 0, `workers were told of ${extra} completions more than there are tasks that succeeded`);
-    await load.close();
-    check(await checks.haveEqualLogs(), 'the logs of the nodes are not equal');
-    const states = await checks.states();
-    check(states !== undefined, 'the nodes do not come to rest at one index');
-    check(new Set(states?.hashes).size <= 1, `the states at index ${states?.index} differ: ${states?.hashes.join(' ')}`);
+    const verdict = await checks.judge(load);
     const heals = this.#rounds.flatMap(({ healMs }) => healMs ?? []).toSorted((a, b) => a - b);
     return {
       bench: 'chaos',
@@ -233,17 +193,13 @@ class ChaosRun {
       seconds: Math.round(seconds),
       rounds: this.#rounds.length,
       faults: this.#counts,
-      acknowledged: this.#acknowledged,
-      lost,
+      ...verdict,
       repeated: load.repeated,
       readBack: load.readBack,
-      tasks,
       longestMs: Math.max(0, ...this.#rounds.map(({ longestMs }) => longestMs)),
       healP50Ms: heals[Math.floor(heals.length / 2)] ?? 0,
       healMaxMs: heals.at(-1) ?? 0,
-      index: states?.index ?? 0,
-      stateHash: states?.hashes[0] ?? '',
-      violations: [...load.violations, ...this.#violations],
+      violations: [...this.#violations, ...verdict.violations],
     };
   }
 

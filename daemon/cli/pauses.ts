@@ -1,0 +1,35 @@
+/** The times without an acknowledged write in a span of time. */
+export interface PauseFigures {
+  readonly longestMs: number;
+  /** Time that counts against an error budget: the longest pause, and all others that were no usual ones. */
+  readonly downMs: number;
+}
+
+/** Measures the pauses between the acknowledged writes of all clients together. */
+export class Pauses {
+  readonly #usualMs: number;
+  #lastMs: number;
+  #longestMs = 0;
+  #unusualMs = 0;
+
+  /** @param usualMs the longest pause that the clients' own pace and their distance explain. */
+  constructor(usualMs: number, nowMs: number) {
+    this.#usualMs = usualMs;
+    this.#lastMs = nowMs;
+  }
+
+  onWritten(nowMs: number): void {
+    const pauseMs = nowMs - this.#lastMs;
+    this.#lastMs = nowMs;
+    this.#longestMs = Math.max(this.#longestMs, pauseMs);
+    if (pauseMs > this.#usualMs) this.#unusualMs += pauseMs;
+  }
+
+  /** Includes the pause that has not ended yet. */
+  at(nowMs: number): PauseFigures {
+    const openMs = nowMs - this.#lastMs;
+    const longestMs = Math.max(this.#longestMs, openMs);
+    const downMs = Math.max(longestMs, this.#unusualMs + (openMs > this.#usualMs ? openMs : 0));
+    return { longestMs: Math.round(longestMs), downMs: Math.round(downMs) };
+  }
+}
