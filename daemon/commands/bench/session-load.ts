@@ -60,6 +60,8 @@ export class SessionLoad {
     await this.#call(held, 'write');
     await pause(this.#ttlMs / 2, signal);
     await this.#call(held, 'touch');
+    // The renewal came too late, and was judged.
+    if (held.version === 0) return undefined;
     for await (const found of this.#client.sessions.watch(held.id, { signal })) {
       if (found !== undefined) continue;
       this.lateMs.push(performance.now() - held.untilMs);
