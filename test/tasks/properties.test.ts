@@ -228,7 +228,7 @@ function commandOf(step: Step, state: ClusterState): Command {
     case 'DeleteQueue':
       return { op: step.op, queue: queueOf(step) };
     case 'PutLayout':
-      return { op: step.op, layout: { survive: 'zone', voters: { b: 1, a: 3 }, leaders: ['a'] }, ifVersion: step.bit ? undefined : 0 };
+      return { op: step.op, layout: { survive: 'zone', voters: { a: 3, b: 1 }, leaders: ['a'] }, ifVersion: step.bit ? undefined : 0 };
     case 'PutRoutes':
       return {
         op: step.op,
