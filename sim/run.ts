@@ -6,6 +6,7 @@ import { Court } from './guarded/court.ts';
 import { isBetrayed, type Plan, type Step } from './plan/plan.ts';
 import type { Machine } from './world/machine.ts';
 import { expectAll, Unmet } from './world/expectations.ts';
+import { watchRegionLosses } from './world/region-loss.ts';
 import { schedule } from './world/steps.ts';
 import { upgradeAll, useAgain } from './world/still-usable.ts';
 import type { Listeners } from './trace.ts';
@@ -141,6 +142,7 @@ export function run(options: RunOptions): RunResult {
     world.workload.start(plan.clients);
     world.people?.start(plan.clients.people);
     court?.start(plan.clients.deciders);
+    watchRegionLosses(world, plan);
     schedule(world, plan);
     expectAll(world, plan);
     world.runUntil(plan.faultyMs * 1000);

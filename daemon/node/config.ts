@@ -1,5 +1,5 @@
 import { parse as parseToml, TomlError } from 'smol-toml';
-import type { GossipSettings } from '../../src/index.ts';
+import type { GossipSettings, NodeConfig } from '../../src/index.ts';
 import { list } from '../cli/arguments.ts';
 import { messageOf, usageError } from '../cli/errors.ts';
 import { type Environment, nearest } from '../cli/settings.ts';
@@ -30,9 +30,8 @@ export interface NodeSettings {
   /** Addresses for other nodes, if they differ from the listening addresses (`addresses.ts`). */
   readonly advertiseHttp: string | undefined;
   readonly advertisePeer: string | undefined;
-  /** Stored in the cluster when this node joins. */
-  readonly region: string;
-  readonly zone: string;
+  /** Stored in the cluster when this node joins, and when it starts as a voter. */
+  readonly labels: NonNullable<NodeConfig['labels']>;
   readonly role: 'voter' | 'spare' | 'learner';
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
@@ -138,7 +137,7 @@ export function keysWithOrigins(sources: NodeConfigSources): { readonly keys: No
 export const nodeSettings = (sources: NodeConfigSources): NodeSettings => settingsOf(mergedKeys(sources));
 
 export function settingsOf(keys: NodeKeys): NodeSettings {
-  const { 'http-tls-cert': cert, 'http-tls-key': key } = keys;
+  const { 'http-tls-cert': cert, 'http-tls-key': key, region, zone, lead } = keys;
   return Object.freeze({
     name: keys.name,
     genesis: keys.genesis,
@@ -155,8 +154,7 @@ export function settingsOf(keys: NodeKeys): NodeSettings {
     peerPort: keys['peer-port'],
     advertiseHttp: keys['advertise-http'],
     advertisePeer: keys['advertise-peer'],
-    region: keys.region,
-    zone: keys.zone,
+    labels: { ...(region !== '' && { region }), ...(zone !== '' && { zone }), ...(lead === 'last' && { lead }) },
     role: keys.role,
     heartbeatMs: keys.heartbeat,
     electionTimeoutMs: keys['election-timeout'],

@@ -50,8 +50,7 @@ export async function joinCluster(dataDir: string, { url, token, tls }: JoinOpti
   // Checked before the cluster stores the addresses.
   await checkFree([hostPort(settings.peerHost, settings.peerPort)]);
   await makeDirectory(dataDir, privateMode);
-  const { name, region, zone, role } = settings;
-  const labels = { ...(region === '' ? {} : { region }), ...(zone === '' ? {} : { zone }) };
+  const { name, labels, role } = settings;
   const request = joinRequest(joinToken, await identity(join(dataDir, 'key')), { name, ...addresses, labels, role });
   const { genesis, roster } = joinedSchema.parse(await ask({ url, tls }, request, context.interrupt));
   if (pinOf(genesis) !== joinToken.pin)

@@ -6,6 +6,7 @@ import { isPartitionFrame } from '../../src/wire/partition.ts';
 import { StatusLies } from '../attacks/status-lies.ts';
 import { CertifiedOnly } from '../invariants/approvals.ts';
 import type { Machine } from '../world/machine.ts';
+import { foundingOf } from '../world/node-process.ts';
 import { simulatedKeys } from '../world/simulated-keys.ts';
 import { World, type WorldOptions } from '../world/world.ts';
 import { Deciders } from './deciders.ts';
@@ -38,7 +39,7 @@ export class Court {
       ids,
       guardOf: (_id, lies) => new LyingGuard({ rules, founding }, lies),
       onSend: (from, frame) => this.#onSend(from, frame),
-      invariants: [new CertifiedOnly(ids.slice(0, founders), minutes, isLying)],
+      invariants: [new CertifiedOnly(foundingOf(options.plan, ids), minutes, isLying)],
     });
     const random = this.world.stream(streams.lies);
     this.#lies = ids.map((id) => ({

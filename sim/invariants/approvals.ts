@@ -3,7 +3,7 @@ import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import type { LogIndex, NodeId } from '../../src/core/ids.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
 import { decodeConfigurationChange } from '../../src/raft/configuration-change.ts';
-import { changeConfiguration, configurationOf } from '../../src/raft/configuration.ts';
+import { changeConfiguration } from '../../src/raft/configuration.ts';
 import type { Configuration, Entry } from '../../src/raft/messages.ts';
 import type { CommandResult } from '../../src/state/results.ts';
 import type { SaveBatch } from '../../src/storage/store.ts';
@@ -38,10 +38,10 @@ export class CertifiedOnly implements Invariant {
   readonly #configurations: { readonly from: LogIndex; readonly configuration: Configuration; readonly epoch: number }[];
   readonly #places = new Map<string, LogIndex>();
 
-  constructor(founders: readonly NodeId[], record: Approvals, lies: (node: NodeId) => boolean) {
+  constructor(founding: Configuration, record: Approvals, lies: (node: NodeId) => boolean) {
     this.#record = record;
     this.#lies = lies;
-    this.#configurations = [{ from: 0, configuration: configurationOf(founders), epoch: 0 }];
+    this.#configurations = [{ from: 0, configuration: founding, epoch: 0 }];
   }
 
   onSaving({ id }: NodeView, { entries = [] }: SaveBatch): void {

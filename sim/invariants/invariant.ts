@@ -130,6 +130,8 @@ export interface Invariant {
    * running.
    */
   onHealed?(node: NodeView, index: LogIndex, voters: readonly NodeView[]): void;
+  /** A leader asks a voter to take over, because that one should lead. */
+  onPreferred?(leader: NodeId, to: NodeId): void;
   /** The node has logged a warning or an error. */
   onWarning?(node: NodeId, message: string): void;
   /** An event in which the node was active is over. */

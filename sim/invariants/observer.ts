@@ -237,6 +237,10 @@ export class Observer {
     for (const each of this.#tell.onGossip) each.onGossip?.(id, from, refused);
   }
 
+  preferred(leader: NodeId, to: NodeId): void {
+    for (const each of this.#tell.onPreferred) each.onPreferred?.(leader, to);
+  }
+
   warned(id: NodeId, message: string): void {
     for (const each of this.#tell.onWarning) each.onWarning?.(id, message);
   }
@@ -331,6 +335,7 @@ function audiences(all: readonly Invariant[]) {
     onLinkLost: of('onLinkLost'),
     onGossip: of('onGossip'),
     onHealed: of('onHealed'),
+    onPreferred: of('onPreferred'),
     onWarning: of('onWarning'),
     afterTurn: of('afterTurn'),
     onAcknowledged: of('onAcknowledged'),

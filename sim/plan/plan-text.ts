@@ -1,4 +1,4 @@
-import { totalOf } from '../../src/placement/layout.ts';
+import { flawOfLayout, totalOf } from '../../src/placement/layout.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import { isTarget, LineReader, ScenarioError } from './line-reader.ts';
 import {
@@ -82,6 +82,8 @@ export function parsePlan(text: string): Plan {
   const { links = [], expectations = [], names = [] } = plan;
   if (plan.regions !== undefined && (plan.nodes !== totalOf(plan.regions.nodes) || plan.founders !== totalOf(plan.regions.layout.voters)))
     throw new ScenarioError('the regions say how many nodes there are; leave out nodes and names');
+  const flaw = plan.regions && flawOfLayout(plan.regions.layout, plan.clients.deciders > 0);
+  if (flaw !== undefined) throw new ScenarioError(flaw);
   if (names.length > plan.nodes) throw new ScenarioError(`there are ${names.length} names for ${plan.nodes} nodes`);
   for (const targets of [
     ...steps.map(({ action }) => targetsOf(action)),

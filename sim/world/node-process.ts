@@ -287,6 +287,7 @@ export class NodeProcess {
           observer?.healed(id, at, parts.upIds());
         },
       },
+      onMove: ({ to }) => observer?.preferred(id, to),
       onGossip: (from, refused) => observer?.gossiped(id, from, refused),
     };
   }

@@ -17,6 +17,7 @@ import { LogTimeIsSound } from '../invariants/log.ts';
 import { Observer } from '../invariants/observer.ts';
 import { majority } from '../../src/core/quorum.ts';
 import { isQuorum } from '../invariants/quorums.ts';
+import { regionInvariants } from '../invariants/regions.ts';
 import { VotersKnowTheVersion } from '../invariants/releases.ts';
 import { EndedTasksStay } from '../invariants/retention.ts';
 import { sessionChecksOf } from '../invariants/sessions.ts';
@@ -158,6 +159,7 @@ export class World implements MachineWorld {
         isMended: () => !this.machines.some(({ isOff }) => isOff),
         leaderState: () => (this.leader === undefined ? undefined : this.replica(this.leader)?.state),
       }),
+      ...regionInvariants(options.plan, ids, () => this.queue.nowUs),
       ...invariants,
       this.cues,
       ...(canary === true ? [new Canary()] : []),

@@ -96,7 +96,7 @@ function routesOf(
     ...memberRoutes(node, () => onLeft('left the cluster')).map(administered),
     memberDrainRoute(node, drain, () => onLeft('drained')),
     replicationRoute(node),
-    ...layoutRoutes(node),
+    ...layoutRoutes(node).map(administered),
     ...kvRoutes(node),
     ...sessionRoutes(node),
     ...agentRoutes(node),

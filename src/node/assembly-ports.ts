@@ -2,6 +2,7 @@ import type { Clock, Timers } from '../core/clock.ts';
 import type { NodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
 import type { Random } from '../core/random.ts';
+import type { LeaderMove } from '../placement/leader-choice.ts';
 import type { NodeKeys } from '../replica/audit/log-head.ts';
 import type { Guard } from '../replica/certificates/guard.ts';
 import type { ReplicaOptions, ReplicaPorts } from '../replica/replica-options.ts';
@@ -14,6 +15,7 @@ import type { DiskSpace } from './disk-space.ts';
 import type { Genesis, Roster } from './genesis.ts';
 import type { GossipSettings } from './gossip/driver.ts';
 import type { Metrics } from './metrics.ts';
+import type { OwnLabels } from './node-placement.ts';
 import type { StatusParts } from './node-status.ts';
 import type { PartitionChecks } from './partition/node-partition.ts';
 import type { NodeService } from './service.ts';
@@ -25,6 +27,8 @@ export interface AssemblyOptions extends Start {
   readonly genesis: Genesis;
   /** The latest `onRoster`, or what a joining node received. */
   readonly roster: Roster | undefined;
+  /** Without them, the node leaves its labels as they are. */
+  readonly labels?: OwnLabels | undefined;
   readonly gossip: GossipSettings;
   readonly autoApprove: readonly string[];
   readonly storeCheckMs: number;
@@ -72,6 +76,8 @@ export interface AssemblyPorts {
       'onConfiguration' | 'onApplied' | 'onCommand' | 'onGuarded' | 'onStep' | 'onInstalled' | 'isVoter' | 'approvalOf'
     >;
     readonly partition: PartitionChecks;
+    /** This leader asks a preferred voter to take over. */
+    readonly onMove: (move: LeaderMove) => void;
     /** A frame of gossip was read, and so many things in it were malformed or forged. */
     onGossip(from: NodeId, refused: number): void;
   };

@@ -15,6 +15,7 @@ import type { AssemblyOptions, AssemblyPorts, Connections, StoreContents } from 
 import { Broadcasts, recipientsAt } from './broadcasts.ts';
 import { NodeGossip } from './gossip/node-gossip.ts';
 import { LocalService } from './local-service.ts';
+import { NodePlacement } from './node-placement.ts';
 import { NodePartition } from './partition/node-partition.ts';
 import { MemberWatch, Peers } from './peers.ts';
 import { PermitReturn } from './permit-return.ts';
@@ -42,6 +43,7 @@ export class Assembly {
   /** For all frames but those of the replica, which has its own: votes and gossip can't hold up heartbeats. */
   readonly #budgets: Budgets<NodeId>;
   readonly #epochs: VoteEpochs | undefined;
+  readonly #placement: NodePlacement;
   readonly #broadcasts: Broadcasts;
   readonly #permitReturn: PermitReturn;
   readonly #memberWatch = new MemberWatch();
@@ -59,6 +61,7 @@ export class Assembly {
     this.peers = this.#makePeers();
     this.gossip = this.#makeGossip();
     this.partition = this.#makePartition();
+    this.#placement = this.#makePlacement();
     this.#epochs = this.#makeEpochs(contents.votes);
     this.#broadcasts = this.#makeBroadcasts();
     this.service = this.#makeService();
@@ -90,6 +93,7 @@ export class Assembly {
   tick(lateMs: number): void {
     this.replica.tick();
     if (this.#options.isUnwatched !== true) this.partition.tick(lateMs);
+    this.#placement.tick();
     this.#epochs?.follow();
     this.votes?.tick();
     this.#permitReturn.tick();
@@ -185,6 +189,8 @@ export class Assembly {
         mayLead: (candidate) => this.partition.protocol.mayLead(candidate),
         isVoter: (node) => this.peers.isVoter(node),
         campaignDelay: () => this.partition.protocol.campaignDelay,
+        campaignPlace: () => this.#placement.campaignPlace,
+        rankOf: (voter) => this.#placement.rankOf(voter),
         logger,
         defer: (job) => timers.defer(job),
         onFatal: (error) => ports.onFatal(error),
@@ -288,6 +294,14 @@ export class Assembly {
         checks: checks?.partition,
       },
     );
+  }
+
+  #makePlacement(): NodePlacement {
+    const { replica, peers, partition } = this;
+    const { genesis, labels } = this.#options;
+    const { electionTimeoutMs } = this.#options.replica;
+    const { clock, logger, checks } = this.#ports;
+    return new NodePlacement({ replica, genesis, labels, electionTimeoutMs, peers, partition: partition.protocol, clock, logger, onMove: checks?.onMove });
   }
 
   #makeEpochs(records: readonly VoteRecord[]): VoteEpochs | undefined {

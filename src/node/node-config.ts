@@ -1,6 +1,7 @@
 import type { Logger } from '../core/logger.ts';
 import type { Genesis, Roster } from './genesis.ts';
 import type { GossipSettings } from './gossip/driver.ts';
+import type { OwnLabels } from './node-placement.ts';
 import type { TelemetrySettings } from './telemetry/telemetry.ts';
 
 export interface NodeConfig {
@@ -16,6 +17,8 @@ export interface NodeConfig {
   readonly name: string;
   /** The node's libp2p key, protobuf-encoded Ed25519. Its peer id must be the member's. */
   readonly privateKey: Uint8Array;
+  /** A voter stores them in the cluster, if that has others. */
+  readonly labels?: OwnLabels;
   readonly peerHost: string;
   readonly peerPort: number;
   /** At least 10. A lower value detects dead nodes sooner and costs more traffic. */

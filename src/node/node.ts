@@ -98,7 +98,7 @@ function optionsOf({ config, identity, boot, lastBoot }: NodeOrigin): AssemblyOp
     requestTimeoutMs,
     holdUpgrade,
   };
-  return { replica, name, version, genesis, roster, boot, lastBoot, gossip, autoApprove, storeCheckMs };
+  return { replica, name, version, genesis, roster, labels: config.labels, boot, lastBoot, gossip, autoApprove, storeCheckMs };
 }
 
 /**

@@ -51,6 +51,11 @@ export interface RaftOptions {
    */
   readonly campaignDelay?: () => number;
   /**
+   * The number of voters that stand before this one in the first try after a leader is lost. They stand a tenth of
+   * `electionTicks` apart, which should be a round trip. Undefined, the default: at random, as in all later tries.
+   */
+  readonly campaignPlace?: () => number | undefined;
+  /**
    * Whether clients may wait at this member until it learns of a commit. Other members get one message a tick that
    * says nothing else, and later commits with the next entries. By default true.
    */

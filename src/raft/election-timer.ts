@@ -3,6 +3,9 @@ import type { RaftOptions } from './config.ts';
 /** Election timeouts without a message for which parts of frames show that a node is alive. */
 export const patience = 5;
 
+/** Candidates that stand in order do so within this many turns, which make an election timeout. */
+const turns = 10;
+
 /** Counts the ticks that a node waits to hear from its leader before it campaigns (§5.2). Not used on a leader. */
 export class ElectionTimer {
   readonly #options: RaftOptions;
@@ -18,10 +21,12 @@ export class ElectionTimer {
    * Nothing else resets it.
    */
   #unheardTicks = 0;
+  /** True until this node has stood or seen a new term since it started, heard a leader, or was hastened. */
+  #isFirstTry = true;
 
   constructor(options: RaftOptions) {
     this.#options = options;
-    this.reset();
+    this.#draw();
   }
 
   /** True if the leader was heard within the shortest timeout and its connection is not known to be lost. */
@@ -37,13 +42,32 @@ export class ElectionTimer {
   /** True if the timeout has passed. */
   tick(): boolean {
     this.#unheardTicks++;
-    if (++this.#elapsed < this.#timeout) return false;
     const { electionTicks, campaignDelay } = this.#options;
-    return this.#elapsed >= this.#timeout + Math.min(electionTicks, campaignDelay?.() ?? 0);
+    if (++this.#elapsed < electionTicks && this.#hastenedTicks === 0 && this.#elapsed < this.#timeout) return false;
+    const timeout = this.#inOrder ?? this.#timeout;
+    return this.#elapsed >= timeout && this.#elapsed >= timeout + Math.min(electionTicks, campaignDelay?.() ?? 0);
+  }
+
+  /** The timeout by this node's place among the candidates, if they stand in order. */
+  get #inOrder(): number | undefined {
+    const { electionTicks, campaignPlace } = this.#options;
+    const place = this.#isFirstTry ? campaignPlace?.() : undefined;
+    if (place === undefined) return undefined;
+    const turn = Math.ceil(electionTicks / turns);
+    // The first waits a turn too: voters that heard the leader a moment later would ignore it.
+    const first = this.#hastenedTicks > 0 && this.#hastenedTicks < electionTicks ? 1 : electionTicks + turn;
+    return first + Math.min(place, turns - 1) * turn;
   }
 
   /** Restarts with a newly drawn timeout. */
   reset(): void {
+    // Candidates stand in order where round trips are long. Short timeouts would end an election that is under way.
+    if (this.#hastenedTicks > 0 && this.#options.campaignPlace?.() !== undefined) this.calm();
+    this.#isFirstTry = false;
+    this.#draw();
+  }
+
+  #draw(): void {
     const { electionTicks, heartbeatTicks, random } = this.#options;
     this.#elapsed = 0;
     if (this.#hastenedTicks > 0 && this.#hastenedTicks < electionTicks) {
@@ -69,9 +93,10 @@ export class ElectionTimer {
   hear(): void {
     this.#elapsed = 0;
     this.#unheardTicks = 0;
+    this.#isFirstTry = true;
     if (this.#hastenedTicks === 0) return;
     this.#hastenedTicks = 0;
-    this.reset();
+    this.#draw();
   }
 
   /** The timeout has passed: the next one is ordinary again, or closer to it. */
@@ -95,6 +120,7 @@ export class ElectionTimer {
     this.#hastenedTicks = letsOthersFirst ? electionTicks : heartbeatTicks;
     // It votes for them at once, but keeps its full timeout: they may not have noticed the loss yet.
     if (letsOthersFirst) return;
+    this.#isFirstTry = true;
     this.#elapsed = 0;
     this.#timeout = 1 + random.below(heartbeatTicks);
   }

@@ -115,6 +115,10 @@ export interface ReplicaPorts {
    * The part of an election timeout, from 0 to 1, that this node waits to let better-connected nodes campaign first.
    */
   campaignDelay?(): number;
+  /** The number of voters that stand before this one in the first try; undefined if they stand at random. */
+  readonly campaignPlace?: () => number | undefined;
+  /** How much a voter should lead: the lower, the more. By default all are equal. */
+  rankOf?(voter: NodeId): number;
   /** The members or their addresses have changed. */
   onMembers?(): void;
   /**
@@ -172,7 +176,7 @@ export const newCounters = (): ReplicaCounters => ({
   badGuards: 0,
 });
 
-type RaftPorts = Pick<ReplicaPorts, 'random' | 'campaignDelay'> & Pick<RaftOptions, 'hasClients'>;
+type RaftPorts = Pick<ReplicaPorts, 'random' | 'campaignDelay' | 'campaignPlace'> & Pick<RaftOptions, 'hasClients'>;
 
 /** Creates a replica's Raft from the contents of its store. */
 export function makeRaft(options: ReplicaOptions, ports: RaftPorts, stored: StoredState): Raft {
@@ -185,7 +189,7 @@ export function makeRaft(options: ReplicaOptions, ports: RaftPorts, stored: Stor
 
 function raftOptions(
   { id, heartbeatMs, electionTimeoutMs, appendBytes, snapshotBytes, readMode }: ReplicaOptions,
-  { random, campaignDelay, hasClients = () => true }: RaftPorts,
+  { random, campaignDelay, campaignPlace = () => undefined, hasClients = () => true }: RaftPorts,
 ): RaftOptions {
   const electionTicks = Math.round((electionTimeoutMs / heartbeatMs) * ticksPerHeartbeat);
   return {
@@ -206,6 +210,7 @@ function raftOptions(
     leaseMs: readMode === 'lease' ? leaseMsOf(heartbeatMs, electionTicks) : 0,
     random,
     hasClients,
+    campaignPlace,
     campaignDelay: () => Math.round((campaignDelay?.() ?? 0) * electionTicks),
   };
 }

@@ -96,7 +96,7 @@ export class Replica {
     this.#inbox = new Inbox(budgets, this.counters);
     this.#leader = { id: undefined, term: 0, heardMs: nowMs, isServing: false };
     const campaignDelay = (): number => (this.isInstalling ? 1 : (ports.campaignDelay?.() ?? 0));
-    const raft = makeRaft(options, { random, campaignDelay, hasClients: this.links.hasClients }, stored);
+    const raft = makeRaft(options, { ...ports, random, campaignDelay, hasClients: this.links.hasClients }, stored);
     this.room = new DiskRoom({ ...ports, raft, links: this.links });
     const turns = new Turns(ports, () => this.#turn());
     this.#guarded = new GuardedLog({ ...ports, guard, raft });

@@ -19,6 +19,7 @@ const ofAdministrators: ReadonlySet<Command['op']> = new Set([
   'PutJoinToken',
   'JoinMember',
   'PutMember',
+  'PutLayout',
   'AskChange',
 ]);
 

@@ -411,13 +411,15 @@ export class Membership {
     });
   }
 
-  /** The reachable voter among these, other than this node, whose log is most up to date. */
+  /** The reachable voter among these, other than this node, that should lead most, or whose log is most up to date. */
   #mostUpToDate(voters: readonly NodeId[], nowMs: number): NodeId | undefined {
     const { raft, links } = this.#context;
     const { progress } = raft.status();
+    const matchOf = (node: NodeId): number => progress.get(node)?.match ?? 0;
+    const rank = (node: NodeId): number => (raft.commitIndex - matchOf(node) > maxBehind ? 2 ** 30 : (this.#context.rankOf?.(node) ?? 0));
     return voters
       .filter((node) => node !== raft.id && links.isReachable(node, nowMs) && !this.#isRejoining(node))
-      .toSorted((a, b) => (progress.get(b)?.match ?? 0) - (progress.get(a)?.match ?? 0))[0];
+      .toSorted((a, b) => rank(a) - rank(b) || matchOf(b) - matchOf(a))[0];
   }
 
   /**
