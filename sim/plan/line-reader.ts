@@ -96,15 +96,17 @@ export class LineReader {
     return unknown === undefined ? regions : this.fail(`there is no region ${unknown}`);
   }
 
-  /** The name of a region stands for all its nodes. */
+  /** One word. The name of a region stands for all its nodes. */
+  target(): Target[] {
+    if (!this.isAtTarget) return [];
+    const word = this.word();
+    const region = nodesIn(this.#regions, word);
+    return region.length > 0 ? region : [this.#names.includes(word) ? this.#names.indexOf(word) : targetOf(word)];
+  }
+
   targets(): Target[] {
     const found: Target[] = [];
-    while (this.isAtTarget) {
-      const word = this.word();
-      const region = nodesIn(this.#regions, word);
-      if (region.length > 0) found.push(...region);
-      else found.push(this.#names.includes(word) ? this.#names.indexOf(word) : targetOf(word));
-    }
+    while (this.isAtTarget) found.push(...this.target());
     if (found.length === 0) this.fail(`expected n1, leader, follower, others or all instead of ${this.#words[this.#at] ?? 'the end'}`);
     return found;
   }

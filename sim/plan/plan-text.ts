@@ -283,11 +283,13 @@ export const isOwnName = (name: string, node: number): boolean =>
 
 /** A later line for the same link replaces the earlier one. */
 function withLink(links: readonly LinkDelay[], r: LineReader): readonly LinkDelay[] {
-  const [a, b, more] = r.targets();
-  if (typeof a !== 'number' || typeof b !== 'number' || a === b || more !== undefined)
-    return r.fail('expected two different nodes, as in link n1 n2 40ms');
-  const others = links.filter(({ between }) => !between.includes(a) || !between.includes(b));
-  return [...others, { between: [a, b], delayUs: Math.round(r.number('ms', 0, 60_000) * 1000) }];
+  const [from, to] = [r.target(), r.target()];
+  const wrong = (): never => r.fail('expected two different nodes, as in link n1 n2 40ms');
+  const pairs = from.flatMap((a) => to.map((b) => (typeof a === 'number' && typeof b === 'number' && a !== b ? ([a, b] as const) : wrong())));
+  if (pairs.length === 0 || r.isAtTarget) wrong();
+  const delayUs = Math.round(r.number('ms', 0, 60_000) * 1000);
+  const others = links.filter(({ between }) => !pairs.some(([a, b]) => between.includes(a) && between.includes(b)));
+  return [...others, ...pairs.map((between) => ({ between, delayUs }))];
 }
 
 /** Without a time, a leader is expected at the end of the plan, and a write in its last second. */

@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { codeOf } from '../../src/core/errors.ts';
 import { drawAttackedPlan, drawBarePlan, drawBetrayedPlan, drawPlan } from './draw-plan.ts';
+import { drawRegionsPlan } from './draw-regions.ts';
+import { ScenarioError } from './line-reader.ts';
 import { parsePlan } from './plan-text.ts';
 import type { Plan } from './plan.ts';
 
@@ -43,6 +45,16 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
     {
       title: 'up to F members lie in every field, also as leaders; no node may throw, and votes stay safe',
       plan: (seed: number, nodes: number | undefined, faultyMs: number | undefined) => drawBetrayedPlan(seed, nodes ?? 4, faultyMs ?? 6000),
+    },
+  ],
+  [
+    'regions',
+    {
+      title: 'regions with spares, one of which is lost; some with other faults, certificates or an upgrade; short runs',
+      plan: (seed: number, nodes: number | undefined, faultyMs: number | undefined) => {
+        if (nodes !== undefined) throw new ScenarioError('the seed draws the nodes of each region; leave out their number');
+        return drawRegionsPlan(seed, faultyMs ?? 10_000);
+      },
     },
   ],
   ...texts(),

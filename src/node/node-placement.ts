@@ -98,7 +98,7 @@ export class NodePlacement {
     // The node that has the permit to restart may be the preferred one.
     const isChanging = isJoint(configuration) || permitOf(replica.state.keys, clock.unixMs()) !== undefined;
     const isCalm = (state === 'healthy' || state === 'majority') && !degraded && !isChanging;
-    return { layout: this.#layout, leader, commitIndex, voters, isCalm };
+    return { layout: this.#layout, leader, commitIndex, voters, isCalm, calmMs: 30_000 };
   }
 
   /** Stores the labels of the settings if the log has others. Only a voter may write the record of a member. */

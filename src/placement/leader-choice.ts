@@ -39,6 +39,11 @@ export interface Outlook {
   readonly voters: readonly SeenVoter[];
   /** All links work, except those of nodes that are wholly lost, and nothing heals or changes. */
   readonly isCalm: boolean;
+  /**
+   * Time for which all must have been calm before a move, and a node slow to count as slow. Two moves are twice as far
+   * apart, because each holds up writes for two round trips.
+   */
+  readonly calmMs: number;
 }
 
 /** A transfer that this leader should make. */
@@ -47,11 +52,7 @@ export interface LeaderMove {
   readonly reason: 'leads-last' | 'slow' | 'preferred-region';
 }
 
-/** Time for which nothing must have changed, and for which a node must have been slow to count as slow. */
-const calmMs = 30_000;
-/** Time between two moves. Each holds up writes for two round trips. */
-const pauseMs = 60_000;
-/** The same for a node that leads last. */
+/** Time between two tries of a node that leads last. One that fails holds up writes for an election timeout. */
 const shortPauseMs = 5000;
 /** Half of the highest score: its timers were late four times more often than it recovered. */
 const slowScore = 4;
@@ -97,18 +98,18 @@ export class LeaderChoice {
       .toSorted((a, b) => byMerit(a, b) || (b.match ?? 0) - (a.match ?? 0) || byText(a.nodeId, b.nodeId));
     if (best === undefined) return undefined;
     const reason = leadsLast(own) ? 'leads-last' : isSlow(own) && !isSlow(best) ? 'slow' : 'preferred-region';
-    if (!this.#mayMove(reason, nowMs)) return undefined;
+    if (!this.#mayMove(reason, outlook.calmMs, nowMs)) return undefined;
     this.#triedMs = nowMs;
     return { to: best.nodeId, reason };
   }
 
-  #mayMove(reason: LeaderMove['reason'], nowMs: number): boolean {
+  #mayMove(reason: LeaderMove['reason'], calmMs: number, nowMs: number): boolean {
     if (reason === 'leads-last') return nowMs - this.#triedMs >= shortPauseMs;
     // A slow leader may be why nothing is calm.
-    return nowMs - Math.max(this.#movedMs, this.#triedMs) >= pauseMs && (reason === 'slow' || nowMs - this.#troubledMs >= calmMs);
+    return nowMs - Math.max(this.#movedMs, this.#triedMs) >= 2 * calmMs && (reason === 'slow' || nowMs - this.#troubledMs >= calmMs);
   }
 
-  #observe({ leader, commitIndex, voters, isCalm }: Outlook, nowMs: number): void {
+  #observe({ leader, commitIndex, voters, isCalm, calmMs }: Outlook, nowMs: number): void {
     // A node that was paused, or has only begun to look, knows nothing of the time before.
     const passedMs = nowMs - (this.#lookedMs ?? -Infinity);
     const hasWatched = passedMs < 2 * this.#lagMs;

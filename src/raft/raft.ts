@@ -87,6 +87,11 @@ export class Raft {
     return this.#leader;
   }
 
+  /** True if this node leads, or has heard its leader within the shortest timeout. */
+  get isLed(): boolean {
+    return this.#role === 'leader' || (this.#leader !== undefined && this.#timer.hasHeardLately);
+  }
+
   get commitIndex(): LogIndex {
     return this.#log.committed;
   }
@@ -241,8 +246,7 @@ export class Raft {
    */
   #learnCommit(from: NodeId, { commitIndex, commitTerm }: Pick<RequestVote, 'commitIndex' | 'commitTerm'>): void {
     if (this.#loss.hear(from, commitIndex, this.#configuration.voters.length)) this.#becomeFollower(this.#term, undefined);
-    const isLed = this.#role === 'leader' || (this.#leader !== undefined && this.#timer.hasHeardLately);
-    if (isLed || !this.#log.matches({ index: commitIndex, term: commitTerm }) || !this.#log.hasChange(commitIndex)) return;
+    if (this.isLed || !this.#log.matches({ index: commitIndex, term: commitTerm }) || !this.#log.hasChange(commitIndex)) return;
     this.#log.commitTo(commitIndex);
     // It may be counting votes under a configuration that is no longer in force.
     if (this.#role !== 'follower') this.#becomeFollower(this.#term, undefined);

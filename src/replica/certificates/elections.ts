@@ -19,7 +19,7 @@ export interface ElectionParts
     Pick<ReplicaPorts, 'isVoter' | 'clock'> {
   readonly keys: NodeKeys;
   readonly time: Pick<LogTime, 'agreed'>;
-  readonly raft: Pick<Raft, 'term' | 'role' | 'leader' | 'configuration' | 'changesUpTo' | 'resign' | 'campaign' | 'standAbove'>;
+  readonly raft: Pick<Raft, 'term' | 'role' | 'leader' | 'isLed' | 'configuration' | 'changesUpTo' | 'resign' | 'campaign' | 'standAbove'>;
   /** Asks a leader for the votes that elected it. */
   readonly ask: (leader: NodeId, epoch: number) => void;
 }
@@ -170,7 +170,8 @@ export class Elections {
     if (isTransfer(message) || isPreVote(message)) return true;
     const { id, raft, clock } = this.#parts;
     const nowMs = clock.monotonicMs();
-    const isLed = raft.leader !== undefined || nowMs < this.#decidedMs;
+    // As for pre-votes: a voter whose own timeout has yet to pass would grant one, and then drop the election.
+    const isLed = raft.isLed || nowMs < this.#decidedMs;
     const { members } = guard.current;
     const liars = faultTolerance(members.length);
     // A liar can say of any number of nodes that they vote.
