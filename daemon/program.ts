@@ -48,6 +48,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Add>
     config: async () => (await import('./commands/config.ts')).addConfigCommands,
     token: async () => (await import('./commands/token.ts')).addTokenCommands,
     member: async () => (await import('./commands/member.ts')).addMemberCommands,
+    layout: async () => (await import('./commands/layout.ts')).addLayoutCommands,
     upgrade: async () => (await import('./commands/upgrade.ts')).addUpgradeCommands,
     'snapshot recover': async () => (await import('./commands/snapshot.ts')).addSnapshotCommands,
   },
@@ -143,7 +144,7 @@ const ownVersion = (): string => {
 
 /** Commands that read the replicated state and take --consistency. */
 const reads =
-  /^(agent (get|list|query|messages)|(token|reservation) list|swarm (list|members)|task (get|list|wait|submit|tree|output)|queue stats|(dlq|queue|group|schedule) (get|list)|route (list|test)|waiting|(kv|session) (get|list|watch)|explain (agent|task)|vote (decisions|epoch))$/;
+  /^(agent (get|list|query|messages)|(token|reservation) list|swarm (list|members)|task (get|list|wait|submit|tree|output)|queue stats|(dlq|queue|group|schedule) (get|list)|route (list|test)|layout show|waiting|(kv|session) (get|list|watch)|explain (agent|task)|vote (decisions|epoch))$/;
 
 /** Returns for example `kv get`. */
 function pathOf(command: Command): string {

@@ -38,6 +38,7 @@ export function benchElections(voters: number): ElectionFigures {
     resign() {},
     campaign() {},
     standAbove() {},
+    isLed: false,
   } as const;
   const clock = { monotonicMs: () => 0, unixMs: () => 0 };
   const time = { agreed: () => 0 };

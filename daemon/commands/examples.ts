@@ -145,6 +145,8 @@ export const examples: Readonly<Record<string, string>> = {
   'member exchange': 'quorate member exchange node-3 node-4',
   'member replace': 'quorate member replace node-3 node-4',
   'member transfer-leader': 'quorate member transfer-leader node-2',
+  'layout show': 'quorate layout show',
+  'layout set': 'quorate layout set --voters a=2,b=2,c=2 --leaders b,a',
   'upgrade status': 'quorate upgrade status',
   'upgrade finish': 'quorate upgrade finish',
   'snapshot save': 'quorate snapshot save state.snap --timeout 5m',

@@ -5,6 +5,7 @@ import type { Http } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { secretsSchema } from '../secret.ts';
 import { type Check, failOn, healthChecks, setupChecks, showChecks } from './cluster-checks.ts';
+import { layoutChecks } from './layout-checks.ts';
 import { openPorts, securityChecks, tokenChecks } from './security-checks.ts';
 import { askStatus, isStarting, type MemberView, refusalOf, viewsOf } from './member-view.ts';
 
@@ -55,6 +56,7 @@ async function clusterChecks(session: Session): Promise<readonly Check[]> {
     endpoints,
     ...healthChecks(asked, views),
     ...setupChecks(views),
+    ...(await layoutChecks(http)),
     ...securityChecks(views, await openPorts(views, session)),
     ...(await tokenChecks(http)),
     await clocks(views, context.interrupt),
