@@ -45,20 +45,8 @@ export function benchElections(voters: number): ElectionFigures {
   const nodes = seeds.map((seed, i) => {
     const id = defined(ids[i], 'each seed has an id');
     const guard = new Guard({ rules, founding });
-    return {
-      id,
-      elections: new Elections({
-        id,
-        clusterId: 'bench',
-        guard,
-        keys: nodeKeys(seed),
-        clock,
-        time,
-        raft,
-        electionTimeoutMs: 1000,
-        ask() {},
-      }),
-    };
+    const parts = { id, clusterId: 'bench', guard, keys: nodeKeys(seed), clock, time, raft };
+    return { id, elections: new Elections({ ...parts, electionTimeoutMs: 1000, ask() {} }) };
   });
   const [candidate, ...others] = nodes;
   const follower = defined(others.at(-1), 'there are at least two voters');

@@ -9,7 +9,9 @@ import { byRegion, surviveOption, textOfLayout } from '../cli/regions.ts';
 import { openSession, type Session } from '../cli/session.ts';
 
 export const layoutAnswerSchema = z.object({
-  layout: z.object({ survive: z.enum(['zone', 'region']), voters: z.record(z.string(), z.number()), leaders: z.array(z.string()) }).nullable(),
+  layout: z
+    .object({ survive: z.enum(['zone', 'region']), voters: z.record(z.string(), z.number()), leaders: z.array(z.string()) })
+    .nullable(),
   version: z.number(),
   regions: z.array(
     z.object({

@@ -17,7 +17,11 @@ class LayoutSurvives implements Invariant {
   #layout: Layout;
   #voters: readonly NodeId[];
 
-  constructor(founding: { readonly layout: Layout; readonly voters: readonly NodeId[] }, regionOf: (node: NodeId) => string, isGuarded: boolean) {
+  constructor(
+    founding: { readonly layout: Layout; readonly voters: readonly NodeId[] },
+    regionOf: (node: NodeId) => string,
+    isGuarded: boolean,
+  ) {
     this.#layout = founding.layout;
     this.#voters = founding.voters;
     this.#regionOf = regionOf;
@@ -49,7 +53,11 @@ class LayoutSurvives implements Invariant {
     for (const lost of new Set(regions)) {
       const left = regions.filter((region) => region !== lost).length;
       // Any two quorums must share an honest voter.
-      hold(2 * left > n + liars, this.name, () => `without region ${lost}, ${left} of ${n} voters are no quorum that tolerates ${liars} liars`);
+      hold(
+        2 * left > n + liars,
+        this.name,
+        () => `without region ${lost}, ${left} of ${n} voters are no quorum that tolerates ${liars} liars`,
+      );
     }
   }
 }
@@ -85,7 +93,11 @@ class PreferredIsCaughtUp implements Invariant {
   onPreferred(leader: NodeId, to: NodeId): void {
     const due = this.#commits.findLast(({ node, atMs }) => node === leader && atMs < this.#nowMs() - this.#lagMs)?.index ?? 0;
     const saved = this.#saved.get(to) ?? 0;
-    hold(saved >= due, this.name, () => `${leader} hands over to ${to}, which has saved ${saved}; ${due} was committed ${this.#lagMs} ms ago`);
+    hold(
+      saved >= due,
+      this.name,
+      () => `${leader} hands over to ${to}, which has saved ${saved}; ${due} was committed ${this.#lagMs} ms ago`,
+    );
   }
 }
 

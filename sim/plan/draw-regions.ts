@@ -21,7 +21,7 @@ const shapes: readonly ByRegion[] = [
 
 /**
  * Draws a world with regions and spares, in which one region is lost and comes back. Half have some faults of `random`
- * besides, a quarter need certificates, and a quarter are upgraded meanwhile. It has few clients, so that it is cheap.
+ * besides, some need certificates, and a quarter are upgraded meanwhile. It has few clients, so that it is cheap.
  */
 export function drawRegionsPlan(seed: number, faultyMs: number): Plan {
   const random = new SeededRandom(seed + 2 ** 52);
@@ -30,6 +30,8 @@ export function drawRegionsPlan(seed: number, faultyMs: number): Plan {
   const isGuarded = below(4) === 0;
   const placed = inRegions(nodes, layoutFor(nodes, isGuarded), below(2) === 0 ? 80 : 10 + below(91));
   const regions = { ...placed.regions, last: below(4) === 0 ? [below(placed.founders)] : [] };
+  // Three voters need no certificate.
+  const hasVotes = isGuarded && placed.founders > 3;
   const isUpgraded = below(4) === 0;
   const steps = [
     ...drawLoss(regions, faultyMs, below),
@@ -44,7 +46,7 @@ export function drawRegionsPlan(seed: number, faultyMs: number): Plan {
     regions,
     faultyMs,
     disk: { minWriteUs: 100, maxWriteUs: 500 + below(10_000) },
-    clients: { writers: 1 + below(2), readers: below(2), agents: below(2), deciders: isGuarded ? 1 : 0, people: 0 },
+    clients: { writers: 1 + below(2), readers: below(2), agents: below(2), deciders: hasVotes ? 1 : 0, people: 0 },
     snapshotBytes: 2000 * 2 ** below(4),
     reads: below(4) === 0 ? 'lease' : 'safe',
     isExact: true,
@@ -98,7 +100,11 @@ function drawUpgrade(nodes: number, faultyMs: number, below: Below): readonly St
   const eachMs = Math.floor(faultyMs / (2 * nodes));
   const [fromMs, first] = [below(Math.ceil(faultyMs / 3)), below(nodes)];
   const installs = Array.from({ length: nodes }, (_, i): Step => {
-    return { atMs: fromMs + i * eachMs, forMs: 10 + below(eachMs + 1), action: { kind: 'install', who: [(first + i) % nodes], release: newestVersion } };
+    return {
+      atMs: fromMs + i * eachMs,
+      forMs: 10 + below(eachMs + 1),
+      action: { kind: 'install', who: [(first + i) % nodes], release: newestVersion },
+    };
   });
   return [...installs, { atMs: fromMs + below(nodes * eachMs + 1), forMs: 0, action: { kind: 'upgrade', who: [below(nodes)] } }];
 }

@@ -285,7 +285,9 @@ export const isOwnName = (name: string, node: number): boolean =>
 function withLink(links: readonly LinkDelay[], r: LineReader): readonly LinkDelay[] {
   const [from, to] = [r.target(), r.target()];
   const wrong = (): never => r.fail('expected two different nodes, as in link n1 n2 40ms');
-  const pairs = from.flatMap((a) => to.map((b) => (typeof a === 'number' && typeof b === 'number' && a !== b ? ([a, b] as const) : wrong())));
+  const pairs = from.flatMap((a) =>
+    to.map((b) => (typeof a === 'number' && typeof b === 'number' && a !== b ? ([a, b] as const) : wrong())),
+  );
   if (pairs.length === 0 || r.isAtTarget) wrong();
   const delayUs = Math.round(r.number('ms', 0, 60_000) * 1000);
   const others = links.filter(({ between }) => !pairs.some(([a, b]) => between.includes(a) && between.includes(b)));

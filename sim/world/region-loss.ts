@@ -59,7 +59,11 @@ function watch(world: World, region: string, others: readonly number[]): void {
     const now = workingLeader(world);
     const isOver = queue.nowUs - fromUs >= dueMs * 1000;
     if (isWritten || isOver)
-      return hold(isWritten, 'a-lost-region-is-replaced', () => `3 s after the loss of region ${region}, ${now === undefined ? 'no node leads' : 'no write was acknowledged'}`);
+      return hold(
+        isWritten,
+        'a-lost-region-is-replaced',
+        () => `3 s after the loss of region ${region}, ${now === undefined ? 'no node leads' : 'no write was acknowledged'}`,
+      );
     if (now !== undefined && others.includes(now))
       write(world, now, ({ ok }) => {
         isWritten ||= ok;

@@ -301,7 +301,17 @@ export class Assembly {
     const { genesis, labels } = this.#options;
     const { electionTimeoutMs } = this.#options.replica;
     const { clock, logger, checks } = this.#ports;
-    return new NodePlacement({ replica, genesis, labels, electionTimeoutMs, peers, partition: partition.protocol, clock, logger, onMove: checks?.onMove });
+    return new NodePlacement({
+      replica,
+      genesis,
+      labels,
+      electionTimeoutMs,
+      peers,
+      partition: partition.protocol,
+      clock,
+      logger,
+      onMove: checks?.onMove,
+    });
   }
 
   #makeEpochs(records: readonly VoteRecord[]): VoteEpochs | undefined {

@@ -12,7 +12,11 @@ export interface Contender extends Located {
  * four must vote for the same node, so two candidates at once would cost another timeout. Undefined if the voters are
  * in one place and none leads last: then a split vote is rare, and soon over.
  */
-export function orderOfCandidates(layout: Layout | undefined, voters: readonly Contender[], lost: NodeId | undefined): readonly NodeId[] | undefined {
+export function orderOfCandidates(
+  layout: Layout | undefined,
+  voters: readonly Contender[],
+  lost: NodeId | undefined,
+): readonly NodeId[] | undefined {
   if (new Set(voters.map(regionOf)).size < 2 && !voters.some(leadsLast)) return undefined;
   return voters
     .filter(({ nodeId }) => nodeId !== lost)

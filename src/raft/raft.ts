@@ -137,8 +137,6 @@ export class Raft {
     };
   }
 
-  // Time.
-
   tick(): void {
     if (this.#leadership === undefined) {
       if (!this.#timer.tick()) return;

@@ -20,7 +20,14 @@ const last = (name: string): SeenVoter => voter(name, { labels: { region: name.s
 /** The moves that b1 makes in 100 s, as `second target reason`. It leads, unless `at` says otherwise. */
 function movesOf(at: (second: number) => Partial<Outlook>): readonly string[] {
   const choice = new LeaderChoice(b1, 1000);
-  const usual = { layout, leader: b1, commitIndex: 100, voters: ['a1', 'b1', 'c1'].map((name) => voter(name)), isCalm: true, calmMs: 30_000 };
+  const usual = {
+    layout,
+    leader: b1,
+    commitIndex: 100,
+    voters: ['a1', 'b1', 'c1'].map((name) => voter(name)),
+    isCalm: true,
+    calmMs: 30_000,
+  };
   return Array.from({ length: 400 }, (_, i) => i / 4).flatMap((second) => {
     const move = choice.advise({ ...usual, ...at(second) }, second * 1000);
     return move === undefined ? [] : `${second} ${move.to} ${move.reason}`;
@@ -65,7 +72,11 @@ describe('placement: the choice of the leader', () => {
   });
 
   it('hands over from a node that leads last as soon as another has caught up', () => {
-    const at = (second: number) => ({ isCalm: false, layout: undefined, voters: [last('b1'), voter('c1', { match: second < 2 ? 1 : 100 })] });
+    const at = (second: number) => ({
+      isCalm: false,
+      layout: undefined,
+      voters: [last('b1'), voter('c1', { match: second < 2 ? 1 : 100 })],
+    });
 
     expect(movesOf(at).slice(0, 2)).to.deep.equal(['2 c1 leads-last', '7 c1 leads-last']);
   });
