@@ -19,6 +19,7 @@ const eventTypes = [
   'vote',
   'decision',
   'divergence',
+  'autopilot',
 ] as const;
 
 /** For commander: comma-separated event types. */

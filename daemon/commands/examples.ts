@@ -147,6 +147,8 @@ export const examples: Readonly<Record<string, string>> = {
   'member transfer-leader': 'quorate member transfer-leader node-2',
   'layout show': 'quorate layout show',
   'layout set': 'quorate layout set --voters a=2,b=2,c=2 --leaders b,a',
+  'autopilot status': 'quorate autopilot status',
+  'autopilot set': 'quorate autopilot set --mode act --replace-after 10m',
   'upgrade status': 'quorate upgrade status',
   'upgrade finish': 'quorate upgrade finish',
   'snapshot save': 'quorate snapshot save state.snap --timeout 5m',

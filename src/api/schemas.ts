@@ -455,6 +455,7 @@ export const eventsQuery = z.strictObject({
           'member',
           'key',
           'divergence',
+          'autopilot',
           'decision',
           'queue',
           'seat',

@@ -21,6 +21,7 @@ import { readHeaders, route, type RouteAnswer, type Route, type Sent } from './r
 import { a2aRoutes } from './routes/a2a.ts';
 import { agentRoutes } from './routes/agents.ts';
 import { auditRoutes } from './routes/audit.ts';
+import { autopilotRoutes } from './routes/autopilot.ts';
 import { decisionRoutes } from './routes/decisions.ts';
 import { eventRoutes } from './routes/events.ts';
 import { groupRoutes } from './routes/groups.ts';
@@ -97,6 +98,8 @@ function routesOf(
     memberDrainRoute(node, drain, () => onLeft('drained')),
     replicationRoute(node),
     ...layoutRoutes(node).map(administered),
+    ...autopilotRoutes(node).map(administered),
+    ...layoutRoutes(node),
     ...kvRoutes(node),
     ...sessionRoutes(node),
     ...agentRoutes(node),

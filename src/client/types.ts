@@ -403,9 +403,9 @@ export interface VoteEvent {
   readonly outcome?: string;
 }
 
-/** Event about a split, a member or diverged logs. Its other fields are described in `docs/stream.md`. */
+/** Event about a split, a member, diverged logs or autopilot. Its other fields are described in `docs/stream.md`. */
 export interface OtherEvent {
-  readonly kind: 'partition' | 'member' | 'divergence';
+  readonly kind: 'partition' | 'member' | 'divergence' | 'autopilot';
   readonly index: number;
   readonly ts: number;
 }

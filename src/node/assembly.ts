@@ -12,7 +12,9 @@ import { isGossipFrame } from '../wire/gossip.ts';
 import { isOutputFrame } from '../wire/output.ts';
 import { isPartitionFrame } from '../wire/partition.ts';
 import type { AssemblyOptions, AssemblyPorts, Connections, StoreContents } from './assembly-ports.ts';
+import { splitOf } from './autopilot.ts';
 import { Broadcasts, recipientsAt } from './broadcasts.ts';
+import { layoutOf } from './genesis.ts';
 import { NodeGossip } from './gossip/node-gossip.ts';
 import { LocalService } from './local-service.ts';
 import { NodePlacement } from './node-placement.ts';
@@ -205,6 +207,11 @@ export class Assembly {
         onHeard: (agent) => this.gossip.heard(agent),
         onRefused: (peer) => this.#connections?.rest(peer),
         approvalOf: (action, mayAsk) => promotions?.approvalOf(action, mayAsk),
+        placing: {
+          infoOf: (node) => this.peers.infoOf(node),
+          layout: () => layoutOf(this.replica.state, this.#options.genesis),
+          split: () => splitOf(this.partition.protocol.view),
+        },
         ...checks?.replica,
         onConfiguration: (index, configuration) => {
           checks?.replica.onConfiguration?.(index, configuration);

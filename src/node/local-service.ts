@@ -18,6 +18,7 @@ import { addressOfGroup, type Delivery, groupAt } from '../wire/broadcast.ts';
 import type { OutputPiece } from '../wire/output.ts';
 import type { Question, QuestionOf } from '../wire/questions.ts';
 import { agentPage, viewOfAgent } from './agent-views.ts';
+import { askAutopilot } from './autopilot.ts';
 import type { Broadcasts } from './broadcasts.ts';
 import { copyMetrics } from './copy-metrics.ts';
 import type { Trail } from '../replica/audit/trail.ts';
@@ -402,6 +403,10 @@ export class LocalService implements NodeService {
 
   replication(options: RequestBounds = {}): Promise<ReplicationStatus> {
     return askReplication(this.#replica.requests, () => this.status().members, options);
+  }
+
+  autopilot(options: RequestBounds = {}): ReturnType<NodeService['autopilot']> {
+    return askAutopilot(this.#replica, this.#parts.peers, options);
   }
 
   now(): number {

@@ -16,6 +16,7 @@ import { type LinkFaults, type PeerTransport, startLibp2pTransport } from '../tr
 import { maxEntryBytes, snapshotChunkBytes } from '../wire/limits.ts';
 import { Assembly } from './assembly.ts';
 import type { AssemblyOptions } from './assembly-ports.ts';
+import { autopilotMetrics } from './autopilot.ts';
 import { capacityMetrics } from './capacity-metrics.ts';
 import { DiskSpace, heapWatch } from './disk-space.ts';
 import { checkKey, clusterTag, foundingConfiguration, guardOf } from './genesis.ts';
@@ -216,7 +217,7 @@ export class Node {
     );
     metrics.watchDisk(this.#disk);
     metrics.watchGossip(assembly.gossip);
-    metrics.include(() => this.#telemetry.text() + capacityMetrics(assembly.replica, transport.stats));
+    metrics.include(() => this.#telemetry.text() + autopilotMetrics(assembly.replica) + capacityMetrics(assembly.replica, transport.stats));
     await this.#disk.start();
     assembly.start();
     this.#shares.start();

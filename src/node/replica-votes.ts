@@ -19,6 +19,7 @@ export function votesBeside({ replica, guard, autoApprove, ...ports }: ReplicaVo
       self: replica.id,
       autoApprove,
       mayBecomeVoter: (node) => replica.raft.configuration.learners.includes(node) && replica.divergence.agrees(node),
+      approvesExchange: (exchange) => replica.leadership.autopilot.approves(exchange),
       learners: () => replica.raft.configuration.learners,
       lostIn: (epoch) => (replica.state.epochs.current === epoch ? replica.state.epochs.lost : []),
       current: () => ({ configuration: guard.current, from: guard.currentFrom }),

@@ -28,6 +28,7 @@ import type { UsageReport } from '../tasks/usage.ts';
 import type { Delivery } from '../wire/broadcast.ts';
 import type { OutputPiece } from '../wire/output.ts';
 import type { OpenedVote, VoteRequest } from '../voting/vote-views.ts';
+import type { AutopilotStatus } from './autopilot-status.ts';
 import type { QueueStats } from './queue-stats.ts';
 import type { SignedRoster } from './signed-roster.ts';
 import type { WrittenOutput } from './task-outputs.ts';
@@ -366,6 +367,8 @@ export interface NodeService {
   upgrade(finish?: { readonly without: readonly NodeId[] }, options?: RequestBounds): Promise<UpgradeStatus>;
   /** How far each member has come. Rejects with `upgrade_unfinished` if the leader's release is too old to tell. */
   replication(options?: RequestBounds): Promise<ReplicationStatus>;
+  /** What autopilot does or would do, as the leader sees it. */
+  autopilot(options?: RequestBounds): Promise<AutopilotStatus>;
   /** The state at a linearizable point, which includes every write acknowledged before the request. */
   snapshot(options?: RequestBounds): Promise<SnapshotDownload>;
   /** The Byzantine votes that this node knows; undefined if it is not a member of the epoch. */

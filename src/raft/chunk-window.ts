@@ -36,6 +36,10 @@ export class ChunkWindow {
     this.#options = options;
   }
 
+  get wanted(): number {
+    return this.#wanted;
+  }
+
   /** Returns true if nothing has happened for an election timeout: chunks, or their answers, may be lost. */
   tick(): boolean {
     this.#ticks++;

@@ -69,6 +69,7 @@ export class Leadership {
           state: p.state,
           inflight: p.inflights.count,
           pendingSnapshot: p.chunks?.snapshot.index ?? 0,
+          wantedChunk: p.chunks?.wanted ?? 0,
           silentTicks: Math.min(p.silentTicks, p.unansweredTicks),
           isRejoining: p.readmission.isLeftOut,
         },

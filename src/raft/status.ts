@@ -19,6 +19,8 @@ export interface MemberStatus {
   readonly state: ProgressState;
   readonly inflight: number;
   readonly pendingSnapshot: LogIndex;
+  /** The next chunk of that snapshot that it needs. */
+  readonly wantedChunk: number;
   /** Ticks since anything of the member arrived, or since this leader began. */
   readonly silentTicks: number;
   /** The member lost its disk and has not been readmitted: it neither votes nor counts. */

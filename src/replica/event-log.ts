@@ -44,6 +44,19 @@ export interface MemberEvent {
   readonly term: number;
 }
 
+/** A new verdict of autopilot. Only the leader has these events, and they are not derived from the log. */
+interface AutopilotEvent {
+  readonly kind: 'autopilot';
+  readonly index: LogIndex;
+  readonly ts: number;
+  readonly state: string;
+  readonly reason: string;
+  readonly detail: string;
+  /** The names of the voter and the spare, if it is about an exchange. */
+  readonly old: string | undefined;
+  readonly new: string | undefined;
+}
+
 /**
  * The single events up to `index` are not known here, because a snapshot replaced the log. Readers have to read the
  * state again.
@@ -54,7 +67,7 @@ export interface EventGap {
 }
 
 type At = { readonly index: LogIndex; readonly ts: number };
-type LoggedEvent = StateEvent | DivergenceEvent | PartitionEvent | MemberEvent;
+type LoggedEvent = StateEvent | DivergenceEvent | PartitionEvent | MemberEvent | AutopilotEvent;
 
 /**
  * An event with its position. A vote is not in the log, so its index is only the last one that this node had applied.
@@ -79,7 +92,7 @@ export function toldOf(events: readonly (NodeEvent | EventGap)[]): readonly Told
  * from the log alike.
  */
 export const isNoticed = ({ kind }: { readonly kind: ToldEvent['kind'] }): boolean =>
-  kind === 'vote' || kind === 'partition' || kind === 'divergence';
+  kind === 'vote' || kind === 'partition' || kind === 'divergence' || kind === 'autopilot';
 
 /**
  * Limit of events kept for watchers that reconnect: a few seconds of full load, or hours of normal use. A vote counts

@@ -3,6 +3,8 @@ import type { Clock } from '../core/clock.ts';
 import type { LogIndex, NodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
 import type { Random } from '../core/random.ts';
+import type { SplitClass } from '../partition/classify.ts';
+import type { Layout } from '../placement/layout.ts';
 import type { RaftOptions } from '../raft/config.ts';
 import type { Configuration, Entry, RaftMessage, SnapshotMeta } from '../raft/messages.ts';
 import { Raft } from '../raft/raft.ts';
@@ -10,6 +12,7 @@ import type { Role } from '../raft/status.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { RaftStore, StoredState } from '../storage/store.ts';
 import type { SessionCommand } from '../state/commands.ts';
+import type { MemberInfo } from '../state/members.ts';
 import type { CommandResult } from '../state/results.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import type { ClusterState } from '../state/state.ts';
@@ -79,6 +82,13 @@ export interface ReplicaOptions extends QueueLimits {
   readonly requestTimeoutMs: number;
 }
 
+/** The facts about the members' places that the log alone doesn't have. */
+interface Placing {
+  infoOf(node: NodeId): MemberInfo | undefined;
+  layout(): Layout | undefined;
+  split(): SplitClass;
+}
+
 /**
  * The environment of a replica. The daemon provides libp2p, LevelDB and the machine's clocks; the
  * simulator provides its own.
@@ -126,6 +136,8 @@ export interface ReplicaPorts {
    * returns undefined and, if `mayAsk`, has the members vote on it.
    */
   approvalOf?(action: GuardedAction, mayAsk: boolean): string | undefined;
+  /** Without it, autopilot knows no spare. */
+  readonly placing?: Placing;
   /** Called when an agent has contacted this node. */
   onHeard?(agent: Agent): void;
   /** A frame of this peer was dropped, because the peer has spent its budget. */

@@ -21,6 +21,7 @@ const ofAdministrators: ReadonlySet<Command['op']> = new Set([
   'PutMember',
   'PutLayout',
   'AskChange',
+  'PutAutopilot',
 ]);
 
 /** Learners of release 0.1.0 pass nothing on to voters. */

@@ -30,6 +30,7 @@ import { moveSeat } from './commands/move-seat.ts';
 import { openGate } from './commands/open-gate.ts';
 import { openSession } from './commands/open-session.ts';
 import { purgeTask } from './commands/purge-task.ts';
+import { putAutopilot } from './commands/put-autopilot.ts';
 import { putHandleKey } from './commands/put-handle-key.ts';
 import { putJoinToken } from './commands/put-join-token.ts';
 import { putKey } from './commands/put-key.ts';
@@ -42,6 +43,7 @@ import { putSealKey } from './commands/put-seal-key.ts';
 import { putSecret } from './commands/put-secret.ts';
 import { readMessages } from './commands/read-messages.ts';
 import { receiveTasks } from './commands/receive-tasks.ts';
+import { recordExchange } from './commands/record-exchange.ts';
 import { registerAgent } from './commands/register-agent.ts';
 import { releaseReservation } from './commands/release-reservation.ts';
 import { releaseTask } from './commands/release-task.ts';
@@ -89,6 +91,8 @@ const types = [
   tick,
   putMember,
   putLayout,
+  putAutopilot,
+  recordExchange,
   forgetMember,
   putJoinToken,
   joinMember,

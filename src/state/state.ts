@@ -66,7 +66,7 @@ export class ClusterState {
   readonly sessions: Sessions;
   readonly idempotency: IdempotencyKeys;
   readonly members = new MemberTable();
-  readonly placement: Placement = { layout: undefined };
+  readonly placement: Placement = { layout: undefined, autopilot: undefined, exchanges: [] };
   readonly secrets = new Secrets();
   readonly tokens = new Tokens();
   readonly copies: Copies = new Map();

@@ -41,6 +41,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * Only administrators write the keys that begin with `quorate/upgrade/`.
  * `PutLayout` says where the voters should be.
  * A key may have a time to live: `ttlMs` of `PutKey`, and `ExpireKeys`.
+ * `PutAutopilot` sets the policy of autopilot, and `RecordExchange` keeps what it has done.
  */
 export const newestVersion = 5;
 

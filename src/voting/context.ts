@@ -6,6 +6,7 @@ import type { Clock } from '../core/clock.ts';
 import type { LogIndex, NodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
 import type { Budgets } from '../intake/budgets.ts';
+import type { Exchange } from '../placement/verdict.ts';
 import type { VoteStore } from '../storage/store.ts';
 import type { Boot } from './boot.ts';
 import type { Flush, Pace } from './turn.ts';
@@ -22,6 +23,8 @@ export interface VotesOptions {
   readonly autoApprove: readonly string[];
   /** True if, as far as this node knows, the other node is a learner that has caught up. */
   readonly mayBecomeVoter: (node: NodeId) => boolean;
+  /** True if autopilot's rules permit the exchange, by this node's own observations. */
+  readonly approvesExchange?: ((exchange: Exchange) => boolean) | undefined;
   readonly learners: () => readonly NodeId[];
   /** True if a voter lost its disk in this epoch, and it isn't too soon after its loss before. */
   readonly isRenewalDue: () => boolean;

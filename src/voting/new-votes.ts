@@ -10,7 +10,7 @@ import { type Answer, type Failure, failure } from '../core/errors.ts';
 import type { VoteContext } from './context.ts';
 import type { OpenVotes } from './open-votes.ts';
 import type { Opinions } from './opinions.ts';
-import { endsSoon, newcomersBy } from './successions.ts';
+import { endsSoon, turnoverBy } from './successions.ts';
 import type { Flush } from './turn.ts';
 import type { VoteLinks } from './vote-links.ts';
 import { forgetRepeat, type RenewedVote, type Repeat, repeatChange } from './vote-records.ts';
@@ -105,7 +105,7 @@ export class NewVotes {
       });
     if (requests.some(({ payload }) => payload.length > proposalLimits.payloadBytes))
       return failure('too_large', `body payload: at most ${proposalLimits.payloadBytes} bytes`, { path: 'payload', in: 'body' });
-    if (requests.some((request) => isSuccession(request.kind) && newcomersBy(trust, request, request.payload) === undefined))
+    if (requests.some((request) => isSuccession(request.kind) && turnoverBy(trust, request, request.payload) === undefined))
       return failure(
         'invalid_argument',
         'body payload: not a valid change of the members; copy kind, subject and payload from the certificate_required error',

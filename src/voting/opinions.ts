@@ -10,7 +10,7 @@ import type { Certificates } from './certificates.ts';
 import type { VoteContext } from './context.ts';
 import type { Instance } from './instance.ts';
 import type { OpenVotes } from './open-votes.ts';
-import { changeKey, endsSoon, maxOpenApprovals, newcomersBy, type Succession } from './successions.ts';
+import { changeKey, endsSoon, maxOpenApprovals, type Succession, type Turnover, turnoverBy } from './successions.ts';
 import type { VoteQuestion } from './vote-views.ts';
 
 interface OpinionsParts extends VoteContext {
@@ -40,7 +40,8 @@ export class Opinions {
     const approve = proposal.options.indexOf(approval);
     if (!this.#isIntroduced || !instance.isComplete || instance.choice !== undefined || approve < 0) return;
     const isWanted = isSuccession(proposal.kind) && changeKey(proposal) === this.#renewal ? this.#wantsRenewal() : this.approves(proposal);
-    if (isWanted && !this.#isBarred(instance, approve) && this.#obstacleTo(instance, approve) === undefined) this.#cast(instance, approve);
+    if (!isWanted && !this.#wantsExchange(instance)) return;
+    if (!this.#isBarred(instance, approve) && this.#obstacleTo(instance, approve) === undefined) this.#cast(instance, approve);
   }
 
   /** Called when a vote has ended. After a vote on a change of the members, this node may approve another one. */
@@ -241,14 +242,27 @@ export class Opinions {
     return failure('overloaded', `this node has approved ${maxOpenApprovals} open votes on the members; wait until one has ended`);
   }
 
-  #flawOf({ proposal: { proposal }, payloads }: Instance): Failure | undefined {
+  #turnoverOf({ proposal: { proposal }, payloads }: Instance): Turnover | undefined {
     const { kind, items } = proposal;
+    const [item, ...others] = items;
+    const payload = item && payloads.get(item.payloadDigest);
+    return payload && others.length === 0 ? turnoverBy(this.#parts.trust, { kind, subject: item.subject }, payload) : undefined;
+  }
+
+  /** The policy `autopilot` approves nothing but an exchange of one voter that this node itself finds due. */
+  #wantsExchange(instance: Instance): boolean {
+    const { autoApprove, approvesExchange } = this.#parts;
+    if (instance.proposal.proposal.kind !== 'membership' || !autoApprove.includes('autopilot')) return false;
+    const { added: [spare, ...more] = [], removed: [old] = [] } = this.#turnoverOf(instance) ?? {};
+    return old !== undefined && spare !== undefined && more.length === 0 && approvesExchange?.({ old, new: spare }) === true;
+  }
+
+  #flawOf(instance: Instance): Failure | undefined {
+    const { proposal } = instance.proposal;
     const { trust, mayBecomeVoter, isReachable } = this.#parts;
     if (!endsSoon(proposal, trust.configuration))
       return failure('wrong_state', 'a vote on the members may take a day at most, and need no more ballots than a quorum');
-    const [item, ...others] = items;
-    const payload = item && payloads.get(item.payloadDigest);
-    const newcomers = payload && others.length === 0 ? newcomersBy(trust, { kind, subject: item.subject }, payload) : undefined;
+    const newcomers = this.#turnoverOf(instance)?.added;
     if (newcomers === undefined) return failure('wrong_state', 'the subject or payload does not describe a valid change of the members');
     const stranger = newcomers.find((node) => !mayBecomeVoter(node) || !isReachable(node));
     // Temporary: the node may still catch up or return, or this node may learn that it has.

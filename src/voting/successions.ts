@@ -1,5 +1,5 @@
 import type { Certificate, Trust } from '../byzantine/certificates/certificate.ts';
-import { isSuccession, successorBy } from '../byzantine/certificates/epoch-chain.ts';
+import { isSuccession, successorBy, without } from '../byzantine/certificates/epoch-chain.ts';
 import { approval, type GuardedAction } from '../byzantine/certificates/guard.ts';
 import { publicKeyOf } from '../byzantine/encoding/peer-id.ts';
 import type { EpochConfiguration } from '../byzantine/epoch.ts';
@@ -42,21 +42,26 @@ export type Succession =
 export const changeKey = ({ kind, items }: Pick<Proposal, 'kind' | 'items'>): string =>
   JSON.stringify([kind, ...items.map(({ subject, payloadDigest }) => [subject, payloadDigest])]);
 
+/** The nodes that a change of the members adds and removes. */
+export interface Turnover {
+  readonly added: readonly NodeId[];
+  readonly removed: readonly NodeId[];
+}
+
 /**
- * Returns the nodes that the change would add; undefined if the change is invalid. Approving an invalid change would
+ * Returns what the change would do; undefined if the change is invalid. Approving an invalid change would
  * leave the epoch without a successor permanently.
  */
-export function newcomersBy(
+export function turnoverBy(
   { hashes, configuration }: Trust,
   { kind, subject }: Omit<GuardedAction, 'payload'>,
   bytes: Uint8Array,
-): readonly NodeId[] | undefined {
+): Turnover | undefined {
   const payload = new TextDecoder().decode(bytes);
   // The members approve bytes, and decoding them as text drops some, such as a byte order mark.
   if (!equalBytes(new TextEncoder().encode(payload), bytes)) return undefined;
   const next = successorBy({ hashes, keyOf: publicKeyOf }, configuration, { kind, subject, payload });
-  const known = new Set(configuration.members.map(({ nodeId }) => nodeId));
-  return next?.members.flatMap(({ nodeId }) => (known.has(nodeId) ? [] : [nodeId]));
+  return next && { added: without(next, configuration), removed: without(configuration, next) };
 }
 
 /**

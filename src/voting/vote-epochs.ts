@@ -8,7 +8,7 @@ import type { LogIndex, NodeId } from '../core/ids.ts';
 import { Pauses } from '../core/pauses.ts';
 import type { VoteRecord } from '../storage/store.ts';
 import { isLost, lostRecord } from './boot.ts';
-import type { VotePorts } from './context.ts';
+import type { VotePorts, VotesOptions } from './context.ts';
 import { bootChange, forEpoch, forgetRenewal, type HeldVotes, openVoteStore, renewalChange } from './vote-records.ts';
 import { Voting } from './votes.ts';
 
@@ -18,7 +18,7 @@ interface EpochPlace {
   readonly from: LogIndex;
 }
 
-interface VoteEpochsPorts {
+interface VoteEpochsPorts extends Pick<VotesOptions, 'approvesExchange'> {
   readonly votes: VotePorts;
   readonly self: NodeId;
   /** The kinds that this node approves automatically; `*` means all kinds except those that the log carries out. */
@@ -93,7 +93,7 @@ export class VoteEpochs {
   }
 
   #enter({ configuration, from }: EpochPlace): void {
-    const { votes, self, autoApprove, mayBecomeVoter, learners } = this.#ports;
+    const { votes, self, autoApprove, mayBecomeVoter, approvesExchange, learners } = this.#ports;
     const configurationOf = (epoch: number) => this.#ports.configurationOf(epoch);
     const held = renewAll(forEpoch(this.#readmitted(this.#held), configuration.epoch), {
       self,
@@ -105,7 +105,7 @@ export class VoteEpochs {
       const hasLostStore = this.#ports.isRejoining();
       const isRenewalDue = () => this.#isRenewalDue(configuration.epoch);
       const options = { self, configuration, from, configurationOf, autoApprove, mayBecomeVoter, learners, isRenewalDue, hasLostStore };
-      this.#votes = new Voting(options, votes, held);
+      this.#votes = new Voting({ ...options, approvesExchange }, votes, held);
       return;
     }
     // Saves the pending changes and answers the requests that wait for them. The next epoch in which this node is a

@@ -22,6 +22,7 @@ import {
 import { Flaw } from '../state/field.ts';
 import { usageField } from '../state/work-fields.ts';
 import type { UsageReport } from '../tasks/usage.ts';
+import { autopilotFields, type AutopilotReport, readAutopilot } from './autopilot.ts';
 import { decodeGuarded, encodeGuarded, type GuardedEntry } from './guarded.ts';
 import { maxChunkBytes, maxClaimWaitMs, maxEntryBytes, maxFrameMembers, maxSnapshotChunks } from './limits.ts';
 import { configurationFields, readConfiguration } from './raft-messages.ts';
@@ -89,6 +90,8 @@ export type Question =
     }
   /** Asks how long a key has left to live, and `renews` it first. From state version 5 on. */
   | { readonly kind: 'ttl'; readonly key: string; readonly renews: boolean }
+  /** Asks what autopilot does; from state version 5 on. */
+  | { readonly kind: 'autopilot' }
   /** Asks for a chunk of the leader's state at this index or later. */
   | { readonly kind: 'state'; readonly index: LogIndex; readonly chunk: number }
   /** Asks to move leadership away from `from`, to `to` or to any suitable voter. */
@@ -125,6 +128,7 @@ export type Reply =
       readonly replication?: Replication | undefined;
     }
   | { readonly kind: 'ttl'; readonly version: LogIndex; readonly expiresInMs: number }
+  | ({ readonly kind: 'autopilot' } & AutopilotReport)
   /** A chunk of the stored snapshot at `index`. */
   | { readonly kind: 'state'; readonly index: LogIndex; readonly chunk: number; readonly chunks: number; readonly data: Uint8Array }
   | { readonly kind: 'failure'; readonly failure: Failure };
@@ -180,6 +184,8 @@ export function questionFields(question: Question): readonly unknown[] {
       return ['upgrade', question.knows, question.holds, question.finish, question.without];
     case 'ttl':
       return ['ttl', question.key, question.renews];
+    case 'autopilot':
+      return ['autopilot'];
     case 'state':
       return ['state', question.index, question.chunk];
     case 'enact':
@@ -190,7 +196,7 @@ export function questionFields(question: Question): readonly unknown[] {
 }
 
 export function readQuestion(r: FieldReader): Question {
-  const kind = r.oneOf(['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enact', 'upgrade', 'state', 'ttl']) ?? 'beat';
+  const kind = r.oneOf(['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enact', 'upgrade', 'autopilot', 'state', 'ttl']) ?? 'beat';
   switch (kind) {
     case 'beat':
       return { kind, agent: agentNameIn(r), generation: r.int(), report: readReport(r), ...r.optional(() => ({ seq: r.int() })) };
@@ -221,6 +227,8 @@ export function readQuestion(r: FieldReader): Question {
       return { kind, key: r.text(maxKeyLength, 1), renews: r.boolean() };
     case 'state':
       return { kind, index: r.int(), chunk: r.int(0, maxSnapshotChunks) };
+    case 'autopilot':
+      return { kind };
     case 'enact':
       return readEnact(r);
     case 'upgrade':
@@ -289,6 +297,8 @@ export function replyFields(reply: Reply): readonly unknown[] {
       ];
     case 'ttl':
       return ['ttl', reply.version, reply.expiresInMs];
+    case 'autopilot':
+      return ['autopilot', ...autopilotFields(reply)];
     case 'state':
       return ['state', reply.index, reply.chunk, reply.chunks, reply.data];
     case 'failure':
@@ -299,7 +309,7 @@ export function replyFields(reply: Reply): readonly unknown[] {
 }
 
 export function readReply(r: FieldReader): Reply {
-  const kind = r.oneOf(['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enacted', 'upgrade', 'state', 'ttl', 'failure']) ?? 'claim';
+  const kind = r.oneOf(['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enacted', 'upgrade', 'autopilot', 'state', 'ttl', 'failure']) ?? 'claim';
   switch (kind) {
     case 'beat':
       return { kind, ttlMs: r.int(), cancelled: r.names(maxConcurrency, taskId), ...r.optional(() => readOrders(r)) };
@@ -311,6 +321,8 @@ export function readReply(r: FieldReader): Reply {
       return { kind, configuration: readConfiguration(r) };
     case 'transfer':
       return { kind, leader: nodeNameIn(r) };
+    case 'autopilot':
+      return { kind, ...readAutopilot(r) };
     case 'enacted':
       return { kind: 'enact', index: r.int() };
     case 'upgrade':

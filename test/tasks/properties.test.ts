@@ -54,6 +54,8 @@ interface Step {
 
 const ops: readonly Step['op'][] = [
   'PutLayout',
+  'PutAutopilot',
+  'RecordExchange',
   'OpenSession',
   'PutKey',
   'DeleteKey',
@@ -227,6 +229,10 @@ function commandOf(step: Step, state: ClusterState): Command {
       };
     case 'DeleteQueue':
       return { op: step.op, queue: queueOf(step) };
+    case 'PutAutopilot':
+      return { op: step.op, mode: step.bit ? 'act' : undefined, replaceAfterMs: step.bit ? undefined : 9000, stableForMs: undefined };
+    case 'RecordExchange':
+      return { op: step.op, old: nodeId('n1'), new: nodeId('n2') };
     case 'PutLayout':
       return { op: step.op, layout: { survive: 'zone', voters: { a: 3, b: 1 }, leaders: ['a'] }, ifVersion: step.bit ? undefined : 0 };
     case 'PutRoutes':

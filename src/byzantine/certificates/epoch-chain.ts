@@ -171,7 +171,8 @@ export function followChain(
   return { ok: true, configurations };
 }
 
-const without = ({ members }: EpochConfiguration, other: EpochConfiguration): readonly NodeId[] =>
+/** The members of one epoch that the other lacks. */
+export const without = ({ members }: EpochConfiguration, other: EpochConfiguration): readonly NodeId[] =>
   members.map(({ nodeId }) => nodeId).filter((id) => other.members.every(({ nodeId }) => nodeId !== id));
 
 /** Describes the flaw for people. `current` is the epoch whose members should have certified the change. */

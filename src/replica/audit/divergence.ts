@@ -114,7 +114,12 @@ export class Divergence {
 
   /** True if the peer has said that it applied its log up to the index, and has not started again since. */
   hasTold(peer: NodeId, index: LogIndex): boolean {
-    return (this.#told.get(peer) ?? -1) >= index;
+    return this.toldBy(peer) >= index;
+  }
+
+  /** The newest such index; -1 if there is none. */
+  toldBy(peer: NodeId): LogIndex {
+    return this.#told.get(peer) ?? -1;
   }
 
   /** The link to the peer is lost. It may return without its disk. */

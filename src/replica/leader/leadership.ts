@@ -15,6 +15,7 @@ import type { Questions } from '../requests/questions.ts';
 import type { Reads } from '../requests/reads.ts';
 import type { SnapshotKeeper } from '../snapshots/snapshots.ts';
 import type { TaskProgress } from '../task-progress.ts';
+import { Autopilot } from './autopilot.ts';
 import { Enactments } from './enactments.ts';
 import { KeyTimers } from './key-timers.ts';
 import { type DutiesParts, LeaderDuties } from './leader-duties.ts';
@@ -47,6 +48,8 @@ const maxEarly = 16_384;
 export class Leader {
   /** Every node keeps what is learned there. */
   readonly memory: SchedulerMemory;
+  /** Every node observes the members for it. */
+  readonly autopilot: Autopilot;
   readonly #timetable = new Timetable();
   readonly #commitTimes = new CommitTimes();
   readonly #context: Context;
@@ -79,6 +82,7 @@ export class Leader {
     this.#keyTimers = new KeyTimers(context, parts.reads);
     this.#enactments = new Enactments(context, divergence, pipeline);
     this.#membership = new Membership(context, divergence, pipeline);
+    this.autopilot = new Autopilot(context, { divergence, pipeline, membership: this.#membership });
   }
 
   /** Starts serving. */
@@ -98,6 +102,7 @@ export class Leader {
     this.#timetable.end();
     this.#commitTimes.clear();
     this.#membership.end();
+    this.autopilot.end();
     this.#enactments.end();
     this.#upgrade.end();
   }
@@ -139,6 +144,7 @@ export class Leader {
     else if (question.kind === 'upgrade')
       this.#upgrade.answer(question, from, nowMs, (reply) => respond(this.#withReplication(question, reply)));
     else if (question.kind === 'ttl') this.#keyTimers.answer(question, nowMs, respond);
+    else if (question.kind === 'autopilot') this.autopilot.answer(from, respond);
     else if (question.kind === 'enact') this.#enactments.answer(question, respond);
     else if (question.kind !== 'state') this.#duties.answer(question, from, id, applier.state, nowMs, respond);
     else {
@@ -176,6 +182,7 @@ export class Leader {
   patrol(nowMs: number): void {
     const { leader, applier } = this.#context;
     const { pipeline, divergence } = this.#parts;
+    this.autopilot.patrol(nowMs);
     if (!leader.isServing) return;
     const { state } = applier;
     this.#duties.patrol(state, pipeline.now(), nowMs, this.#propose);

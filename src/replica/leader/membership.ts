@@ -27,7 +27,9 @@ interface Probe {
 interface Asked {
   readonly change: ConfigurationChange;
   readonly respond: Respond;
-  readonly probe?: Probe;
+  readonly probe?: Probe | undefined;
+  /** Called when the change has passed all checks, just before it enters the log. */
+  readonly onProposing?: () => void;
 }
 
 interface PendingChange {
@@ -96,6 +98,16 @@ export class Membership {
       this.#answerTransfer(asker, question, nowMs, respond);
     // Each transfer holds up writes, and each new leader would grant a liar its wish.
     else this.#wishes.set(asker, { question, respond });
+  }
+
+  /** True while a change or a transfer is under way, or waits for its turn. */
+  get isBusy(): boolean {
+    return this.#change !== undefined || this.#postponed.length > 0 || this.#transfer !== undefined;
+  }
+
+  /** Makes a change that this leader wants itself. No later leader goes on with it. */
+  make(change: ConfigurationChange, nowMs: number, listener: Pick<Asked, 'respond' | 'onProposing'>): void {
+    this.#answerChange({ change, ...listener }, nowMs);
   }
 
   #isYoung(nowMs: number): boolean {
@@ -257,13 +269,14 @@ export class Membership {
     const wrong = flawOfExchange(configuration, change) ?? this.#refusal(change, nowMs, asked.probe?.index ?? Infinity);
     if (wrong?.code === 'would_lose_quorum' && asked.probe?.patrols !== 0) {
       const { index, patrols } = asked.probe ?? this.#probe();
-      return this.#postpone({ change, respond, probe: { index, patrols: patrols - 1 } });
+      return this.#postpone({ ...asked, probe: { index, patrols: patrols - 1 } });
     }
-    const postpone = (): void => this.#postpone({ change, respond });
+    const postpone = (): void => this.#postpone({ ...asked, probe: undefined });
     const forbidden = wrong ?? this.#forbids(change);
     if (forbidden !== undefined) return respond({ kind: 'failure', failure: forbidden });
     const successor = this.#successor(change, nowMs);
     if (successor !== undefined) return this.#handOver(successor, nowMs, postpone);
+    asked.onProposing?.();
     const proposed = raft.proposeConfigChange(change);
     if (proposed.ok) this.#change = { change: text, index: proposed.index, waiting: [respond] };
     else if (proposed.refused === 'transferring') postpone();
@@ -328,7 +341,7 @@ export class Membership {
     // An approved change must be made, because its epoch can have no other successor. So it doesn't wait for a new
     // voter, which may be lost for good.
     const isApproved = this.#isApproved(change);
-    const behind = isApproved ? undefined : voters.find((node) => !isVoter(configuration, node) && !this.#isCaughtUp(node));
+    const behind = isApproved ? undefined : voters.find((node) => !isVoter(configuration, node) && !this.isCaughtUp(node));
     if (behind !== undefined) {
       const detail = configuration.learners.includes(behind)
         ? `learner ${behind} has not caught up yet; try again later`
@@ -380,7 +393,7 @@ export class Membership {
     return this.#context.raft.status().progress.get(node)?.isRejoining === true;
   }
 
-  #isCaughtUp(node: NodeId): boolean {
+  isCaughtUp(node: NodeId): boolean {
     const { raft } = this.#context;
     const progress = raft.status().progress.get(node);
     return progress?.state === 'replicate' && !progress.isRejoining && raft.commitIndex - progress.match <= maxBehind;

@@ -198,6 +198,7 @@ function agentIn(question: Question, { registry, tasks }: ClusterState): Agent |
     case 'transfer':
     case 'enact':
     case 'upgrade':
+    case 'autopilot':
     case 'state':
     case 'ttl':
       return undefined;

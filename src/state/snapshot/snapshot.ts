@@ -19,7 +19,7 @@ import { readDecision, writeDecision } from './decision-record.ts';
 import { readSecret, sealedKinds, writeSecrets } from './secret-records.ts';
 import { readWork, workKinds, workRecords, type WorkTables } from './work-records.ts';
 import { readTeamwork, teamworkKinds, teamworkRecords, type TeamworkTables } from './teamwork-records.ts';
-import { placementKinds, placementRecords, readLayout } from './placement-records.ts';
+import { placementKinds, placementRecords, readPlacement } from './placement-records.ts';
 import { readAgent, writeAgent } from './agent-record.ts';
 import { readOrphan, readTask, writeTask } from './task-record.ts';
 import { asLabels, asText, RecordFields, readStoredResult, type SnapshotRecord, writeResult } from './snapshot-fields.ts';
@@ -352,7 +352,9 @@ function readPart(parts: Parts, kind: PartKind, fields: RecordFields): void {
       readSecret(secrets, kind, fields);
       break;
     case 'layout':
-      readLayout(parts.placement, fields);
+    case 'autopilot':
+    case 'exchange':
+      readPlacement(parts.placement, kind, fields);
       break;
     case 'copy':
       readCopy(parts.copies, fields);

@@ -1,0 +1,23 @@
+import { defaultPolicy, maxPolicyMs, minPolicyMs, modes } from '../../placement/policy.ts';
+import { command } from '../command.ts';
+import { oneOf, optional, whole } from '../field.ts';
+import { done } from '../machine.ts';
+
+const duration = optional(whole(minPolicyMs, maxPolicyMs));
+
+/** Changes the given settings of autopilot, and keeps the others. */
+export const putAutopilot = command({
+  op: 'PutAutopilot',
+  number: 66,
+  since: 5,
+  fields: { mode: optional(oneOf(modes)), replaceAfterMs: duration, stableForMs: duration },
+  apply({ placement }, { mode, replaceAfterMs, stableForMs }) {
+    const before = placement.autopilot ?? defaultPolicy;
+    placement.autopilot = {
+      mode: mode ?? before.mode,
+      replaceAfterMs: replaceAfterMs ?? before.replaceAfterMs,
+      stableForMs: stableForMs ?? before.stableForMs,
+    };
+    return done;
+  },
+});
