@@ -152,6 +152,7 @@ export function run(options: RunOptions): RunResult {
       ({ verdict, violation, times } = heal(world));
       if (verdict === 'ok') court?.voteAgain();
       world.endAttacks();
+      world.pilot?.share();
       if (verdict === 'stuck') invariant = 'liveness';
       else if (verdict === 'ok') useAgain(world, court === undefined);
       if (verdict === 'ok' && plan.release !== undefined) upgradeAll(world);
@@ -346,5 +347,5 @@ function notWhole(world: World, core: readonly number[]): string | undefined {
     return `${ailing.id} is ${ailing.standing} although all nodes are up and connected`;
   const hashes = new Set(replicas.map((replica) => replica.state.hash()));
   hold(hashes.size <= 1, 'same-log-same-state', () => `states differ at index ${appliedIndex}`);
-  return undefined;
+  return world.pilot?.due(core);
 }

@@ -1,4 +1,5 @@
 import { flawOfLayout, totalOf } from '../../src/placement/layout.ts';
+import { defaultPolicy } from '../../src/placement/policy.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import { isTarget, LineReader, ScenarioError } from './line-reader.ts';
 import {
@@ -100,7 +101,7 @@ export function parsePlan(text: string): Plan {
 
 /** Formats a plan as text that `parsePlan` reads back as the same plan. */
 export function formatPlan(plan: Plan): string {
-  const { network: n, disk, clients, names, timeouts, links = [], expectations = [] } = plan;
+  const { network: n, disk, clients, names, timeouts, autopilot, links = [], expectations = [] } = plan;
   const lines = [
     `title ${plan.title}`,
     ...(plan.regions === undefined ? formatNodes(plan) : formatRegions(plan.regions, names)),
@@ -121,6 +122,7 @@ export function formatPlan(plan: Plan): string {
     ...(plan.watch === undefined ? [] : [`watch ${plan.watch}`]),
     ...(timeouts === undefined ? [] : [`timeouts heartbeat ${timeouts.heartbeatMs}ms election ${timeouts.electionTimeoutMs}ms`]),
     ...links.map(({ between, delayUs }) => `link ${between.map((node) => nameOf(node, names)).join(' ')} ${delayUs / 1000}ms`),
+    ...(autopilot === undefined ? [] : [`autopilot replace ${autopilot.replaceAfterMs / 1000}s stable ${autopilot.stableForMs / 1000}s`]),
     ...(plan.isExact === true ? ['exact faults'] : []),
     // A shrunk plan may end before some steps and expectations.
     ...plan.steps.filter(({ atMs }) => expectations.length === 0 || atMs <= plan.faultyMs).map((step) => formatStep(step, names)),
@@ -265,6 +267,11 @@ function readSurroundings(word: string, r: LineReader): Partial<Plan> {
     const flaw = flawOfTimeouts(timeouts);
     return flaw === undefined ? { timeouts } : r.fail(flaw);
   }
+  if (word === 'autopilot') {
+    const time = (name: string, usualMs: number): number => (r.maybe(name) ? Math.round(r.number('s', 1, 86_400) * 1000) : usualMs);
+    const { replaceAfterMs, stableForMs } = defaultPolicy;
+    return { autopilot: { replaceAfterMs: time('replace', replaceAfterMs), stableForMs: time('stable', stableForMs) } };
+  }
   if (word !== 'exact') return readMachines(word, r);
   r.expect('faults');
   return { isExact: true };
@@ -298,7 +305,7 @@ function withLink(links: readonly LinkDelay[], r: LineReader): readonly LinkDela
 function readExpectation(r: LineReader, faultyMs: number): Expectation {
   const isNegated = r.maybe('not') || r.maybe('no');
   const what = r.word();
-  if (what !== 'writable' && what !== 'leader') return r.fail(`expected writable or leader instead of ${what}`);
+  if (what !== 'writable' && what !== 'leader' && what !== 'voters') return r.fail(`expected writable, leader or voters instead of ${what}`);
   const who = r.isAtTarget ? r.targets() : [];
   const empty = who.find((target) => target === 'others' || target === 'it');
   if (empty !== undefined) r.fail(`${empty} is no node in an expectation; name the nodes`);

@@ -168,7 +168,8 @@ export const defaultTimeouts: Timeouts = { heartbeatMs: 100, electionTimeoutMs: 
 
 /** One of these nodes acknowledges a write, or leads, at some moment of a window. If negated, none of them does. */
 export interface Expectation {
-  readonly what: 'writable' | 'leader';
+  /** `voters`: all of these nodes vote. */
+  readonly what: 'writable' | 'leader' | 'voters';
   readonly isNegated: boolean;
   /** Empty for any node. */
   readonly who: readonly Target[];
@@ -267,6 +268,8 @@ export interface Plan {
   readonly timeouts?: Timeouts;
   readonly links?: readonly LinkDelay[];
   readonly regions?: Regions;
+  /** Autopilot acts with these times, as soon as the state version knows it. By default it only advises. */
+  readonly autopilot?: { readonly replaceAfterMs: number; readonly stableForMs: number };
   /** Names of the first nodes, for people. */
   readonly names?: readonly string[];
   /** No crash or kill is skipped to keep a majority. A kill resets all connections, and a crash none. */

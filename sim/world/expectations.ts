@@ -42,6 +42,11 @@ function watch(world: World, { names }: Plan, expectation: Expectation, unmet: (
       const leader = workingLeader(world);
       instead = leader === undefined ? 'no node leads a majority' : `${nameOf(leader, names)} leads`;
       if (leader !== undefined && nodes.includes(leader)) happened = `${instead} ${now()}`;
+    } else if (what === 'voters') {
+      const { voters = [] } = world.observer.agreed.newestConfigurations.at(-1) ?? {};
+      const voting = world.indices.filter((node) => voters.includes(world.machine(node).id));
+      instead = `the voters are ${voting.map((node) => nameOf(node, names)).join(' ')}`;
+      if (nodes.every((node) => voting.includes(node))) happened = `${instead} ${now()}`;
     } else if (count % looksPerWrite === 0) {
       for (const node of nodes)
         write(world, node, (answer) => {
@@ -52,7 +57,7 @@ function watch(world: World, { names }: Plan, expectation: Expectation, unmet: (
     const leftUs = fromUs + withinMs * 1000 - queue.nowUs;
     if (happened === undefined && leftUs > 0) queue.after(Math.min(lookUs, leftUs), () => look(count + 1));
     else if (happened !== undefined && isNegated) unmet(happened);
-    else if (happened === undefined && !isNegated) unmet(what === 'leader' ? `${instead} ${now()}` : `no write succeeded; ${instead}`);
+    else if (happened === undefined && !isNegated) unmet(what !== 'writable' ? `${instead} ${now()}` : `no write succeeded; ${instead}`);
   };
   look(0);
 }

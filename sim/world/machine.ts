@@ -392,6 +392,10 @@ export class Machine {
 
   // Faults of the disk.
 
+  get isSlow(): boolean {
+    return this.#slowUs > 0;
+  }
+
   slowDisk(ms: number): void {
     this.#world.trace.event('disk', this.index, ms);
     this.#slowUs = ms * 1000;

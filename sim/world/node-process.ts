@@ -36,6 +36,7 @@ export interface NodeSettings extends Timeouts, Pick<ReplicaOptions, 'snapshotBy
   readonly regions: Plan['regions'];
   readonly stateVersion: number;
   readonly hasVotes: boolean;
+  readonly hasAutopilot: boolean;
   /** The newest state version that the node knows at first. */
   readonly release: number;
   readonly limits: SmallLimits;
@@ -64,6 +65,7 @@ export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number): N
     release,
     limits,
     work,
+    hasAutopilot: plan.autopilot !== undefined,
     hasVotes: clients.deciders > 0,
     isUnwatched: plan.watch === 'off',
     ...sizes,
@@ -135,7 +137,7 @@ function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release
     boot,
     lastBoot,
     gossip: { carrier: 'mesh' },
-    autoApprove: ['membership'],
+    autoApprove: [settings.hasAutopilot ? 'autopilot' : 'membership'],
     storeCheckMs,
     isUnwatched: settings.isUnwatched,
   };

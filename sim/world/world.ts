@@ -31,6 +31,7 @@ import { assertMicrotasksRun, runMicrotasks } from '../clients/microtasks.ts';
 import { People } from '../clients/people.ts';
 import { VirtualNetwork } from './network.ts';
 import { Operator } from './operator.ts';
+import { Pilot } from './pilot.ts';
 import { calmDisk, isBetrayed, isUsual, type Plan } from '../plan/plan.ts';
 import { linksBetween } from '../plan/regions.ts';
 import { LevelDisk } from '../storage/level-disk.ts';
@@ -79,6 +80,8 @@ export class World implements MachineWorld {
   readonly workload: Workload;
   /** Takes part only in a world with tenants. */
   readonly work = new WorkIsInOrder();
+  /** Undefined in a world in which autopilot only advises. */
+  readonly pilot: Pilot | undefined;
   /** Undefined in a world without users of the client library. */
   readonly people: People | undefined;
   /** Take turns in getting new wanted voters, and work side by side. */
@@ -144,10 +147,11 @@ export class World implements MachineWorld {
       );
     this.history = new ClientHistory(() => this.queue.nowUs, retention?.purgedUs);
     const { canary, onTla, invariants = [] } = options;
+    this.pilot = options.plan.autopilot && new Pilot(this, options.plan);
     const sessionChecks = sessionChecksOf(() => this.queue.nowUs, options.plan);
     const more = [
       ...((options.plan.clients.sessions ?? 0) > 0 ? sessionChecks : []),
-      ...(retention === undefined ? [] : [retention]),
+      ...[retention, this.pilot].filter((each) => each !== undefined),
       this.history,
       new VotersKnowTheVersion((id) => this.machine(ids.indexOf(id)).release),
       ...((options.plan.clients.tenants ?? 0) > 0 ? [this.work] : []),
@@ -313,6 +317,7 @@ export class World implements MachineWorld {
   /** Starts all nodes. */
   start(): void {
     for (const machine of this.machines) machine.start();
+    this.pilot?.start();
   }
 
   /** Runs events up to this virtual time, and checks the invariants after each. */

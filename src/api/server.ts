@@ -99,7 +99,6 @@ function routesOf(
     replicationRoute(node),
     ...layoutRoutes(node).map(administered),
     ...autopilotRoutes(node).map(administered),
-    ...layoutRoutes(node),
     ...kvRoutes(node),
     ...sessionRoutes(node),
     ...agentRoutes(node),

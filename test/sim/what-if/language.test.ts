@@ -47,7 +47,7 @@ describe('simulator: scenarios of users', () => {
       ['at 30s for 5s crash all\nexpect writable', 'a step begins at 30s, and the scenario ends at 20s'],
       ['seconds 86400\nevery 0.01s kill n1', 'line 2: more than 100000 steps'],
       ['nodes 2.5', 'not a whole number'],
-      ['expect peace', 'expected writable or leader'],
+      ['expect peace', 'expected writable, leader or voters'],
       ['seconds 12\nexpect writable within 3s after 10s', 'line 2: it ends at 13s'],
     ] as const)
       expect(() => parsePlan(text), text).to.throw(ScenarioError, message);
