@@ -56,6 +56,7 @@ export class Court {
       isLying,
       isAttacker,
       isHealed: () => this.world.isHealed,
+      hasAutopilot: this.world.pilot !== undefined,
     });
   }
 

@@ -16,4 +16,6 @@ export interface DeciderPorts {
   isLying(node: NodeId): boolean;
   isAttacker(node: NodeId): boolean;
   isHealed(): boolean;
+  /** Autopilot alone changes the members. */
+  readonly hasAutopilot: boolean;
 }

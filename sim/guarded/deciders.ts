@@ -118,7 +118,7 @@ export class Deciders {
     const { signers } = this.#ports;
     const { voters, learners, outgoing } = replica.raft.configuration;
     // After the faults a new epoch would hide that a member may not vote in this one.
-    if (outgoing.length > 0 || this.#ports.isHealed()) return;
+    if (outgoing.length > 0 || this.#ports.isHealed() || this.#ports.hasAutopilot) return;
     const configuration = this.#current();
     const outside = signers.ids.filter((id) => !voters.includes(id));
     const newcomer = this.#oneOf(outside);

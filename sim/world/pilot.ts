@@ -82,8 +82,7 @@ export class Pilot implements Invariant {
     if (this.#isShared || raft.role !== 'leader') return;
     for (const { kind, term, data } of entries) {
       const change = kind === 'configuration' && term === raft.term ? decodeConfigurationChange(data) : undefined;
-      // The clients of a world with votes make single changes, and so does a renewal.
-      if (change === undefined || change.changes.length < (this.#plan.clients.deciders > 0 ? 2 : 1)) continue;
+      if (change === undefined || isJoint(raft.configuration)) continue;
       const next = changeConfiguration(raft.configuration, change);
       if (next.ok) this.#check(this.#machineOf(id), raft.configuration, next.configuration, change.context !== '');
     }
@@ -105,8 +104,9 @@ export class Pilot implements Invariant {
     const [spare, ...more] = after.voters.filter((node) => !before.voters.includes(node));
     const isKept = after.voters.length === before.voters.length && members(after).length === members(before).length;
     hold(isKept && more.length === 0, this.name, () => `${told}, which is no exchange of one`);
-    const gives = spare !== undefined && this.#givesMajority(leader, before.voters, after.voters, spare);
-    hold(!gives, this.name, () => `${told}, and gives a region a majority`);
+    // A renewal keeps the voters.
+    if (spare === undefined) return;
+    hold(!this.#givesMajority(leader, before.voters, after.voters, spare), this.name, () => `${told}, and gives a region a majority`);
     const sinceUs = this.#world.queue.nowUs - noticedUs;
     // It may act on what it has observed before it stood still.
     if (leader.steadySinceUs > sinceUs || (this.#slowUs[leader.index] ?? 0) > sinceUs) return;
@@ -114,7 +114,7 @@ export class Pilot implements Invariant {
     const needed = (isCertified ? byzantineQuorum : majority)(after.voters.length);
     const isQuorum = [before, after].every(({ voters }) => voters.filter(wasUp).length >= needed);
     hold(isQuorum, this.name, () => `${told}, of which too few are up`);
-    hold(isCertified || spare === undefined || wasUp(spare), this.name, () => `${told}, although ${spare} is away`);
+    hold(isCertified || wasUp(spare), this.name, () => `${told}, although ${spare} is away`);
     const broken = this.#brokenLink(leader, before, sinceUs);
     hold(broken === undefined, this.name, () => `${told}, although only the link ${broken} is broken`);
   }

@@ -1,0 +1,44 @@
+import { expect } from 'chai';
+import type { AutopilotStatus } from '../../src/node/autopilot-status.ts';
+import { DevCluster, json, quorate, until } from './dev-cluster.ts';
+
+const flags = ['--heartbeat-ms', '50', '--election-timeout-ms', '1000', '--votes-auto-approve', 'autopilot'];
+
+describe('end to end: autopilot', function () {
+  this.timeout(180_000);
+  let cluster: DevCluster | undefined;
+
+  after(() => cluster?.down());
+
+  it('alerts without a spare, advises, and then exchanges a dead voter by a certificate; the voter returns as a spare', async () => {
+    const up = await DevCluster.up(4, ...flags);
+    cluster = up;
+    const leader = await up.leader();
+    const [base = '', dead] = [up.endpoints[leader - 1], (leader % 4) + 1];
+    const status = (reason: string, endpoint = base) =>
+      until(`the reason ${reason}`, async () => {
+        const answer = (await json(`${endpoint}/v1/autopilot`)) as AutopilotStatus | undefined;
+        return answer?.reason === reason ? answer : undefined;
+      });
+    await json(`${base}/v1/autopilot`, { method: 'PUT', body: JSON.stringify({ replaceAfterMs: 1000 }) });
+
+    await up.dev('kill', dead);
+    const stopped = await status('no_spare');
+    const metrics = await (await fetch(`${base}/metrics`)).text();
+    const spare = await up.join('node-5', base, ...flags, '--spare');
+    const advised = await status('advise', spare);
+    const set = await quorate('--endpoints', spare, 'autopilot', 'set', '--mode', 'act');
+    await up.votes('node-5', base);
+    await up.dev('restart', dead);
+    const healed = await status('healthy', up.endpoints[dead - 1]);
+
+    const exchange = { old: `node-${dead}`, new: 'node-5' };
+    expect(stopped).to.include({ mode: 'advise', state: 'stopped', exchange: null });
+    expect(metrics).to.match(/^quorate_autopilot_no_spare 1$/m);
+    expect(advised.exchange).to.deep.equal(exchange);
+    expect(set.stdout, set.stderr).to.match(/^mode +act; replace after 1s, stable for 30s$/m);
+    expect(healed.members.filter(({ role }) => role === 'spare').map(({ name }) => name)).to.deep.equal([exchange.old]);
+    expect(healed.history.at(-1)).to.include(exchange);
+    expect(((await json(`${base}/v1/votes`))?.['items'] as unknown[] | undefined)?.[0]).to.include({ kind: 'membership', outcome: 'approve' });
+  });
+});
