@@ -17,7 +17,9 @@ const autopilotSchema = z.object({
   reason: z.string(),
   detail: z.string(),
   exchange: exchange.nullable(),
-  members: z.array(z.object({ name: z.string(), role: z.string(), region: place, zone: place, missedMs: z.number(), healthyMs: z.number() })),
+  members: z.array(
+    z.object({ name: z.string(), role: z.string(), region: place, zone: place, missedMs: z.number(), healthyMs: z.number() }),
+  ),
   history: z.array(exchange.extend({ ts: z.number() })),
 });
 
@@ -41,8 +43,14 @@ export function addAutopilotCommands(program: Command, context: Context): void {
 
   const set = autopilot.command('set').description('change the given settings of autopilot, for the whole cluster');
   set
-    .addOption(set.createOption('--mode <mode>', 'off, advise (only say what it would do; at first) or act').choices(['off', 'advise', 'act']))
-    .option('--replace-after <duration>', 'how long a voter must be missed; longer than any restart (at first 5m)', durationFrom('1s', '7d'))
+    .addOption(
+      set.createOption('--mode <mode>', 'off, advise (only say what it would do; at first) or act').choices(['off', 'advise', 'act']),
+    )
+    .option(
+      '--replace-after <duration>',
+      'how long a voter must be missed; longer than any restart (at first 5m)',
+      durationFrom('1s', '7d'),
+    )
     .option('--stable-for <duration>', 'how long a spare must be healthy, and the links steady (at first 30s)', durationFrom('1s', '7d'))
     .action(async ({ mode, replaceAfter: replaceAfterMs, stableFor: stableForMs }: SetFlags, command: Command) => {
       if ((mode ?? replaceAfterMs ?? stableForMs) === undefined)

@@ -54,7 +54,10 @@ export function addDevCommands(program: Command, context: Context): void {
     .option('--peer-port <port>', 'peer port of the first node (default 7501)', port)
     .option('--heartbeat <duration>', "interval of the leader's heartbeats (default 100ms)", duration)
     .option('--election-timeout <duration>', 'time without a heartbeat until an election (default 1s)', duration)
-    .option('--votes-auto-approve <kinds>', 'comma-separated kinds of votes to approve automatically; * for all but guarded ones (with --regions: autopilot)')
+    .option(
+      '--votes-auto-approve <kinds>',
+      'comma-separated kinds of votes to approve automatically; * for all but guarded ones (with --regions: autopilot)',
+    )
     .option('--trace-sample <shares>', 'share of the traces of each class that is sent to OTEL_EXPORTER_OTLP_ENDPOINT, such as task=1')
     .option('--notify-url <url>', 'gets a signed POST for each new item that waits for a person')
     .option('--guard-membership', guardMembershipHelp)

@@ -173,7 +173,10 @@ export const keyHelp: Readonly<Record<NodeKey, readonly [value: string, help: st
   'gossip-fanout': ['n', 'peers to which a node forwards gossip, with mesh (default: from the number of members)'],
   'gossip-hops': ['n', 'maximum hops of gossip, with mesh (default: from the number of members)'],
   'gossip-flush': ['duration', 'minimum interval between two batches of gossip, 5ms to 50ms'],
-  'votes-auto-approve': ['kinds', 'comma-separated kinds of votes to approve automatically; * for all but guarded ones; autopilot for its exchanges'],
+  'votes-auto-approve': [
+    'kinds',
+    'comma-separated kinds of votes to approve automatically; * for all but guarded ones; autopilot for its exchanges',
+  ],
   'hold-upgrade': ['boolean', 'true keeps the cluster from finishing an upgrade, so that a downgrade stays possible'],
   'trace-sample': ['shares', 'share of the traces of each class that is sent to OTEL_EXPORTER_OTLP_ENDPOINT; the same on all nodes'],
   'trace-slow': ['duration', 'time from submission to end beyond which the trace of a task is of the class slow'],

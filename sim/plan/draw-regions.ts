@@ -21,7 +21,8 @@ const shapes: readonly ByRegion[] = [
 
 /**
  * Draws a world with regions and spares, in which one region is lost and comes back. Half have some faults of `random`
- * besides, some need certificates, and a quarter are upgraded meanwhile. It has few clients, so that it is cheap.
+ * besides, some need certificates, and a quarter are upgraded meanwhile. Autopilot acts in three quarters. It
+ * has few clients, so that it is cheap.
  */
 export function drawRegionsPlan(seed: number, faultyMs: number): Plan {
   const random = new SeededRandom(seed + 2 ** 52);
@@ -52,6 +53,7 @@ export function drawRegionsPlan(seed: number, faultyMs: number): Plan {
     isExact: true,
     ...(below(3) === 0 && { links: drawShortcut(regions, below) }),
     ...(isUpgraded && { release: newestVersion - 1, stateVersion: newestVersion - 1 }),
+    ...(below(4) > 0 && { autopilot: { replaceAfterMs: 1000 + 500 * below(5), stableForMs: 1000 + 500 * below(2) } }),
     steps: steps.toSorted((a, b) => a.atMs - b.atMs),
   };
 }

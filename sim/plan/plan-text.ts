@@ -305,7 +305,8 @@ function withLink(links: readonly LinkDelay[], r: LineReader): readonly LinkDela
 function readExpectation(r: LineReader, faultyMs: number): Expectation {
   const isNegated = r.maybe('not') || r.maybe('no');
   const what = r.word();
-  if (what !== 'writable' && what !== 'leader' && what !== 'voters') return r.fail(`expected writable, leader or voters instead of ${what}`);
+  if (what !== 'writable' && what !== 'leader' && what !== 'voters')
+    return r.fail(`expected writable, leader or voters instead of ${what}`);
   const who = r.isAtTarget ? r.targets() : [];
   const empty = who.find((target) => target === 'others' || target === 'it');
   if (empty !== undefined) r.fail(`${empty} is no node in an expectation; name the nodes`);

@@ -9,12 +9,24 @@ import { decodeConfigurationChange } from '../../src/raft/configuration-change.t
 import type { Configuration } from '../../src/raft/messages.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import type { SaveBatch } from '../../src/storage/store.ts';
+import type { EventQueue } from '../event-queue.ts';
 import type { Invariant, NodeView } from '../invariants/invariant.ts';
 import type { Plan } from '../plan/plan.ts';
 import { seatsIn } from '../plan/regions.ts';
 import { hold } from '../violation.ts';
 import type { Machine } from './machine.ts';
-import type { World } from './world.ts';
+import type { VirtualNetwork } from './network.ts';
+
+interface PilotWorld {
+  readonly queue: EventQueue;
+  readonly network: VirtualNetwork;
+  readonly attackers: { readonly isIdle: boolean };
+  readonly machines: readonly Machine[];
+  readonly indices: readonly number[];
+  readonly size: number;
+  readonly leader: number | undefined;
+  machine(index: number): Machine;
+}
 
 const lookUs = 100_000;
 /** A leader knows of a fault after this time: silence, the rows, and its probe of the voters. */
@@ -32,7 +44,7 @@ const noticedUs = 5_000_000;
  */
 export class Pilot implements Invariant {
   readonly name = 'autopilot-is-safe';
-  readonly #world: World;
+  readonly #world: PilotWorld;
   readonly #plan: Plan;
   /** By node: when it was last up, and when its disk was last slow. */
   readonly #upUs: number[] = [];
@@ -44,7 +56,7 @@ export class Pilot implements Invariant {
   /** True while others than autopilot may change the members. */
   #isShared: boolean;
 
-  constructor(world: World, plan: Plan) {
+  constructor(world: PilotWorld, plan: Plan) {
     this.#world = world;
     this.#plan = plan;
     this.#isShared = plan.steps.some(({ action }) => action.kind === 'members');

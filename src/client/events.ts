@@ -33,7 +33,8 @@ export async function* eventsOf(stream: ClientStream, { from = 0, kinds = [], si
         for (const event of events.filter(isEvent)) {
           waiting.push(event);
           if (event.index > index) [index, ts] = [event.index, 0];
-          if (event.kind === 'vote' || event.kind === 'partition' || event.kind === 'divergence' || event.kind === 'autopilot') ts = event.ts;
+          if (event.kind === 'vote' || event.kind === 'partition' || event.kind === 'divergence' || event.kind === 'autopilot')
+            ts = event.ts;
         }
         if (waiting.length >= maxWaiting) pause();
         wake();

@@ -1,6 +1,6 @@
 import type { NodeId } from '../core/ids.ts';
 import type { Policy } from '../placement/policy.ts';
-import type { Reason, stateOf } from '../placement/verdict.ts';
+import type { Reason, stateOf } from '../placement/finding.ts';
 
 /** An exchange by the nodes' names. */
 interface NamedExchange {
@@ -8,7 +8,7 @@ interface NamedExchange {
   readonly new: string;
 }
 
-/** What autopilot does or would do, and why. */
+/** The exchange that autopilot makes or would make, and why. */
 export interface AutopilotStatus extends Policy {
   readonly state: ReturnType<typeof stateOf>;
   readonly reason: Reason;

@@ -2,7 +2,7 @@ import type { NodeId } from '../core/ids.ts';
 import type { SplitClass, View } from '../partition/classify.ts';
 import { isClean } from '../placement/autopilot.ts';
 import { defaultPolicy, modes } from '../placement/policy.ts';
-import { stateOf } from '../placement/verdict.ts';
+import { stateOf } from '../placement/finding.ts';
 import { beforeAutopilot } from '../replica/leader/autopilot.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { AutopilotReport } from '../wire/autopilot.ts';
@@ -48,7 +48,7 @@ export function splitOf(view: View | undefined): SplitClass {
   return view.class !== 'none' && isClean(view.class) && own.some((a) => own.some((b) => !view.graph.isUp(a, b))) ? 'partial' : view.class;
 }
 
-/** Only the leader has a verdict. The other nodes report 0, so take the maximum. */
+/** Only the leader has a finding. The other nodes report 0, so take the maximum. */
 export function autopilotMetrics({ leadership: { autopilot }, state, raft }: Replica): string {
   const { reason, members = [] } = autopilot.report ?? {};
   const { mode, replaceAfterMs } = state.placement.autopilot ?? defaultPolicy;

@@ -367,7 +367,7 @@ export interface NodeService {
   upgrade(finish?: { readonly without: readonly NodeId[] }, options?: RequestBounds): Promise<UpgradeStatus>;
   /** How far each member has come. Rejects with `upgrade_unfinished` if the leader's release is too old to tell. */
   replication(options?: RequestBounds): Promise<ReplicationStatus>;
-  /** What autopilot does or would do, as the leader sees it. */
+  /** The state of autopilot, as the leader sees it. */
   autopilot(options?: RequestBounds): Promise<AutopilotStatus>;
   /** The state at a linearizable point, which includes every write acknowledged before the request. */
   snapshot(options?: RequestBounds): Promise<SnapshotDownload>;

@@ -5,7 +5,7 @@ import type { SplitClass } from '../partition/classify.ts';
 import { countByRegion, deviationsOf, type Layout, type Located, regionOf, zoneOf } from './layout.ts';
 import type { Policy } from './policy.ts';
 import { surveyOf } from './survey.ts';
-import type { Exchange, Reason, Verdict } from './verdict.ts';
+import type { Exchange, Reason, Finding } from './finding.ts';
 
 /** A member as one node has observed it itself, never by gossip. */
 export interface Observed extends Located {
@@ -22,7 +22,7 @@ export interface Observed extends Located {
   readonly changes: number;
 }
 
-/** What every member knows. */
+/** The facts that every member has. */
 export interface MemberView {
   readonly policy: Policy;
   readonly layout: Layout | undefined;
@@ -32,8 +32,8 @@ export interface MemberView {
   readonly members: readonly Observed[];
 }
 
-/** What the leader knows. */
-export interface View extends MemberView {
+/** The facts that the leader has. */
+export interface LeaderView extends MemberView {
   readonly leader: NodeId;
   readonly servedMs: number;
   readonly isChanging: boolean;
@@ -59,7 +59,7 @@ export const isClean = (split: SplitClass): boolean => split === 'none' || split
  * can do, so the number of voters stays and no node is removed. Only the reason `exchange` permits one. With any other,
  * `exchange` is what it would do.
  */
-export function plan(view: View): Verdict {
+export function plan(view: LeaderView): Finding {
   const { mode } = view.policy;
   if (mode === 'off') return { reason: 'off', detail: 'autopilot is off; `quorate autopilot set --mode act` turns it on' };
   const need = needOf(view);
@@ -98,26 +98,27 @@ const votersAfter = (view: MemberView, { voter, spare }: Pair): readonly Observe
 const seconds = (ms: number): string => `${Math.floor(ms / 1000)} s`;
 const missing = ({ name, missedMs }: Observed): string => `voter ${name} has been missed for ${seconds(missedMs)}`;
 
-const about = ({ voter, spare }: Pair, reason: Reason, detail: string): Verdict => ({
+const about = ({ voter, spare }: Pair, reason: Reason, detail: string): Finding => ({
   reason,
   detail,
   exchange: { old: voter.id, new: spare.id },
 });
 
 /** The reason to wait, whatever is needed. */
-function holdOf(view: View, { exchange }: Verdict): Omit<Verdict, 'exchange'> | undefined {
+function holdOf(view: LeaderView, { exchange }: Finding): Omit<Finding, 'exchange'> | undefined {
   const { policy, split, calmMs, permit, servedMs } = view;
   if (view.isChanging) return { reason: 'change_pending', detail: 'a change of the members is under way' };
   if (!isClean(split)) return { reason: 'split', detail: `the split is of the class ${split}; see \`quorate partition status\`` };
   if (permit !== undefined) return { reason: 'permit', detail: `${permit} has the permit to restart` };
   if (exchange === undefined || view.approved !== undefined) return undefined;
   const [servingMs, steadyMs] = [Math.min(settlingMs, policy.replaceAfterMs), Math.min(policy.stableForMs, policy.replaceAfterMs)];
-  if (servedMs < servingMs) return { reason: 'new_leader', detail: `the leader has served for ${seconds(servedMs)} of ${seconds(servingMs)}` };
+  if (servedMs < servingMs)
+    return { reason: 'new_leader', detail: `the leader has served for ${seconds(servedMs)} of ${seconds(servingMs)}` };
   if (calmMs < steadyMs) return { reason: 'split', detail: `the links have been steady for ${seconds(calmMs)} of ${seconds(steadyMs)}` };
   return undefined;
 }
 
-function needOf(view: View): Verdict {
+function needOf(view: LeaderView): Finding {
   // An epoch has one successor. Until this one is made, the members approve no other change.
   const approved = view.approved && pairOf(view, view.approved);
   if (approved !== undefined) return about(approved, 'exchange', 'the members have approved the exchange');
@@ -132,14 +133,18 @@ function needOf(view: View): Verdict {
   return mending.reason === 'exchange' ? mending : (replacing ?? mending);
 }
 
-function patience(view: View, voter: Observed): Verdict {
+function patience(view: LeaderView, voter: Observed): Finding {
   const { reason, detail, exchange } = replacement(view, [voter]);
   const said = `${missing(voter)}, and counts as lost after ${seconds(view.policy.replaceAfterMs)}`;
-  return { reason: 'voter_missed', detail: reason === 'exchange' ? said : `${said}; ${detail.replace(`${missing(voter)}, and `, '')}`, exchange };
+  return {
+    reason: 'voter_missed',
+    detail: reason === 'exchange' ? said : `${said}; ${detail.replace(`${missing(voter)}, and `, '')}`,
+    exchange,
+  };
 }
 
 /** Chooses a spare for one of these voters: of the same region and zone, else one that keeps the layout best. */
-function replacement(view: View, voters: readonly Observed[]): Verdict {
+function replacement(view: LeaderView, voters: readonly Observed[]): Finding {
   const { stableForMs, replaceAfterMs } = view.policy;
   const spares = withRole(view, 'spare').filter(({ missedMs }) => missedMs === 0);
   const ready = spares.filter(({ isCaughtUp, healthyMs }) => isCaughtUp && healthyMs >= Math.min(stableForMs, replaceAfterMs));
@@ -154,7 +159,7 @@ function replacement(view: View, voters: readonly Observed[]): Verdict {
     : { reason: 'spare_not_ready', detail: `${said}, and spare ${spare.name} has not been up to date for long enough` };
 }
 
-function mendingOf(view: View): Verdict {
+function mendingOf(view: LeaderView): Finding {
   const [problem] = problemsOf(view);
   const spares = withRole(view, 'spare');
   if (problem === undefined) {
@@ -173,25 +178,26 @@ const pairsOf = (voters: readonly Observed[], spares: readonly Observed[]): read
   voters.flatMap((voter) => spares.map((spare) => ({ voter, spare })));
 
 /** The first pair that the limits allow, or the limit that forbids the best one. */
-function choose(view: View, pairs: readonly Pair[], why: (pair: Pair) => string): Verdict | undefined {
+function choose(view: LeaderView, pairs: readonly Pair[], why: (pair: Pair) => string): Finding | undefined {
   const pair = pairs.find((each) => limitOf(view, each) === undefined) ?? pairs[0];
   if (pair === undefined) return undefined;
   const limit = limitOf(view, pair);
   return limit === undefined ? about(pair, 'exchange', why(pair)) : { reason: limit.reason, detail: `${why(pair)}, and ${limit.detail}` };
 }
 
-function limitOf(view: MemberView, pair: Pair): Verdict | undefined {
+function limitOf(view: MemberView, pair: Pair): Finding | undefined {
   const { voter, spare } = pair;
   const after = votersAfter(view, pair);
   const region = regionOf(spare);
   const together = after.filter((each) => regionOf(each) === region).length;
-  // What one region alone had acknowledged would be lost with it.
+  // Writes that one region alone had acknowledged would be lost with it.
   if (region !== regionOf(voter) && together >= majority(after.length) && survivesRegion(view))
     return { reason: 'region_majority', detail: `spare ${spare.name} would give its region a majority; start a spare in another one` };
   const needed = view.isGuarded ? byzantineQuorum(after.length) : majority(after.length);
   // The joint configuration needs both sets.
   const up = Math.min(...[withRole(view, 'voter'), after].map((voters) => voters.filter(({ missedMs }) => missedMs === 0).length));
-  if (up < needed) return { reason: 'no_quorum', detail: `${up} of ${after.length} voters are up; a change needs ${needed}, so start another` };
+  if (up < needed)
+    return { reason: 'no_quorum', detail: `${up} of ${after.length} voters are up; a change needs ${needed}, so start another` };
   const restless = [voter, spare].find(({ changes }) => changes >= maxChanges);
   if (restless === undefined) return undefined;
   const detail = `the role of ${restless.name} has changed ${restless.changes} times within an hour; find the cause, or use \`quorate member exchange\``;
@@ -214,7 +220,8 @@ function mendsLayout(view: MemberView, pair: Pair): boolean {
   return isStable && disorder(view, votersAfter(view, pair)) < disorder(view, withRole(view, 'voter')) && problemsOf(view).length > 0;
 }
 
-const byLayout = (view: MemberView, a: Pair, b: Pair): number => disorder(view, votersAfter(view, a)) - disorder(view, votersAfter(view, b));
+const byLayout = (view: MemberView, a: Pair, b: Pair): number =>
+  disorder(view, votersAfter(view, a)) - disorder(view, votersAfter(view, b));
 
 /** How far the voters are from the layout: by their regions, and then by the largest zone that they should survive. */
 function disorder({ layout }: MemberView, voters: readonly Observed[]): number {

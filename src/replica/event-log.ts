@@ -44,7 +44,7 @@ export interface MemberEvent {
   readonly term: number;
 }
 
-/** A new verdict of autopilot. Only the leader has these events, and they are not derived from the log. */
+/** A new finding of autopilot. Only the leader has these events, and they are not derived from the log. */
 interface AutopilotEvent {
   readonly kind: 'autopilot';
   readonly index: LogIndex;

@@ -1,7 +1,7 @@
 import type { LogIndex } from '../core/ids.ts';
 import { type Layout, maxRegions, maxVoters, regionPattern } from '../placement/layout.ts';
 import type { Policy } from '../placement/policy.ts';
-import type { Exchange } from '../placement/verdict.ts';
+import type { Exchange } from '../placement/finding.ts';
 import { type Field, oneOf, plain, whole } from './field.ts';
 import { arrayOf, json, mapOf, shape } from './json-field.ts';
 

@@ -6,7 +6,7 @@ import type { Clock } from '../core/clock.ts';
 import type { LogIndex, NodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
 import type { Budgets } from '../intake/budgets.ts';
-import type { Exchange } from '../placement/verdict.ts';
+import type { Exchange } from '../placement/finding.ts';
 import type { VoteStore } from '../storage/store.ts';
 import type { Boot } from './boot.ts';
 import type { Flush, Pace } from './turn.ts';

@@ -1,11 +1,11 @@
 import type { NodeId } from '../core/ids.ts';
-import { reasons, type Verdict } from '../placement/verdict.ts';
+import { reasons, type Finding } from '../placement/finding.ts';
 import { maxErrorLength } from '../state/bounds.ts';
 import { maxFrameMembers } from './limits.ts';
 import { type FieldReader, nodeNameIn } from './reader.ts';
 
-/** The leader's latest verdict, and the health of the voters and spares on which it rests. */
-export interface AutopilotReport extends Verdict {
+/** The leader's latest finding, and the health of the voters and spares on which it rests. */
+export interface AutopilotReport extends Finding {
   readonly members: readonly { readonly id: NodeId; readonly missedMs: number; readonly healthyMs: number }[];
 }
 

@@ -309,7 +309,8 @@ export function replyFields(reply: Reply): readonly unknown[] {
 }
 
 export function readReply(r: FieldReader): Reply {
-  const kind = r.oneOf(['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enacted', 'upgrade', 'autopilot', 'state', 'ttl', 'failure']) ?? 'claim';
+  const kind =
+    r.oneOf(['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enacted', 'upgrade', 'autopilot', 'state', 'ttl', 'failure']) ?? 'claim';
   switch (kind) {
     case 'beat':
       return { kind, ttlMs: r.int(), cancelled: r.names(maxConcurrency, taskId), ...r.optional(() => readOrders(r)) };

@@ -39,6 +39,9 @@ describe('end to end: autopilot', function () {
     expect(set.stdout, set.stderr).to.match(/^mode +act; replace after 1s, stable for 30s$/m);
     expect(healed.members.filter(({ role }) => role === 'spare').map(({ name }) => name)).to.deep.equal([exchange.old]);
     expect(healed.history.at(-1)).to.include(exchange);
-    expect(((await json(`${base}/v1/votes`))?.['items'] as unknown[] | undefined)?.[0]).to.include({ kind: 'membership', outcome: 'approve' });
+    expect(((await json(`${base}/v1/votes`))?.['items'] as unknown[] | undefined)?.[0]).to.include({
+      kind: 'membership',
+      outcome: 'approve',
+    });
   });
 });

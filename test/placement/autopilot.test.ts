@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { nodeId } from '../../src/core/ids.ts';
-import { approves, type Observed, plan, type View } from '../../src/placement/autopilot.ts';
+import { approves, type Observed, plan, type LeaderView } from '../../src/placement/autopilot.ts';
 import type { Layout } from '../../src/placement/layout.ts';
 import { defaultPolicy } from '../../src/placement/policy.ts';
 
@@ -11,19 +11,21 @@ const restarting = { missedMs: 299_000, healthyMs: 0 };
 const inRegions = (a: number, b: number, c: number): Layout => ({ survive: 'region', voters: { a, b, c }, leaders: [] });
 
 /** `a1 b1 | a2`: voters, then spares. The letter is the region, and the digit the zone. */
-function viewOf(names: string, differences: Differences = {}, more: Partial<View> = {}): View {
+function viewOf(names: string, differences: Differences = {}, more: Partial<LeaderView> = {}): LeaderView {
   const members = names.split(' | ').flatMap((group, isSpare) =>
-    group.split(' ').map((name): Observed => ({
-      id: nodeId(name),
-      name,
-      labels: { region: name.charAt(0), zone: name.charAt(1) },
-      role: isSpare === 1 ? 'spare' : 'voter',
-      missedMs: 0,
-      healthyMs: 30_000,
-      isCaughtUp: true,
-      changes: 0,
-      ...differences[name],
-    })),
+    group.split(' ').map(
+      (name): Observed => ({
+        id: nodeId(name),
+        name,
+        labels: { region: name.charAt(0), zone: name.charAt(1) },
+        role: isSpare === 1 ? 'spare' : 'voter',
+        missedMs: 0,
+        healthyMs: 30_000,
+        isCaughtUp: true,
+        changes: 0,
+        ...differences[name],
+      }),
+    ),
   );
   const calm = { servedMs: 60_000, isChanging: false, permit: undefined, split: 'none', calmMs: 30_000, approved: undefined } as const;
   const policy = { ...defaultPolicy, mode: 'act' } as const;
@@ -62,7 +64,7 @@ describe('placement: autopilot', () => {
   for (const [title, expected, ...view] of cases) it(title, () => void expect(planned(...view)).to.equal(expected));
 
   it('waits for everything that could make its view wrong, and says what it would do', () => {
-    const holds: readonly (readonly [string, Partial<View>])[] = [
+    const holds: readonly (readonly [string, Partial<LeaderView>])[] = [
       ['new_leader', { servedMs: 59_000 }],
       ['change_pending', { isChanging: true }],
       ['permit', { permit: 'a2' }],
@@ -85,7 +87,7 @@ describe('placement: autopilot', () => {
   });
 
   it('lets a member approve the exchange of a voter that it has missed, or one that restores the layout, and no other', () => {
-    const isApproved = (old: string, spare: string, differences: Differences = {}, more: Partial<View> = {}): boolean =>
+    const isApproved = (old: string, spare: string, differences: Differences = {}, more: Partial<LeaderView> = {}): boolean =>
       approves(viewOf('a1 a2 a3 b1 b2 c1 | a4 b3 c2', differences, { layout, ...more }), { old: nodeId(old), new: nodeId(spare) });
 
     expect([isApproved('b1', 'b3', { b1: lost }), isApproved('a2', 'c2')]).to.deep.equal([true, true]);

@@ -120,7 +120,13 @@ export const frames: readonly Frame[] = [
       { id: 10, reply: { kind: 'autopilot', reason: 'healthy', detail: 'd', members: [] } },
       {
         id: 11,
-        reply: { kind: 'autopilot', reason: 'vote', detail: 'd', members: [{ id: node, missedMs: 9, healthyMs: 0 }], exchange: { old: node, new: node } },
+        reply: {
+          kind: 'autopilot',
+          reason: 'vote',
+          detail: 'd',
+          members: [{ id: node, missedMs: 9, healthyMs: 0 }],
+          exchange: { old: node, new: node },
+        },
       },
       { id: 8, reply: { kind: 'state', index: 9, chunk: 1, chunks: 2, data: new Uint8Array([9]) } },
       { id: 9, reply: { kind: 'enact', index: 8 } },

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { NodeService } from '../../node/service.ts';
 import { maxPolicyMs, minPolicyMs, modes } from '../../placement/policy.ts';
-import { reasons, states } from '../../placement/verdict.ts';
+import { reasons, states } from '../../placement/finding.ts';
 import { answerParts } from '../answers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { noQuery } from '../schemas.ts';

@@ -1,8 +1,8 @@
 import type { NodeId } from '../../core/ids.ts';
 import { permitOf } from '../../core/permit.ts';
-import { approves, isClean, type MemberView, type Observed, plan, type View } from '../../placement/autopilot.ts';
+import { approves, isClean, type MemberView, type Observed, plan, type LeaderView } from '../../placement/autopilot.ts';
 import { defaultPolicy } from '../../placement/policy.ts';
-import { type Exchange, stateOf, type Verdict } from '../../placement/verdict.ts';
+import { type Exchange, stateOf, type Finding } from '../../placement/finding.ts';
 import { isJoint, members } from '../../raft/configuration.ts';
 import type { AutopilotReport } from '../../wire/autopilot.ts';
 import type { Reply } from '../../wire/questions.ts';
@@ -20,18 +20,18 @@ interface AutopilotParts {
 }
 
 const hourMs = 3_600_000;
-/** Limit of one node's questions that wait for the next verdict. It repeats the others. */
+/** Limit of one node's questions that wait for the next finding. It repeats the others. */
 const maxAsking = 16;
 /** Time between two searches for an approved exchange, and between two tries of one that was refused. */
 const pauseMs = 1000;
-const unfinished: Verdict = { reason: 'upgrade', detail: 'autopilot needs state version 5; run `quorate upgrade finish`' };
+const unfinished: Finding = { reason: 'upgrade', detail: 'autopilot needs state version 5; run `quorate upgrade finish`' };
 /** The report of a cluster whose members may not know autopilot. */
 export const beforeAutopilot: AutopilotReport = { ...unfinished, members: [] };
 const voting =
   'the members have to approve the exchange: see `quorate vote list`. Nodes with votes-auto-approve = "autopilot" need no person for it';
 
 /**
- * Carries out the verdicts of `plan`. Every voter observes the members, because it may lead next or be asked to approve
+ * Carries out the findings of `plan`. Every voter observes the members, because it may lead next or be asked to approve
  * an exchange. Only a serving leader acts, and through `Membership`, which checks each change like one of a person.
  */
 export class Autopilot {
@@ -48,7 +48,7 @@ export class Autopilot {
   #approved: { readonly exchange: Exchange | undefined; readonly atMs: number } | undefined;
   #refused: { readonly detail: string; readonly atMs: number } | undefined;
   #report: AutopilotReport | undefined;
-  /** The verdict of the last event. */
+  /** The finding of the last event. */
   #told = '';
   readonly #asking = new Map<NodeId, ((reply: Reply) => void)[]>();
 
@@ -64,7 +64,7 @@ export class Autopilot {
     return this.#report;
   }
 
-  /** Answers with the next verdict, which knows all that was written before the question. */
+  /** Answers with the next finding, which knows all that was written before the question. */
   answer(from: NodeId, respond: (reply: Reply) => void): void {
     this.#asking.set(from, [...(this.#asking.get(from) ?? []), respond].slice(0, maxAsking));
   }
@@ -102,13 +102,13 @@ export class Autopilot {
   #decide(passedMs: number, nowMs: number): AutopilotReport {
     const view = this.#view(passedMs, nowMs);
     const planned = plan(view);
-    const verdict = planned.reason === 'exchange' && planned.exchange !== undefined ? this.#act(planned.exchange, nowMs) : undefined;
+    const finding = planned.reason === 'exchange' && planned.exchange !== undefined ? this.#act(planned.exchange, nowMs) : undefined;
     const observed = view.members.filter(({ role }) => role !== 'learner');
-    return { ...planned, ...verdict, members: observed.map(({ id, missedMs, healthyMs }) => ({ id, missedMs, healthyMs })) };
+    return { ...planned, ...finding, members: observed.map(({ id, missedMs, healthyMs }) => ({ id, missedMs, healthyMs })) };
   }
 
   /** Takes the next step of an exchange. Returns the reason if it has to wait. */
-  #act(exchange: Exchange, nowMs: number): Verdict | undefined {
+  #act(exchange: Exchange, nowMs: number): Finding | undefined {
     const { applier, placing, guard, approvalOf } = this.#context;
     const { pipeline, membership } = this.#parts;
     const record = applier.state.members.get(exchange.old);
@@ -138,7 +138,7 @@ export class Autopilot {
     return undefined;
   }
 
-  #view(passedMs: number, nowMs: number): View {
+  #view(passedMs: number, nowMs: number): LeaderView {
     const { id, raft, applier, placing, electionTimeoutMs } = this.#context;
     const { pipeline, membership } = this.#parts;
     const split = placing?.split() ?? 'none';
@@ -190,8 +190,8 @@ export class Autopilot {
     return exchange;
   }
 
-  /** Reports each new verdict that a person should know of, and the end of them. */
-  #tell({ reason, detail, exchange }: Verdict): void {
+  /** Reports each new finding that a person should know of, and the end of them. */
+  #tell({ reason, detail, exchange }: Finding): void {
     const { logger, events, applier, clock, placing } = this.#context;
     const state = stateOf(reason);
     const isNews = state === 'stopped' || state === 'acting' || reason === 'advise' || reason === 'vote';

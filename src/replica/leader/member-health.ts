@@ -3,7 +3,7 @@ import { members } from '../../raft/configuration.ts';
 import type { Context } from '../context.ts';
 
 /** At most one of the two is above 0. */
-export interface Health {
+interface Health {
   readonly missedMs: number;
   readonly healthyMs: number;
 }

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { Court } from '../../../sim/guarded/court.ts';
 import { parsePlan } from '../../../sim/plan/plan-text.ts';
 import { World } from '../../../sim/world/world.ts';
 import { defined } from '../../../src/core/assert.ts';
@@ -25,5 +26,25 @@ describe('replica: autopilot', () => {
     expect(leader.raft.configuration.learners).to.deep.equal([hung.id]);
     expect(leader.state.members.get(hung.id)).to.include({ spare: true, promote: false });
     expect(leader.events.after(0).flatMap((event) => (event.kind === 'autopilot' ? event.state : []))).to.deep.equal(['acting', 'idle']);
+  });
+
+  it('makes an exchange that the members approved for an earlier leader, although the voter is back', () => {
+    const plan = parsePlan('regions a=5 survive zone voters a=4\nautopilot replace 1s stable 1s\nclients deciders 1');
+    const { world } = new Court({ seed: 1, plan });
+    const until = (isThere: () => boolean): void => {
+      while (!isThere() && world.step(10_000_000));
+    };
+    const reason = () => world.replica(world.leader ?? 0)?.leadership.autopilot.report?.reason;
+    world.start();
+    until(() => reason() === 'healthy');
+    const [first, lost] = [world.machine(world.leader ?? 0), world.machine(world.leader === 0 ? 1 : 0)];
+    lost.crash({ isPowerLost: false });
+    until(() => first.votes?.counters.decided === 1);
+
+    lost.start();
+    first.crash({ isPowerLost: false });
+    until(() => world.replica(4)?.raft.configuration.learners.includes(lost.id) === true);
+
+    expect(world.replica(4)?.raft.configuration.learners).to.deep.equal([lost.id]);
   });
 });

@@ -35,7 +35,7 @@ export function stateOf(reason: Reason): (typeof states)[number] {
   return stops.some((stop) => stop === reason) ? 'stopped' : 'waiting';
 }
 
-export interface Verdict {
+export interface Finding {
   readonly reason: Reason;
   /** The same for people, with the next step. */
   readonly detail: string;
