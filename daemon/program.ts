@@ -50,7 +50,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Add>
     member: async () => (await import('./commands/member.ts')).addMemberCommands,
     layout: async () => (await import('./commands/layout.ts')).addLayoutCommands,
     autopilot: async () => (await import('./commands/autopilot.ts')).addAutopilotCommands,
-    upgrade: async () => (await import('./commands/upgrade.ts')).addUpgradeCommands,
+    upgrade: async () => (await import('./commands/upgrade/upgrade.ts')).addUpgradeCommands,
     'snapshot recover': async () => (await import('./commands/snapshot.ts')).addSnapshotCommands,
   },
   'Simulate, test and measure:': {

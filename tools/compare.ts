@@ -1,12 +1,10 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { promisify } from 'node:util';
 import * as z from 'zod';
 import type { Context } from '../daemon/cli/context.ts';
 import { interrupted } from '../daemon/cli/errors.ts';
 import { median } from '../daemon/commands/bench/measuring.ts';
+import { withCommit } from './built-commit.ts';
 
 export interface CompareFlags {
   readonly bench: string;
@@ -45,17 +43,10 @@ export async function compareWith(
   { executable, interrupt }: Context,
   report: (figures: CompareFigures) => void,
 ): Promise<void> {
-  const directory = await mkdtemp(join(tmpdir(), 'quorate-compare-'));
-  const before = join(directory, 'before');
-  const run = async (file: string, ...args: readonly string[]): Promise<string> => {
-    const { stdout } = await execute(file, args, { signal: interrupt, cwd: file === 'npm' ? before : undefined, maxBuffer: 2 ** 26 });
-    return stdout;
-  };
-  try {
-    await run('git', 'worktree', 'add', '--detach', before, commit);
-    await run('npm', 'ci', '--no-audit', '--no-fund');
+  await withCommit(commit, interrupt, async (old) => {
     const measure = async (program: string): Promise<readonly Line[]> => {
-      const lines = await run(process.execPath, program, 'bench', ...bench.split(' '), '--output', 'json');
+      const args = [program, 'bench', ...bench.split(' '), '--output', 'json'];
+      const { stdout: lines } = await execute(process.execPath, args, { signal: interrupt, maxBuffer: 2 ** 26 });
       return lines
         .trim()
         .split('\n')
@@ -63,7 +54,6 @@ export async function compareWith(
     };
     const pairs: (readonly [readonly Line[], readonly Line[]])[] = [];
     for (let round = 0; round < rounds; round++) {
-      const old = join(before, 'bin', 'quorate.js');
       const first = await measure(round % 2 === 0 ? old : executable);
       const second = await measure(round % 2 === 0 ? executable : old);
       pairs.push(round % 2 === 0 ? [first, second] : [second, first]);
@@ -76,10 +66,7 @@ export async function compareWith(
           pairs.map(([a, b]) => [a[i] ?? line, b[i] ?? line]),
         ),
       );
-  } finally {
-    await execute('git', ['worktree', 'remove', '--force', before]).catch(() => {});
-    await rm(directory, { recursive: true, force: true });
-  }
+  });
 }
 
 function figuresOf(line: Line, pairs: readonly (readonly [Line, Line])[]): CompareFigures {

@@ -5,6 +5,7 @@ import type { Context } from '../daemon/cli/context.ts';
 import { loadNames } from '../daemon/commands/bench/loads.ts';
 import { runProgram } from '../daemon/cli/run-program.ts';
 import { addPartitionBench } from './partition-command.ts';
+import { addUpgradeBench } from './upgrade.ts';
 import type { CompareFlags } from './compare.ts';
 import type { DoorsFlags } from './doors.ts';
 import type { FloorFlags } from './floor.ts';
@@ -86,6 +87,7 @@ function createTools(main: Context): Command {
   addFootprintBench(bench, context, isJson);
   addComparisons(bench, context, isJson);
   addMcpBench(bench, context, isJson);
+  addUpgradeBench(bench, context);
   addDoorsBench(bench, context, isJson);
   return bench;
 }

@@ -150,6 +150,8 @@ export const examples: Readonly<Record<string, string>> = {
   'autopilot status': 'quorate autopilot status',
   'autopilot set': 'quorate autopilot set --mode act --replace-after 10m',
   'upgrade status': 'quorate upgrade status',
+  'upgrade next': 'quorate upgrade next --wait 10m',
+  'upgrade check': 'quorate upgrade check --since 5m',
   'upgrade finish': 'quorate upgrade finish',
   'snapshot save': 'quorate snapshot save state.snap --timeout 5m',
   'snapshot inspect': 'quorate snapshot inspect state.snap',

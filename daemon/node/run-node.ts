@@ -11,6 +11,7 @@ import { pause } from '../cli/http.ts';
 import { operatorToken } from '../cli/operator-token.ts';
 import { cannotListen, hostPort, isLoopback } from './addresses.ts';
 import { type NodeSettings, settingsOf } from './config.ts';
+import { Crashes } from './crashes.ts';
 import { readGenesis } from './genesis.ts';
 import { joinCluster, joinedGenesis, type JoinOptions } from './join.ts';
 import { type NodeKeys, shownKeys } from './keys.ts';
@@ -67,10 +68,7 @@ export async function runNode(
     genesis,
     roster,
     rttMs,
-    beforeLinks: async () => {
-      const url = await runningAt(loadIdentity(privateKey).nodeId, (roster ?? genesis).members, ask, context.interrupt);
-      if (url !== undefined) throw runsTwice(dataDir, url);
-    },
+    beforeLinks: () => refuseTwin(dataDir, runningAt(loadIdentity(privateKey).nodeId, (roster ?? genesis).members, ask, context.interrupt)),
     onRoster: (latest) => keeper.keep(latest),
     privateKey,
     telemetry: await readTelemetry(dataDir, keys, context.env, logger),
@@ -80,6 +78,7 @@ export async function runNode(
   }).catch((error: unknown) => {
     throw cannotStart(error);
   });
+  const crashes = new Crashes(dataDir);
   let reason: string | undefined;
   try {
     const api = await serveClients(node, settings, {
@@ -87,6 +86,7 @@ export async function runNode(
       starting,
       logger,
       diagnostics: () => ({ ...processFacts(), settings: shownKeys(keys), log: log.lines.map((line): unknown => JSON.parse(line)) }),
+      crashes: crashes.agesMs,
       onLeft: (why) => end.stop(why),
     });
     logger.info(addressesOf(settings, api.port), 'ready');
@@ -108,6 +108,7 @@ export async function runNode(
     await within(reason === damagedStore ? restartMs : stopMs, node.stop());
     await within(stopMs, keeper.end());
   }
+  await crashes.noteStop();
   logger.info({}, 'stopped');
   return reason === damagedStore ? 'damaged' : 'stopped';
 }
@@ -118,6 +119,11 @@ const addressesOf = ({ httpTls, httpHost, peerHost, peerPort }: NodeSettings, ht
   version,
   pid: process.pid,
 });
+
+async function refuseTwin(dataDir: string, found: Promise<string | undefined>): Promise<void> {
+  const url = await found;
+  if (url !== undefined) throw runsTwice(dataDir, url);
+}
 
 const runsTwice = (dataDir: string, url: string): CliError =>
   new CliError(
@@ -134,7 +140,7 @@ function endBadly(error: Error, end: Ending, logger: ReturnType<typeof createLog
 async function serveClients(
   node: Node,
   settings: NodeSettings,
-  { dataDir, ...parts }: Pick<RunOptions, 'dataDir'> & Pick<ApiOptions, 'starting' | 'logger' | 'diagnostics' | 'onLeft'>,
+  { dataDir, ...parts }: Pick<RunOptions, 'dataDir'> & Pick<ApiOptions, 'starting' | 'logger' | 'diagnostics' | 'crashes' | 'onLeft'>,
 ): ReturnType<typeof startApi> {
   const { httpHost, httpPort, httpAllowedHosts, httpAllowedOrigins, asksTokens, hasOpenMetrics, isToy } = settings;
   // A node on a public address always requires its operator token.

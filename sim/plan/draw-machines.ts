@@ -73,7 +73,21 @@ function withReleases(plan: Plan, below: Below): Plan {
     return { atMs: soon(), forMs: 10 + below(1000), action: { kind: 'install', who: [node], release: newestVersion } };
   }).filter(() => below(10) > 0);
   const upgrade: Step = { atMs: soon(), forMs: 0, action: { kind: 'upgrade', who: [below(nodes)] } };
-  return { ...plan, release, stateVersion: release, steps: [...plan.steps, ...installs, upgrade] };
+  return {
+    ...plan,
+    release,
+    stateVersion: release,
+    steps: [...plan.steps, ...installs, ...wayBack(installs[0], upgrade, release, below), upgrade],
+  };
+}
+
+/** A node that got the release long before the operator asks to finish goes back in between, and then up again. */
+function wayBack(first: Step | undefined, upgrade: Step, release: number, below: Below): readonly Step[] {
+  if (first?.action.kind !== 'install' || upgrade.atMs < first.atMs + 4000) return [];
+  return [
+    { atMs: first.atMs + 1500, forMs: 10 + below(1000), action: { ...first.action, release } },
+    { ...first, atMs: first.atMs + 3000 },
+  ];
 }
 
 /** Half of the plans run without the watch and the gossip. Only the watch tells a node that it is a copy. */

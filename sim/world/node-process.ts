@@ -164,6 +164,8 @@ export class NodeProcess {
   readonly door: Door;
   readonly clock: Clock;
   readonly lastBoot: number;
+  /** Set once the replica has stopped at a command of a later release. */
+  isOutdated = false;
   readonly #parts: ProcessParts;
   #count: 'due' | 'begun' | 'done' = 'due';
   /** The term, role and snapshot count that the trace last recorded. */
@@ -195,7 +197,10 @@ export class NodeProcess {
         voteKeys: settings.hasVotes ? this.#voteKeys : undefined,
         metrics: { text: () => Promise.resolve(''), onRequest() {}, onToolCall() {} },
         traced: (task) => task,
-        onFatal: (error) => parts.onFatal(error),
+        onFatal: (error) => {
+          this.isOutdated = parts.release < newestVersion && error.message.includes('start this node with that release');
+          if (!this.isOutdated) parts.onFatal(error);
+        },
         checks: this.#checks(),
       },
       { stored, votes, state: stored.snapshot === undefined ? new ClusterState(limits, stateVersion) : restoreState(chunks, limits) },

@@ -1,13 +1,11 @@
-import { newestVersion } from '../../src/state/versions.ts';
 import { isAsNew } from '../../src/raft/raft-log.ts';
 import { disturbance, usurpation } from '../attacks/lies.ts';
 import { chatter } from '../clients/chatter.ts';
 import type { Action, Plan, Step, Target } from '../plan/plan.ts';
-import { hold } from '../violation.ts';
 import type { Manner } from './attackers.ts';
 import type { Machine } from './machine.ts';
 import { prefer } from './prefer.ts';
-import { install, upgradeStragglers } from './releases.ts';
+import { beginInstall, finishUpgrade, upgradeStragglers } from './releases.ts';
 import { fromItsCopy, restoreLater } from './restore.ts';
 import type { World } from './world.ts';
 
@@ -138,12 +136,10 @@ function attack(world: World, manner: Manner, nodes: readonly number[]): () => v
 /** Gives nodes other files or another program. */
 function replace(world: World, action: Extract<Action, { readonly kind: 'restore' | 'install' }>, forMs: number): () => void {
   const machines = resolve(world, action.who, []).map((node) => world.machine(node));
-  for (const machine of machines) {
-    if (action.kind === 'restore') restoreLater(world, machine, action.agoMs, forMs);
-    else install(world, machine, action.release);
-  }
+  if (action.kind === 'restore') for (const machine of machines) restoreLater(world, machine, action.agoMs, forMs);
+  const ends = action.kind === 'install' ? machines.map((machine) => beginInstall(world, machine, action.release, forMs)) : [];
   return () => {
-    if (action.kind === 'install') for (const machine of machines) machine.start();
+    for (const end of ends) end();
   };
 }
 
@@ -250,18 +246,6 @@ function rotDisks(world: World, nodes: readonly number[]): (() => void) | undefi
   return () => {
     for (const machine of machines) machine.checkDisk();
   };
-}
-
-/** Asks the nodes to finish an upgrade until they have done so. If it is due, that must be before the step ends. */
-function finishUpgrade(world: World, nodes: readonly number[], isDue: boolean): (() => void) | undefined {
-  const behind = (): readonly number[] => nodes.filter((node) => world.replica(node)?.state.version !== newestVersion);
-  const ask = (): void => {
-    for (const node of behind()) world.replica(node)?.requests.upgrade({ without: [] }, undefined, () => {});
-    if (behind().length > 0) world.queue.after(500_000, ask);
-  };
-  ask();
-  if (!isDue) return undefined;
-  return () => hold(behind().length === 0, 'upgrades-are-finished', () => `n${(behind()[0] ?? 0) + 1} still has an earlier state version`);
 }
 
 /** Counts a fault as skipped, because the cluster can't survive it now. */

@@ -18,7 +18,7 @@ import { Observer } from '../invariants/observer.ts';
 import { majority } from '../../src/core/quorum.ts';
 import { isQuorum } from '../invariants/quorums.ts';
 import { regionInvariants } from '../invariants/regions.ts';
-import { VotersKnowTheVersion } from '../invariants/releases.ts';
+import { ReleaseFacts, releaseInvariants } from '../invariants/releases.ts';
 import { EndedTasksStay } from '../invariants/retention.ts';
 import { sessionChecksOf } from '../invariants/sessions.ts';
 import { treatment } from '../invariants/treatment.ts';
@@ -72,6 +72,7 @@ export interface WorldOptions extends Listeners {
 export class World implements MachineWorld {
   readonly queue = new EventQueue();
   readonly network: VirtualNetwork;
+  readonly releases = new ReleaseFacts((node) => this.machines.find(({ id }) => id === node)?.release ?? Infinity);
   readonly history: ClientHistory;
   readonly observer: Observer;
   readonly attackers: Attackers;
@@ -113,7 +114,7 @@ export class World implements MachineWorld {
 
   constructor(options: WorldOptions) {
     this.#options = options;
-    const { nodes, network, disk, regions, links = [] } = options.plan;
+    const { nodes, network, disk, limits, regions, links = [] } = options.plan;
     this.trace = new Trace(() => this.queue.nowUs, options);
     this.network = new VirtualNetwork(nodes, this.queue, this.stream(streams.network), (from, to, frame) => {
       this.attackers.hear(to, frame);
@@ -137,7 +138,6 @@ export class World implements MachineWorld {
     this.ambushRandom = this.stream(streams.ambush);
     const ids = options.ids ?? Array.from({ length: nodes }, (_, i) => nodeId(`n${i + 1}`));
     this.indices = ids.map((_, i) => i);
-    const { limits } = options.plan;
     const retention =
       limits &&
       new EndedTasksStay(
@@ -153,7 +153,7 @@ export class World implements MachineWorld {
       ...((options.plan.clients.sessions ?? 0) > 0 ? sessionChecks : []),
       ...[retention, this.pilot].filter((each) => each !== undefined),
       this.history,
-      new VotersKnowTheVersion((id) => this.machine(ids.indexOf(id)).release),
+      ...releaseInvariants(this.releases, options.plan, () => this.observer.attackers.size > 0),
       ...((options.plan.clients.tenants ?? 0) > 0 ? [this.work] : []),
       ...(options.hasGuests === true ? [] : [new LogTimeIsSound(() => startUnixMs + this.queue.nowUs / 1000)]),
       ...treatment({

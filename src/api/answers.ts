@@ -110,7 +110,10 @@ export const statusAnswer = named(
 );
 export const upgradeAnswer = named(
   'Upgrade',
-  z.object({ version: z.int(), members: z.array(z.object({ nodeId: text, name: text, knows: z.int(), holds: z.boolean() })) }),
+  z.object({
+    version: z.int(),
+    members: z.array(z.object({ nodeId: text, name: text, knows: z.int(), holds: z.boolean(), hasVoted: z.boolean() })),
+  }),
 );
 
 export const indexAnswer = z.object({ index });

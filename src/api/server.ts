@@ -43,6 +43,7 @@ import { sessionRoutes } from './routes/sessions.ts';
 import { taskRoutes } from './routes/tasks.ts';
 import { tokenRoutes } from './routes/tokens.ts';
 import { treeRoutes } from './routes/trees.ts';
+import { upgradeStepRoutes } from './routes/upgrade-steps.ts';
 import { voteRoutes } from './routes/votes.ts';
 import { noQuery } from './schemas.ts';
 import { attachStream } from './stream.ts';
@@ -59,6 +60,8 @@ export interface ApiOptions extends BrowserRules, AccessRules {
   readonly logger: Logger;
   /** Facts about the process for bug reports: its settings and its last log lines, without secrets. */
   readonly diagnostics: () => Readonly<Record<string, unknown>>;
+  /** Time since each start of this node that followed a crash. */
+  readonly crashes?: () => readonly number[];
   /** Called when the node has left the cluster or is drained, and should stop. */
   readonly onLeft: (reason: string) => void;
 }
@@ -88,7 +91,13 @@ function routesOf(
   node: NodeService,
   drain: NodeDrain,
   access: Access,
-  { host, diagnostics, onLeft, hasOpenMetrics }: Pick<ApiOptions, 'host' | 'diagnostics' | 'onLeft' | 'hasOpenMetrics'>,
+  {
+    host,
+    diagnostics,
+    crashes,
+    onLeft,
+    hasOpenMetrics,
+  }: Pick<ApiOptions, 'host' | 'diagnostics' | 'crashes' | 'onLeft' | 'hasOpenMetrics'>,
 ): readonly Route[] {
   // The leader takes such changes from voters only.
   const administered = (each: Route): Route => (each.method === 'GET' || each.needs === 'operator' ? each : byVoter(node, each));
@@ -99,6 +108,7 @@ function routesOf(
     replicationRoute(node),
     ...layoutRoutes(node).map(administered),
     ...autopilotRoutes(node).map(administered),
+    ...upgradeStepRoutes(node, crashes),
     ...kvRoutes(node),
     ...sessionRoutes(node),
     ...agentRoutes(node),

@@ -39,3 +39,15 @@ export function permitIn(value: string | undefined, unixMs: number): Permit | un
 /** The same from the keys of a state. */
 export const permitOf = (keys: { get(key: string): { readonly value: string } | undefined }, unixMs: number): Permit | undefined =>
   permitIn(keys.get(permitKey)?.value, unixMs);
+
+/** The key in which `upgrade next` notes how far it has come. */
+export const roundKey = `${upgradeKeys}round`;
+/** A round without a step for this long is over. */
+export const roundMs = 24 * 3_600_000;
+
+/** The ids of the nodes that have the new release in the round that is under way, given the value of `roundKey`. */
+export function upgradedIn(value: string | undefined, stateVersion: number, unixMs: number): readonly string[] | undefined {
+  const { version, atMs, upgraded } = fieldsIn(value);
+  if (version !== stateVersion || typeof atMs !== 'number' || unixMs >= atMs + roundMs || !Array.isArray(upgraded)) return undefined;
+  return upgraded.filter((node) => typeof node === 'string');
+}

@@ -20,7 +20,6 @@ import { LocalService } from './local-service.ts';
 import { NodePlacement } from './node-placement.ts';
 import { NodePartition } from './partition/node-partition.ts';
 import { MemberWatch, Peers } from './peers.ts';
-import { PermitReturn } from './permit-return.ts';
 import { votesBeside } from './replica-votes.ts';
 import { StartCount } from './start-count.ts';
 import { StoreCheck } from './store-check.ts';
@@ -47,7 +46,6 @@ export class Assembly {
   readonly #epochs: VoteEpochs | undefined;
   readonly #placement: NodePlacement;
   readonly #broadcasts: Broadcasts;
-  readonly #permitReturn: PermitReturn;
   readonly #memberWatch = new MemberWatch();
   #hasNewMembers = true;
   #connections: Connections | undefined;
@@ -67,7 +65,6 @@ export class Assembly {
     this.#epochs = this.#makeEpochs(contents.votes);
     this.#broadcasts = this.#makeBroadcasts();
     this.service = this.#makeService();
-    this.#permitReturn = new PermitReturn(this.service, () => !this.replica.requests.isBehind);
   }
 
   /** Undefined if this node is not a member of the epoch. */
@@ -98,7 +95,7 @@ export class Assembly {
     this.#placement.tick();
     this.#epochs?.follow();
     this.votes?.tick();
-    this.#permitReturn.tick();
+    this.service.steps.tick();
     this.#followMembers();
   }
 

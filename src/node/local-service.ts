@@ -16,7 +16,7 @@ import { faultTolerance } from '../byzantine/quorum.ts';
 import { isObject } from '../state/json-field.ts';
 import { addressOfGroup, type Delivery, groupAt } from '../wire/broadcast.ts';
 import type { OutputPiece } from '../wire/output.ts';
-import type { Question, QuestionOf } from '../wire/questions.ts';
+import type { Question } from '../wire/questions.ts';
 import { agentPage, viewOfAgent } from './agent-views.ts';
 import { askAutopilot } from './autopilot.ts';
 import type { Broadcasts } from './broadcasts.ts';
@@ -65,6 +65,8 @@ import type { ReplyTo } from '../replica/requests/requests.ts';
 import { writeSnapshotFile } from './snapshot-file.ts';
 import { chunksAfter, readChunk, withoutSecrets } from './snapshot-reading.ts';
 import { TaskOutputs } from './task-outputs.ts';
+import { upgradeStatus } from './upgrade-status.ts';
+import { UpgradeSteps } from './upgrade-steps.ts';
 import type { OpenedVote, VoteQuestion, VoteRequest } from '../voting/vote-views.ts';
 import type { Voting } from '../voting/votes.ts';
 import { Deletions, settle, Waits, waitUntil } from './waits.ts';
@@ -90,6 +92,7 @@ interface ServiceParts extends StatusParts {
 export class LocalService implements NodeService {
   readonly queueStats: QueueStats;
   readonly outputs: TaskOutputs;
+  readonly steps: UpgradeSteps;
   readonly traced: NodeService['traced'];
   readonly #parts: ServiceParts;
   readonly #replica: Replica;
@@ -102,6 +105,7 @@ export class LocalService implements NodeService {
     this.#parts = parts;
     this.#replica = parts.replica;
     this.traced = parts.traced;
+    this.steps = new UpgradeSteps(parts.replica, parts.clock, this);
     const { events } = parts.replica;
     this.#deletions = new Deletions(parts.replica.appliedIndex);
     // Subscribes before `Waits`, whose requests look at the deletions.
@@ -154,6 +158,7 @@ export class LocalService implements NodeService {
 
   onRequest(request: AnsweredRequest): void {
     this.#parts.metrics.onRequest(request);
+    this.steps.vitals.onRequest(request);
   }
 
   onToolCall(tool: string, outcome: string): void {
@@ -246,12 +251,12 @@ export class LocalService implements NodeService {
     const known = version < 2 ? undefined : by;
     const submit = (done: (answer: Answer<CommandResult>) => void): void =>
       this.#replica.requests.submit(command, idempotencyKey, timeoutMs, (answer) => done(withRetryAfter(answer, this)), known);
-    return settle(submit, signal, true);
+    return settle((done) => submit(this.steps.vitals.write(done, true)), signal, true);
   }
 
   submitEncoded(command: SessionCommand, bytes: Uint8Array, done: (answer: Answer<CommandResult>) => void): void {
     const refused = notYetKnown(command.command, this.#replica.state.version) ?? this.#refusalOf(command.command);
-    if (refused === undefined) this.#replica.requests.submitEncoded(command, bytes, done);
+    if (refused === undefined) this.#replica.requests.submitEncoded(command, bytes, this.steps.vitals.write(done, false));
     else done({ ok: false, failure: refused });
   }
 
@@ -269,7 +274,7 @@ export class LocalService implements NodeService {
   }
 
   atReadPoint(consistency: Freshness, done: (answer: Answer<ReadPoint>) => void): void {
-    this.#replica.requests.read(consistency, undefined, done);
+    this.#replica.requests.read(consistency, undefined, this.steps.vitals.read(done));
   }
 
   timeToLive(key: string, renews: boolean, { timeoutMs, signal }: RequestBounds = {}): Promise<KeyLife> {
@@ -388,17 +393,8 @@ export class LocalService implements NodeService {
     return leader;
   }
 
-  async upgrade(finish?: { readonly without: readonly NodeId[] }, options: RequestBounds = {}): Promise<UpgradeStatus> {
-    const { version, known } = await settle<ReplyTo<QuestionOf<'upgrade'>>>(
-      (done) => this.#replica.requests.upgrade(finish, options.timeoutMs, done),
-      options.signal,
-      false,
-    );
-    const members = this.status().members.map(({ nodeId, name }) => {
-      const { knows = 0, holds = false } = known.find(({ node }) => node === nodeId) ?? {};
-      return { nodeId, name, knows, holds };
-    });
-    return { version, members };
+  upgrade(finish?: { readonly without: readonly NodeId[] }, options?: RequestBounds): Promise<UpgradeStatus> {
+    return upgradeStatus(this.#replica, () => this.status().members, finish, options);
   }
 
   replication(options: RequestBounds = {}): Promise<ReplicationStatus> {

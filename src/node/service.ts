@@ -30,6 +30,7 @@ import type { OutputPiece } from '../wire/output.ts';
 import type { OpenedVote, VoteRequest } from '../voting/vote-views.ts';
 import type { AutopilotStatus } from './autopilot-status.ts';
 import type { QueueStats } from './queue-stats.ts';
+import type { UpgradeSteps } from './upgrade-steps.ts';
 import type { SignedRoster } from './signed-roster.ts';
 import type { WrittenOutput } from './task-outputs.ts';
 
@@ -217,6 +218,8 @@ export interface UpgradeStatus {
     readonly knows: number;
     /** The member is configured to hold upgrades back. */
     readonly holds: boolean;
+    /** It is a voter, or has been one. */
+    readonly hasVoted: boolean;
   }[];
 }
 
@@ -369,6 +372,7 @@ export interface NodeService {
   replication(options?: RequestBounds): Promise<ReplicationStatus>;
   /** The state of autopilot, as the leader sees it. */
   autopilot(options?: RequestBounds): Promise<AutopilotStatus>;
+  readonly steps: Pick<UpgradeSteps, 'vitals' | 'audit' | 'goBack'>;
   /** The state at a linearizable point, which includes every write acknowledged before the request. */
   snapshot(options?: RequestBounds): Promise<SnapshotDownload>;
   /** The Byzantine votes that this node knows; undefined if it is not a member of the epoch. */

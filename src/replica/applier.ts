@@ -3,7 +3,7 @@ import type { LogIndex, Term } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
 import type { Entry } from '../raft/messages.ts';
 import { maxRuleSteps } from '../state/bounds.ts';
-import type { SessionCommand } from '../state/commands.ts';
+import { notYetKnown, type SessionCommand } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import { Flaw } from '../state/field.ts';
 import { upgradeThis } from '../state/versions.ts';
@@ -20,6 +20,8 @@ export interface ApplierParts {
   readonly turns: Turns;
   readonly counters: ReplicaCounters;
   readonly logger: Logger;
+  /** Set for an earlier release of the simulator, which can read the commands that it doesn't know. */
+  readonly knownVersion?: number | undefined;
 }
 
 /** Told what the log has done to the state. */
@@ -92,9 +94,9 @@ export class Applier {
     return this.#backlog.at(-1)?.index ?? this.#index;
   }
 
-  /** True if every entry committed here is applied. */
+  /** True if every entry committed here is applied, and the state is not about to be replaced. */
   get isUpToDate(): boolean {
-    return !this.#isHeld && this.#next === this.#backlog.length;
+    return !this.#isHeld && this.#index !== this.#limit && this.#next === this.#backlog.length;
   }
 
   /** Notes the commands of an entry that this node proposes, so that it needn't decode them again. */
@@ -143,11 +145,11 @@ export class Applier {
     if (!this.#isDeferred) this.#applySome();
   }
 
-  /** Continues from another state at the same index. */
-  exchange(state: ClusterState): void {
+  /** Continues from another state at the same index. With a `limit`, it stops there. */
+  exchange(state: ClusterState, limit: LogIndex = Infinity): void {
     assert(this.#index === this.#limit, 'a state is replaced only while the applier is stopped at its index');
     this.#state = state;
-    this.#limit = Infinity;
+    this.#limit = limit;
     if (!this.#isDeferred) this.#applySome();
   }
 
@@ -198,7 +200,7 @@ export class Applier {
   }
 
   #applyCommands(entry: Entry, events: StateEvent[]): void {
-    const { counters, logger } = this.#parts;
+    const { counters, logger, knownVersion } = this.#parts;
     const decoded = decodeEntry(entry.data, this.#proposed.get(entry.data));
     this.#proposed.delete(entry.data);
     if (decoded === undefined || decoded.commands.length !== entry.count) {
@@ -206,7 +208,8 @@ export class Applier {
       return;
     }
     let index = entry.index - entry.count;
-    for (const command of decoded.commands) {
+    for (const read of decoded.commands) {
+      const command = knownVersion === undefined ? read : asKnown(read, knownVersion);
       index++;
       counters.commandsApplied++;
       if (command instanceof Flaw) {
@@ -218,4 +221,12 @@ export class Applier {
       this.#listener.onCommand(index, command, this.#state.apply(index, decoded.ts, command, events), events, from);
     }
   }
+}
+
+/** A command as the release with this state version reads it. */
+function asKnown(read: SessionCommand | Flaw, version: number): SessionCommand | Flaw {
+  if (read instanceof Flaw) return read;
+  const { command } = read;
+  const isLater = command.op === 'SetStateVersion' ? command.version > version : notYetKnown(command, version) !== undefined;
+  return isLater ? new Flaw(`${command.op} is beyond state version ${version}`, true) : read;
 }

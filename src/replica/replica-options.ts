@@ -165,6 +165,8 @@ export interface ReplicaCounters {
   framesDropped: number;
   commandsApplied: number;
   leaderChanges: number;
+  /** The newest term whose election a leader has asked for, by handing over. */
+  transferTerm: number;
   snapshotsTaken: number;
   snapshotsInstalled: number;
   /** Results rejected because their task had already gone to another agent. */
@@ -181,6 +183,7 @@ export const newCounters = (): ReplicaCounters => ({
   framesDropped: 0,
   commandsApplied: 0,
   leaderChanges: 0,
+  transferTerm: 0,
   snapshotsTaken: 0,
   snapshotsInstalled: 0,
   lateResults: 0,

@@ -61,6 +61,7 @@ export class Replica {
   readonly requests: Requests;
   readonly leadership: Leader;
   readonly snapshots: SnapshotKeeper;
+  readonly repair: StateRepair;
   /** The epochs that this node has verified; undefined in a cluster without certificates. */
   readonly guard: Guard | undefined;
   readonly #context: Context;
@@ -74,7 +75,6 @@ export class Replica {
   readonly #reads: Reads;
   readonly #claims: Claims;
   readonly #pulse: Pulse;
-  readonly #repair: StateRepair;
   #lostLinks: NodeId[] = [];
   #tickPending = false;
   #ticks = 0;
@@ -92,7 +92,7 @@ export class Replica {
     this.liveness = new Liveness(id, nowMs);
     this.links = new Links(id, electionTimeoutMs, nowMs);
     this.events = new EventLog(start.index);
-    this.counters = newCounters();
+    const counters = (this.counters = newCounters());
     this.#inbox = new Inbox(budgets, this.counters);
     this.#leader = { id: undefined, term: 0, heardMs: nowMs, isServing: false };
     const campaignDelay = (): number => (this.isInstalling ? 1 : (ports.campaignDelay?.() ?? 0));
@@ -100,7 +100,7 @@ export class Replica {
     this.room = new DiskRoom({ ...ports, raft, links: this.links });
     const turns = new Turns(ports, () => this.#turn());
     this.#guarded = new GuardedLog({ ...ports, guard, raft });
-    this.#applier = new Applier({ guarded: this.#guarded, turns, counters: this.counters, logger }, this.#listener(), state, start);
+    this.#applier = new Applier({ ...options, guarded: this.#guarded, turns, counters, logger }, this.#listener(), state, start);
     const context: Context = {
       ...options,
       ...ports,
@@ -144,7 +144,7 @@ export class Replica {
     };
     this.requests = new Requests(context, parts);
     this.leadership = new Leader(context, parts);
-    this.#repair = new StateRepair(context, { ...parts, requests: this.requests, leader: this.leadership }, () => this.#onOtherState());
+    this.repair = new StateRepair(context, { ...parts, requests: this.requests, leader: this.leadership }, () => this.#onOtherState());
     this.#claims.onInstalled();
     turns.ask();
   }
@@ -390,7 +390,7 @@ export class Replica {
     if (this.#ticks % ticksPerHeartbeat !== 0) return;
     this.requests.patrol(nowMs);
     this.leadership.patrol(nowMs);
-    this.#repair.patrol();
+    this.repair.patrol();
     elections.patrol();
     if (this.isServing) time.patrol(raft.configuration.voters);
     this.requests.failMinority(nowMs);
@@ -477,7 +477,7 @@ export class Replica {
     onInstalled?.(meta, state);
     this.divergence.onInstalled(meta);
     this.#applier.replace(state, meta, () => {
-      this.#repair.onInstalled();
+      this.repair.onInstalled();
       this.#onOtherState();
     });
     logger.info({ index: meta.index }, 'snapshot installed');

@@ -1,7 +1,7 @@
 import { type Failure, failure } from '../core/errors.ts';
 import type { NodeId } from '../core/ids.ts';
 import { isVoter } from '../raft/configuration.ts';
-import type { Command, SessionCommand } from '../state/commands.ts';
+import { type Command, notYetKnown, type SessionCommand } from '../state/commands.ts';
 import type { Question } from '../wire/questions.ts';
 import type { Context } from './context.ts';
 
@@ -35,6 +35,12 @@ export function mayForward(view: View, from: NodeId, { session, command }: Sessi
   if (op === 'SplitShare') return command.node === from;
   return !ofAdministrators.has(op) || mayAdminister(view, from);
 }
+
+/**
+ * Members of the previous release would stop at such a command, so the leader doesn't take it. That proves no lie: the
+ * sender may have seen the version rise before a new leader has.
+ */
+export const isTooEarly = (command: Command, version: number): boolean => notYetKnown(command, version) !== undefined;
 
 export function refusalOfSender(view: View, from: NodeId, question: Question): Failure | undefined {
   if (!administers(from, question) || mayAdminister(view, from)) return undefined;

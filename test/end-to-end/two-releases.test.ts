@@ -6,7 +6,7 @@ import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../src/client/client.ts';
 import { inspectSnapshot } from '../../src/node/snapshot-file.ts';
 import { newestVersion } from '../../src/state/versions.ts';
-import { executable, freePorts, json, quorate, until } from './dev-cluster.ts';
+import { executable, freePorts, json, post, quorate, until } from './dev-cluster.ts';
 import { ReleaseCopy } from './release-copy.ts';
 
 const fast = ['--heartbeat-ms', '50', '--election-timeout-ms', '500'];
@@ -28,7 +28,7 @@ export const appendKey = command({
 
 /**
  * Makes a later release of this one: with one more command, the next state version, and one more field in the frames
- * between nodes.
+ * between nodes. With PLANTED in its environment it has a bug in `apply`.
  */
 function makeLaterRelease(directory: string): string {
   const release = new ReleaseCopy(directory);
@@ -46,8 +46,12 @@ function makeLaterRelease(directory: string): string {
     ['    return frame !== undefined && reader.ok', '    if (link > 2) reader.any();\n    return frame !== undefined && reader.ok'],
   );
   release.edit('dist/src/api/routes/kv.js', [
-    "{ op: 'PutKey', key, value, ifVersion }",
-    "key.startsWith('append/') ? { op: 'AppendKey', key, value } : { op: 'PutKey', key, value, ifVersion }",
+    "{ op: 'PutKey', key, value, ifVersion, ttlMs }",
+    "key.startsWith('append/') ? { op: 'AppendKey', key, value } : { op: 'PutKey', key, value, ifVersion, ttlMs }",
+  ]);
+  release.edit('dist/src/state/commands/put-key.js', [
+    'keys.put(key, value,',
+    "keys.put(key, key === 'planted' && process.env.PLANTED ? 'wrong' : value,",
   ]);
   return release.executable;
 }
@@ -69,7 +73,7 @@ class Load {
       const [key, value] = [`load/${writer}/${i % 500}`, `${i}`];
       await this.#client.kv.put(key, value);
       this.acknowledged.set(key, value);
-      await new Promise((resolve) => setTimeout(resolve, 5));
+      await new Promise((resolve) => setTimeout(resolve, 40));
     }
   }
 
@@ -85,19 +89,23 @@ describe('end to end: two releases in one cluster', function () {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-releases-'));
   const nodes = new Map<number, ChildProcess>();
   const dir = join(directory, 'cluster');
-  let endpoints: readonly string[] = [];
+  let first = 0;
+  /** The nodes that have the later release in the end. The fourth joins. */
+  const upgraded: number[] = [];
   let later = '';
   let load: Load;
 
+  const urlOf = (node: number): string => `http://127.0.0.1:${first + node - 1}`;
+  const founders = (): readonly string[] => [1, 2, 3].map(urlOf);
+
   before(async () => {
     later = makeLaterRelease(join(directory, 'later'));
-    const first = await freePorts(6);
-    endpoints = [0, 1, 2].map((i) => `http://127.0.0.1:${first + i}`);
-    const ports = ['--http-port', String(first), '--peer-port', String(first + 3)];
+    first = await freePorts(8);
+    const ports = ['--http-port', String(first), '--peer-port', String(first + 4)];
     const made = await quorate('cluster', 'init', '--nodes', '3', '--dir', dir, ...ports);
     expect(made.code, made.stderr).to.equal(0);
     await Promise.all([1, 2, 3].map((node) => start(node, executable)));
-    load = new Load(endpoints);
+    load = new Load(founders());
   });
 
   after(() => {
@@ -105,57 +113,104 @@ describe('end to end: two releases in one cluster', function () {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  async function start(node: number, release: string): Promise<void> {
-    const log = openSync(join(dir, `node-${node}`, 'log'), 'a');
-    const args = [release, 'start', '--data-dir', join(dir, `node-${node}`), ...fast];
-    nodes.set(node, spawn(process.execPath, args, { stdio: ['ignore', 'ignore', log] }));
+  async function start(node: number, release: string, env: Readonly<Record<string, string>> = {}, ...flags: string[]): Promise<void> {
+    const log = openSync(join(dir, `node-${node}.log`), 'a');
+    const args = [release, 'start', '--data-dir', join(dir, `node-${node}`), ...fast, ...flags];
+    nodes.set(node, spawn(process.execPath, args, { env: { ...process.env, ...env }, stdio: ['ignore', 'ignore', log] }));
     closeSync(log);
-    await until(`node ${node} to be ready`, async () =>
-      (await json(`${endpoints[node - 1]}/readyz`))?.['status'] === 'ok' ? true : undefined,
-    );
+    await until(`node ${node} to be ready`, async () => ((await json(`${urlOf(node)}/readyz`))?.['status'] === 'ok' ? true : undefined));
   }
 
-  async function restart(node: number, release: string): Promise<void> {
+  async function stop(node: number, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
     const child = nodes.get(node);
     const ended = new Promise((resolve) => child?.once('exit', resolve));
-    child?.kill('SIGTERM');
+    child?.kill(signal);
     await ended;
-    await start(node, release);
   }
 
-  const upgrade = (...args: string[]) => quorate('--endpoints', endpoints.join(','), 'upgrade', ...args, '-o', 'json');
+  async function restart(node: number, release: string, env: Readonly<Record<string, string>> = {}): Promise<void> {
+    await stop(node);
+    await start(node, release, env);
+  }
 
-  /** Writes a command that only the later release has. */
-  const append = (key: string, value: string): Promise<Record<string, unknown> | undefined> =>
-    json(`${endpoints[0]}/v1/kv/append/${key}`, {
-      method: 'PUT',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ value }),
-    });
+  const cli = (...args: string[]) => quorate('--endpoints', founders().join(','), ...args);
 
-  it('goes forward, back and forward again node by node, and takes the new command once all know it', async () => {
-    await restart(1, later);
-    const early = await upgrade('finish');
-    await restart(2, later);
-    await restart(1, executable);
-    await restart(1, later);
-    await restart(3, later);
-    const refused = await append('new', 'a');
-    const finished = await until('the upgrade to be finished', async () => {
-      const outcome = await upgrade('finish');
-      return outcome.code === 0 ? outcome : undefined;
-    });
-    const taken = await append('new', 'b');
+  /** The number of the node that `upgrade next` names. */
+  async function next(...flags: string[]): Promise<number> {
+    const { code, stdout, stderr } = await cli('upgrade', 'next', '--wait', '30s', ...flags);
+    expect(code, stderr).to.equal(0);
+    return Number(/^node-(\d)\n$/.exec(stdout)?.[1]);
+  }
 
+  const put = (node: number, key: string, value: string): Promise<Record<string, unknown> | undefined> =>
+    json(`${urlOf(node)}/v1/kv/${key}`, { method: 'PUT', body: JSON.stringify({ value }) });
+  const valueAt = async (node: number, key: string): Promise<unknown> => (await json(`${urlOf(node)}/v1/kv/${key}`))?.['value'];
+  const roleOf = async (node: number): Promise<unknown> => (await json(`${urlOf(node)}/v1/status`))?.['role'];
+
+  it('a canary that applies the log differently is turned back, and leaves its wrong state behind', async () => {
+    const canary = await next();
+    const second = await cli('upgrade', 'next', '--wait', '0s');
+    await restart(canary, later, { PLANTED: 'yes' });
+    await put(canary, 'planted', 'right');
+    // The wrong state is now on its disk, so that a restart alone wouldn't mend it.
+    await (await fetch(`${urlOf(canary)}/v1/snapshot`)).arrayBuffer();
+    const wrong = await valueAt(canary, 'planted');
+    const judged = await cli('upgrade', 'check', '--since', '5m');
+    const onward = await cli('upgrade', 'next');
+
+    const back = await next('--back');
+    await restart(back, executable);
+    const mended = await valueAt(canary, 'planted');
+    const after = await cli('upgrade', 'check', '--since', '5m', '-o', 'json');
+
+    expect(second.code).to.equal(8);
+    expect(second.stderr).to.contain(`node-${canary} has the permit`);
+    expect([judged.code, onward.code]).to.deep.equal([8, 8]);
+    for (const { stderr } of [judged, onward]) expect(stderr).to.contain(`the state of node-${canary} differs`);
+    expect([wrong, back, mended]).to.deep.equal(['wrong', canary, 'right']);
+    expect(await json(`${urlOf(canary)}/v1/upgrade/vitals`)).to.deep.include({ repairedIndex: 0, crashes: [] });
+    expect(JSON.parse(after.stdout), after.stdout).to.have.nested.property('checks[0].verdict', 'ok');
+  });
+
+  it('goes forward node by node, the leader last and after a hand-over', async () => {
+    const roles = [];
+    for (let step = 0; step < 2; step++) {
+      const node = await next();
+      roles.push(await roleOf(node));
+      await restart(node, later);
+      upgraded.push(node);
+    }
+    const early = await cli('upgrade', 'finish');
+    const last = await next();
+    roles.push(await roleOf(last));
+
+    expect([...upgraded, last]).to.have.members([1, 2, 3]);
+    expect(roles).to.deep.equal(['follower', 'follower', 'follower']);
     expect(early.code, early.stderr).to.equal(5);
-    expect(refused).to.include({ status: 409, code: 'upgrade_unfinished' });
-    expect(JSON.parse(finished.stdout)).to.include({ version: newestVersion + 1 });
-    expect((await json(`${endpoints[0]}/v1/status`))?.['audit']).to.deep.include({ differing: [] });
-    expect(taken).to.include({ key: 'append/new' }).and.to.have.property('version');
+    expect(await put(upgraded[0] ?? 0, 'append/new', 'a')).to.include({ status: 409, code: 'upgrade_unfinished' });
+  });
+
+  it('exchanges the last voter for a spare with the later release, removes it when it finishes, and takes the new command', async () => {
+    const old = [1, 2, 3].find((node) => !upgraded.includes(node));
+    const token = String((await post(`${urlOf(1)}/v1/members/tokens`, {}))?.['token']);
+    const ports = ['--http-port', String(first + 3), '--peer-port', String(first + 7)];
+    await start(4, later, {}, '--name', 'node-4', '--join', urlOf(1), '--token', token, '--spare', ...ports);
+    upgraded.push(4);
+    const succeeded = (...args: string[]) =>
+      until(args.join(' '), () => cli(...args, '-o', 'json').then((outcome) => (outcome.code === 0 ? outcome : undefined)));
+
+    await succeeded('member', 'exchange', `node-${old}`, 'node-4', '--learner');
+    const finished = JSON.parse((await succeeded('upgrade', 'finish')).stdout) as { version: number; members: { name: string }[] };
+
+    expect(finished.version).to.equal(newestVersion + 1);
+    expect(finished.members.map(({ name }) => name)).to.have.members(upgraded.map((node) => `node-${node}`));
+    expect((await json(`${urlOf(4)}/v1/status`))?.['audit']).to.deep.include({ differing: [] });
+    expect(await put(4, 'append/new', 'b')).to.have.property('version');
   });
 
   it('has lost nothing, and all nodes have the same state', async () => {
     await load.end();
+    const endpoints = upgraded.map(urlOf);
 
     const states = await until('equal places in the log', async () => {
       const found = await Promise.all(
@@ -170,12 +225,12 @@ describe('end to end: two releases in one cluster', function () {
     expect(new Set(states.map((state) => state?.stateHash)).size).to.equal(1);
     expect(load.acknowledged.size).to.be.greaterThan(100);
     const client = createClient({ endpoints });
-    for (const [key, value] of load.acknowledged) expect((await client.kv.get(key))?.value, key).to.equal(value);
+    await Promise.all([...load.acknowledged].map(async ([key, value]) => expect((await client.kv.get(key))?.value, key).to.equal(value)));
     client.close();
   });
 
   it('each two nodes have spoken the newest version that both know', () => {
-    const versions = readFileSync(join(dir, 'node-1', 'log'), 'utf8')
+    const versions = readFileSync(join(dir, `node-${upgraded[0]}.log`), 'utf8')
       .split('\n')
       .filter((line) => line.includes('"link up"'))
       .map((line) => (JSON.parse(line) as { version: number }).version);
@@ -185,16 +240,15 @@ describe('end to end: two releases in one cluster', function () {
   });
 
   it('a node of the earlier release stops when it comes back, and goes on with the later one in the same directory', async () => {
-    const child = nodes.get(2);
-    const ended = new Promise((resolve) => child?.once('exit', resolve));
-    child?.kill('SIGTERM');
-    await ended;
+    const [node = 0] = upgraded;
+    await stop(node, 'SIGKILL');
 
-    const earlier = await quorate('start', '--data-dir', join(dir, 'node-2'), ...fast);
-    await start(2, later);
+    const earlier = await quorate('start', '--data-dir', join(dir, `node-${node}`), ...fast);
+    await start(node, later);
 
     expect(earlier.code).to.equal(1);
     expect(earlier.stderr).to.contain('start this node with that release');
-    expect((await json(`${endpoints[1]}/v1/kv/append/new?consistency=linearizable`))?.['value']).to.equal('b');
+    expect(await valueAt(node, 'append/new')).to.equal('b');
+    expect((await json(`${urlOf(node)}/v1/upgrade/vitals`))?.['crashes']).not.to.deep.equal([]);
   });
 });

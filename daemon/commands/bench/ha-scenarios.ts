@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { statusSchema } from '../../cli/answers.ts';
+import { CliError, exitCodes } from '../../cli/errors.ts';
 import { ApiError, type Http } from '../../cli/http.ts';
 import type { DevCluster } from '../../dev/dev-cluster.ts';
 import type { ChaosChecks } from './chaos-checks.ts';
@@ -13,6 +14,8 @@ export interface Stage {
   /** Path of this release's script. */
   readonly executable: string;
   readonly http: Http;
+  /** Runs `quorate upgrade` with these arguments, and returns its output. @throws CliError if it fails. */
+  readonly upgrade: (...args: readonly string[]) => Promise<string>;
   /** @throws CliError if the command is interrupted. */
   readonly wait: (ms: number) => Promise<void>;
   /** Waits for as long as a failure lasts. */
@@ -79,10 +82,35 @@ async function upgrade(stage: Stage): Promise<string> {
   await roll(stage);
   // The nodes compare their states before the version rises.
   const after = await versionBy('POST');
-  return after > before
-    ? `the state version rose from ${before} to ${after}`
-    : `both releases have state version ${after}, so it did not rise`;
+  return `the state version rose from ${before} to ${after}`;
 }
+
+/** Restarts the nodes that `upgrade next` names with a release. Each step forward has to pass `upgrade check`. */
+async function canary(stage: Stage, executable: string, ...flags: readonly string[]): Promise<void> {
+  for (let steps = 0; ; steps++) {
+    const [, node] = /^node-(\d+)$/m.exec(await stage.upgrade('next', '--wait', '30s', ...flags)) ?? [];
+    if (node === undefined && steps === stage.nodes) return;
+    if (node === undefined || steps === stage.nodes)
+      throw new CliError(
+        exitCodes.unhealthy,
+        `upgrade next did not name each of the ${stage.nodes} nodes once`,
+        'name an earlier release with --from',
+      );
+    await stage.cluster.restart(Number(node), executable);
+    await stage.settle();
+    if (!flags.includes('--back')) await stage.upgrade('check');
+  }
+}
+
+/** The events of `upgrade` with a real earlier release. */
+export const upAndBack = (from: string): Readonly<Record<string, Event>> => ({
+  'all nodes upgraded': (stage) => canary(stage, stage.executable),
+  'all nodes taken back': (stage) => canary(stage, from, '--back'),
+  'upgraded and finished': async (stage) => {
+    await canary(stage, stage.executable);
+    return `the state version is ${upgradeSchema.parse(JSON.parse(await stage.upgrade('finish', '-o', 'json'))).version}`;
+  },
+});
 
 const insistMs = 30_000;
 

@@ -15,7 +15,7 @@ import { ChaosChecks, type Verdict } from './chaos-checks.ts';
 import { withChaosCluster } from './chaos-cluster.ts';
 import { ChaosLoad, type RequestFigures } from './chaos-load.ts';
 import type { ScenarioName } from './ha-names.ts';
-import { scenarios, type Stage } from './ha-scenarios.ts';
+import { scenarios, type Stage, upAndBack } from './ha-scenarios.ts';
 
 export interface HaOptions {
   readonly executable: string;
@@ -115,6 +115,15 @@ function stageOf(cluster: DevCluster, endpoints: readonly string[], { executable
     nodes: endpoints.length,
     http: new Http({ endpoints, timeoutMs: 10_000, signal: interrupt }),
     wait,
+    upgrade: async (...args) => {
+      const flags = ['--endpoints', endpoints.join(','), '--timeout', '30s', '-o', 'table'];
+      const { stdout } = await promisify(execFile)(process.execPath, [executable, ...flags, 'upgrade', ...args], {
+        signal: interrupt,
+      }).catch((error: unknown) => {
+        throw interrupt.aborted ? interrupted() : new CliError(exitCodes.unhealthy, messageOf(error).trim().split('\n').at(-1) ?? '');
+      });
+      return stdout;
+    },
     hold: () => wait(1000 * seconds),
     settle: async () => {
       if ((await checks.healed()) === undefined || !(await checks.areReady()))
@@ -135,7 +144,7 @@ async function measure(
   if (scenario === 'region_failure') notes.push(`nodes ${textOfByRegion(regions.nodes)}, ${rttMs} ms apart`, textOfLayout(regions.layout));
   await stage.settle();
   await stage.wait(calmMs);
-  for (const [event, happen] of Object.entries(scenarios[scenario])) {
+  for (const [event, happen] of Object.entries(scenario === 'upgrade' && from !== undefined ? upAndBack(from) : scenarios[scenario])) {
     load.takeFigures();
     const note = await happen(stage);
     if (typeof note === 'string') notes.push(note);

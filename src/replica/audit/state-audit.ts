@@ -1,4 +1,5 @@
 import type { NodeId } from '../../core/ids.ts';
+import { roundKey, upgradedIn } from '../../core/permit.ts';
 import { majority } from '../../core/quorum.ts';
 import { members } from '../../raft/configuration.ts';
 import { type ClusterState, StateHash } from '../../state/state.ts';
@@ -17,6 +18,8 @@ export interface AuditResult extends AuditedState {
 }
 
 const dayMs = 24 * 3_600_000;
+/** Least time between an audit and one that a member causes, which may lie about its release. */
+const hastenedMs = 10_000;
 
 /** Bytes hashed at a time: a millisecond or two. */
 const sliceBytes = 64 * 1024;
@@ -27,6 +30,8 @@ const sliceBytes = 64 * 1024;
  * to the same state, even while the nodes run different releases.
  */
 export class StateAudit {
+  /** Set if this process was started under the permit to restart. */
+  isCanary = false;
   readonly #context: Context;
   /** The state that is being hashed. */
   #frozen: FrozenState | undefined;
@@ -37,6 +42,7 @@ export class StateAudit {
   #version = 0;
   /** When the last audit began, by the log's time. Undefined until a leader asks. */
   #lastTs: number | undefined;
+  #isHastened = false;
 
   constructor(context: Context) {
     this.#context = context;
@@ -59,7 +65,23 @@ export class StateAudit {
     const isUpgrading = [own, ...this.#told.values()].some(({ knows }) => knows !== this.#version);
     const hashes = new Set(others.map(([, { hash }]) => hash));
     const isAlone = hashes.size === 1 && !hashes.has(own.hash);
-    return isAlone && !isUpgrading && others.filter(([node]) => voters.includes(node)).length >= majority(voters.length);
+    const isOutvoted = others.filter(([node]) => voters.includes(node)).length >= majority(voters.length);
+    return isAlone && isOutvoted && !isUpgrading && !this.#isInRound;
+  }
+
+  /**
+   * True while a release is rolled out that may have no new state version. Then a node with the old release keeps its
+   * state. So does a canary, or it would hide its fault. One that was restarted without a permit may have gone back.
+   */
+  get #isInRound(): boolean {
+    const { keys, version, ts } = this.#context.applier.state;
+    const upgraded = upgradedIn(keys.get(roundKey)?.value, version, ts) ?? [];
+    return upgraded.length > 0 && (this.isCanary || !upgraded.includes(this.#context.id));
+  }
+
+  /** For the leader: makes the next audit due soon. */
+  hasten(): void {
+    this.#isHastened = true;
   }
 
   /** Forgets the result, because this node's state has been replaced. */
@@ -70,7 +92,9 @@ export class StateAudit {
   /** For the leader: returns true, once per audit, when the next audit is due. */
   takeDue(ts: number): boolean {
     this.#lastTs ??= ts;
-    const isDue = ts - this.#lastTs >= (this.#context.auditEveryMs ?? dayMs);
+    const { auditEveryMs = dayMs } = this.#context;
+    const isSoon = this.#isHastened && this.#frozen === undefined;
+    const isDue = ts - this.#lastTs >= (isSoon ? Math.min(hastenedMs, auditEveryMs) : auditEveryMs);
     if (isDue) this.#lastTs = ts;
     return isDue;
   }
@@ -79,6 +103,7 @@ export class StateAudit {
   begin(state: ClusterState): void {
     const { index, ts, version } = state;
     this.#lastTs = ts;
+    this.#isHastened = false;
     this.#version = version;
     const current = members(this.#context.raft.configuration);
     for (const node of this.#told.keys()) if (!current.includes(node)) this.#told.delete(node);

@@ -67,6 +67,8 @@ export class Door {
     // Only the last chunk of a snapshot changes this index here. Its members are known once it has been read.
     if (raft.appliedIndex !== appliedIndex) guard?.hold();
     this.#forgetArrived();
+    const isTransfer = message.type === 'RequestVote' ? message.transfer && message.term === raft.term : message.type === 'TimeoutNow';
+    if (isTransfer) this.#context.counters.transferTerm = raft.term;
     onStep?.(from, message, role);
   }
 

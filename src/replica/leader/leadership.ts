@@ -112,6 +112,12 @@ export class Leader {
     this.#membership.leave(nowMs);
   }
 
+  /** Begins an audit. Returns its index, or undefined if this node can't propose one. */
+  audit(): LogIndex | undefined {
+    const { leader, applier } = this.#context;
+    return leader.isServing && notYetKnown(auditCommand, applier.state.version) === undefined ? this.#propose(auditCommand) : undefined;
+  }
+
   /** Drops the waiting questions, because this node doesn't lead any more. */
   forget(): void {
     this.#early = [];
@@ -191,7 +197,7 @@ export class Leader {
     this.#membership.patrol(state.members, nowMs);
     this.#upgrade.patrol(nowMs);
     this.#makeHandleKey();
-    if (divergence.audit.takeDue(pipeline.now()) && notYetKnown(auditCommand, state.version) === undefined) this.#propose(auditCommand);
+    if (divergence.audit.takeDue(pipeline.now())) this.audit();
   }
 
   /** Proposes the key once in a term, if the cluster has none. A daemon's random source is that of the system. */

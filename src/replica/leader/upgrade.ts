@@ -4,6 +4,7 @@ import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { majority } from '../../core/quorum.ts';
 import { isVoter, members } from '../../raft/configuration.ts';
 import { type Command, notYetKnown } from '../../state/commands.ts';
+import { newestVersion } from '../../state/versions.ts';
 import type { QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
@@ -64,6 +65,8 @@ export class Upgrade {
 
   answer(question: QuestionOf<'upgrade'>, from: NodeId, nowMs: number, respond: (reply: Reply) => void): void {
     const { knows, holds, finish, without } = question;
+    // The member has another release now: a step of an upgrade, or of the way back.
+    if (knows !== (this.#words.get(from)?.knows ?? this.#context.knownVersion ?? newestVersion)) this.#divergence.audit.hasten();
     this.#words.set(from, { knows, holds, heardMs: nowMs, isOld: false });
     if (!finish) return respond(this.#status());
     const refusal = this.#refusal(without, nowMs);

@@ -10,7 +10,7 @@ import { commandChecksum, decodeSessionCommand, encodeEntry, encodeSessionComman
 import { maxEntryBytes } from '../../wire/limits.ts';
 import { maxRelayedBytes } from '../../wire/partition.ts';
 import type { Context } from '../context.ts';
-import { mayForward } from '../senders.ts';
+import { isTooEarly, mayForward } from '../senders.ts';
 import { Budgets, prices } from '../../intake/budgets.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import { FairQueue } from '../../intake/fair-queue.ts';
@@ -264,8 +264,9 @@ export class Pipeline {
       budgets.blame();
       return false;
     }
-    const { sessions } = applier.state;
+    const { sessions, version } = applier.state;
     const { session, command: sent, by } = command;
+    if (isTooEarly(sent, version)) return false;
     const isOpening = sent.op === 'OpenSession' && !sessions.knows(sent.nonce, by);
     if (isOpening && !this.#openings.serve(from, 1, () => {})) return false;
     // Its only effect is the answer that the session has expired. A new leader may have yet to apply its opening.

@@ -198,6 +198,17 @@ export class SnapshotKeeper {
     this.#isWrong = true;
   }
 
+  /**
+   * Takes a snapshot while the applier is stopped. Returns true once one of its index is durable. No change of the
+   * members may wait to be applied, because the snapshot names those that Raft uses.
+   */
+  takeStopped(): boolean {
+    const { applier, clock } = this.#context;
+    if (this.#newest?.index === applier.index) return true;
+    if (!this.#isTaking && clock.monotonicMs() >= this.#pausedUntilMs) this.#take();
+    return false;
+  }
+
   stop(): void {
     this.#refuseWaiting();
   }

@@ -1,4 +1,5 @@
 import type { LogIndex } from '../../core/ids.ts';
+import { permitMs } from '../../core/permit.ts';
 import { ClusterState, type Restoring } from '../../state/state.ts';
 import type { SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
 import type { Reply } from '../../wire/questions.ts';
@@ -32,23 +33,37 @@ interface Taking {
   isBusy: boolean;
 }
 
+/** The way back to the previous release. */
+interface WayBack {
+  /** When the node stops waiting for its restart. */
+  readonly untilMs: number;
+  phase: 'taking' | 'saving' | 'saved';
+}
+
 type GivenState = Extract<Reply, { readonly kind: 'state' }>;
 
 /** Records read at a time: a few milliseconds. */
 const recordsPerSlice = 500;
 
 const reason = "this node's state differs from all others and is being replaced; ask another node";
+const backReason = 'this node is going back to the previous release; ask another node';
 
 /**
  * Replaces a node's state with the leader's, if an audit found that only this node's state differs. Meanwhile the node
  * hands over leadership and rejects all requests, but keeps its log and its vote. It applies its own log up to the
  * index of the leader's snapshot, and continues from the leader's state.
+ *
+ * A node that goes back to the previous release does the same, because its snapshot may hold a wrong state. It then
+ * saves the leader's state and applies nothing more, so that the previous release applies the rest of the log.
  */
 export class StateRepair {
+  /** The newest audit that made this node replace its state. */
+  auditIndex: LogIndex = 0;
   readonly #context: Context;
   readonly #parts: StateRepairParts;
   readonly #onExchanged: () => void;
   #taking: Taking | undefined;
+  #back: WayBack | undefined;
 
   /** @param onExchanged called when another state has replaced this node's. */
   constructor(context: Context, parts: StateRepairParts, onExchanged: () => void) {
@@ -57,13 +72,27 @@ export class StateRepair {
     this.#onExchanged = onExchanged;
   }
 
+  get isGoingBack(): boolean {
+    return this.#back !== undefined;
+  }
+
+  /**
+   * Begins the way back. Returns true once the node may be stopped. It needs one more entry in the log, because a
+   * snapshot replaces only an older one. If the node is still running when a permit would end, it serves again.
+   */
+  goBack(): boolean {
+    this.#back ??= { untilMs: this.#context.clock.monotonicMs() + permitMs, phase: 'taking' };
+    return this.#back.phase === 'saved';
+  }
+
   /** Called once per heartbeat interval. */
   patrol(): void {
     const { raft, clock } = this.#context;
     const { divergence, applier, snapshots, leader } = this.#parts;
     // A leader's snapshot is about to replace the state.
     if (snapshots.isInstalling) return;
-    if (this.#taking === undefined && divergence.audit.isOdd) this.#begin();
+    if (this.#back !== undefined) this.#followBack(this.#back);
+    else if (this.#taking === undefined && divergence.audit.isOdd) this.#begin();
     const taking = this.#taking;
     if (taking === undefined) return;
     // It can't ask itself: it may have been elected meanwhile, and answers nothing before it has applied its whole log.
@@ -74,12 +103,33 @@ export class StateRepair {
 
   /** Ends the repair, because a leader's snapshot has replaced the state. */
   onInstalled(): void {
-    if (this.#taking !== undefined || this.#parts.divergence.audit.isOdd) this.#resume();
+    if (this.#back !== undefined) {
+      this.#back.phase = 'taking';
+      this.#taking = undefined;
+    } else if (this.#taking !== undefined || this.#parts.divergence.audit.isOdd) this.#resume();
+  }
+
+  #followBack(back: WayBack): void {
+    const { raft, clock } = this.#context;
+    const { applier, requests, snapshots, leader } = this.#parts;
+    if (clock.monotonicMs() >= back.untilMs) {
+      this.#back = undefined;
+      applier.stopAt(Infinity);
+      return this.#resume();
+    }
+    if (back.phase === 'saving' && !hasChangeWaiting(applier) && snapshots.takeStopped()) back.phase = 'saved';
+    else if (back.phase === 'saving' && hasChangeWaiting(applier)) back.phase = 'taking';
+    if (back.phase !== 'taking') return raft.role === 'leader' ? leader.leave(clock.monotonicMs()) : undefined;
+    if (this.#taking !== undefined) return undefined;
+    requests.suspend(backReason);
+    this.#taking = { index: applier.index + 1, chunk: 0, state: undefined, done: undefined, isBusy: false };
+    return applier.stopAt(applier.index);
   }
 
   #begin(): void {
     const { applier, requests } = this.#parts;
     this.#context.logger.error({}, `STATE_DIVERGENCE: ${reason}`);
+    this.auditIndex = this.#parts.divergence.audit.own?.index ?? 0;
     requests.suspend(reason);
     this.#taking = { index: applier.index, chunk: 0, state: undefined, done: undefined, isBusy: false };
     applier.stopAt(applier.index);
@@ -128,6 +178,12 @@ export class StateRepair {
     const { applier, snapshots } = this.#parts;
     // The leader can't change the members' epochs, which this node has verified itself.
     if (epochsOf(state) !== epochsOf(applier.state)) return this.#startOver(taking);
+    if (this.#back !== undefined) {
+      this.#taking = undefined;
+      this.#back.phase = 'saving';
+      applier.exchange(state, applier.index);
+      return this.#onExchanged();
+    }
     applier.exchange(state);
     snapshots.renew();
     this.#resume();
@@ -151,5 +207,7 @@ function takeSome(state: Restoring, records: Iterator<SnapshotRecord>): boolean 
   }
   return false;
 }
+
+const hasChangeWaiting = ({ waiting }: Applier): boolean => waiting.some(({ kind }) => kind === 'configuration');
 
 const epochsOf = ({ epochs }: ClusterState): string => JSON.stringify([...epochs.all()]);

@@ -1,0 +1,56 @@
+import { roundKey } from '../../../src/core/permit.ts';
+import { CliError, exitCodes } from '../../cli/errors.ts';
+import type { Session } from '../../cli/session.ts';
+import { audit, isMissing, type Seen, type Survey, survey, upgradeSchema } from './survey.ts';
+
+/** `upgrade finish`. Returns the cluster's answer. */
+export async function finish(session: Session, without: readonly string[] | undefined): Promise<unknown> {
+  const leader = await removeOld(session, without ?? []);
+  // The endpoint may be one of those that were removed.
+  const { http } = leader ?? session;
+  const answer = await http.request('POST', '/v1/upgrade', {
+    body: without === undefined ? {} : { without },
+    timeoutMs: session.settings.timeoutMs,
+  });
+  await http.request('DELETE', `/v1/kv/${roundKey}`, { isRepeatable: true }).catch((error: unknown) => {
+    if (!isMissing(error)) throw error;
+  });
+  return answer;
+}
+
+/**
+ * Ends a blue-green upgrade: removes the former voters that run the previous release, if nothing else is in the way.
+ * Returns the leader if it has removed one.
+ */
+async function removeOld(session: Session, without: readonly string[]): Promise<Seen | undefined> {
+  const { version, members } = upgradeSchema.parse(await session.http.request('GET', '/v1/upgrade'));
+  if (!members.some(({ knows }) => knows === version) || !members.some(({ knows }) => knows > version)) return undefined;
+  const found = await survey(session);
+  const leader = found.members.find(({ nodeId }) => nodeId === found.leader);
+  if (leader === undefined || leader.knows <= version) return undefined;
+  // A node with the previous release may not tell who has voted.
+  const told = upgradeSchema.parse(await leader.http.request('GET', '/v1/upgrade')).members;
+  const old = oldOnes(found, without, (nodeId) => told.some((one) => one.nodeId === nodeId && one.hasVoted));
+  if (old.length === 0) return undefined;
+  // They are the way back, and the only ones to show that the releases agree.
+  const { verdict, detail } = await audit(session, found);
+  if (verdict !== 'ok')
+    throw new CliError(
+      exitCodes.conflict,
+      `${detail}; the cluster stays at state version ${version}`,
+      'to go back, exchange the voters again',
+    );
+  for (const { nodeId, name } of old) {
+    await leader.http.request('DELETE', `/v1/members/${encodeURIComponent(nodeId)}`, { timeoutMs: session.settings.timeoutMs });
+    session.printer.note(`Removed ${name}, a former voter with the previous release.`);
+  }
+  return leader;
+}
+
+/** None if another member holds the upgrade up. A learner that has never voted is one to upgrade, not to remove. */
+function oldOnes({ members, stateVersion }: Survey, without: readonly string[], hasVoted: (nodeId: string) => boolean): readonly Seen[] {
+  const behind = members
+    .filter(({ name, nodeId }) => !without.includes(name) && !without.includes(nodeId))
+    .filter(({ voter, knows, holds }) => holds || (knows <= stateVersion && (voter || knows > 0)));
+  return behind.every(({ nodeId, voter, holds }) => !voter && !holds && hasVoted(nodeId)) ? behind : [];
+}

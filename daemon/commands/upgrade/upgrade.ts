@@ -1,0 +1,61 @@
+import { type Command, Option } from 'commander';
+import { durationFrom, list } from '../../cli/arguments.ts';
+import type { Context } from '../../cli/context.ts';
+import { openSession, type Session } from '../../cli/session.ts';
+import { check, type CheckFlags } from './check.ts';
+import { finish } from './finish.ts';
+import { next, type NextFlags } from './next.ts';
+import { givenPermit, upgradeSchema } from './survey.ts';
+
+const withoutFlag = ['--without <names>', 'comma-separated names of dead members to ignore', list] as const;
+
+/** `upgrade`. */
+export function addUpgradeCommands(program: Command, context: Context): void {
+  const upgrade = program.command('upgrade').description('roll out a release node by node, judge each step, go back, and finish');
+
+  upgrade
+    .command('status')
+    .description('show the state version of the cluster, the newest one that each member supports, and the permit to restart')
+    .action(async (_flags: unknown, command: Command) => {
+      const session = openSession(command, context);
+      const answer = upgradeSchema.loose().parse(await session.http.request('GET', '/v1/upgrade'));
+      const permit = await givenPermit(session);
+      show(session, { ...answer, permit: permit ?? null });
+      if (permit !== undefined)
+        session.printer.note(`${permit.node} has the permit to restart until ${new Date(permit.untilMs).toISOString()}.`);
+    });
+
+  upgrade
+    .command('next')
+    .description('print the node that may be restarted now, and give it the permit; nothing if none is left; exit 8 if it is not safe')
+    .option('--back', 'name the next node to go back to the previous release; it first takes the state of one with that release')
+    .addOption(new Option('--again', 'begin a new round, in which every node is restarted').conflicts('back'))
+    .option('--wait <duration>', 'how long to wait until it is safe (default 2s)', durationFrom('0s', '1h'))
+    .option(...withoutFlag)
+    .action((flags: NextFlags, command: Command) => next(openSession(command, context), flags));
+
+  upgrade
+    .command('check')
+    .description('judge the last step by states, readiness, crashes, failed requests, p99 and elections; exit 8: go back')
+    .option('--since <duration>', 'how far to look back (default 5m)', durationFrom('1s', '1h'))
+    .option(...withoutFlag)
+    .action((flags: CheckFlags, command: Command) => check(openSession(command, context), flags));
+
+  upgrade
+    .command('finish')
+    .description('remove former voters with the old release, and enable the new commands; a downgrade is impossible afterwards')
+    .option(...withoutFlag)
+    .action(async ({ without }: { readonly without?: readonly string[] }, command: Command) => {
+      const session = openSession(command, context);
+      show(session, await finish(session, without));
+    });
+}
+
+function show({ printer }: Session, answer: unknown): void {
+  const { version, members } = upgradeSchema.parse(answer);
+  printer.rows(answer, members, ['NODE', 'KNOWS', 'STATE VERSION'], ({ name, knows, holds }) => [
+    name,
+    knows === 0 ? 'unreachable' : `${knows}${holds ? ' (held back)' : ''}`,
+    String(version),
+  ]);
+}

@@ -1,0 +1,31 @@
+import { execFile } from 'node:child_process';
+import { mkdtemp, readFile, rm, symlink } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { CliError, exitCodes, interrupted, messageOf } from '../daemon/cli/errors.ts';
+
+const execute = promisify(execFile);
+const root = fileURLToPath(new URL('../..', import.meta.url));
+
+/** Builds a commit in a temporary directory, and calls `use` with the path of its executable. */
+export async function withCommit<T>(commit: string, signal: AbortSignal, use: (executable: string) => Promise<T>): Promise<T> {
+  const directory = await mkdtemp(join(tmpdir(), 'quorate-commit-'));
+  const tree = join(directory, 'tree');
+  const run = (cwd: string, file: string, ...args: readonly string[]): Promise<unknown> =>
+    execute(file, args, { signal, cwd, maxBuffer: 2 ** 26 }).catch((error: unknown) => {
+      throw signal.aborted ? interrupted() : new CliError(exitCodes.error, `${commit} can't be built: ${messageOf(error).trim()}`);
+    });
+  try {
+    await run(root, 'git', 'worktree', 'add', '--detach', tree, commit);
+    const [own, other] = await Promise.all([root, tree].map((path) => readFile(join(path, 'package-lock.json'), 'utf8')));
+    if (own === other) await symlink(join(root, 'node_modules'), join(tree, 'node_modules'));
+    // An installation builds too.
+    await run(tree, 'npm', ...(own === other ? ['run', 'build'] : ['ci', '--no-audit', '--no-fund']));
+    return await use(join(tree, 'bin', 'quorate.js'));
+  } finally {
+    await execute('git', ['worktree', 'remove', '--force', tree], { cwd: root }).catch(() => {});
+    await rm(directory, { recursive: true, force: true });
+  }
+}
