@@ -56,6 +56,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Add>
   'Simulate, test and measure:': {
     sim: async () => (await import('./commands/sim/sim.ts')).addSimCommands,
     check: async () => (await import('./commands/check/check.ts')).addCheckCommand,
+    chaos: async () => (await import('./commands/chaos/chaos.ts')).addChaosCommands,
     bench: async () => (await import('./commands/bench/bench.ts')).addBenchCommands,
   },
   'Other:': {

@@ -4,7 +4,7 @@
 set -e
 rm -rf dist/bundle
 esbuild daemon/main.ts daemon/commands/bench/gossip-hosts.ts daemon/commands/bench/idle-agents.ts \
-  daemon/commands/bench/queue-worker.ts \
+  daemon/commands/bench/queue-worker.ts daemon/node/faults/reviver.ts \
   --bundle --splitting --format=esm --platform=node --target=node20.19 \
   --external:level --external:msgpackr \
   --minify-syntax --minify-whitespace \

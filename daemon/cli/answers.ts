@@ -28,6 +28,9 @@ export const statusSchema = z.object({
   partition: z.object({ state: z.string(), reachable: z.array(z.string()) }),
   lost: z.enum(['store', 'log']).nullable().default(null),
   httpHost: z.string().optional(),
+  chaos: z
+    .object({ allowed: z.boolean(), faults: z.array(z.object({ kind: z.string(), detail: z.string(), leftMs: z.number().nullable() })) })
+    .default({ allowed: false, faults: [] }),
   mayVote: z.boolean().optional(),
   logEnd: z.object({ index: z.number(), term: z.number() }).default({ index: 0, term: 0 }),
   disk: z.object({ isShort: z.boolean(), damage: z.string().nullish(), damagedStores: z.number().optional() }).default({ isShort: false }),

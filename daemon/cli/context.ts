@@ -22,6 +22,8 @@ export interface Context {
   readonly readLine: () => Promise<string>;
   /** Calls back with each piece of stdin. */
   readonly onStdinText: (callback: (text: string) => void) => void;
+  /** Calls back at once with each key, also with Ctrl-C, until the returned function is called. */
+  readonly onKey: (callback: (text: string) => void) => () => void;
   /** Calls back when stdin ends. */
   readonly onStdinEnd: (callback: () => void) => void;
 }
@@ -38,6 +40,7 @@ export const bareContext = (parts: Pick<Context, 'out' | 'err'> & Partial<Contex
   readStdin: () => Promise.resolve(''),
   readLine: () => Promise.resolve(''),
   onStdinText: () => {},
+  onKey: () => () => {},
   onStdinEnd: () => {},
   ...parts,
 });

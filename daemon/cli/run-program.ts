@@ -1,4 +1,4 @@
-import { fstatSync, writeFileSync } from 'node:fs';
+import { existsSync, fstatSync, readFileSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { isatty } from 'node:tty';
 import type { Command } from 'commander';
@@ -58,6 +58,15 @@ const readLine = (): Promise<string> =>
     lines.once('close', () => resolve(''));
   });
 
+/** A job in the background is stopped when it touches the terminal. Known on Linux only. */
+function isInBackground(): boolean {
+  if (!existsSync('/proc/self/stat')) return false;
+  const [, , group, , , foreground] = readFileSync('/proc/self/stat', 'utf8')
+    .replace(/^.*\) /s, '')
+    .split(' ');
+  return foreground !== '-1' && group !== foreground;
+}
+
 const context: Context = {
   env: process.env,
   executable: process.argv[1] ?? '',
@@ -78,6 +87,17 @@ const context: Context = {
   readStdin: () => Promise.race([stopped, readAll()]),
   readLine: () => Promise.race([stopped, readLine()]),
   onStdinText: (callback) => void process.stdin.setEncoding('utf8').on('data', callback),
+  onKey: (callback) => {
+    if (isatty(0) && isInBackground()) return () => {};
+    const { stdin } = process;
+    const setRaw = (isRaw: boolean): unknown => stdin.isTTY && stdin.setRawMode(isRaw);
+    setRaw(true);
+    stdin.setEncoding('utf8').on('data', callback);
+    return () => {
+      setRaw(false);
+      stdin.off('data', callback).pause();
+    };
+  },
   onStdinEnd: (callback) => {
     if (process.stdin.readableEnded) callback();
     else process.stdin.once('end', callback).once('error', callback).resume();

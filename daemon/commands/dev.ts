@@ -28,6 +28,7 @@ interface UpFlags extends DirFlags, RegionFlags {
   readonly votesAutoApprove?: string;
   readonly traceSample?: string;
   readonly notifyUrl?: string;
+  readonly allowChaos?: boolean;
   readonly detach?: boolean;
 }
 
@@ -62,6 +63,7 @@ export function addDevCommands(program: Command, context: Context): void {
     .option('--notify-url <url>', 'gets a signed POST for each new item that waits for a person')
     .option('--guard-membership', guardMembershipHelp)
     .option('--no-guard-membership', noGuardMembershipHelp)
+    .option('--allow-chaos', 'let `quorate chaos` put faults on the nodes')
     .option('--detach', 'run in the background');
   formerly(upCommand, { 'heartbeat-ms': 'heartbeat', 'election-timeout-ms': 'election-timeout' }).action(
     async (flags: UpFlags, command: Command) => up(await open(flags.dir), flags, command, context),
@@ -147,6 +149,7 @@ async function up(cluster: DevCluster, flags: UpFlags, command: Command, context
     ...(votesAutoApprove === undefined ? [] : ['--votes-auto-approve', votesAutoApprove]),
     ...(flags.traceSample === undefined ? [] : ['--trace-sample', flags.traceSample]),
     ...(flags.notifyUrl === undefined ? [] : ['--notify-url', flags.notifyUrl]),
+    ...(flags.allowChaos === true ? ['--allow-chaos', 'true'] : []),
   ];
   const { rtt: rttMs } = flags;
   // An election takes two round trips, and must end before the next begins.

@@ -7,7 +7,7 @@ import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { ApiError, pause } from '../cli/http.ts';
 import { openSession, type Session } from '../cli/session.ts';
-import { type Check, damageOf, failOn, healthChecks, stateDivergence } from './doctor/cluster-checks.ts';
+import { type Check, chaosOf, damageOf, failOn, healthChecks, stateDivergence } from './doctor/cluster-checks.ts';
 import { type MemberView, viewsOf } from './doctor/member-view.ts';
 import { withoutTls } from './doctor/security-checks.ts';
 
@@ -123,6 +123,7 @@ async function showStatus(session: Session): Promise<readonly Check[]> {
     const detail = stateDivergence(view, status);
     if (detail !== undefined) printer.line(printer.colors.red(`STATE_DIVERGENCE: ${detail}`));
   }
+  for (const faults of views.flatMap((view) => chaosOf(view) ?? [])) printer.line(printer.colors.yellow(`CHAOS on ${faults}`));
   const unencrypted = withoutTls(views);
   if (unencrypted !== undefined) printer.line(printer.colors.yellow(unencrypted));
   const text = (value: number | undefined): string => String(value ?? '-');

@@ -13,7 +13,7 @@ import { adminTokenFile, readToken } from '../cli/operator-token.ts';
 import type { RegionPlan } from '../cli/regions.ts';
 import type { Environment } from '../cli/settings.ts';
 import { checkFree } from '../node/addresses.ts';
-import { faultsFile, faultsOf, parsePartition } from '../node/link-faults.ts';
+import { faultsFile, faultsOf, parsePartition } from '../node/faults/link-faults.ts';
 
 const recordSchema = z.strictObject({
   nodes: z.array(z.strictObject({ name: z.string(), pid: z.int().positive(), http: z.string() })),

@@ -44,6 +44,8 @@ export interface NodeSettings {
   readonly votesAutoApprove: readonly string[];
   /** Keeps the cluster from finishing an upgrade, so that a downgrade stays possible. */
   readonly holdUpgrade: boolean;
+  /** Lets administrators put faults on this node. */
+  readonly allowsChaos: boolean;
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error';
   /** Lets every local program act as the node's operator. */
   readonly isToy: boolean;
@@ -170,6 +172,7 @@ export function settingsOf(keys: NodeKeys): NodeSettings {
     },
     votesAutoApprove: list(keys['votes-auto-approve']),
     holdUpgrade: keys['hold-upgrade'],
+    allowsChaos: keys['allow-chaos'],
     logLevel: keys['log-level'],
     isToy: keys.toy,
   });

@@ -93,6 +93,7 @@ export const nodeKeys = z.strictObject({
   'trace-slow': duration(1, 365 * dayMs),
   'notify-url': z.string().refine(isHttpUrl, { error: 'must be a URL such as https://hooks.example/quorate' }).optional(),
   'notify-secret-file': text.optional(),
+  'allow-chaos': flag,
   'log-level': z.enum(['debug', 'info', 'warn', 'error']),
   toy: flag,
 });
@@ -128,6 +129,7 @@ export const nodeDefaults = {
   'hold-upgrade': false,
   'trace-sample': 'failed=1,retried=1,slow=1,decision=1,task=0.1,key=0',
   'trace-slow': 60_000,
+  'allow-chaos': false,
   'log-level': 'info',
   toy: false,
 } as const satisfies Partial<NodeKeys>;
@@ -182,6 +184,7 @@ export const keyHelp: Readonly<Record<NodeKey, readonly [value: string, help: st
   'trace-slow': ['duration', 'time from submission to end beyond which the trace of a task is of the class slow'],
   'notify-url': ['url', 'gets a signed POST for each new item that waits for a person; the same on all nodes'],
   'notify-secret-file': ['file', "secret for a second signature of those requests besides the node's, relative to the data directory"],
+  'allow-chaos': ['boolean', 'true lets administrators kill, pause and otherwise disturb this node with `quorate chaos`'],
   'log-level': ['level', 'debug, info, warn or error'],
   toy: ['boolean', "true lets every local program act as the node's operator, for example cast its ballots; only for development"],
 };

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { Server } from 'node:http';
 import { availableParallelism, totalmem } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import type { ApiOptions } from '../../src/api/server.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import { type Genesis, loadIdentity, type Logger, type Node, startApi, startNode, version } from '../../src/index.ts';
@@ -12,10 +12,11 @@ import { operatorToken } from '../cli/operator-token.ts';
 import { cannotListen, hostPort, isLoopback } from './addresses.ts';
 import { type NodeSettings, settingsOf } from './config.ts';
 import { Crashes } from './crashes.ts';
+import { Faults } from './faults/faults.ts';
+import { faultsFile, followFaults } from './faults/link-faults.ts';
 import { readGenesis } from './genesis.ts';
 import { joinCluster, joinedGenesis, type JoinOptions } from './join.ts';
 import { type NodeKeys, shownKeys } from './keys.ts';
-import { faultsFile, followFaults } from './link-faults.ts';
 import { createLogger, logLines } from './logger.ts';
 import { checkRecovered } from './new-cluster.ts';
 import { readTelemetry } from './telemetry.ts';
@@ -27,7 +28,7 @@ export interface RunOptions {
   readonly keys: NodeKeys;
   /** Stop when stdin ends, because the program that started this daemon has ended. */
   readonly stopOnStdinEnd: boolean;
-  /** Impair links as a file in the data directory says (`link-faults.ts`). */
+  /** Impair links as a file in the data directory says (`faults/link-faults.ts`). */
   readonly devFaults: boolean;
   /** The round trip to pretend to members of other regions. */
   readonly rttMs?: number | undefined;
@@ -48,8 +49,7 @@ export async function runNode(
   context: Context,
 ): Promise<'stopped' | 'damaged'> {
   const settings = settingsOf(keys);
-  if (devFaults && !isLoopback(settings.peerHost))
-    throw usageError('--dev-faults is for clusters on this machine', 'leave it out, or set --peer-host 127.0.0.1');
+  if (devFaults) checkLocal(settings);
   const isNew = joining !== undefined && (await joinCluster(dataDir, joining, keys, context));
   const genesis = await readGenesis(resolve(dataDir, isNew ? joinedGenesis : settings.genesis));
   await checkRecovered(dataDir, genesis);
@@ -79,18 +79,20 @@ export async function runNode(
     throw cannotStart(error);
   });
   const crashes = new Crashes(dataDir);
+  const chaos = faultsOf(node, settings, { dataDir, devFaults }, logger);
   let reason: string | undefined;
   try {
     const api = await serveClients(node, settings, {
       dataDir,
       starting,
       logger,
+      chaos,
       diagnostics: () => ({ ...processFacts(), settings: shownKeys(keys), log: log.lines.map((line): unknown => JSON.parse(line)) }),
       crashes: crashes.agesMs,
       onLeft: (why) => end.stop(why),
     });
     logger.info(addressesOf(settings, api.port), 'ready');
-    const stopFaults = devFaults ? followFaults(node, join(dataDir, faultsFile), logger) : () => {};
+    const stopFaults = devFaults ? followFaults((links) => chaos.partition(links), join(dataDir, faultsFile), logger) : () => {};
     if (joining !== undefined && !isNew) await findMembers(node, joining.url, ask, context.interrupt, logger);
     const rollCalls = Promise.all([
       callRoll(node, ask, 2 * settings.electionTimeoutMs, rollCall.signal),
@@ -111,6 +113,25 @@ export async function runNode(
   await crashes.noteStop();
   logger.info({}, 'stopped');
   return reason === damagedStore ? 'damaged' : 'stopped';
+}
+
+function checkLocal({ peerHost }: NodeSettings): void {
+  if (!isLoopback(peerHost)) throw usageError('--dev-faults is for clusters on this machine', 'leave it out, or set --peer-host 127.0.0.1');
+}
+
+function faultsOf(
+  node: Node,
+  settings: NodeSettings,
+  { dataDir, devFaults }: Pick<RunOptions, 'dataDir' | 'devFaults'>,
+  logger: Logger,
+): Faults {
+  const [, executable = '', ...args] = process.argv;
+  const address = hostPort(settings.httpHost, settings.httpPort);
+  // `dev restart` also records the new process, so that `dev down` finds it.
+  const revival = devFaults
+    ? { args: [executable, 'dev', 'restart', settings.name, '--dir', dirname(dataDir)], address, graceMs: 0 }
+    : { args: [...process.execArgv, executable, ...args], address, graceMs: 2000 };
+  return new Faults({ node, self: node.service.status().nodeId, isAllowed: settings.allowsChaos, revival, logger });
 }
 
 const addressesOf = ({ httpTls, httpHost, peerHost, peerPort }: NodeSettings, httpPort: number): object => ({
@@ -140,7 +161,10 @@ function endBadly(error: Error, end: Ending, logger: ReturnType<typeof createLog
 async function serveClients(
   node: Node,
   settings: NodeSettings,
-  { dataDir, ...parts }: Pick<RunOptions, 'dataDir'> & Pick<ApiOptions, 'starting' | 'logger' | 'diagnostics' | 'crashes' | 'onLeft'>,
+  {
+    dataDir,
+    ...parts
+  }: Pick<RunOptions, 'dataDir'> & Pick<ApiOptions, 'starting' | 'logger' | 'diagnostics' | 'crashes' | 'chaos' | 'onLeft'>,
 ): ReturnType<typeof startApi> {
   const { httpHost, httpPort, httpAllowedHosts, httpAllowedOrigins, asksTokens, hasOpenMetrics, isToy } = settings;
   // A node on a public address always requires its operator token.

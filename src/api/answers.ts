@@ -89,6 +89,9 @@ export const statusAnswer = named(
       .nullable()
       .describe('what the node lost from its disk, until it is repaired; without its store it cannot vote, without its log it cannot lead'),
     httpHost: text.describe('the address on which the client port listens'),
+    chaos: z
+      .object({ allowed: z.boolean(), faults: z.array(z.object({ kind: text, detail: text, leftMs: ms.nullable() })) })
+      .describe('faults that were put on this node on purpose'),
     mayVote: z.boolean().describe('takes part in Byzantine votes'),
     logEnd: z.object({ index, term: z.int() }).describe('last entry of its log, or of the lost log'),
     disk: z.object({

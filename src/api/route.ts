@@ -160,7 +160,8 @@ const untilFirstFlaw: z.core.ParseContextInternal<z.core.$ZodIssue> = { abortEar
 export function parsePart<T extends z.ZodType>(schema: T | undefined, value: unknown, where: string): z.infer<T> {
   // Without a schema, the handler doesn't use this part of the request.
   if (schema === undefined) return undefined as z.infer<T>;
-  const parsed = (schema instanceof z.ZodUnion ? optionFor(schema, value) : schema).safeParse(value, untilFirstFlaw);
+  const isEither = schema instanceof z.ZodUnion && !(schema instanceof z.ZodDiscriminatedUnion);
+  const parsed = (isEither ? optionFor(schema, value) : schema).safeParse(value, untilFirstFlaw);
   // The output of one option of a union is of the union's type.
   if (parsed.success) return parsed.data as z.infer<T>;
   const [issue] = parsed.error.issues;

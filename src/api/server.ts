@@ -22,6 +22,7 @@ import { a2aRoutes } from './routes/a2a.ts';
 import { agentRoutes } from './routes/agents.ts';
 import { auditRoutes } from './routes/audit.ts';
 import { autopilotRoutes } from './routes/autopilot.ts';
+import { type Chaos, chaosRoutes } from './routes/chaos.ts';
 import { decisionRoutes } from './routes/decisions.ts';
 import { eventRoutes } from './routes/events.ts';
 import { groupRoutes } from './routes/groups.ts';
@@ -62,6 +63,8 @@ export interface ApiOptions extends BrowserRules, AccessRules {
   readonly diagnostics: () => Readonly<Record<string, unknown>>;
   /** Time since each start of this node that followed a crash. */
   readonly crashes?: () => readonly number[];
+  /** Without it, the node takes no faults. */
+  readonly chaos?: Chaos;
   /** Called when the node has left the cluster or is drained, and should stop. */
   readonly onLeft: (reason: string) => void;
 }
@@ -95,14 +98,16 @@ function routesOf(
     host,
     diagnostics,
     crashes,
+    chaos,
     onLeft,
     hasOpenMetrics,
-  }: Pick<ApiOptions, 'host' | 'diagnostics' | 'crashes' | 'onLeft' | 'hasOpenMetrics'>,
+  }: Pick<ApiOptions, 'host' | 'diagnostics' | 'crashes' | 'chaos' | 'onLeft' | 'hasOpenMetrics'>,
 ): readonly Route[] {
   // The leader takes such changes from voters only.
   const administered = (each: Route): Route => (each.method === 'GET' || each.needs === 'operator' ? each : byVoter(node, each));
   const routes: Route[] = [
-    ...nodeRoutes(node, diagnostics, { host, hasOpenMetrics }),
+    ...nodeRoutes(node, diagnostics, { host, hasOpenMetrics, chaos }),
+    ...chaosRoutes(chaos),
     ...memberRoutes(node, () => onLeft('left the cluster')).map(administered),
     memberDrainRoute(node, drain, () => onLeft('drained')),
     replicationRoute(node),

@@ -108,6 +108,8 @@ const finishing: ReadonlySet<Command['op']> = new Set(['RegisterAgent', 'Complet
  * heaps of all nodes would fill at the same time, and a node can't continue without room in both.
  */
 export class DiskSpace {
+  /** A fault: the disk counts as full, whatever it has free. */
+  seemsFull = false;
   readonly #parts: DiskSpaceParts;
   #timer: NodeJS.Timeout | undefined;
   #freeBytes = Infinity;
@@ -121,10 +123,11 @@ export class DiskSpace {
 
   get status(): DiskStatus {
     const neededBytes = Math.max(leastBytes, 2 * this.#parts.snapshotBytes());
+    const free = this.seemsFull ? 0 : this.#freeBytes;
     return {
-      freeBytes: this.#freeBytes,
+      freeBytes: free,
       neededBytes,
-      isShort: this.#freeBytes < neededBytes,
+      isShort: free < neededBytes,
       damage: this.#parts.damage() ?? null,
       damagedStores: this.#damagedStores,
     };

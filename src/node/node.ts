@@ -244,4 +244,9 @@ export class Node {
   impairLinks(faults: LinkFaults): void {
     this.#transport?.impair(faults);
   }
+
+  /** For demonstrations and tests: while this is set, the node finds no free space on its disk. */
+  pretendFullDisk(isFull: boolean): void {
+    this.#disk.seemsFull = isFull;
+  }
 }

@@ -49,6 +49,22 @@ export function damageOf({ name, status }: MemberView): string | undefined {
     : `${name} has replaced ${damagedStores === 1 ? 'a damaged store' : `${damagedStores} damaged stores`}`;
 }
 
+export const faultsOf = (faults: Status['chaos']['faults']): string =>
+  faults.map(({ detail, leftMs }) => (leftMs === null ? detail : `${detail}, for up to ${Math.ceil(leftMs / 1000)} s more`)).join('; ');
+
+/** Describes the faults that were put on a member on purpose. */
+export const chaosOf = ({ name, status }: MemberView): string | undefined =>
+  status === undefined || status.chaos.faults.length === 0 ? undefined : `${name}: ${faultsOf(status.chaos.faults)}`;
+
+/** A check only while there are such faults. */
+export function chaosChecks(views: readonly MemberView[]): readonly Check[] {
+  const faults = views.flatMap((view) => chaosOf(view) ?? []);
+  if (faults.length === 0) return [];
+  return [
+    { name: 'chaos', ok: false, detail: faults.join('; '), next: 'these faults are on purpose; `quorate chaos stop` takes them back' },
+  ];
+}
+
 /** Checks whether the cluster serves clients and whether all members are healthy. */
 export const healthChecks = (asked: Status, views: readonly MemberView[]): readonly Check[] => [
   ...serviceChecks(asked, views),

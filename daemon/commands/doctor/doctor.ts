@@ -4,7 +4,7 @@ import { exitCodes } from '../../cli/errors.ts';
 import type { Http } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { secretsSchema } from '../secret.ts';
-import { type Check, failOn, healthChecks, setupChecks, showChecks } from './cluster-checks.ts';
+import { type Check, chaosChecks, failOn, healthChecks, setupChecks, showChecks } from './cluster-checks.ts';
 import { layoutChecks } from './layout-checks.ts';
 import { openPorts, securityChecks, tokenChecks } from './security-checks.ts';
 import { askStatus, isStarting, type MemberView, refusalOf, viewsOf } from './member-view.ts';
@@ -54,6 +54,7 @@ async function clusterChecks(session: Session): Promise<readonly Check[]> {
   const views = await viewsOf(asked, session, answers);
   return [
     endpoints,
+    ...chaosChecks(views),
     ...healthChecks(asked, views),
     ...setupChecks(views),
     ...(await layoutChecks(http)),

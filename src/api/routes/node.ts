@@ -7,12 +7,13 @@ import { problem } from '../problem.ts';
 import { route, type Route } from '../route.ts';
 import { historyQuery, noQuery, readyQuery, viewQuery } from '../schemas.ts';
 import { pythonSdk } from '../sdk.ts';
+import type { Chaos } from './chaos.ts';
 
 /** @param diagnostics facts about the process for bug reports. */
 export const nodeRoutes = (
   node: NodeService,
   diagnostics: () => Readonly<Record<string, unknown>>,
-  { host, hasOpenMetrics }: { readonly host: string; readonly hasOpenMetrics: boolean },
+  { host, hasOpenMetrics, chaos }: { readonly host: string; readonly hasOpenMetrics: boolean; readonly chaos?: Chaos | undefined },
 ): Route[] => [
   route({
     method: 'GET',
@@ -68,7 +69,7 @@ export const nodeRoutes = (
     answers: { 200: statusAnswer },
     handle: async ({ query: { consistency }, read }) => {
       await read(consistency);
-      return { body: { ...node.status(), httpHost: host } };
+      return { body: { ...node.status(), httpHost: host, chaos: chaos?.status ?? { allowed: false, faults: [] } } };
     },
   }),
   route({

@@ -2,8 +2,7 @@ import { expect } from 'chai';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { followFaults, faultsOf, parsePartition } from '../../../daemon/node/link-faults.ts';
-import { nodeId } from '../../../src/core/ids.ts';
+import { followFaults, faultsOf, parsePartition } from '../../../daemon/node/faults/link-faults.ts';
 import { eventually, LogRecorder } from '../../transport/support.ts';
 
 /** The lost directions among n nodes, as "hearer<speaker". */
@@ -45,11 +44,7 @@ describe('dev partition', () => {
     const path = join(directory, 'faults.json');
     const told: unknown[] = [];
     const log = new LogRecorder();
-    const node = {
-      peers: { members: () => ['p1', 'p2'].map((id, i) => ({ nodeId: nodeId(id), name: `node-${i + 1}` })) },
-      impairLinks: (faults: unknown) => void told.push(faults),
-    };
-    const stop = followFaults(node, path, log);
+    const stop = followFaults((links) => void told.push(links), path, log);
     try {
       writeFileSync(path, JSON.stringify({ deafTo: ['node-2', 'nobody'], muteTo: [] }));
       await eventually(() => told.length === 1, 'the file is read');
@@ -62,7 +57,7 @@ describe('dev partition', () => {
       rmSync(directory, { recursive: true });
     }
     expect(told).to.deep.equal([
-      { deafTo: ['p2'], muteTo: [] },
+      { deafTo: ['node-2', 'nobody'], muteTo: [] },
       { deafTo: [], muteTo: [] },
     ]);
   });

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { drawRound, faultKinds, type Round } from '../../../../daemon/commands/bench/chaos-plan.ts';
-import { parsePartition } from '../../../../daemon/node/link-faults.ts';
+import { parsePartition } from '../../../../daemon/node/faults/link-faults.ts';
 import { SeededRandom } from '../../../../src/core/random.ts';
 
 const nodes = 5;

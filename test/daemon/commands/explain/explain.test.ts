@@ -102,6 +102,7 @@ const status: Status = {
   appliedIndex: 9,
   members: ['1', '2', '3'].map((number) => ({ nodeId: number, name: `node-${number}`, http: '', peer: '', voter: true })),
   removed: false,
+  chaos: { allowed: false, faults: [] },
   partition: { state: 'healthy', reachable: [] },
   lost: null,
   logEnd: { index: 9, term: 3 },

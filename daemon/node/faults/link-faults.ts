@@ -2,8 +2,8 @@ import { watch } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import * as z from 'zod';
-import type { Logger, NodeId } from '../../src/index.ts';
-import { messageOf, usageError } from '../cli/errors.ts';
+import type { Logger } from '../../../src/index.ts';
+import { messageOf, usageError } from '../../cli/errors.ts';
 
 /** In the data directory of a node that was started with `--dev-faults`; names are those of members. */
 export const faultsFile = 'faults.json';
@@ -11,7 +11,7 @@ export const faultsFile = 'faults.json';
 export const faultsSchema = z.strictObject({ deafTo: z.array(z.string()).max(1024), muteTo: z.array(z.string()).max(1024) });
 export type NamedFaults = z.infer<typeof faultsSchema>;
 
-const noFaults: NamedFaults = { deafTo: [], muteTo: [] };
+export const noFaults: NamedFaults = { deafTo: [], muteTo: [] };
 
 /**
  * Parses a partition of the nodes 1 to `count`. `1,2/3,4,5` are groups that don't hear each other; a node in two groups
@@ -55,16 +55,11 @@ export function faultsOf(names: readonly string[], isLost: (hearer: number, spea
   );
 }
 
-interface Impaired {
-  readonly peers: { members(): readonly { readonly nodeId: NodeId; readonly name: string }[] };
-  impairLinks(faults: { readonly deafTo: readonly NodeId[]; readonly muteTo: readonly NodeId[] }): void;
-}
-
 /**
  * Applies the file, and every change of it, until the returned function is called. No file means no faults. An
  * unreadable file changes nothing.
  */
-export function followFaults(node: Impaired, path: string, logger: Logger): () => void {
+export function followFaults(onChange: (links: NamedFaults) => void, path: string, logger: Logger): () => void {
   let last = '';
   const look = async (): Promise<void> => {
     const text = await readFile(path, 'utf8').catch(() => '');
@@ -72,9 +67,7 @@ export function followFaults(node: Impaired, path: string, logger: Logger): () =
     last = text;
     try {
       const { deafTo, muteTo } = text === '' ? noFaults : faultsSchema.parse(JSON.parse(text));
-      const members = node.peers.members();
-      const idsOf = (names: readonly string[]): NodeId[] => members.filter(({ name }) => names.includes(name)).map(({ nodeId }) => nodeId);
-      node.impairLinks({ deafTo: idsOf(deafTo), muteTo: idsOf(muteTo) });
+      onChange({ deafTo, muteTo });
       logger.warn({ deafTo, muteTo }, 'links are impaired');
     } catch (error) {
       logger.warn({ path, reason: messageOf(error) }, 'the file of link faults is not valid');

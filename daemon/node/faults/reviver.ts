@@ -1,0 +1,23 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { Socket } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
+import { checkFree } from '../addresses.ts';
+import type { Revival } from './process-faults.ts';
+
+// A process that a node starts before it kills itself. It holds the connection of the fault's request, and starts the
+// node again when that closes or the time is over. systemd and containers end it with the node, and restart that.
+
+const { args, address, graceMs, forMs }: Revival & { readonly forMs: number } = JSON.parse(process.argv[2] ?? '');
+
+process.send?.('ready');
+await once(process, 'disconnect');
+const connection = new Socket({ fd: 3, readable: true });
+const closed = new Promise((resolve) => connection.once('data', resolve).once('close', resolve).on('error', resolve));
+await Promise.all([pause(graceMs), Promise.race([closed, pause(forMs, undefined, { ref: false })])]);
+const isDown = await checkFree([address]).then(
+  () => true,
+  () => false,
+);
+if (isDown) spawn(process.execPath, args, { stdio: ['ignore', 'inherit', 'inherit'] }).unref();
+connection.destroy();

@@ -1,0 +1,22 @@
+import { expect } from 'chai';
+import { Pauses } from '../../../daemon/cli/pauses.ts';
+
+function after(...writesMs: number[]): Pauses {
+  const pauses = new Pauses(100, 0);
+  for (const atMs of writesMs) pauses.onWritten(atMs);
+  return pauses;
+}
+
+describe('pauses between acknowledged writes', () => {
+  it('cost the longest one, however short it is', () => {
+    expect(after(10, 90, 100).at(105)).to.deep.equal({ longestMs: 80, downMs: 80 });
+  });
+
+  it('add up if they are longer than usual', () => {
+    expect(after(300, 400, 900).at(910)).to.deep.equal({ longestMs: 500, downMs: 800 });
+  });
+
+  it('count while they last, so that a budget is spent without another write', () => {
+    expect(after(300).at(1300)).to.deep.equal({ longestMs: 1000, downMs: 1300 });
+  });
+});
