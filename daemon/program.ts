@@ -1,5 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
+import { wholeNumber } from './cli/arguments.ts';
+import { failIfMissing } from './cli/missing-cells.ts';
 import type { Context } from './cli/context.ts';
 import { examples } from './commands/examples.ts';
 
@@ -98,6 +100,8 @@ export async function createProgram(context: Context, args: readonly string[] = 
     .option('--timeout <duration>', 'time limit of a request (env QUORATE_TIMEOUT, default 10s)')
     .option('--consistency <level>', 'consistency of reads: linearizable, leader or local (env QUORATE_CONSISTENCY, default linearizable)')
     .option('--max-age <duration>', "read the node's own state if it is at most this old, otherwise linearizably")
+    .option('--cell <n>', 'in a cluster with cells: ask this one alone, for example for its status or members', wholeNumber(0, 1023))
+    .hook('postAction', () => failIfMissing(context))
     .hook('preAction', (_program, command) => {
       const { consistency, maxAge } = program.opts();
       if ((consistency ?? maxAge) !== undefined && !reads.test(pathOf(command)))

@@ -2,6 +2,7 @@ import { InvariantError } from '../src/core/assert.ts';
 import type { NodeId } from '../src/core/ids.ts';
 import type { Replica } from '../src/replica/replica.ts';
 import { isJoint, members } from '../src/raft/configuration.ts';
+import { Cells } from './cells.ts';
 import { Court } from './guarded/court.ts';
 import { isBetrayed, type Plan, type Step } from './plan/plan.ts';
 import type { Machine } from './world/machine.ts';
@@ -131,7 +132,8 @@ const attackedMs = 180_000;
 export function run(options: RunOptions): RunResult {
   const { seed, plan } = options;
   const court = plan.clients.deciders > 0 ? new Court(options) : undefined;
-  const world = court?.world ?? new World(options);
+  const cells = plan.cells === undefined ? undefined : new Cells(options, plan.cells);
+  const world = court?.world ?? cells?.first ?? new World(options);
   let verdict: Verdict = 'ok';
   let violation: string | undefined;
   let invariant: string | undefined;
@@ -143,14 +145,17 @@ export function run(options: RunOptions): RunResult {
     world.people?.start(plan.clients.people);
     court?.start(plan.clients.deciders);
     watchRegionLosses(world, plan);
+    cells?.start();
     schedule(world, plan);
     expectAll(world, plan);
     world.runUntil(plan.faultyMs * 1000);
     world.workload.drain();
     world.people?.drain();
+    cells?.drain();
     if (!isBetrayed(plan)) {
       ({ verdict, violation, times } = heal(world));
       if (verdict === 'ok') court?.voteAgain();
+      if (verdict === 'ok') cells?.end();
       world.endAttacks();
       world.pilot?.share();
       if (verdict === 'stuck') invariant = 'liveness';

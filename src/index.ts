@@ -28,3 +28,4 @@ export { isMount } from './storage/node-store.ts';
 export type { MemberInfo } from './state/members.ts';
 export { newestVersion as newestStateVersion } from './state/versions.ts';
 export { createIdentity, isPeerId, loadIdentity } from './transport/identity.ts';
+export type { CellBook, CellRecord } from './node/cell-book.ts';

@@ -39,6 +39,7 @@ const byFailure: Readonly<Record<string, ExitCode>> = {
   id_conflict: exitCodes.conflict,
   already_completed: exitCodes.conflict,
   wrong_state: exitCodes.conflict,
+  wrong_cell: exitCodes.usage,
   idempotency_conflict: exitCodes.conflict,
   certificate_required: exitCodes.denied,
   bad_certificate: exitCodes.denied,

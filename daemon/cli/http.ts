@@ -4,7 +4,7 @@ import { type HttpsOptions, secureFetch } from '../../src/client/secure-fetch.ts
 import { pause as pauseBy } from '../../src/client/timers.ts';
 import { systemTimers } from '../../src/core/system-time.ts';
 import { isDistrust } from '../../src/core/connect-errors.ts';
-import { adviceOf, CliError, exitCodeOf, interrupted } from './errors.ts';
+import { adviceOf, CliError, exitCodeOf, interrupted, usageError } from './errors.ts';
 
 /** A failed request: an answer other than 2xx, or no answer. */
 export class ApiError extends CliError {
@@ -39,7 +39,14 @@ export interface HttpSettings {
   /** Added to every local read. */
   readonly maxAgeMs?: number | undefined;
   readonly signal: AbortSignal;
+  /** The cell that all requests are for. */
+  readonly cell?: number | undefined;
+  /** Called for each cell whose items lack in an answer. */
+  readonly onMissing?: (cell: number, detail: string) => void;
 }
+
+const missingSchema = z.object({ missingCells: z.array(z.object({ cell: z.number(), detail: z.string() })) });
+const cellsSchema = z.object({ endpoints: z.array(z.array(z.string())) });
 
 /** The client library's HTTP, with errors for people: each has an exit code and the next step. */
 export class Http {
@@ -52,14 +59,32 @@ export class Http {
   }
 
   /** Returns the JSON of the answer. @throws ApiError if the request fails; CliError if it is interrupted. */
-  request(method: Method, path: string, init: RequestOptions = {}): Promise<unknown> {
+  async request(method: Method, path: string, init: RequestOptions = {}): Promise<unknown> {
     const maxAge = init.query?.['consistency'] === 'local' ? this.#settings.maxAgeMs : undefined;
-    return this.#http.request(method, path, { ...init, query: { ...init.query, maxAge } }).catch(fail);
+    const { cell, onMissing } = this.#settings;
+    const answer = await this.#http.request(method, path, { ...init, query: { cell, ...init.query, maxAge } }).catch(fail);
+    if (typeof answer === 'object' && answer !== null && 'missingCells' in answer)
+      for (const each of missingSchema.parse(answer).missingCells) onMissing?.(each.cell, each.detail);
+    return answer;
+  }
+
+  get cell(): number | undefined {
+    return this.#settings.cell;
+  }
+
+  /** The same to the voters of one cell, for streams: no node forwards those. */
+  async inCell(cell: number, signal = this.#settings.signal): Promise<Http> {
+    const { endpoints } = cellsSchema.parse(await this.request('GET', '/v1/cells', { query: { cell: undefined } }));
+    if (cell >= endpoints.length) throw usageError(`there is no cell ${cell}`, `choose 0 to ${endpoints.length - 1}`);
+    const isSecure = this.#settings.endpoints.every((url) => url.startsWith('https:'));
+    const own = (endpoints[cell] ?? []).filter((url) => !isSecure || url.startsWith('https:'));
+    return new Http({ ...this.#settings, cell: undefined, endpoints: own, signal: AbortSignal.any([this.#settings.signal, signal]) });
   }
 
   /** Streams the body of the answer. `withinMs` limits the whole download. @throws ApiError if no node answers. */
   async download(path: string, withinMs?: number): Promise<AsyncIterable<Uint8Array>> {
-    const { signal } = this.#settings;
+    const { signal, cell } = this.#settings;
+    if (cell !== undefined) return await (await this.inCell(cell)).download(path, withinMs);
     const late = withinMs === undefined ? new AbortController().signal : AbortSignal.timeout(withinMs);
     const client = clientOf({ ...this.#settings, signal: AbortSignal.any([signal, late]) });
     const failed = (error: unknown): never => {

@@ -5,6 +5,7 @@ import { clusterInUse } from './known-clusters.ts';
 import type { Context } from './context.ts';
 import { messageOf, usageError } from './errors.ts';
 import { Http } from './http.ts';
+import { noteMissing } from './missing-cells.ts';
 import { readToken, tokenIn } from './operator-token.ts';
 import { Printer } from './output.ts';
 import { clientSettings, type ClientSettings, type Environment, type GlobalFlags } from './settings.ts';
@@ -65,7 +66,16 @@ function sessionOf(command: Command, context: Context, dataDir: string | undefin
   const ask = (urls: readonly string[], limitMs = timeoutMs): Http =>
     new Http({ endpoints: urls, token, tls, maxAgeMs, timeoutMs: limitMs, signal: interrupt });
   return {
-    http: ask(endpoints),
+    http: new Http({
+      endpoints,
+      token,
+      tls,
+      maxAgeMs,
+      timeoutMs,
+      signal: interrupt,
+      cell: flags.cell,
+      onMissing: (cell, why) => noteMissing(context, cell, why),
+    }),
     at: (url, limitMs) => ask([url], limitMs),
     atLearner: (url, limitMs = timeoutMs) =>
       endpoints.includes(url) ? ask([url], limitMs) : new Http({ endpoints: [url], tls, timeoutMs: limitMs, signal: interrupt }),

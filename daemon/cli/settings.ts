@@ -30,6 +30,7 @@ export interface ClientSettings {
 /** Global flags as parsed by commander. */
 export interface GlobalFlags {
   readonly context?: string;
+  readonly cell?: number;
   readonly endpoints?: string;
   readonly token?: string;
   readonly ca?: string;
@@ -49,7 +50,7 @@ export interface Nodes {
 export function clientSettings(flags: GlobalFlags, env: Environment, nodes: Nodes = { endpoints: [], from: '' }): ClientSettings {
   const origins: Record<string, string> = { endpoints: nodes.from };
   const pick = (
-    flag: Exclude<keyof GlobalFlags, 'context' | 'endpoints' | 'ca' | 'maxAge'>,
+    flag: Exclude<keyof GlobalFlags, 'context' | 'cell' | 'endpoints' | 'ca' | 'maxAge'>,
   ): { readonly text: string; readonly from: string } | undefined => {
     const variable = `QUORATE_${flag.toUpperCase()}`;
     const [text = '', from] = flags[flag] === undefined ? [env[variable], variable] : [flags[flag], `--${flag}`];

@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import { type Command, InvalidArgumentError } from 'commander';
 import { regionOf, totalOf } from '../../src/placement/layout.ts';
 import { list, port, wholeNumber } from '../cli/arguments.ts';
+import { cellsOption } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
 import { type RegionFlags, type RegionPlan, regionPlanOf, textOfLayout, withRegionOptions } from '../cli/regions.ts';
@@ -10,6 +11,7 @@ import type { GlobalFlags } from '../cli/settings.ts';
 
 interface InitFlags extends RegionFlags {
   readonly dir?: string;
+  readonly cells?: number;
   readonly hosts?: readonly string[];
   readonly release?: string;
   readonly httpPort: number;
@@ -36,6 +38,7 @@ export function addClusterCommands(program: Command, context: Context): void {
     .description('create the genesis of a cluster and a data directory for each node; with -o k8s-secret, print a Secret instead')
     .option('--nodes <n>', 'number of nodes (required, except with --regions)', wholeNumber(1, 99));
   withRegionOptions(init)
+    .option(...cellsOption)
     .option('--dir <dir>', 'new or empty directory (required, except with -o k8s-secret)')
     .option('--hosts <hosts>', 'comma-separated machine of each node; all then have the same ports and ask for tokens', hostList)
     .option('--http-port <port>', 'client port of the first node; the others use the next ones', port, 7401)
@@ -54,11 +57,15 @@ export function addClusterCommands(program: Command, context: Context): void {
       if (release !== undefined) throw usageError('--release needs -o k8s-secret', 'add that, or leave it out');
       if (plan.hosts !== undefined && plan.hosts.length !== plan.nodes)
         throw usageError(`--hosts names ${plan.hosts.length} machines for ${plan.nodes} nodes`, 'name one for each node');
-      const { initCluster } = await import('../node/genesis.ts');
-      const genesis = await initCluster({ ...plan, directory: dir });
+      const { initCells } = await import('../node/genesis.ts');
+      const geneses = await initCells({ ...plan, directory: dir });
+      const members = geneses.flatMap((genesis, cell) => genesis.members.map((member) => ({ ...member, cell })));
+      const inCells = (text: string): readonly string[] => (geneses.length === 1 ? [] : [text]);
       const placed = <T>(...cells: readonly T[]): readonly T[] => (regions === undefined ? [] : cells);
-      printer.rows(genesis, genesis.members, ['NODE', ...placed('REGION', 'ROLE'), 'HTTP', 'PEER', 'ID'], (member) => [
+      const value = geneses.length === 1 ? geneses[0] : { cells: geneses };
+      printer.rows(value, members, ['NODE', ...inCells('CELL'), ...placed('REGION', 'ROLE'), 'HTTP', 'PEER', 'ID'], (member) => [
         member.name,
+        ...inCells(String(member.cell)),
         ...placed(regionOf(member), member.voter === false ? 'spare' : 'voter'),
         member.http,
         member.peer,
@@ -75,6 +82,7 @@ async function secretOf(flags: InitFlags, nodes: number, regions: RegionPlan | u
   const { release = 'quorate', httpPort, peerPort, guardMembership, dir, hosts } = flags;
   if (dir !== undefined || hosts !== undefined || httpPort !== 7401 || peerPort !== 7501)
     throw usageError('-o k8s-secret writes no directory, and the chart sets hosts and ports', 'leave out --dir, --hosts and the ports');
+  if ((flags.cells ?? 1) > 1) throw usageError('-o k8s-secret is for a cluster of one cell', 'leave out --cells, or use --dir and --hosts');
   const { k8sSecret } = await import('../node/k8s-secret.ts');
   return await k8sSecret(release, nodes, guardMembership, regions);
 }

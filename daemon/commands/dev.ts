@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { regionOf } from '../../src/placement/layout.ts';
 import { duration, formerly, port, wholeNumber } from '../cli/arguments.ts';
+import { cellsOption } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
 import { interrupted, usageError } from '../cli/errors.ts';
 import { devDirectory } from '../cli/known-clusters.ts';
@@ -21,6 +22,7 @@ interface LogFlags extends DirFlags {
 
 interface UpFlags extends DirFlags, RegionFlags {
   readonly rtt?: number;
+  readonly cells?: number;
   readonly httpPort?: number;
   readonly peerPort?: number;
   readonly heartbeat?: number;
@@ -51,6 +53,7 @@ export function addDevCommands(program: Command, context: Context): void {
   const upCommand = withRegionOptions(devCommand('up', 'start a cluster; Ctrl-C stops it'))
     .option('--rtt <duration>', 'delay the frames between nodes of different regions, so that a round trip takes this long', duration)
     .option('--nodes <n>', 'number of nodes (default: those of the cluster in the directory, else 3)', wholeNumber(1, 99))
+    .option(...cellsOption)
     .option('--http-port <port>', 'client port of the first node (default 7401)', port)
     .option('--peer-port <port>', 'peer port of the first node (default 7501)', port)
     .option('--heartbeat <duration>', "interval of the leader's heartbeats (default 100ms)", duration)
@@ -157,6 +160,7 @@ async function up(cluster: DevCluster, flags: UpFlags, command: Command, context
     throw usageError(`no leader would last with a round trip of ${rttMs} ms`, `add --election-timeout ${10 * rttMs}ms, ten round trips`);
   const statuses = await cluster.up({
     nodes,
+    cells: flags.cells,
     httpPort,
     peerPort,
     guardMembership,
@@ -165,14 +169,24 @@ async function up(cluster: DevCluster, flags: UpFlags, command: Command, context
     startFlags,
     detach,
   });
-  const rows = statuses.map(({ name, nodeId, role, term, members }) => {
+  const rows = statuses.map(({ name, nodeId, role, term, members, cell }) => {
     const own = members.find((member) => member.nodeId === nodeId);
     const region = regionOf(own ?? {});
-    return { name, url: own?.http ?? '', role: own?.spare === true && !own.voter ? 'spare' : role, term, ...(region !== '' && { region }) };
+    return {
+      name,
+      url: own?.http ?? '',
+      role: own?.spare === true && !own.voter ? 'spare' : role,
+      term,
+      ...(region !== '' && { region }),
+      ...(cell && { cell: cell.number }),
+    };
   });
   const placed = (cell: string): readonly string[] => (rows.some(({ region }) => region !== undefined) ? [cell] : []);
-  printer.rows({ nodes: rows }, rows, ['NODE', ...placed('REGION'), 'URL', 'ROLE', 'TERM'], ({ name, region = '-', url, role, term }) => [
+  const inCells = (text: string): readonly string[] => (rows[0]?.cell === undefined ? [] : [text]);
+  const heads = ['NODE', ...inCells('CELL'), ...placed('REGION'), 'URL', 'ROLE', 'TERM'];
+  printer.rows({ nodes: rows }, rows, heads, ({ name, cell, region = '-', url, role, term }) => [
     name,
+    ...inCells(String(cell)),
     ...placed(region),
     url,
     role,

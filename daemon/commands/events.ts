@@ -1,6 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import * as z from 'zod';
 import { formerly, list, wholeNumber } from '../cli/arguments.ts';
+import { eventsAfter } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
 import { fieldText } from '../cli/output.ts';
 import { openSession, type Session } from '../cli/session.ts';
@@ -68,7 +69,7 @@ async function printEvents(
   query: { readonly from: number | undefined; readonly kinds: string | undefined },
   isWanted: (event: Event) => boolean = () => true,
 ): Promise<void> {
-  for await (const { data } of http.events('/v1/events', query))
+  for await (const { data } of (await eventsAfter({ http }, query.from))(query.kinds))
     if (isWanted(eventSchema.parse(data))) printer.event(data, () => eventText(data));
 }
 

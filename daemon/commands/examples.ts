@@ -185,6 +185,7 @@ export const examples: Readonly<Record<string, string>> = {
   'bench registry': 'quorate bench registry --agents 10000',
   'bench balance': 'quorate bench balance --agents 16',
   'bench failover': 'quorate bench failover --trials 200',
+  'bench cells': 'quorate bench cells --rounds 5',
   'bench chaos': 'quorate bench chaos --duration 10m',
   'bench ha': 'quorate bench ha leader_failure',
   'bench gossip': 'quorate bench gossip --nodes 60',

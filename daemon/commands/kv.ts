@@ -3,8 +3,9 @@ import { type Command, InvalidArgumentError } from 'commander';
 import * as z from 'zod';
 import { isReachableKey } from '../../src/api/text.ts';
 import { keyTtlMs } from '../../src/state/bounds.ts';
-import { keySchema, pageOf, statusSchema, writtenSchema } from '../cli/answers.ts';
+import { keySchema, pageOf, writtenSchema } from '../cli/answers.ts';
 import { durationFrom, durationText, type PageFlags, wholeNumber, withPages } from '../cli/arguments.ts';
+import { eventsFromNow } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
 import { ApiError, everyItem } from '../cli/http.ts';
@@ -155,10 +156,10 @@ async function watch(name: string, isPrefix: boolean, { http, printer, settings:
     for (const key of gone) showMissing(key);
   };
 
-  const { appliedIndex } = statusSchema.parse(await http.request('GET', '/v1/status'));
+  const follow = await eventsFromNow({ http });
   await showAll();
   if (!isPrefix && versions.size === 0) showMissing(name);
-  for await (const { data } of http.events('/v1/events', { kinds: 'key', from: appliedIndex })) {
+  for await (const { data } of follow('key')) {
     const { index, key, version } = changeSchema.parse(data);
     // A gap: the node no longer has all events, so everything is read again.
     if (key === undefined) await showAll();

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import * as z from 'zod';
 import { type Located, regionOf, zoneOf } from '../../src/placement/layout.ts';
-import { statusSchema } from '../cli/answers.ts';
+import { type Status, statusSchema } from '../cli/answers.ts';
 import { duration } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
@@ -10,6 +10,7 @@ import { openSession, type Session } from '../cli/session.ts';
 import { type Check, chaosOf, damageOf, failOn, healthChecks, stateDivergence } from './doctor/cluster-checks.ts';
 import { type MemberView, viewsOf } from './doctor/member-view.ts';
 import { withoutTls } from './doctor/security-checks.ts';
+import { statusOfCells } from './doctor/cell-checks.ts';
 
 const probes = ['live', 'ready'] as const;
 type Probe = (typeof probes)[number];
@@ -109,7 +110,7 @@ async function showStatus(session: Session): Promise<readonly Check[]> {
   }
   const leader = status.members.find(({ nodeId }) => nodeId === status.leader?.nodeId);
   printer.line(
-    `cluster ${status.clusterId}   leader ${leader?.name ?? 'none'}   term ${status.term}   commit ${status.commitIndex}   ${status.partition.state}   (as ${status.name} sees it)`,
+    `cluster ${status.clusterId}${status.cell === undefined ? '' : `   cell ${status.cell.number} of ${status.cell.of}`}   leader ${leader?.name ?? 'none'}   term ${status.term}   commit ${status.commitIndex}   ${status.partition.state}   (as ${status.name} sees it)`,
   );
   const worst = checks.find(({ ok, exitCode }) => !ok && exitCode === exitCodes.unavailable);
   if (worst !== undefined) printer.line(printer.colors.red([worst.detail, worst.next].join(': ')));
@@ -139,5 +140,16 @@ async function showStatus(session: Session): Promise<readonly Check[]> {
     text(row.appliedIndex),
     /answer|^lost/.test(row.health) ? printer.colors.red(row.health) : row.health,
   ]);
+  if (status.cell !== undefined && http.cell === undefined) await showOtherCells(status.cell, session);
   return checks;
+}
+
+async function showOtherCells(own: NonNullable<Status['cell']>, { http, printer }: Session): Promise<void> {
+  for (const [cell, status] of (await statusOfCells(http, own.of)).entries()) {
+    if (cell === own.number) continue;
+    const leader = status?.members.find(({ nodeId }) => nodeId === status.leader?.nodeId)?.name;
+    const facts = status && `leader ${leader ?? 'none'}   term ${status.term}   commit ${status.commitIndex}   ${status.partition.state}`;
+    const line = `cell ${cell}   ${facts ?? 'does not answer'}   (quorate status --cell ${cell})`;
+    printer.line(leader === undefined ? printer.colors.red(line) : line);
+  }
 }

@@ -33,6 +33,8 @@ const pollMs = 100;
 export interface UpOptions {
   /** If absent, those of an existing cluster, else 3. */
   readonly nodes: number | undefined;
+  /** If absent, those of an existing cluster, else 1. */
+  readonly cells?: number | undefined;
   /** Ports given by the user. An existing cluster keeps its own. */
   readonly httpPort: number | undefined;
   readonly peerPort: number | undefined;
@@ -82,18 +84,22 @@ export class DevCluster {
         `a cluster already runs in ${this.#directory}`,
         '`quorate dev restart NODE` starts a stopped node, `quorate dev down` stops all',
       );
-    const genesis = await this.#genesis(options);
-    await checkFree(genesis.members.flatMap(({ http, peer }) => [new URL(http).host, peer]));
+    const cells = await this.#cells(await this.#genesis(options), options.cells);
+    const members = cells.flatMap((genesis) => genesis.members);
+    await checkFree(members.flatMap(({ http, peer }) => [new URL(http).host, peer]));
     const delay = options.rttMs === undefined ? [] : ['--dev-rtt', `${options.rttMs}ms`];
     const record: DevRecord = { nodes: [], startFlags: [...options.startFlags, ...delay] };
     this.#isDetached = options.detach;
-    await this.#setFaults(genesis.members.map(({ name }) => name));
+    await this.#setFaults(members.map(({ name }) => name));
     try {
-      for (const member of genesis.members) {
+      for (const member of members) {
         record.nodes.push({ name: member.name, pid: await this.#spawn(member.name, record.startFlags), http: member.http });
         this.#write(record);
       }
-      return await this.#ready(record.nodes);
+      const statuses: Status[] = [];
+      for (const cell of cells)
+        statuses.push(...(await this.#ready(record.nodes.filter((node) => cell.members.some(({ name }) => name === node.name)))));
+      return statuses;
     } catch (error) {
       await this.down();
       throw error;
@@ -211,7 +217,7 @@ export class DevCluster {
   /** Whether a linearizable read succeeds, which needs a leader that has committed in its term. */
   async #serves(nodes: readonly DevNode[]): Promise<boolean> {
     try {
-      await this.#http(nodes).request('GET', '/v1/tasks', { query: { limit: 1 } });
+      await this.#http(nodes).request('GET', '/v1/members', { query: { consistency: 'linearizable' } });
       return true;
     } catch {
       return false;
@@ -252,9 +258,22 @@ export class DevCluster {
     return text.trimEnd().split('\n').at(-1)?.slice(0, 500) ?? '';
   }
 
-  async #genesis({ nodes, httpPort, peerPort, guardMembership, regions, rttMs }: UpOptions): Promise<Genesis> {
+  /** The genesis of each cell, from that of the first. */
+  async #cells(first: Genesis, wanted: number | undefined): Promise<readonly Genesis[]> {
+    const { genesisFileOf, readGenesis } = await import('../node/genesis.ts');
+    const of = first.cell?.of ?? 1;
+    if (of !== (wanted ?? of))
+      throw new CliError(
+        exitCodes.conflict,
+        `the cluster in ${this.#directory} has ${of} cell${of === 1 ? '' : 's'}, not ${wanted}`,
+        `use another --dir, or remove ${this.#directory} if its data is not needed`,
+      );
+    return await Promise.all(Array.from({ length: of }, (_, cell) => readGenesis(join(this.#directory, genesisFileOf(cell)))));
+  }
+
+  async #genesis({ nodes, cells, httpPort, peerPort, guardMembership, regions, rttMs }: UpOptions): Promise<Genesis> {
     // Imported here because it loads a whole node, which the other commands don't need.
-    const { initCluster, readGenesis } = await import('../node/genesis.ts');
+    const { initCells, readGenesis } = await import('../node/genesis.ts');
     const path = join(this.#directory, 'genesis.json');
     const noRegions = (): CliError =>
       usageError('--rtt is the round trip between regions, and the cluster has none', 'create it with --regions a=3,b=3,c=2');
@@ -262,7 +281,7 @@ export class DevCluster {
       if (rttMs !== undefined && regions === undefined) throw noRegions();
       const count = regions === undefined ? (nodes ?? 3) : totalOf(regions.nodes);
       const ports = { httpPort: httpPort ?? 7401, peerPort: peerPort ?? 7501 };
-      return await initCluster({ nodes: count, directory: this.#directory, ...ports, guardMembership, regions, isToy: true });
+      await initCells({ nodes: count, cells, directory: this.#directory, ...ports, guardMembership, regions, isToy: true });
     }
     const genesis = await readGenesis(path);
     const remove = `use another --dir, or remove ${this.#directory} if its data is not needed`;

@@ -15,6 +15,8 @@ import {
   writeDurably,
 } from '../../src/index.ts';
 import { layoutSchema } from '../../src/api/layout-schema.ts';
+import { defined } from '../../src/core/assert.ts';
+import { cellsFrom, maxCells } from '../../src/core/cell.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import { type Layout, type NewNode, seatsOf } from '../../src/placement/layout.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
@@ -22,6 +24,7 @@ import { fillDirectory } from '../cli/files.ts';
 import { adminTokenFile } from '../cli/operator-token.ts';
 import type { RegionPlan } from '../cli/regions.ts';
 import { hostPort } from './addresses.ts';
+import { recordOf, writeCells } from './cells.ts';
 import { nodeToml } from './keys.ts';
 
 const name = z.string().refine(isName, 'must be a name: letters, digits and . _ : @ -, at most 128');
@@ -41,9 +44,6 @@ const distinct = (values: readonly string[]): boolean => new Set(values).size ==
 
 /** Limit of the number of members. A majority of them has to store every write. */
 const maxMembers = 99;
-
-/** Limit of the number of cells. A client asks all of them for a listing. */
-const maxCells = 1024;
 
 const keyId = z.string().refine(isPeerId, 'must be the id of an Ed25519 key');
 
@@ -119,6 +119,8 @@ export async function readGenesis(path: string): Promise<Genesis> {
 export interface ClusterPlan {
   /** 1..99. */
   readonly nodes: number;
+  /** A power of two; 1 by default. Each cell has `nodes` nodes, and with `hosts` one on each machine. */
+  readonly cells?: number | undefined;
   readonly directory: string;
   /** Client port of the first node. The others use the next ones. */
   readonly httpPort: number;
@@ -178,7 +180,7 @@ export async function foundCluster(places: readonly Place[], guardMembership: bo
     ...(layout && { layout }),
     token: hash,
   };
-  return { genesis, nodes, genesisText: `${JSON.stringify(genesis, undefined, 2)}\n`, tokenText: `${token}\n` };
+  return { genesis, nodes, genesisText: textOf(genesis), tokenText: `${token}\n` };
 }
 
 /** The settings of a node on a machine of its own. Its directory is copied there, so it has its own genesis. */
@@ -187,38 +189,73 @@ const onItsOwn = (host: string) => {
   return { genesis: 'genesis.json', 'http-host': everywhere, 'peer-host': everywhere, auth: 'token' } as const;
 };
 
-/**
- * Creates the genesis of a cluster, its administrator's token, and a data directory for each node.
- *
- * @throws CliError if the directory isn't empty or the ports overlap.
- */
-export async function initCluster(plan: ClusterPlan): Promise<Genesis> {
-  const { nodes: count, directory, httpPort, peerPort, hosts, guardMembership, regions, isToy = false } = plan;
+/** The genesis of cell 0 has the usual name. */
+export const genesisFileOf = (cell: number): string => (cell === 0 ? 'genesis.json' : `genesis-cell-${cell}.json`);
+
+const textOf = (genesis: Genesis): string => `${JSON.stringify(genesis, undefined, 2)}\n`;
+
+/** The places of each cell's nodes, which are numbered through all cells. @throws CliError if the ports overlap. */
+function placesOf({ nodes: count, cells = 1, httpPort, peerPort, hosts, regions }: ClusterPlan): Place[][] {
   const seats = regions === undefined ? [] : seatsOf(regions.nodes, regions.layout);
-  const ports = hosts === undefined ? count : 1;
+  const portsOfCell = hosts === undefined ? count : 1;
+  const ports = cells * portsOfCell;
   if (Math.abs(httpPort - peerPort) < ports)
     throw usageError(`the ${ports} ports starting at ${httpPort} and at ${peerPort} overlap`, 'choose ports further apart');
   if (Math.max(httpPort, peerPort) + ports - 1 > 65_535) throw usageError('the highest port is above 65535', 'choose lower ports');
-  const places = Array.from({ length: count }, (_, i) => ({
-    name: `node-${i + 1}`,
-    host: hosts?.[i] ?? '127.0.0.1',
-    httpPort: httpPort + (i % ports),
-    peerPort: peerPort + (i % ports),
-    seat: seats[i],
-  }));
+  return cellsFrom(0, cells).map((cell) =>
+    Array.from({ length: count }, (_, i) => ({
+      name: `node-${cell * count + i + 1}`,
+      host: hosts?.[i] ?? '127.0.0.1',
+      httpPort: httpPort + cell * portsOfCell + (i % portsOfCell),
+      peerPort: peerPort + cell * portsOfCell + (i % portsOfCell),
+      seat: seats[i],
+    })),
+  );
+}
+
+/**
+ * Creates the genesis of each cell, the administrator's token of all, and a data directory for each node. Returns the
+ * geneses.
+ *
+ * @throws CliError if the directory isn't empty or the ports overlap.
+ */
+export async function initCells(plan: ClusterPlan): Promise<readonly Genesis[]> {
+  const { directory, hosts, guardMembership, regions, cells: of = 1, isToy = false } = plan;
+  const places = placesOf(plan);
   return await fillDirectory(directory, privateMode, async () => {
-    const { genesis, nodes, genesisText, tokenText } = await foundCluster(places, guardMembership, regions?.layout);
-    for (const node of nodes) {
-      const dataDir = join(directory, node.name);
-      const keys = { name: node.name, 'http-port': node.httpPort, 'peer-port': node.peerPort, region: node.seat?.region ?? '', toy: isToy };
-      await mkdir(dataDir, { mode: privateMode });
-      await writeDurably(join(dataDir, 'key'), node.key);
-      await writeDurably(join(dataDir, 'node.toml'), nodeToml({ ...keys, ...(hosts && onItsOwn(node.host)) }), 0o644);
-      if (hosts !== undefined) await writeDurably(join(dataDir, 'genesis.json'), genesisText, 0o644);
-    }
-    await writeDurably(join(directory, adminTokenFile), tokenText);
-    // Written last: a directory without a genesis is incomplete.
-    await writeDurably(join(directory, 'genesis.json'), genesisText, 0o644);
-    return genesis;
+    const founded = await Promise.all(places.map((some) => foundCluster(some, guardMembership, regions?.layout)));
+    const first = defined(founded[0], 'a cluster has a cell');
+    const cells = founded.map(({ genesis, nodes }, number) => ({
+      number,
+      nodes,
+      genesis: of === 1 ? genesis : { ...genesis, token: first.genesis.token, cell: { number, of } },
+    }));
+    const geneses = cells.map(({ genesis }) => genesis);
+    for (const { number, genesis, nodes } of cells)
+      for (const node of nodes) {
+        const dataDir = join(directory, node.name);
+        const keys = {
+          name: node.name,
+          'http-port': node.httpPort,
+          'peer-port': node.peerPort,
+          region: node.seat?.region ?? '',
+          toy: isToy,
+        };
+        const place = hosts === undefined ? number > 0 && { genesis: `../${genesisFileOf(number)}` } : onItsOwn(node.host);
+        await mkdir(dataDir, { mode: privateMode });
+        await writeDurably(join(dataDir, 'key'), node.key);
+        await writeDurably(join(dataDir, 'node.toml'), nodeToml({ ...keys, ...place }), 0o644);
+        if (hosts !== undefined) await writeDurably(join(dataDir, 'genesis.json'), textOf(genesis), 0o644);
+        if (of > 1) await writeCells(dataDir, geneses.map(recordOf));
+      }
+    await writeDurably(join(directory, adminTokenFile), first.tokenText);
+    // That of cell 0 is written last: a directory without it is incomplete.
+    for (const { number, genesis } of cells.toReversed())
+      await writeDurably(join(directory, genesisFileOf(number)), textOf(genesis), 0o644);
+    return geneses;
   });
 }
+
+/** The same for a cluster of one cell. */
+export const initCluster = async (plan: Omit<ClusterPlan, 'cells'>): Promise<Genesis> =>
+  defined((await initCells(plan))[0], 'a cluster has a cell');

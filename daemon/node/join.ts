@@ -8,6 +8,7 @@ import { CliError, exitCodes, usageError } from '../cli/errors.ts';
 import { isThere, makeDirectory } from '../cli/files.ts';
 import { ApiError, Http, pause } from '../cli/http.ts';
 import { advertisedAddresses, checkFree, hostPort } from './addresses.ts';
+import { cellRecords, writeCells } from './cells.ts';
 import { settingsOf } from './config.ts';
 import { createKey, parseGenesis, privateMode } from './genesis.ts';
 import { type NodeKeys, nodeToml, withGenesis } from './keys.ts';
@@ -23,7 +24,7 @@ export interface JoinOptions {
 }
 
 /** Checked only roughly. The readers of the two files validate everything. */
-const joinedSchema = z.object({ genesis: z.unknown(), roster: z.unknown() });
+const joinedSchema = z.object({ genesis: z.unknown(), roster: z.unknown(), cells: cellRecords.optional() });
 
 /** The file in its data directory with the genesis that a node has received from the cluster. */
 export const joinedGenesis = 'genesis.json';
@@ -52,7 +53,7 @@ export async function joinCluster(dataDir: string, { url, token, tls }: JoinOpti
   await makeDirectory(dataDir, privateMode);
   const { name, labels, role } = settings;
   const request = joinRequest(joinToken, await identity(join(dataDir, 'key')), { name, ...addresses, labels, role });
-  const { genesis, roster } = joinedSchema.parse(await ask({ url, tls }, request, context.interrupt));
+  const { genesis, roster, cells } = joinedSchema.parse(await ask({ url, tls }, request, context.interrupt));
   if (pinOf(genesis) !== joinToken.pin)
     throw new CliError(exitCodes.error, `${url} answered for another cluster than that of the token`, 'check the URL and the network');
   const genesisText = `${JSON.stringify(genesis, undefined, 2)}\n`;
@@ -62,6 +63,7 @@ export async function joinCluster(dataDir: string, { url, token, tls }: JoinOpti
   if (!(await isThere(toml))) await writeDurably(toml, nodeToml(keys), 0o644);
   // The user's own file, or that of a founder, may name another cluster's genesis, or none.
   else if (settings.genesis !== joinedGenesis) await writeDurably(toml, withGenesis(await readFile(toml, 'utf8'), joinedGenesis), 0o644);
+  if (cells !== undefined) await writeCells(dataDir, cells);
   // Written last: it marks the directory as complete.
   await writeRoster(join(dataDir, rosterFile), parseRoster(roster, `of ${url}`));
   return true;

@@ -10,6 +10,7 @@ import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
 import { operatorToken } from '../cli/operator-token.ts';
 import { cannotListen, hostPort, isLoopback } from './addresses.ts';
+import { CellKeeper, recordOf } from './cells.ts';
 import { type NodeSettings, settingsOf } from './config.ts';
 import { Crashes } from './crashes.ts';
 import { Faults } from './faults/faults.ts';
@@ -57,10 +58,9 @@ export async function runNode(
   const log = logLines();
   const logger = createLogger(settings, log);
   const end = new Ending(context, stopOnStdinEnd);
-  const rosterPath = join(dataDir, rosterFile);
-  const keeper = new RosterKeeper(rosterPath, logger);
+  const keeper = new RosterKeeper(join(dataDir, rosterFile), logger);
   const rollCall = new AbortController();
-  const roster = await readRoster(rosterPath);
+  const roster = await readRoster(join(dataDir, rosterFile));
   const ask = rosterSource(dataDir, settings, genesis);
   const node = await startNode({
     ...settings,
@@ -78,10 +78,10 @@ export async function runNode(
   }).catch((error: unknown) => {
     throw cannotStart(error);
   });
-  const crashes = new Crashes(dataDir);
-  const chaos = faultsOf(node, settings, { dataDir, devFaults }, logger);
+  const [crashes, chaos] = [new Crashes(dataDir), faultsOf(node, settings, { dataDir, devFaults }, logger)];
   let reason: string | undefined;
   try {
+    const followCells = await readCells(node, dataDir, settings, logger);
     const api = await serveClients(node, settings, {
       dataDir,
       starting,
@@ -96,6 +96,7 @@ export async function runNode(
     if (joining !== undefined && !isNew) await findMembers(node, joining.url, ask, context.interrupt, logger);
     const rollCalls = Promise.all([
       callRoll(node, ask, 2 * settings.electionTimeoutMs, rollCall.signal),
+      followCells(rollCall.signal),
       findTwin(node, ask, rollCall.signal).then((url) => url !== undefined && end.fail(runsTwice(dataDir, url))),
     ]);
     try {
@@ -132,6 +133,15 @@ function faultsOf(
     ? { args: [executable, 'dev', 'restart', settings.name, '--dir', dirname(dataDir)], address, graceMs: 0 }
     : { args: [...process.execArgv, executable, ...args], address, graceMs: 2000 };
   return new Faults({ node, self: node.service.status().nodeId, isAllowed: settings.allowsChaos, revival, logger });
+}
+
+/** Tells a node where the other cells are. The returned function keeps that up to date until its signal aborts. */
+async function readCells({ service }: Node, dataDir: string, settings: NodeSettings, logger: Logger) {
+  const keeper = service.cells && new CellKeeper(service.cells, dataDir, logger);
+  await keeper?.read();
+  const own = () => recordOf({ ...service.genesis(), members: service.status().members });
+  return async (signal: AbortSignal): Promise<void> =>
+    await keeper?.follow(own, (url, clusterId) => rosterSource(dataDir, settings, { clusterId })(url, signal), signal);
 }
 
 const addressesOf = ({ httpTls, httpHost, peerHost, peerPort }: NodeSettings, httpPort: number): object => ({
@@ -204,7 +214,7 @@ const processFacts = (): Readonly<Record<string, unknown>> => ({
 
 /** Shows the certificate of this node's client port to nodes that want one of their clients. */
 const rosterSource =
-  (dataDir: string, settings: NodeSettings, { clusterId }: Genesis): AskRoster =>
+  (dataDir: string, settings: NodeSettings, { clusterId }: Pick<Genesis, 'clusterId'>): AskRoster =>
   async (url, signal) =>
     askRoster(url, clusterId, signal, await readTls(dataDir, settings).catch(() => undefined));
 

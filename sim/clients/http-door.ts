@@ -37,9 +37,9 @@ export class HttpDoor {
   readonly #places: readonly Place[];
   readonly #open = new OpenRequests();
 
-  constructor(node: NodeService, moreRoutes: readonly Route[] = []) {
+  constructor(node: NodeService, moreRoutes: readonly Route[] = [], wrap = (routes: readonly Route[]) => routes) {
     this.#node = node;
-    this.#places = [...kvRoutes(node), ...agentRoutes(node), ...taskRoutes(node), ...moreRoutes].map((route) => ({
+    this.#places = wrap([...kvRoutes(node), ...agentRoutes(node), ...taskRoutes(node), ...moreRoutes]).map((route) => ({
       route,
       pattern: new RegExp(`^${route.path.replace(/:(\w+)/g, '(?<$1>[^/]+)').replace('*', '(?<rest>.+)')}$`),
     }));

@@ -356,4 +356,4 @@ export function cancellable(job: () => void, later: (job: () => void) => void): 
 }
 
 /** The URL of a node's client port, by the node's number from 0. */
-export const urlOf = (node: number): string => `http://n${node + 1}:7401`;
+export const urlOf = (node: number, cell = 0): string => `http://n${node + 1}:${7401 + cell}`;

@@ -94,6 +94,8 @@ export function parsePlan(text: string): Plan {
     const unknown = targets.find((named) => typeof named === 'number' && named >= plan.nodes);
     if (typeof unknown === 'number') throw new ScenarioError(`there is no n${unknown + 1} among ${plan.nodes} nodes`);
   }
+  if (plan.cells !== undefined && (plan.clients.people + plan.clients.deciders > 0 || (plan.stateVersion ?? plan.release ?? 5) < 5))
+    throw new ScenarioError('cells have users of their own, and need state version 5: leave out people, deciders, state and release');
   if ((plan.stateVersion ?? 0) > (plan.release ?? newestVersion))
     throw new ScenarioError(`release ${plan.release} doesn't know state version ${plan.stateVersion}`);
   return { ...plan, founders: Math.min(plan.founders, plan.nodes), steps: steps.toSorted((a, b) => a.atMs - b.atMs) };
@@ -105,6 +107,7 @@ export function formatPlan(plan: Plan): string {
   const lines = [
     `title ${plan.title}`,
     ...(plan.regions === undefined ? formatNodes(plan) : formatRegions(plan.regions, names)),
+    ...(plan.cells === undefined ? [] : [`cells ${plan.cells}`]),
     `seconds ${plan.faultyMs / 1000}`,
     `network delay ${n.minDelayUs / 1000}..${n.maxDelayUs / 1000}ms loss ${n.lossChance / 100}% duplicate ${n.duplicateChance / 100}% tail ${n.tailChance / 100}%${n.isTcp === true ? ' tcp' : ''}`,
     `disk ${disk.minWriteUs / 1000}..${disk.maxWriteUs / 1000}ms`,
@@ -224,6 +227,10 @@ function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
           ...(r.maybe('sessions') ? { sessions: r.whole(0, 100) } : {}),
         },
       };
+    }
+    case 'cells': {
+      const cells = r.whole(2, 8);
+      return Number.isInteger(Math.log2(cells)) ? { cells } : r.fail('expected 2, 4 or 8 cells');
     }
     case 'snapshot':
       return { snapshotBytes: r.number('', 100, 1e9) };

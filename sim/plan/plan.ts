@@ -236,6 +236,10 @@ export interface Clients {
 export interface Plan {
   readonly title: string;
   readonly nodes: number;
+  /** Cells of `nodes` nodes each; one by default. */
+  readonly cells?: number;
+  /** The cell that a world of this plan is. No text has it. */
+  readonly cell?: { readonly number: number; readonly of: number };
   /** The first so many nodes are the voters at the beginning. With regions the others are spares, else no members. */
   readonly founders: number;
   /** Virtual milliseconds with faults. After them the faults end and the cluster must recover. */

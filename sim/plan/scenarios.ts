@@ -57,8 +57,22 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
       },
     },
   ],
+  [
+    'cells',
+    {
+      title: 'two or four cells with drawn faults; clients use any node, and repeat through others',
+      plan: (seed: number, nodes: number | undefined, faultyMs: number | undefined) =>
+        withCells(drawPlan(seed, nodes ?? 3, faultyMs ?? 6000), seed),
+    },
+  ],
   ...texts(),
 ]);
+
+/** Cells need the newest state version, and have clients of their own, who count on the usual limits. */
+function withCells({ stateVersion: _version, release: _release, limits: _limits, ...plan }: Plan, seed: number): Plan {
+  const clients = { writers: 1, readers: 0, agents: 0, deciders: 0, people: 0 };
+  return { ...plan, cells: seed % 8 === 0 ? 4 : 2, clients, steps: plan.steps.filter(({ action }) => action.kind !== 'install') };
+}
 
 /** Makes a scenario of a text. The number of nodes and the duration can be overridden; the steps stay. */
 export function scenarioOf(text: string): Scenario {

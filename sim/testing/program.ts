@@ -1,6 +1,6 @@
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { TaskHandler, WorkerTask } from '../../src/client/handler.ts';
-import { isTemporary } from '../../src/client/task-runner.ts';
+import { isTemporary } from '../../src/client/answers.ts';
 import { Worker } from '../../src/client/worker.ts';
 import { runAt, type Place } from './ambient.ts';
 import { Life, type Stage } from './life.ts';

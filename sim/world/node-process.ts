@@ -42,6 +42,7 @@ export interface NodeSettings extends Timeouts, Pick<ReplicaOptions, 'snapshotBy
   readonly limits: SmallLimits;
   readonly work: WorkCosts;
   readonly isUnwatched: boolean;
+  readonly cell: Plan['cell'];
 }
 
 /** The members with which a world begins. */
@@ -68,6 +69,7 @@ export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number): N
     hasAutopilot: plan.autopilot !== undefined,
     hasVotes: clients.deciders > 0,
     isUnwatched: plan.watch === 'off',
+    cell: plan.cell,
     ...sizes,
     ...(plan.timeouts ?? defaultTimeouts),
   };
@@ -108,7 +110,7 @@ function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release
   const members = ids.map((nodeId, at) => ({
     nodeId,
     name: nameOf(at),
-    http: urlOf(at),
+    http: urlOf(at, settings.cell?.number),
     peer: `${nameOf(at)}:7400`,
     ...placeOf(regions, at),
   }));
@@ -132,7 +134,14 @@ function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release
     },
     name: nameOf(index),
     version: 'simulated',
-    genesis: { version: 1, clusterId: 'simulated', members, layout: regions?.layout, votes: { guardMembership: settings.hasVotes } },
+    genesis: {
+      version: 1,
+      clusterId: 'simulated',
+      members,
+      cell: settings.cell,
+      layout: regions?.layout,
+      votes: { guardMembership: settings.hasVotes },
+    },
     roster,
     boot,
     lastBoot,

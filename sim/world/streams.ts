@@ -14,6 +14,7 @@ export const streams = {
   people: 12,
   attackers: 13,
   tenants: 14,
+  cells: 3044,
   sessions: 3000,
   nodes: 16,
   partitions: 4096,

@@ -52,6 +52,8 @@ const [flapFaults, flapWindowUs, flapHoldUs] = [3, 10_000_000, 10_000_000];
 export interface WorldOptions extends Listeners {
   readonly seed: number;
   readonly plan: Plan;
+  /** That of another world, which runs the events of both. */
+  readonly queue?: EventQueue;
   /** Ids of the nodes; by default n1, n2 and so on. */
   readonly ids?: readonly NodeId[];
   /** Returns the guard by which a node verifies certificates; a new one for each start. By default none are needed. */
@@ -70,7 +72,9 @@ export interface WorldOptions extends Listeners {
 
 /** A cluster of machines over a virtual clock and network, with its clients and faults. The seed decides all events. */
 export class World implements MachineWorld {
-  readonly queue = new EventQueue();
+  readonly queue: EventQueue;
+  /** The other cells of the cluster. Their events are in this world's queue. */
+  neighbours: readonly World[] = [];
   readonly network: VirtualNetwork;
   readonly releases = new ReleaseFacts((node) => this.machines.find(({ id }) => id === node)?.release ?? Infinity);
   readonly history: ClientHistory;
@@ -113,8 +117,8 @@ export class World implements MachineWorld {
   #touched: number | undefined;
 
   constructor(options: WorldOptions) {
-    this.#options = options;
-    const { nodes, network, disk, limits, regions, links = [] } = options.plan;
+    [this.#options, this.queue] = [options, options.queue ?? new EventQueue()];
+    const { nodes, network, disk, regions, limits, links = [] } = options.plan;
     this.trace = new Trace(() => this.queue.nowUs, options);
     this.network = new VirtualNetwork(nodes, this.queue, this.stream(streams.network), (from, to, frame) => {
       this.attackers.hear(to, frame);
@@ -329,8 +333,9 @@ export class World implements MachineWorld {
   step(untilUs: number): boolean {
     if (!this.queue.step(untilUs)) return false;
     // Only users of the client library wait for promises.
-    if (this.people !== undefined) runMicrotasks();
+    if (this.people !== undefined || this.neighbours.length > 0) runMicrotasks();
     this.#check();
+    for (const world of this.neighbours) world.#check();
     return true;
   }
 

@@ -14,10 +14,19 @@ const node = z.string().describe('id or name of a node');
 /** Names a schema, so that generated clients have a type of that name. */
 const named = <T extends z.ZodType>(id: string, schema: T): T => schema.meta({ id });
 
+const missingCells = z
+  .array(z.object({ cell: z.int(), code: text, detail: text }))
+  .optional()
+  .describe('cells that did not answer; their items lack');
+
 const listOf = <T extends z.ZodType>(item: T) => z.object({ items: z.array(item) });
 /** A page may be empty and still have a cursor: later pages may have items. */
 const pageOf = <T extends z.ZodType>(item: T) =>
-  z.object({ items: z.array(item), cursor: text.optional().describe('pass it to get the next page; absent on the last one') });
+  z.object({
+    items: z.array(item),
+    cursor: text.optional().describe('pass it to get the next page; absent on the last one'),
+    missingCells,
+  });
 
 /** For the schemas of other files. */
 export const answerParts = { index, named, listOf, pageOf };
@@ -46,7 +55,11 @@ export const membersAnswer = listOf(member);
 export const tokenAnswer = z.object({ token: text, ttlMs: ms });
 const roster = z.object({ index, members: z.array(member) });
 export const rosterAnswer = z.object({ roster, by: text, signature: text });
-export const joinedAnswer = z.object({ genesis: z.looseObject({ version: z.literal(1), clusterId: text }), roster });
+export const joinedAnswer = z.object({
+  genesis: z.looseObject({ version: z.literal(1), clusterId: text }),
+  roster,
+  cells: z.array(z.looseObject({})).optional().describe('the voters of all cells, if there are several'),
+});
 export const leftAnswer = z.object({ name: text, removed: z.boolean().describe('false if it stops although it is still a member') });
 export const transferAnswer = z.object({ leader: node });
 
@@ -71,6 +84,7 @@ export const statusAnswer = named(
     nodeId: text,
     name: text,
     clusterId: text,
+    cell: z.object({ number: z.int(), of: z.int() }).optional().describe('absent if the cluster has one cell'),
     version: text,
     role: z.enum(['leader', 'follower', 'candidate', 'learner']),
     term: z.int(),
@@ -149,6 +163,8 @@ const agent = named(
     heardBy: node.nullable(),
     role: z.enum(['primary', 'backup']).optional(),
     group: text.optional(),
+    cells: z.array(z.int()).optional().describe('the cells from which it takes tasks, if there are several'),
+    missingCells,
     concurrency: z.int(),
     weight: z.int(),
     labels: z.record(text, text),
@@ -261,6 +277,7 @@ const taskFields = {
   progress: z.number().optional(),
   note: text.optional().describe("the agent's words about its progress; volatile, like that"),
   createdIndex: index,
+  position: text.optional().describe('in the list of one of several cells: the cursor after this task'),
   createdAt: z.iso.datetime(),
   assignedAt: z.iso.datetime().optional().describe('since when its agent holds it'),
   deadlineAt: z.iso.datetime().optional(),

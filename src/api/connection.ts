@@ -17,6 +17,7 @@ import {
   type Beat,
   beatIn,
   memoryOf,
+  checkCell,
   checkRequest,
   claimFor,
   commandIn,
@@ -61,6 +62,7 @@ const tooMuch = failure('overloaded', 'the streams of this node use too much mem
 export type StreamService = Pick<
   NodeService,
   | 'leader'
+  | 'cells'
   | 'status'
   | 'submitEncoded'
   | 'readPoint'
@@ -168,7 +170,7 @@ export class ClientConnection {
     const status = this.#node.status();
     if (status.leader === null && this.#leader === null) return;
     this.#leader = status.leader?.nodeId ?? null;
-    this.#replies.send([0, 'hello', greetingOf(status)]);
+    this.#replies.send([0, 'hello', { ...greetingOf(status), ...(this.#node.cells && { cells: this.#node.cells.map() }) }]);
   }
 
   /** Counts bytes as they arrive: thousands of large messages must not fill the memory. False: it disconnects. */
@@ -255,6 +257,7 @@ export class ClientConnection {
     const consistency = (level === 'local' ? r.optional(() => ({ maxAgeMs: r.int() })) : undefined) ?? level;
     try {
       checkRequest('get', r, this.#caller, { keys: [key] });
+      checkCell(key, this.#node.cells);
     } catch (error) {
       return fail(error);
     }
@@ -324,6 +327,7 @@ export class ClientConnection {
       case 'tbeat': {
         const [task, fence] = [r.name(taskId), r.int()];
         const report = taskReportIn(r);
+        if (task !== undefined) checkCell(task, node.cells);
         if (this.#caller.id !== undefined && lacksAssignment(node, fence)) await node.readPoint('linearizable');
         check(task && { held: [{ task, fence }], fence });
         return task === undefined ? null : node.taskHeartbeat(task, fence, report);

@@ -38,6 +38,7 @@ const header = (description: string, type = 'integer'): Json => ({ description, 
 
 const readHeaders = {
   'Quorate-Index': header('Log index that the response reflects'),
+  'Quorate-Cell': header('The cell whose log `Quorate-Index` counts; absent if the cluster has one cell'),
   'Quorate-Term': header('Raft term at that time'),
   'Quorate-Consistency': header('Consistency of the read', 'string'),
   'Quorate-Age-Ms': header(

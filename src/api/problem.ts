@@ -29,6 +29,7 @@ const statuses: Readonly<Record<FailureCode, number>> = {
   byzantine_unavailable: 409,
   already_voted: 409,
   upgrade_unfinished: 409,
+  wrong_cell: 421,
   raft_divergence: 503,
   no_quorum: 503,
   no_leader: 503,

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
-import { namePattern, nodeId, taskId } from '../core/ids.ts';
+import { namePattern, nodeId, taskId, taskIdPattern } from '../core/ids.ts';
 import {
   dayMs,
   keyTtlMs,
@@ -47,6 +47,7 @@ import { maxBroadcastLength, maxGuardedPayloadLength, maxSubjectLength } from '.
 const maxWaitMs = 60_000;
 
 const name = z.string().regex(namePattern, `must match ${namePattern.source}`);
+const taskName = z.string().regex(taskIdPattern, `must match ${taskIdPattern.source}`);
 /** A type, capability, swarm or group. */
 const tag = z.string().refine(isTag, { error: tagRule, abort: true }).describe(tagRule);
 const tags = z.array(tag).max(maxTags);
@@ -77,7 +78,7 @@ const limit = count(1000).pipe(z.number().min(1)).default(100).describe('1 to 10
 const cursor = z.string().max(2048).optional();
 
 /** For the schemas of other files. */
-export const schemaParts = { name, tag, tags, index, consistency, limit, cursor };
+export const schemaParts = { name, taskName, tag, tags, index, consistency, limit, cursor };
 
 export const readQuery = z.strictObject({ consistency });
 /** For a node's own view, which clients also need when there is no quorum. */
@@ -131,6 +132,7 @@ const usage = recordOf(maxUnits, 'units', z.string().regex(unitPattern), z.numbe
 const withinMs = z.number().int().min(0).max(dayMs).optional().describe('after this time, the tasks that are still held go to others');
 
 export const idParams = z.strictObject({ id: name });
+export const taskParams = z.strictObject({ id: taskName });
 export const agentBody = z
   .strictObject({
     capabilities: tags,
@@ -173,7 +175,7 @@ export const claimBody = z.strictObject({
   max: z.number().int().min(1).max(256).default(1),
   waitMs: z.number().int().min(0).max(30_000).default(0),
   types: tags.min(1, 'must name a type; leave it out to get tasks of all types').optional(),
-  task: name.optional().describe('takes this very task, at once or not at all'),
+  task: taskName.optional().describe('takes this very task, at once or not at all'),
 });
 
 export const swarmsQuery = z.strictObject({ consistency, limit, cursor });
@@ -187,7 +189,7 @@ export const broadcastBody = z.strictObject({ message });
 export const deltaBody = z.strictObject({ fence: index, seq: index, data: message });
 
 export const taskBody = z.strictObject({
-  id: name.optional(),
+  id: taskName.optional(),
   type: tag,
   payload: z
     .unknown()
@@ -212,7 +214,7 @@ export const taskBody = z.strictObject({
   title: z.string().min(1).max(maxNoteLength).optional(),
   labels: taskLabelsBody.optional(),
   after: z
-    .array(name.transform(taskId))
+    .array(taskName.transform(taskId))
     .max(maxAfter)
     .optional()
     .describe('tasks that must succeed first: existing ones, or earlier items'),
@@ -397,6 +399,10 @@ export const clientTokenBody = z
     path: ['scopes'],
     error: 'admin is for everything: leave out agents, swarm and keys, or choose other scopes',
   });
+export const tokenParams = z.strictObject({ id: tokenId });
+export const copiedTokenBody = clientTokenBody.safeExtend({
+  hash: z.string().regex(/^[0-9a-f]{64}$/, 'must be a SHA-256 in hexadecimal digits'),
+});
 export const rosterQuery = z.strictObject({ nonce: z.string().min(16).max(128) });
 export const memberParams = z.strictObject({ nodeId: name });
 export const upgradeBody = z.strictObject({ without: z.array(name).max(maxTags).optional() }).optional();

@@ -90,7 +90,7 @@ const noSchemas = (): never => {
   throw new Error('no route has a schema for Fastify');
 };
 
-function routesOf(
+async function routesOf(
   node: NodeService,
   drain: NodeDrain,
   access: Access,
@@ -101,11 +101,12 @@ function routesOf(
     chaos,
     onLeft,
     hasOpenMetrics,
-  }: Pick<ApiOptions, 'host' | 'diagnostics' | 'crashes' | 'chaos' | 'onLeft' | 'hasOpenMetrics'>,
-): readonly Route[] {
+    tls,
+  }: Pick<ApiOptions, 'host' | 'diagnostics' | 'crashes' | 'chaos' | 'onLeft' | 'hasOpenMetrics' | 'tls'>,
+): Promise<readonly Route[]> {
   // The leader takes such changes from voters only.
   const administered = (each: Route): Route => (each.method === 'GET' || each.needs === 'operator' ? each : byVoter(node, each));
-  const routes: Route[] = [
+  const own: Route[] = [
     ...nodeRoutes(node, diagnostics, { host, hasOpenMetrics, chaos }),
     ...chaosRoutes(chaos),
     ...memberRoutes(node, () => onLeft('left the cluster')).map(administered),
@@ -134,6 +135,7 @@ function routesOf(
     ...a2aRoutes(node, access.asksFor('token')),
     ...tokenRoutes(node).map(administered),
   ];
+  const routes = node.cells === undefined ? own : (await import('./cells/cell-routes.ts')).acrossCells(node, node.cells, own, { tls });
   let document: Record<string, unknown> | undefined;
   routes.push(
     mcpRoute(node, routes, access),
@@ -154,7 +156,7 @@ function routesOf(
 export async function startApi(node: NodeService, { host, port, tls, starting, logger, ...rules }: ApiOptions): Promise<Api> {
   const drain = new NodeDrain(node);
   const access = new Access(node, rules);
-  const routes = routesOf(node, drain, access, { ...rules, host });
+  const routes = await routesOf(node, drain, access, { ...rules, host, tls });
   const app = fastify({
     bodyLimit: maxBodyBytes,
     routerOptions: { maxParamLength },
@@ -173,7 +175,7 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
   // A client's lists delay neither other clients nor its own heartbeats.
   const turn = (request: FastifyRequest): Promise<void> => open.turn(`${clientOf(request)} ${request.routeOptions.url}`, request.raw);
   boundRequests(app, open, guard, rules, clientOf);
-  timeRequests(app, node);
+  describeRequests(app, node);
   followDrain(app, drain);
   const parsedBytes = acceptJson(app, turn);
   for (const each of routes) {
@@ -308,10 +310,19 @@ interface Served {
   readonly caller: Caller;
 }
 
-function timeRequests(app: FastifyInstance, node: NodeService): void {
+function describeRequests(app: FastifyInstance, node: NodeService): void {
+  if (node.cells !== undefined) nameCell(app, node.cells.number);
   app.addHook('onResponse', (request, reply, next) => {
     const { url: path = 'unknown' } = request.routeOptions;
     node.onRequest({ method: request.method, route: path, code: reply.statusCode, seconds: reply.elapsedTime / 1000 });
+    next();
+  });
+}
+
+/** Says whose log `Quorate-Index` counts. The answer of another cell replaces it. */
+function nameCell(app: FastifyInstance, cell: number): void {
+  app.addHook('onRequest', (_request, reply, next) => {
+    void reply.header('quorate-cell', String(cell));
     next();
   });
 }

@@ -1,3 +1,5 @@
+import { type Cell, cellOfKey } from '../core/cell.ts';
+import { wrongCell } from '../state/cells.ts';
 import { type Failure, failure, QuorateError } from '../core/errors.ts';
 import { type AgentId, agentId } from '../core/ids.ts';
 import type { HeardReport, KeyLife, NodeService, NodeStatus, TaskReport } from '../node/service.ts';
@@ -80,6 +82,12 @@ export function checkRequest(kind: string, fields: FieldReader, caller: Caller, 
   if (refused !== undefined) throw new QuorateError(refused);
 }
 
+/** @throws QuorateError if the key or task belongs to another cell. Streams are not forwarded. */
+export function checkCell(name: string, own: Cell | undefined): void {
+  const cell = own && cellOfKey(name, own);
+  if (own !== undefined && cell !== undefined && cell !== own.number) throw new QuorateError(wrongCell(cell, own));
+}
+
 /**
  * Claims tasks, and hands them out in turn: the agents of one client may get more together than it may leave unread.
  * They return to the queue if the client's token was revoked while the claim waited.
@@ -110,9 +118,10 @@ export async function claimFor(
 }
 
 /** Renews the key that a `touch` names. */
-export async function touchFor(caller: Caller, node: Pick<NodeService, 'timeToLive'>, r: FieldReader): Promise<KeyLife> {
+export async function touchFor(caller: Caller, node: Pick<NodeService, 'timeToLive' | 'cells'>, r: FieldReader): Promise<KeyLife> {
   const key = r.text(maxKeyLength, 1);
   checkRequest('touch', r, caller, { keys: [key], isWrite: true });
+  checkCell(key, node.cells);
   const { version, expiresInMs } = await node.timeToLive(key, true);
   return { version, expiresInMs };
 }

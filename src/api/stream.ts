@@ -4,6 +4,7 @@ import { WebSocketServer } from 'ws';
 import type { Logger } from '../core/logger.ts';
 import type { NodeService } from '../node/service.ts';
 import { backgroundTimers } from '../core/system-time.ts';
+import { wrongCell } from '../state/cells.ts';
 import { maxStreamMessageBytes } from '../wire/stream.ts';
 import type { BrowserGuard } from './access.ts';
 import { type Access, anyone, bearerOf, type Caller } from './callers.ts';
@@ -78,5 +79,8 @@ function tokenOf({ headers }: IncomingMessage): string | undefined {
 function upgradeRefusal({ url = '/' }: IncomingMessage, node: NodeService): Problem | undefined {
   const path = pathOf(url);
   if (path !== '/v1/stream') return problem(404, 'not_found', `there is no WebSocket at ${path}; use /v1/stream`);
+  const cell = node.cells && /[?&]cell=(\d{1,4})(?:&|$)/.exec(url)?.[1];
+  if (node.cells !== undefined && cell !== undefined && Number(cell) !== node.cells.number)
+    return problemOf(wrongCell(Number(cell), node.cells));
   return node.isRemoved ? problem(503, 'unavailable', 'this node was removed from the cluster; use another node') : undefined;
 }

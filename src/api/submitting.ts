@@ -1,5 +1,6 @@
 import { hash, randomUUID } from 'node:crypto';
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
+import { drawnId } from '../core/cell.ts';
 import { type Failure, failure, isDefinite, QuorateError } from '../core/errors.ts';
 import { taskId } from '../core/ids.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
@@ -15,7 +16,7 @@ type SubmitTask = CommandOf<'SubmitTask'>;
 
 /** One request that submits tasks. */
 export interface Submitter {
-  readonly node: Pick<NodeService, 'state' | 'logTs' | 'now' | 'waitForRoom'>;
+  readonly node: Pick<NodeService, 'state' | 'cells' | 'logTs' | 'now' | 'waitForRoom'>;
   readonly submit: Submit;
   readonly by?: string | undefined;
   readonly key: string | undefined;
@@ -31,7 +32,7 @@ export async function submitOne(submitter: Submitter, body: TaskRequest): Promis
   const { index, value } = resultOf(await submitTask(submitter, body, command, key));
   const { task: id, state, created } = value.kind === 'task' ? value : { task: command.task, state: 'pending', created: true };
   const headers = { ...indexHeader(index), ...fillHeader(node, [id]) };
-  if (created) return { status: 201, headers: { ...headers, location: `/v1/tasks/${id}` }, body: { id, state, index } };
+  if (created) return { status: 201, headers: { ...headers, location: encodeURI(`/v1/tasks/${id}`) }, body: { id, state, index } };
   const task = node.state().tasks.get(id);
   return { status: 200, headers, body: task === undefined ? { id, state, index } : { ...taskView(node, task), index: task.createdIndex } };
 }
@@ -158,14 +159,25 @@ export function withoutIndex(error: unknown): CommandResult {
   return { ok: false, index: 0, failure: error.failure };
 }
 
-/** With an idempotency key, the id is derived from it, so that a repeat refers to the same task. */
-export function submissionFor(node: Pick<NodeService, 'state'>, body: TaskRequest, key: string | undefined, path = 'payload'): SubmitTask {
-  if (Buffer.byteLength(JSON.stringify(body.payload)) > maxPayloadLength)
+/** @throws QuorateError if the payload is too large. */
+export function checkPayload(payload: unknown, path: string): void {
+  if (Buffer.byteLength(JSON.stringify(payload)) > maxPayloadLength)
     throw new QuorateError(
       failure('too_large', `body ${path}: too large; the limit is ${maxPayloadLength} bytes of JSON`, { path, in: 'body' }),
     );
+}
+
+/** With an idempotency key, the id is derived from it, so that a repeat refers to the same task. */
+export function submissionFor(
+  node: Pick<NodeService, 'state' | 'cells'>,
+  body: TaskRequest,
+  key: string | undefined,
+  path = 'payload',
+): SubmitTask {
+  checkPayload(body.payload, path);
   const made = key === undefined ? randomUUID().replaceAll('-', '') : sha256(`task ${key}`).slice(0, 32);
-  const command = submissionOf(taskId(body.id ?? made), body, sha256);
+  const id = body.id ?? (node.cells === undefined ? made : drawnId(made, node.cells, body.after));
+  const command = submissionOf(taskId(id), body, sha256);
   // Without queues, no default can differ.
   return node.state().version < 3 ? { ...command, own: undefined } : command;
 }

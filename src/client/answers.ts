@@ -1,4 +1,4 @@
-import { failure, QuorateError } from '../core/errors.ts';
+import { failure, type FailureCode, QuorateError } from '../core/errors.ts';
 import type { ResultValue } from '../state/results.ts';
 
 /** Whether the cluster may have rejected a request only because it doesn't know a field of it yet. */
@@ -15,3 +15,21 @@ export function orNone(error: unknown): undefined {
   if (error instanceof QuorateError && error.code === 'not_found') return undefined;
   throw error;
 }
+
+export const failedWith = (error: unknown, ...codes: readonly FailureCode[]): boolean =>
+  error instanceof QuorateError && codes.includes(error.code);
+
+/** A temporary failure, which says nothing about the request itself. */
+export const isTemporary = (error: unknown): boolean =>
+  failedWith(
+    error,
+    'aborted',
+    'timeout',
+    'no_quorum',
+    'no_leader',
+    'unavailable',
+    'outcome_unknown',
+    'overloaded',
+    'session_expired',
+    'internal',
+  );

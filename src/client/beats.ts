@@ -12,15 +12,20 @@ const steps = 10;
 export class Beats {
   readonly #surroundings: Pick<Surroundings, 'after' | 'now' | 'random'>;
   readonly #rounds = new Map<number, Round>();
-  readonly #shared: SharedBeats;
+  readonly #ask: Ask;
+  /** By cell. */
+  readonly #shared = new Map<number | undefined, SharedBeats>();
 
   constructor(surroundings: Pick<Surroundings, 'after' | 'now' | 'random'>, ask: Ask) {
     this.#surroundings = surroundings;
-    this.#shared = new SharedBeats(ask);
+    this.#ask = ask;
   }
 
   send(beat: AgentBeat, options: CallOptions): Promise<HeartbeatAnswer> {
-    return this.#shared.send(beat, options);
+    const { cell } = options;
+    const shared = this.#shared.get(cell) ?? new SharedBeats((kind, args, given) => this.#ask(kind, args, { ...given, cell }));
+    this.#shared.set(cell, shared);
+    return shared.send(beat, options);
   }
 
   /** Calls `beat` every `everyMs`, until the returned function is called. */

@@ -1,4 +1,5 @@
 import { setMaxListeners } from 'node:events';
+import type { Cell } from '../core/cell.ts';
 import { QuorateError } from '../core/errors.ts';
 import type { TaskId } from '../core/ids.ts';
 import type { Command } from '../state/commands.ts';
@@ -10,12 +11,12 @@ import { isOfEarlierRelease, ofKind, orNone } from './answers.ts';
 import { agentNamed, checkAgent, checkGeneration, checkUsage, freshnessOf, jsonOf, submission, taskNamed } from './arguments.ts';
 import { Beats } from './beats.ts';
 import { submitInBulk, untilRoom } from './bulk.ts';
-import { eventsOf } from './events.ts';
+import { ClientCells } from './cells.ts';
 import { endpointsOf, Http, type Method, type RequestOptions } from './http.ts';
 import { type KeyPorts, keyCalls, sessionCalls } from './key-calls.ts';
+import { itemsOf } from './pages.ts';
 import { secretCalls } from './secret-calls.ts';
 import { mayPass } from './session.ts';
-import { ClientStream } from './stream.ts';
 import { realSurroundings, secureSurroundings, type Surroundings } from './surroundings.ts';
 import { laterBeatFields } from './task-news.ts';
 import { messageCalls, reservationCalls } from './teamwork-calls.ts';
@@ -58,7 +59,6 @@ const waitMs = 10_000;
 const crowdedWaitMs = 1000;
 /** Timeout of such a read, if it is repeated until it succeeds: the client's own may be `Infinity`. */
 const answerMs = 10_000;
-const pageSize = 1000;
 
 type Accepted = CommandResult & { readonly ok: true };
 type GateOptions = CallOptions & { readonly by?: string | undefined; readonly reason?: string | undefined };
@@ -74,7 +74,7 @@ export const createClient = (options: ClientOptions): QuorateClient => new Quora
  * effect. On `overloaded`, retry a little later.
  */
 export class QuorateClient {
-  readonly #stream: ClientStream;
+  readonly #cells: ClientCells;
   readonly #http: Http;
   /** The same for one node each. */
   readonly #each: readonly Http[];
@@ -98,18 +98,20 @@ export class QuorateClient {
     this.beats = new Beats(surroundings, (kind, args, options) => this.#request(kind, args, options));
     // Every open HTTP call adds a listener.
     setMaxListeners(0, this.#closed.signal);
-    this.#stream = new ClientStream(urls, surroundings, bearer);
     const httpTo = (some: readonly string[]): Http =>
       new Http({ endpoints: some, token: bearer, timeoutMs, signal: this.#closed.signal, surroundings });
     this.#http = httpTo(urls);
+    this.#cells = new ClientCells({ endpoints: urls, token: bearer, surroundings, httpTo }, this.#http);
     this.#each = urls.map((url) => httpTo([url]));
   }
 
   readonly tasks = {
     /** Submits a task. With an id of your own or an idempotency key, a repeat has no effect. */
     submit: async (task: TaskSubmission, options: SubmitTaskOptions = {}): Promise<SubmittedTask> => {
-      const command = submission(task, this.surroundings.id());
-      const write = () => this.#write(command, options, command.own && { ...command, own: undefined });
+      const drawn = this.surroundings.id();
+      const command = submission(task, drawn);
+      const placed = () => this.#cells.placed(command, task.id === undefined ? drawn : undefined, options.idempotencyKey);
+      const write = () => this.#write(placed, options, command.own && { ...command, own: undefined });
       const { index, value } = await (options.whenFull === 'wait'
         ? untilRoom(write, this, options.timeoutMs ?? this.#timeoutMs, options.signal)
         : write());
@@ -129,7 +131,7 @@ export class QuorateClient {
       submitInBulk(
         tasks,
         { ...options, timeoutMs: options.timeoutMs ?? this.#timeoutMs },
-        { surroundings: this.surroundings, isCrowded: () => this.#stream.isCrowded, submit: this.tasks.submit },
+        { surroundings: this.surroundings, isCrowded: () => this.#cells.isCrowded, submit: this.tasks.submit },
       ),
     /** The task. With `waitMs`, waits up to that long for it to end. @throws QuorateError `unknown_task`. */
     get: (id: string, options: ReadOptions & { readonly waitMs?: number | undefined } = {}): Promise<TaskRecord> => this.#task(id, options),
@@ -241,7 +243,7 @@ export class QuorateClient {
       return { generation: ofKind(value, 'agent').generation, heartbeatMs: Math.floor(ttlMs / 2) };
     },
     heartbeat: (id: string, generation: number, report: AgentReport = {}, options: CallOptions = {}): Promise<HeartbeatAnswer> =>
-      this.beats.send([id, generation, report], options),
+      this.beats.send([id, generation, report], { ...options, cell: options.cell ?? this.#cells.cellOfAgent(id) }),
     /**
      * Waits up to `waitMs` (an hour at most) for tasks, only of these types if any are given. Aborting the signal
      * withdraws the claim at the node; tasks assigned just before are still returned.
@@ -268,8 +270,8 @@ export class QuorateClient {
       const hear = (agent: unknown): void => {
         if (agent === id) listener();
       };
-      this.#stream.onCall.add(hear);
-      return () => void this.#stream.onCall.delete(hear);
+      this.#cells.onCall.add(hear);
+      return () => void this.#cells.onCall.delete(hear);
     },
     /**
      * Drains the agent: it gets no new tasks and may finish those it holds. With `generation`, fails with
@@ -293,7 +295,12 @@ export class QuorateClient {
 
   /** The cluster's events as they happen, from any reachable node, until the signal aborts or the client is closed. */
   events(options: EventOptions = {}): AsyncGenerator<ClusterEvent> {
-    return eventsOf(this.#stream, options);
+    return this.#cells.events(options);
+  }
+
+  /** @internal The cell of the node that answered first; undefined before that, and if the cluster has one cell. */
+  get home(): Cell | undefined {
+    return this.#cells.home;
   }
 
   /** @internal Aborts when the client is closed, which ends its workers. */
@@ -305,8 +312,8 @@ export class QuorateClient {
    * Switches to another node, because the current one doesn't respond. `graceMs`: not if the connection is younger than
    * this.
    */
-  reconnect(graceMs = 0): void {
-    this.#stream.reconnect(graceMs);
+  reconnect(graceMs = 0, cell?: number): void {
+    this.#cells.reconnect(graceMs, cell);
   }
 
   /**
@@ -315,7 +322,7 @@ export class QuorateClient {
    */
   close(): void {
     this.#closed.abort();
-    this.#stream.close();
+    this.#cells.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -324,10 +331,10 @@ export class QuorateClient {
   }
 
   /** `earlier` is sent in its place if the cluster doesn't know all fields of the command yet. */
-  #write(command: Command, options: WriteOptions, earlier?: Command): Promise<Accepted> {
-    const { idempotencyKey, signal, timeoutMs = this.#timeoutMs } = options;
+  #write(command: Command | (() => Command), options: WriteOptions, earlier?: Command): Promise<Accepted> {
+    const { idempotencyKey, cell, signal, timeoutMs = this.#timeoutMs } = options;
     return new Promise((resolve, reject) => {
-      this.#stream.write(command, idempotencyKey, { signal, timeoutMs }, (result) => {
+      this.#cells.write(command, idempotencyKey, { signal, timeoutMs, cell }, (result) => {
         if (result.ok) return resolve(result);
         const error = new QuorateError(result.failure);
         // The log has rejected it for another reason.
@@ -356,6 +363,14 @@ export class QuorateClient {
   ): Promise<{ index: number }> {
     const agent = agentNamed(id);
     checkGeneration(generation);
+    // Without a generation it is for all cells, which a node asks in turn.
+    if (
+      generation === undefined &&
+      (await this.#cells.discover({ timeoutMs: options.timeoutMs ?? this.#timeoutMs, signal: options.signal }))
+    )
+      return await (op === 'DrainAgent'
+        ? this.#send('POST', `/v1/agents/${agent}/drain`, { withinMs }, options)
+        : this.#send('DELETE', `/v1/agents/${agent}`, undefined, options));
     // In state version 1, the cluster can't tell one registration from the next.
     const { index } = await (withinMs === undefined || op !== 'DrainAgent'
       ? this.#write({ op, agent, generation }, options, { op, agent })
@@ -367,12 +382,12 @@ export class QuorateClient {
   async #send<T>(method: Method, path: string, body: unknown, { signal, timeoutMs, ...read }: ReadOptions): Promise<T> {
     const idempotencyKey = method === 'POST' ? this.surroundings.id() : undefined;
     const init = { query: freshnessOf(read), body, signal, timeoutMs, idempotencyKey, isRepeatable: method !== 'DELETE' };
-    return (await this.#http.request(method, path, init)) as T;
+    return (await this.#cells.httpFor(path).request(method, path, init)) as T;
   }
 
   /** The cast is safe: the node builds the answer in the form that the HTTP contract defines. */
-  async #request<T>(kind: string, args: readonly unknown[], { signal, timeoutMs = this.#timeoutMs }: CallOptions): Promise<T> {
-    return (await this.#stream.request(kind, args, { signal, timeoutMs })) as T;
+  async #request<T>(kind: string, args: readonly unknown[], { signal, cell, timeoutMs = this.#timeoutMs }: CallOptions): Promise<T> {
+    return (await this.#cells.request(kind, args, { signal, timeoutMs, cell })) as T;
   }
 
   async #get<T>(
@@ -381,7 +396,7 @@ export class QuorateClient {
     query: RequestOptions['query'] = {},
     nodeWaitMs?: number,
   ): Promise<T> {
-    return (await this.#http.request('GET', path, {
+    return (await this.#cells.httpFor(path).request('GET', path, {
       query: { ...query, ...freshnessOf(read) },
       signal,
       timeoutMs,
@@ -389,17 +404,8 @@ export class QuorateClient {
     })) as T;
   }
 
-  async *#list<T>(path: string, query: RequestOptions['query'], options: ReadOptions): AsyncGenerator<T> {
-    let cursor: string | undefined;
-    do {
-      const page: { readonly items: readonly T[]; readonly cursor?: string } = await this.#get(path, options, {
-        ...query,
-        limit: pageSize,
-        cursor,
-      });
-      yield* page.items;
-      cursor = page.cursor;
-    } while (cursor !== undefined);
+  #list<T>(path: string, query: RequestOptions['query'], options: ReadOptions): AsyncGenerator<T> {
+    return itemsOf((page) => this.#get(path, options, { ...query, ...page }));
   }
 
   async *#watch<T extends { readonly version: number }>(path: string, signal: AbortSignal | undefined): AsyncGenerator<T | undefined> {

@@ -9,7 +9,10 @@ import type { ClusterEvent, EventOptions } from './types.ts';
 const maxWaiting = 10_000;
 
 /** Events in order, until the signal aborts, the client is closed or the consumer leaves the loop. */
-export async function* eventsOf(stream: ClientStream, { from = 0, kinds = [], signal }: EventOptions): AsyncGenerator<ClusterEvent> {
+export async function* eventsOf(
+  stream: ClientStream,
+  { from, kinds = [], signal }: EventOptions & { readonly from: number },
+): AsyncGenerator<ClusterEvent> {
   let index = from;
   let ts = 0;
   let waiting: ClusterEvent[] = [];

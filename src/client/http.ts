@@ -2,6 +2,7 @@ import { isDistrust, isUnconnected } from '../core/connect-errors.ts';
 import { codeOf, type Failure, failure, failureCode, type FailureCode, QuorateError } from '../core/errors.ts';
 import { type Look, NodeWatch, watchMs } from './node-watch.ts';
 import { Lane } from './lane.ts';
+import type { HttpAnswer } from './secure-fetch.ts';
 import type { Surroundings } from './surroundings.ts';
 import { limit, pause } from './timers.ts';
 
@@ -16,6 +17,8 @@ interface HttpOptions {
   /** Aborts every request. */
   readonly signal?: AbortSignal | undefined;
   readonly surroundings: Pick<Surroundings, 'fetch' | 'after' | 'defer' | 'now'>;
+  /** Replaces both limits of the requests in flight. */
+  readonly maxCalls?: number;
 }
 
 export interface RequestOptions {
@@ -23,6 +26,10 @@ export interface RequestOptions {
   readonly body?: unknown;
   /** How long the cluster may wait before it answers, over all nodes tried; sent as the query's `wait`. */
   readonly waitMs?: number | undefined;
+  /** How long a node may wait because the query or the body says so. It is added to the timeout. */
+  readonly patienceMs?: number | undefined;
+  /** Called with each response before its body is read. */
+  readonly onAnswer?: (answer: HttpAnswer) => void;
   /** Overrides the client's timeout. */
   readonly timeoutMs?: number | undefined;
   /** True if sending it twice has the same effect as sending it once. Reads are always repeatable. */
@@ -95,8 +102,8 @@ export class Http {
 
   constructor(options: HttpOptions) {
     this.#options = options;
-    this.#calls = new Lane(options.surroundings, maxCalls);
-    this.#waits = new Lane(options.surroundings, maxWaits);
+    this.#calls = new Lane(options.surroundings, options.maxCalls ?? maxCalls);
+    this.#waits = new Lane(options.surroundings, options.maxCalls ?? maxWaits);
     this.#watch = new NodeWatch(options.surroundings, this.#look);
   }
 
@@ -110,7 +117,7 @@ export class Http {
    * HttpError if the request fails or no node answers.
    */
   async request(method: Method, path: string, init: RequestOptions = {}): Promise<unknown> {
-    const lane = (init.waitMs ?? 0) > 0 ? this.#waits : this.#calls;
+    const lane = (init.waitMs ?? init.patienceMs ?? 0) > 0 ? this.#waits : this.#calls;
     if (!(await lane.enter(init.signal))) throw new HttpError(failure('aborted', 'the caller aborted the request'), 0);
     try {
       return await this.#request(method, path, init);
@@ -236,8 +243,9 @@ export class Http {
     // A repeatable request leaves time for the other endpoints: a paused node accepts connections but never answers.
     const share = (init.timeoutMs ?? this.#options.timeoutMs) / (init.isRepeatable ? endpoints.length : 1);
     const { waitMs } = init;
-    const timeoutMs = (waitMs ?? 0) + Math.ceil(share);
-    const isLong = (init.mayLeave === true ? timeoutMs : (waitMs ?? 0)) > 2 * watchMs;
+    const patienceMs = waitMs ?? init.patienceMs ?? 0;
+    const timeoutMs = patienceMs + Math.ceil(share);
+    const isLong = (init.mayLeave === true ? timeoutMs : patienceMs) > 2 * watchMs;
     const abort = new AbortController();
     const ends: Failure[] = [];
     const giveUp = (why: Failure): void => {
@@ -251,13 +259,14 @@ export class Http {
     ];
     try {
       const wait = waitMs === undefined ? undefined : `${waitMs}ms`;
-      const response = await surroundings.fetch(urlOf(endpoint, path, { ...init.query, wait }), {
+      const response = await surroundings.fetch(urlOf(endpoint, path, { ...init.query, ...(wait !== undefined && { wait }) }), {
         method,
         headers: this.#headers(init, 'application/json'),
         signal: abort.signal,
         ...(init.body === undefined ? {} : { body: JSON.stringify(init.body) }),
       });
       this.#answered.add(endpoint);
+      init.onAnswer?.(response);
       const text = await response.text();
       const answer = parseJson(text);
       if (!response.ok || (answer === undefined && text !== '')) throw problemOf(endpoint, response.status, answer, method === 'GET');
@@ -335,7 +344,7 @@ export class Http {
 function mayGoOn({ code, status, sentCode }: HttpError, isRepeatable: boolean): boolean {
   // `aborted` from a node means that the node is stopping; without a status, that the caller aborted.
   if (code === 'aborted') return status !== 0 && isRepeatable;
-  if (code === 'no_leader' || code === 'no_quorum' || sentCode === 'unavailable') return true;
+  if (code === 'no_leader' || code === 'no_quorum' || code === 'wrong_cell' || sentCode === 'unavailable') return true;
   return isRepeatable && (status === 0 || status === 503 || status === 504);
 }
 

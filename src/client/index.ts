@@ -17,6 +17,7 @@ export type * from './types.ts';
 export { FatalTaskError, type TaskContext, type TaskHandler, type WorkerTask } from './handler.ts';
 export type { GroupRecord, QueueChanges, QueueRecord, RouteRule, RouteTable, ScheduleRecord, ScheduleSettings } from './work-calls.ts';
 export type { StateChange } from './worker-seat.ts';
-export { createWorker, Worker, type WorkerOptions } from './worker.ts';
+export { createWorker, Worker } from './worker.ts';
+export type { WorkerOptions } from './worker-options.ts';
 export { type Failure, type FailureCode, isDefinite, QuorateError } from '../core/errors.ts';
 export type { TaskState } from '../tasks/task.ts';

@@ -12,6 +12,8 @@ export interface HttpInit {
 export interface HttpAnswer {
   readonly ok: boolean;
   readonly status: number;
+  /** Only `secureFetch` has them. */
+  readonly rawHeaders?: Readonly<Record<string, unknown>>;
   readonly body: AsyncIterable<Uint8Array> | null;
   text(): Promise<string>;
 }
@@ -38,7 +40,7 @@ export function secureFetch(tls: HttpsOptions = {}): (url: string, init: HttpIni
     return new Promise<HttpAnswer>((resolve, reject) => {
       const asked = request(url, { agent, method, headers, signal }, (answer) => {
         const { statusCode: status = 0 } = answer;
-        resolve({ ok: status >= 200 && status < 300, status, body: answer, text: () => text(answer) });
+        resolve({ ok: status >= 200 && status < 300, status, rawHeaders: answer.headers, body: answer, text: () => text(answer) });
       });
       asked.once('error', reject);
       // A change to another protocol, which no one asked for, closes the connection without an answer or an error.

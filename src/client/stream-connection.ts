@@ -10,6 +10,8 @@ interface StreamHandlers {
   onPush(name: string, value: unknown, id: unknown): void;
   /** The node is alive: it sent a message or a ping. */
   onSign(): void;
+  /** The cell that the node must belong to. */
+  readonly cell?: number | undefined;
   onOpen(): void;
   /** The connection was lost or could not be opened. It doesn't reconnect by itself. */
   onClose(why: string): void;
@@ -34,7 +36,8 @@ export class StreamConnection {
     this.endpoint = endpoint;
     this.#surroundings = surroundings;
     const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
-    this.#socket = surroundings.connect(`${endpoint.replace(/^http/, 'ws')}/v1/stream`, headers);
+    const query = handlers.cell === undefined ? '' : `?cell=${handlers.cell}`;
+    this.#socket = surroundings.connect(`${endpoint.replace(/^http/, 'ws')}/v1/stream${query}`, headers);
     let trouble = '';
     this.#socket.on('open', () => handlers.onOpen());
     this.#socket.on('ping', () => handlers.onSign());

@@ -28,6 +28,15 @@ export interface Subscription {
   onEnd(why: Failure | undefined): void;
 }
 
+/** The ties of a stream to the cells of a cluster. */
+interface CellHooks {
+  /** Nodes of other cells refuse the connection. */
+  readonly cell?: number;
+  onHello?(hello: object): void;
+  /** All endpoints have failed in turn. */
+  onUnreached?(): void;
+}
+
 /** Shortest and longest pause after all nodes have failed in turn; the pause doubles each round. */
 const minPauseMs = 100;
 const maxPauseMs = 2000;
@@ -66,7 +75,8 @@ const cancelled = 'cancelled';
  * once (`ClientSession`); other requests are safe to repeat.
  */
 export class ClientStream {
-  readonly #endpoints: readonly string[];
+  #endpoints: readonly string[];
+  readonly #hooks: CellHooks;
   readonly #surroundings: Surroundings;
   readonly #token: string | undefined;
   readonly #session: ClientSession;
@@ -100,7 +110,8 @@ export class ClientStream {
   #trouble = '';
   #nextId = 1;
 
-  constructor(endpoints: readonly string[], surroundings: Surroundings, token?: string) {
+  constructor(endpoints: readonly string[], surroundings: Surroundings, token?: string, hooks: CellHooks = {}) {
+    this.#hooks = hooks;
     this.#endpoints = endpoints;
     this.#surroundings = surroundings;
     this.#token = token;
@@ -179,13 +190,24 @@ export class ClientStream {
     this.#leave(this.#connection, 'the node did not answer');
   }
 
-  close(): void {
+  /** For the next connections. */
+  useEndpoints(endpoints: readonly string[]): void {
+    this.#endpoints = endpoints;
+  }
+
+  /** With `why`, all that is pending fails with it. */
+  close(why?: Failure): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#cancelConnect?.();
     this.#endWatch();
     this.#connection?.close();
     this.#connection = undefined;
+    if (why !== undefined) {
+      // The writes first: a session that fails to open would give them another error.
+      this.#session.refuse(why);
+      this.#refuseAll(why);
+    }
     this.#session.close();
     for (const { done } of this.#requests.values()) done({ ok: false, failure: closed });
     this.#requests.clear();
@@ -238,6 +260,7 @@ export class ClientStream {
     if (this.#connection !== undefined || this.#isClosed || this.#cancelConnect !== undefined) return;
     const endpoint = this.#endpoints[this.#next % this.#endpoints.length] ?? '';
     const connection = new StreamConnection(endpoint, this.#token, this.#surroundings, {
+      cell: this.#hooks.cell,
       onOpen: () => this.#onOpen(connection),
       onReply: (reply) => this.#onReply(connection, reply),
       onPush: (name, value, id) => this.#onPush(connection, name, value, id),
@@ -299,6 +322,7 @@ export class ClientStream {
     // at the same moment, again and again.
     const round = Math.floor(++this.#failures / this.#endpoints.length);
     const isRoundOver = this.#failures % this.#endpoints.length === 0;
+    if (isRoundOver) this.#hooks.onUnreached?.();
     const pauseMs = isRoundOver ? Math.min(minPauseMs * 2 ** (round - 1), maxPauseMs) * (0.5 + this.#surroundings.random()) : 0;
     this.#cancelConnect = this.#surroundings.after(pauseMs, () => {
       this.#cancelConnect = undefined;
@@ -386,7 +410,9 @@ export class ClientStream {
     if (this.#connection !== connection) return;
     if (name === 'events' && Array.isArray(value)) this.#subscriptions.get(Number(id))?.onEvents(value);
     if (name === 'beat') for (const listener of this.onCall) listener(value);
-    if (name === 'hello' && typeof value === 'object' && value !== null && 'leader' in value) this.#follow(connection, value.leader);
+    if (name !== 'hello' || typeof value !== 'object' || value === null || !('leader' in value)) return;
+    this.#hooks.onHello?.(value);
+    if (!this.#isClosed) this.#follow(connection, value.leader);
   }
 
   /** Connects to the leader if it is one of the known endpoints: this saves a hop for every write. */

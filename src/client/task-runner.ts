@@ -1,8 +1,9 @@
 import { inspect } from 'node:util';
-import { failure, type FailureCode, QuorateError } from '../core/errors.ts';
+import { failure, QuorateError } from '../core/errors.ts';
 import { TransientMap } from '../core/transient-map.ts';
 import { maxAhead, maxPayloadLength } from '../state/bounds.ts';
 import { defaultQueue } from '../tasks/task.ts';
+import { failedWith, isTemporary } from './answers.ts';
 import { checkUsage } from './arguments.ts';
 import type { QuorateClient } from './client.ts';
 import { FatalTaskError, type TaskContext, type TaskHandler, type WorkerTask } from './handler.ts';
@@ -21,7 +22,7 @@ export interface TaskRunnerParts {
   /** Called when handlers take longer than before: the open claim asks for more tasks than they will begin soon. */
   readonly onBehind: () => void;
   /** A call has failed, perhaps because the node is silent. */
-  readonly onTrouble: (error: unknown) => void;
+  readonly onTrouble: (error: unknown, task: string) => void;
   readonly onError: (error: unknown) => void;
 }
 
@@ -96,7 +97,7 @@ export class TaskRunner {
   readonly #parts: TaskRunnerParts;
   readonly #surroundings: Surroundings;
   /** By fence: the same task may be assigned to this worker again while the old attempt is still ending. */
-  readonly #held = new TransientMap<number, Held>();
+  readonly #held = new TransientMap<number | string, Held>();
   /** Those without a handler, in order of arrival. */
   readonly #waiting = new Set<Held>();
   /** Those in the hands of a handler. */
@@ -149,11 +150,11 @@ export class TaskRunner {
   }
 
   take(tasks: readonly ClaimedTask[]): void {
-    const taken = tasks.filter(({ fence }) => !this.#held.has(fence)).map((task) => this.#newlyHeld(task));
+    const taken = tasks.filter((task) => !this.#held.has(this.#keyOf(task))).map((task) => this.#newlyHeld(task));
     if (taken.length === 0) return;
     this.#payloadLength = Math.max(...taken.map(({ task }) => task.payload.length));
     for (const held of taken) {
-      this.#held.set(held.task.fence, held);
+      this.#held.set(this.#keyOf(held.task), held);
       this.#waiting.add(held);
     }
     void this.#receive(taken);
@@ -175,9 +176,9 @@ export class TaskRunner {
     for (const held of this.#held.values()) if (held.renewMs < Infinity && tasks.includes(held.task.taskId)) held.renewMs = 0;
   }
 
-  /** Stops all handlers. */
-  giveUpAll(why: 'lost' | 'released'): void {
-    for (const held of this.#held.values()) this.#giveUp(held, why);
+  /** Stops all handlers, or those of some tasks. */
+  giveUpAll(why: 'lost' | 'released', isOf: (task: string) => boolean = () => true): void {
+    for (const held of this.#held.values()) if (isOf(held.task.taskId)) this.#giveUp(held, why);
   }
 
   /** Reports handlers that ignore their signal: each takes up a slot until it ends. Their cancelled tasks end now. */
@@ -194,6 +195,11 @@ export class TaskRunner {
       // The handler has nothing left to report.
       held.givenUp = 'lost';
     }
+  }
+
+  /** Each cell counts its own fences. */
+  #keyOf({ fence, taskId }: ClaimedTask): number | string {
+    return this.#parts.client.home === undefined ? fence : `${fence} ${taskId}`;
   }
 
   #newlyHeld(task: ClaimedTask): Held {
@@ -243,7 +249,7 @@ export class TaskRunner {
       if (outcome !== nothing) this.#parts.onError(reportError(held, error));
     } finally {
       if (outcome.ok) this.#untakenText -= outcome.length;
-      this.#held.delete(held.task.fence);
+      this.#held.delete(this.#keyOf(held.task));
       this.#parts.onChange();
     }
   }
@@ -358,7 +364,7 @@ export class TaskRunner {
         const nowMs = this.#surroundings.now();
         if (held.givenUp === undefined && failedWith(error, 'overloaded', 'unavailable')) untilMs = nowMs + forMs;
         if (!isTemporary(error) || nowMs >= untilMs) throw error;
-        this.#parts.onTrouble(error);
+        this.#parts.onTrouble(error, held.task.taskId);
       }
       await pause(this.#surroundings, waitMs, this.#parts.client.closed);
     }
@@ -405,7 +411,7 @@ export class TaskRunner {
       if (held.givenUp !== undefined) return true;
       if (isTemporary(error)) {
         held.renewMs = this.#surroundings.now() + retryMs;
-        this.#parts.onTrouble(error);
+        this.#parts.onTrouble(error, held.task.taskId);
         return false;
       }
       this.#giveUp(held, 'lost');
@@ -475,21 +481,3 @@ function messageOf(error: unknown): string {
     return 'the handler threw an error that has no readable message';
   }
 }
-
-export const failedWith = (error: unknown, ...codes: readonly FailureCode[]): boolean =>
-  error instanceof QuorateError && codes.includes(error.code);
-
-/** A temporary failure, which says nothing about the request itself. */
-export const isTemporary = (error: unknown): boolean =>
-  failedWith(
-    error,
-    'aborted',
-    'timeout',
-    'no_quorum',
-    'no_leader',
-    'unavailable',
-    'outcome_unknown',
-    'overloaded',
-    'session_expired',
-    'internal',
-  );

@@ -26,6 +26,8 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /** Milliseconds after which the call fails; `Infinity` for no limit. The client's `timeoutMs` when absent. */
   readonly timeoutMs?: number | undefined;
+  /** For the calls of an agent that is registered in several cells (docs/cells.md). Other calls ignore it. */
+  readonly cell?: number | undefined;
 }
 
 export interface WriteOptions extends CallOptions {
@@ -369,6 +371,8 @@ export interface ClusterStatus {
   readonly nodeId: string;
   readonly name: string;
   readonly clusterId: string;
+  /** Absent if the cluster has one cell. */
+  readonly cell?: { readonly number: number; readonly of: number };
   readonly version: string;
   readonly role: 'leader' | 'follower' | 'candidate' | 'learner';
   readonly term: number;
@@ -410,12 +414,13 @@ export interface OtherEvent {
   readonly ts: number;
 }
 
-export type ClusterEvent = StateEvent | VoteEvent | OtherEvent | GapEvent;
+/** If the cluster has cells, `cell` says whose log the index counts. */
+export type ClusterEvent = (StateEvent | VoteEvent | OtherEvent | GapEvent) & { readonly cell?: number };
 export type EventKind = Exclude<ClusterEvent['kind'], 'gap'>;
 
 export interface EventOptions {
-  /** Events after this log index. When absent: 0, which means all events that the node still has. */
-  readonly from?: number | undefined;
+  /** Events after this log index, or one for each cell. When absent: 0, which means all that the node still has. */
+  readonly from?: number | readonly number[] | undefined;
   /** All when absent. */
   readonly kinds?: readonly EventKind[] | undefined;
   readonly signal?: AbortSignal | undefined;

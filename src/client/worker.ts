@@ -1,26 +1,17 @@
+import { cellOf, cellsFrom } from '../core/cell.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { maxAhead, maxTags } from '../state/bounds.ts';
 import { maxClaimWaitMs } from '../wire/limits.ts';
+import { failedWith, isTemporary } from './answers.ts';
+import { ClaimTurns, turnMs } from './claim-turns.ts';
 import type { QuorateClient } from './client.ts';
 import type { Surroundings } from './surroundings.ts';
 import type { TaskHandler } from './handler.ts';
-import { failedWith, isTemporary, TaskRunner } from './task-runner.ts';
+import { TaskRunner } from './task-runner.ts';
+import { pause } from './timers.ts';
 import type { AgentCommand, AgentRegistration, HeartbeatAnswer, SeatState } from './types.ts';
+import type { WorkerOptions } from './worker-options.ts';
 import { type StateChange, WorkerSeat } from './worker-seat.ts';
-
-export interface WorkerOptions {
-  readonly client: QuorateClient;
-  readonly agent: AgentRegistration;
-  /** Called with the node's requests in the answer to a heartbeat: votes that the agent may judge, and messages. */
-  readonly onCommands?: ((commands: readonly AgentCommand[]) => void) | undefined;
-  /**
-   * Called with errors that the worker can't recover from by itself, for a log, and once when no node has accepted its
-   * heartbeats for so long that the cluster marks it down. When absent, they become process warnings.
-   */
-  readonly onError?: ((error: unknown) => void) | undefined;
-  /** Called when a node accepts a heartbeat again, after `onError` was told that none does. */
-  readonly onHeard?: (() => void) | undefined;
-}
 
 export const createWorker = (options: WorkerOptions): Worker => new Worker(options);
 
@@ -44,7 +35,8 @@ const maxClaimed = 256;
 
 /**
  * A worker registers an agent, sends its heartbeats and claims tasks for its handlers, which a `TaskRunner` runs. A
- * worker whose handlers are quick claims tasks before it needs them.
+ * worker whose handlers are quick claims tasks before it needs them. If the cluster has cells, the worker has a twin
+ * for each further one, with a registration of its own and the same handlers and runner.
  */
 export class Worker {
   readonly #client: QuorateClient;
@@ -53,7 +45,12 @@ export class Worker {
   readonly #onCommands: (commands: readonly AgentCommand[]) => void;
   readonly #onError: (error: unknown) => void;
   readonly #onHeard: () => void;
-  readonly #handlers = new Map<string, TaskHandler>();
+  readonly #handlers: Map<string, TaskHandler>;
+  /** The worker and its twins. */
+  readonly #all: Worker[];
+  /** The cell of this registration; undefined if the cluster has one. */
+  #cell: number | undefined;
+  #turns: ClaimTurns | undefined;
   readonly #runner: TaskRunner;
   readonly #seat: WorkerSeat;
   /** Set once the cluster drains this worker, which then claims nothing, even under a new registration. */
@@ -78,7 +75,10 @@ export class Worker {
   /** Withdraws the open claim. */
   #withdraw = (): void => {};
 
-  constructor({ client, agent, onCommands = () => {}, onError = warn, onHeard = () => {} }: WorkerOptions) {
+  /** @param first only for twins. */
+  constructor({ client, agent, onCommands = () => {}, onError = warn, onHeard = () => {} }: WorkerOptions, first?: Worker) {
+    this.#handlers = first === undefined ? new Map() : first.#handlers;
+    this.#all = first === undefined ? [this] : first.#all;
     this.#client = client;
     this.#surroundings = client.surroundings;
     this.#agent = agent;
@@ -87,13 +87,18 @@ export class Worker {
     this.#onError = (trouble) => void Promise.resolve().then(() => onError(trouble));
     this.#onHeard = onHeard;
     this.#seat = new WorkerSeat(client.surroundings, this.#onError);
-    this.#runner = new TaskRunner({
+    this.#runner = first === undefined ? this.#newRunner() : first.#runner;
+  }
+
+  #newRunner(): TaskRunner {
+    const [client, agent] = [this.#client, this.#agent];
+    return new TaskRunner({
       client,
       concurrency: agent.concurrency ?? 1,
       handlerOf: (type) => this.#handlers.get(type) ?? this.#handlers.get('*'),
       onChange: () => this.#wake(),
-      onBehind: () => this.#withdraw(),
-      onTrouble: (error) => this.#leaveSilent(error),
+      onBehind: () => this.#withdrawAll(),
+      onTrouble: (error, task) => this.#leaveSilent(error, client.home && cellOf(task, client.home.of)),
       onError: this.#onError,
     });
   }
@@ -102,8 +107,8 @@ export class Worker {
   onTask(type: string, handler: TaskHandler): this {
     this.#handlers.set(type, this.#surroundings.watched?.(handler) ?? handler);
     // The open claim doesn't ask for this type.
-    this.#withdraw();
-    if (this.#generation > 0) void this.#claimLoop();
+    this.#withdrawAll();
+    for (const each of this.#all) if (each.#generation > 0) void each.#claimLoop();
     return this;
   }
 
@@ -181,7 +186,44 @@ export class Worker {
       this.#seat.lose();
       this.#client.closed.removeEventListener('abort', abandon);
     });
+    const twins = this.#cell === undefined || this.#all.length > 1 || this.#agent.group !== undefined ? undefined : this.#startTwins();
     void this.#claimLoop();
+    if (twins !== undefined) await twins;
+  }
+
+  /** Registers the agent in all other cells. Doesn't wait long for a cell that is down: its twin keeps trying. */
+  async #startTwins(): Promise<void> {
+    const { of = 1 } = this.#client.home ?? {};
+    const turns = (this.#turns = new ClaimTurns(of, this.#surroundings, () => this.#wake()));
+    // Every cell has each broadcast.
+    const onCommands = (commands: readonly AgentCommand[]): void => {
+      const own = commands.filter(({ type }) => type !== 'message');
+      if (own.length > 0) this.#onCommands(own);
+    };
+    const options = { client: this.#client, agent: this.#agent, onCommands, onError: this.#onError, onHeard: this.#onHeard };
+    const twins = cellsFrom(this.#cell ?? 0, of)
+      .slice(1)
+      .map((cell) => {
+        const twin = new Worker(options, this);
+        [twin.#cell, twin.#turns] = [cell, turns];
+        return twin;
+      });
+    this.#all.push(...twins);
+    const started = new AbortController();
+    void Promise.all(twins.map((twin) => twin.#keepStarting())).then(() => started.abort());
+    await pause(this.#surroundings, maxRetryMs, started.signal);
+  }
+
+  async #keepStarting(): Promise<void> {
+    for (let isFirst = true; !this.#stopping.signal.aborted && !this.#client.closed.aborted; isFirst = false) {
+      try {
+        return await this.start();
+      } catch (error) {
+        if (isFirst && !this.#stopping.signal.aborted && !this.#client.closed.aborted) this.#onError(error);
+      }
+      await pause(this.#surroundings, maxRetryMs, this.#stopping.signal, this.#client.closed);
+    }
+    return undefined;
   }
 
   /**
@@ -189,15 +231,19 @@ export class Worker {
    * and deregisters. Never rejects: errors go to `onError`.
    */
   async drain({ deadlineMs = 10_000, signal }: { readonly deadlineMs?: number; readonly signal?: AbortSignal } = {}): Promise<void> {
+    await Promise.all(this.#all.map((each) => each.#drain(deadlineMs, signal)));
+  }
+
+  async #drain(deadlineMs: number, signal: AbortSignal | undefined): Promise<void> {
     const endMs = this.#surroundings.now() + deadlineMs;
     const { id } = this.#agent;
     const wake = (): void => this.#wake();
     signal?.addEventListener('abort', wake);
     // Drain in the log first: a task assigned while the claim is being withdrawn would be lost on the way.
-    const generation = this.#generation;
+    const [generation, cell] = [this.#generation, this.#cell];
     this.#seat.lose();
     this.#isDrained = true;
-    if (generation > 0) await this.#client.agents.drain(id, { generation, timeoutMs: drainMs }).catch(() => {});
+    if (generation > 0) await this.#client.agents.drain(id, { generation, cell, timeoutMs: drainMs }).catch(() => {});
     this.#stopping.abort();
     this.#withdraw();
     this.#wake();
@@ -210,7 +256,7 @@ export class Worker {
     // Requeues at once what is still running. If another process has taken over the name, it keeps its registration. If
     // no node accepts this now, the cluster marks the agent down after its ttl.
     if (this.#generation > 0)
-      await this.#client.agents.deregister(id, { generation: this.#generation }).catch((error: unknown) => {
+      await this.#client.agents.deregister(id, { generation: this.#generation, cell }).catch((error: unknown) => {
         if (!isForgotten(error) && !isTemporary(error)) this.#onError(error);
       });
   }
@@ -234,7 +280,8 @@ export class Worker {
     const wasUnsure = this.#isUnsure;
     const resumes = wasUnsure || this.#generation === 0 ? undefined : this.#generation;
     this.#isUnsure = true;
-    const register = (fields: Partial<AgentRegistration>) => this.#client.agents.register({ ...this.#agent, ...fields }, { signal });
+    const register = (fields: Partial<AgentRegistration>) =>
+      this.#client.agents.register({ ...this.#agent, ...fields }, { signal, cell: this.#cell });
     // A cluster that is being upgraded, or runs an earlier release, doesn't know all fields.
     const orElse = (fields: Partial<AgentRegistration>) => (refusal: unknown) => {
       if (failedWith(refusal, 'upgrade_unfinished', 'invalid_argument')) return register(fields);
@@ -249,6 +296,8 @@ export class Worker {
       });
     this.#isUnsure = false;
     this.#generation = generation;
+    const [{ home }, { group }] = [this.#client, this.#agent];
+    this.#cell ??= home && (group === undefined ? home.number : cellOf(group, home.of));
     this.#heartbeatMs = heartbeatMs;
     this.#heardMs = this.#surroundings.now();
     // The answer to a heartbeat says who holds the seat.
@@ -265,17 +314,30 @@ export class Worker {
         await this.#slotFree(maxClaimWaitMs);
         continue;
       }
+      const cell = this.#cell ?? 0;
+      const turn = this.#turns?.next(cell);
+      if (turn === 'hold') {
+        await this.#slotFree(turnMs);
+        continue;
+      }
       const open = new AbortController();
       this.#withdraw = () => open.abort();
       try {
         const types = this.#handlers.has('*') ? undefined : [...this.#handlers.keys()];
-        const claim = { max: Math.min(room, maxClaimed), waitMs: this.#claimWaitMs, types };
-        this.#runner.take(await this.#client.agents.claim(this.#agent.id, this.#generation, claim, { signal: open.signal }));
+        const claim = { max: Math.min(room, maxClaimed), waitMs: turn === 'ask' ? 0 : this.#claimWaitMs, types };
+        const tasks = await this.#client.agents.claim(this.#agent.id, this.#generation, claim, { signal: open.signal, cell });
+        this.#runner.take(tasks);
+        // The first answer wins. The runner returns what the other cells have assigned anyway.
+        if (tasks.length > 0) for (const each of this.#all) if (each !== this) each.#withdraw();
+        this.#turns?.onAnswer(cell, tasks.length);
         if (signal.aborted) this.#runner.giveBack();
         pauseMs = retryMs;
       } catch (error) {
+        if (!open.signal.aborted) this.#turns?.onFailure(cell);
         if (open.signal.aborted || this.#claimsShorter(error) || (await this.#isRegisteredAnew(error))) continue;
-        await this.#slotFree(pauseMs * (0.5 + this.#surroundings.random()));
+        const restMs = pauseMs * (0.5 + this.#surroundings.random());
+        // The tasks and turns of the other cells would end the pause at once.
+        await (this.#turns === undefined ? this.#slotFree(restMs) : pause(this.#surroundings, restMs, signal));
         pauseMs = Math.min(2 * pauseMs, isTemporary(error) ? maxRetryMs : maxClaimPauseMs);
       }
     }
@@ -299,7 +361,7 @@ export class Worker {
       if (!isTemporary(error)) this.#onError(error);
       return false;
     }
-    this.#runner.giveUpAll('lost');
+    this.#loseTasks();
     this.#seat.lose();
     try {
       const replaced = this.#replacedBy(error);
@@ -346,7 +408,7 @@ export class Worker {
     const report = { status, load: busy / concurrency, ...this.#runner.measured, seq: this.#seat.seq } as const;
     const [generation, sentMs] = [this.#generation, this.#surroundings.now()];
     try {
-      const answer = await this.#client.agents.heartbeat(id, generation, report, { timeoutMs });
+      const answer = await this.#client.agents.heartbeat(id, generation, report, { timeoutMs, cell: this.#cell });
       if (this.#heardMs === Infinity) this.#onHeard();
       this.#heardMs = this.#surroundings.now();
       this.#isResting = size === 0;
@@ -354,13 +416,13 @@ export class Worker {
     } catch (error) {
       if (isForgotten(error) && generation === this.#generation) this.#seat.lose();
       // A frozen node accepts a connection, and its handshake would time out too late.
-      if (isLate && failedWith(error, 'unavailable')) this.#client.reconnect(answerMs);
+      if (isLate && failedWith(error, 'unavailable')) this.#client.reconnect(answerMs, this.#cell);
       const replaced = this.#handlers.size === 0 ? this.#replacedBy(error) : undefined;
       if (isTemporary(error)) this.#onUnheard(error);
       else if (!isForgotten(error) || replaced !== undefined) this.#onError(replaced ?? error);
       else if (this.#handlers.size === 0) await this.#register().catch(this.#onError);
       // Others have its tasks, whose leases may be hours long. The next claim gets the same error and registers again.
-      else if (generation === this.#generation) this.#runner.giveUpAll('lost');
+      else if (generation === this.#generation) this.#loseTasks();
     }
   }
 
@@ -392,8 +454,8 @@ export class Worker {
    * Switches nodes after a timeout: a lease may be shorter than the time after which the stream leaves a silent node by
    * itself.
    */
-  #leaveSilent(error: unknown): void {
-    if (failedWith(error, 'timeout')) this.#client.reconnect(answerMs);
+  #leaveSilent(error: unknown, cell = this.#cell): void {
+    if (failedWith(error, 'timeout')) this.#client.reconnect(answerMs, cell);
   }
 
   #slotFree(maxMs: number): Promise<void> {
@@ -409,7 +471,17 @@ export class Worker {
   }
 
   #wake(): void {
-    for (const end of this.#waits) end();
+    for (const each of this.#all) for (const end of each.#waits) end();
+  }
+
+  #withdrawAll(): void {
+    for (const each of this.#all) each.#withdraw();
+  }
+
+  /** The cell has forgotten this registration. The tasks of the other cells go on. */
+  #loseTasks(): void {
+    const { home } = this.#client;
+    this.#runner.giveUpAll('lost', (task) => home === undefined || cellOf(task, home.of) === this.#cell);
   }
 }
 

@@ -31,6 +31,7 @@ export const failureCodes = [
   'already_voted',
   'raft_divergence',
   'upgrade_unfinished',
+  'wrong_cell',
   'no_quorum',
   'no_leader',
   'outcome_unknown',

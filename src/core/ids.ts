@@ -21,6 +21,11 @@ export const namePattern = /^[A-Za-z0-9][A-Za-z0-9._:@-]{0,127}$/;
 
 export const isName = (text: string): boolean => namePattern.test(text);
 
+/** The id of a task may also have braces, which keep tasks in one cell (`cell.ts`). */
+export const taskIdPattern = /^[A-Za-z0-9{][A-Za-z0-9._:@{}-]{0,127}$/;
+
+export const isTaskId = (text: string): boolean => taskIdPattern.test(text);
+
 // The checked constructors below have the only casts to branded ids.
 
 /** @throws RangeError if the text is not a name. */
@@ -35,10 +40,10 @@ export function agentId(text: string): AgentId {
 
 /** @throws RangeError if the text is not a name. */
 export function taskId(text: string): TaskId {
-  return checked(text, 'task id') as TaskId;
+  return checked(text, 'task id', taskIdPattern) as TaskId;
 }
 
-function checked(text: string, what: string): string {
-  if (!isName(text)) throw new RangeError(`${what} must match ${namePattern.source}: ${JSON.stringify(text.slice(0, 140))}`);
+function checked(text: string, what: string, pattern = namePattern): string {
+  if (!pattern.test(text)) throw new RangeError(`${what} must match ${pattern.source}: ${JSON.stringify(text.slice(0, 140))}`);
   return text;
 }

@@ -12,7 +12,6 @@ import type { Freshness, ReadPoint } from '../replica/requests/reads.ts';
 import type { ClusterState } from '../state/state.ts';
 import { isTerminal, type Task } from '../tasks/task.ts';
 import { isPeerId } from '../transport/identity.ts';
-import { faultTolerance } from '../byzantine/quorum.ts';
 import { isObject } from '../state/json-field.ts';
 import { addressOfGroup, type Delivery, groupAt } from '../wire/broadcast.ts';
 import type { OutputPiece } from '../wire/output.ts';
@@ -71,6 +70,9 @@ import type { OpenedVote, VoteQuestion, VoteRequest } from '../voting/vote-views
 import type { Voting } from '../voting/votes.ts';
 import { Deletions, settle, Waits, waitUntil } from './waits.ts';
 import { workMetrics } from './work-metrics.ts';
+import { checkKnownForm } from '../state/cells.ts';
+import { doorRefusal } from './door-refusal.ts';
+import { bookOf, type CellBook } from './cell-book.ts';
 
 interface ServiceParts extends StatusParts {
   readonly genesis: Genesis;
@@ -100,12 +102,14 @@ export class LocalService implements NodeService {
   readonly #roomWaits: RoomWaits;
   readonly #deletions: Deletions;
   readonly #listeners = new Set<(events: readonly ToldEvent[]) => void>();
+  readonly cells: CellBook | undefined;
 
   constructor(parts: ServiceParts) {
     this.#parts = parts;
     this.#replica = parts.replica;
     this.traced = parts.traced;
     this.steps = new UpgradeSteps(parts.replica, parts.clock, this);
+    this.cells = bookOf(parts.genesis, () => parts.peers.members());
     const { events } = parts.replica;
     this.#deletions = new Deletions(parts.replica.appliedIndex);
     // Subscribes before `Waits`, whose requests look at the deletions.
@@ -149,7 +153,7 @@ export class LocalService implements NodeService {
   }
 
   status(): NodeStatus {
-    return statusOf(this.#parts, this.#parts.clock.monotonicMs());
+    return statusOf(this.#parts, this.#parts.clock.monotonicMs(), this.cells);
   }
 
   readiness(): Health {
@@ -262,11 +266,7 @@ export class LocalService implements NodeService {
 
   /** Why this node rejects a command that the log would take. */
   #refusalOf(command: Command): Failure | undefined {
-    const tasks =
-      command.op === 'SubmitTask' ? [command] : command.op === 'SubmitTasks' || command.op === 'PutSchedule' ? command.tasks : [];
-    if (tasks.some(({ options }) => options?.approval === 'vote') && faultTolerance(this.#replica.raft.configuration.voters.length) === 0)
-      return failure('byzantine_unavailable', 'an approval by vote needs at least 4 voters; use the approval person');
-    return this.#parts.disk.refusalOf(command);
+    return doorRefusal(command, this.#replica.raft, this.cells) ?? this.#parts.disk.refusalOf(command);
   }
 
   readPoint(consistency: Freshness, options: RequestBounds = {}): Promise<ReadPoint> {
@@ -336,6 +336,7 @@ export class LocalService implements NodeService {
 
   async taskHeartbeat(task: TaskId, fence: number, report: TaskReport, options: RequestBounds = {}): Promise<TaskBeatAnswer> {
     const { progress } = report;
+    checkKnownForm(task, this.state().version);
     const { usage, note, output }: TaskReport = this.state().version < 3 ? {} : report;
     const { leaseMs, cancelRequested } = await this.#ask({ kind: 'taskBeat', task, fence, progress, usage, note }, options, false);
     // The leader has confirmed the fence.

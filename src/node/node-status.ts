@@ -1,3 +1,4 @@
+import type { Cell } from '../core/cell.ts';
 import type { PartitionState } from '../partition/partition-state.ts';
 import type { DiskSpace } from './disk-space.ts';
 import type { Peers } from './peers.ts';
@@ -20,7 +21,11 @@ export interface StatusParts {
 }
 
 /** A node's report on itself and its place in the cluster. */
-export function statusOf({ name, clusterId, version, replica, peers, partition, disk, votes }: StatusParts, nowMs: number): NodeStatus {
+export function statusOf(
+  { name, clusterId, version, replica, peers, partition, disk, votes }: StatusParts,
+  nowMs: number,
+  cell?: Cell,
+): NodeStatus {
   const { raft, links, appliedIndex, divergence } = replica;
   const leader = raft.leader === undefined ? undefined : peers.infoOf(raft.leader);
   // A voter's record says what it becomes when it is demoted.
@@ -31,6 +36,7 @@ export function statusOf({ name, clusterId, version, replica, peers, partition, 
     nodeId: replica.id,
     name,
     clusterId,
+    ...(cell && { cell: { number: cell.number, of: cell.of } }),
     version,
     region: labels?.['region'] ?? null,
     zone: labels?.['zone'] ?? null,

@@ -1,3 +1,4 @@
+import type { Cell } from '../core/cell.ts';
 import type { Answer } from '../core/errors.ts';
 import type { AgentId, LogIndex, NodeId, TaskId, Term } from '../core/ids.ts';
 import type { ConfigurationChange } from '../raft/configuration-change.ts';
@@ -10,6 +11,7 @@ import type { ToldEvent } from '../replica/event-log.ts';
 import type { BadGuard } from '../replica/certificates/door.ts';
 import type { Guard } from '../replica/certificates/guard.ts';
 import type { Voting } from '../voting/votes.ts';
+import type { CellBook } from './cell-book.ts';
 import type { DiskStatus } from './disk-space.ts';
 import type { Genesis, CurrentMember } from './genesis.ts';
 import type { HandedTask, ClaimRequest } from '../replica/requests/claims.ts';
@@ -38,6 +40,8 @@ export interface NodeStatus {
   readonly nodeId: NodeId;
   readonly name: string;
   readonly clusterId: string;
+  /** Absent if the cluster has one cell. */
+  readonly cell?: Cell;
   readonly version: string;
   /** The labels of this node; null without them. */
   readonly region: string | null;
@@ -271,6 +275,8 @@ export interface NodeService {
   readonly leader: NodeId | undefined;
   /** The members, signed by this node, for a node that asks. */
   roster(nonce: string): SignedRoster;
+  /** Undefined if the cluster has one cell. */
+  readonly cells?: CellBook | undefined;
   /** The founding record, for a node that joins. */
   genesis(): Genesis;
   /** Ready if a leader is known, this node has applied what was committed when it started, and the disk works. */

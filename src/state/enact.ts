@@ -1,4 +1,4 @@
-import { isName, type LogIndex, taskId } from '../core/ids.ts';
+import { isTaskId, type LogIndex, taskId } from '../core/ids.ts';
 import { commitOf } from '../crypto/sealed-records.ts';
 import type { Decision } from './decisions.ts';
 import { accepted, type CommandOutcome, type Machine, refused, unknownTask, wrongState } from './machine.ts';
@@ -130,7 +130,7 @@ const isTextOrNone = (value: unknown): value is string | undefined => value === 
 const isCount = (value: unknown): value is number => typeof value === 'number' && Number.isSafeInteger(value) && value >= 1;
 
 function approveTask(machine: Machine, id: string, payload: string, proposal: string): Deed | CommandOutcome {
-  const task = isName(id) ? machine.tasks.record(taskId(id)) : undefined;
+  const task = isTaskId(id) ? machine.tasks.record(taskId(id)) : undefined;
   if (task === undefined) return unknownTask(id);
   if (task.state !== 'blocked' || task.extras?.asked === undefined) return wrongState(task);
   const wanted = approvalPayload(task);
@@ -140,7 +140,7 @@ function approveTask(machine: Machine, id: string, payload: string, proposal: st
 
 /** Ends a task regardless of its holder. The holder's later commands carry a stale fence. */
 function endTask(machine: Machine, id: string): Deed | CommandOutcome {
-  const task = isName(id) ? machine.tasks.record(taskId(id)) : undefined;
+  const task = isTaskId(id) ? machine.tasks.record(taskId(id)) : undefined;
   if (task === undefined) return unknownTask(id);
   if (isTerminal(task.state)) return wrongState(task);
   return () => end(machine, task, 'cancelled', { cancelReason: 'client' }, 'forced');

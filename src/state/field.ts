@@ -1,4 +1,4 @@
-import { isName } from '../core/ids.ts';
+import { isName, isTaskId, type TaskId } from '../core/ids.ts';
 
 /** Why a value was rejected, and the limit. */
 export class Flaw {
@@ -87,6 +87,12 @@ export const flag: Field<boolean> = plain((value): value is boolean => typeof va
 export const name = <T extends string>(): Field<T> =>
   plain((value): value is T => typeof value === 'string' && isName(value), 'a name: letters, digits and . _ : @ -, at most 128');
 
+/** The id of a task. Braces came with state version 5. */
+export const taskName: Field<TaskId> = {
+  ...plain((value): value is TaskId => typeof value === 'string' && isTaskId(value), 'a name: letters, digits and . _ : @ -, at most 128'),
+  versionOf: (id) => (id.includes('{') || id.includes('}') ? 5 : 1),
+};
+
 export const oneOf = <const T extends string>(choices: readonly T[]): Field<T> =>
   plain((value): value is T => choices.some((choice) => choice === value), choices.join(' or '));
 
@@ -131,6 +137,7 @@ export const where = <T>(field: Field<T>, meets: (value: T) => boolean, rule: st
 /** `undefined` is written as null. */
 export const optional = <T>(field: Field<T>): Field<T | undefined> => ({
   size: 1,
+  ...(field.versionOf !== undefined && { versionOf: (value) => (value === undefined ? 1 : (field.versionOf?.(value) ?? 1)) }),
   read: (values, at) => (values[at] === null ? undefined : field.read(values, at)),
   write(value, to) {
     if (value === undefined) to.push(null);

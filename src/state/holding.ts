@@ -1,13 +1,13 @@
 import type { TaskId } from '../core/ids.ts';
 import { type CommandOutcome, type Machine, refused, unknownTask } from './machine.ts';
 import { isWaiting, type StoredTask } from '../tasks/task.ts';
-import { name, whole } from './field.ts';
+import { taskName, whole } from './field.ts';
 
 // Commands of a task's holder. They take effect only with the fence of the newest assignment, so two agents can't hold
 // the same task.
 
 /** The first fields of all these commands. */
-export const holding = { task: name<TaskId>(), fence: whole(0) };
+export const holding = { task: taskName, fence: whole(0) };
 
 export interface Holding {
   readonly task: TaskId;

@@ -1,5 +1,4 @@
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
-import type { TaskId } from '../core/ids.ts';
 import type { Rate } from '../tasks/bucket.ts';
 import { maxPriority, maxUnits } from '../tasks/limits.ts';
 import { defaultSettings, type QueueSettings } from '../tasks/queues.ts';
@@ -32,6 +31,7 @@ import {
   flag,
   group,
   name,
+  taskName,
   oneOf,
   optional,
   setOf,
@@ -59,7 +59,7 @@ export const usageField: Field<UsageReport> = json(1024, mapOf(maxUnits, unit, a
 export const optionsShape: Field<TaskOptions> = shape({
   title: optional(text(1, maxNoteLength)),
   labels: optional(mapOf(taskLabels.most, labelName, text(0, taskLabels.value))),
-  after: optional(where(arrayOf(1, maxAfter, name<TaskId>()), (ids) => new Set(ids).size === ids.length, 'names a task twice')),
+  after: optional(where(arrayOf(1, maxAfter, taskName), (ids) => new Set(ids).size === ids.length, 'names a task twice')),
   afterFailure: optional(oneOf(['wait', 'cancel', 'run'])),
   approval: optional(oneOf(['person', 'vote'])),
   key: optional(tag),
@@ -74,7 +74,7 @@ const optionsField = json(64 * 1024, optionsShape);
 export const queuedFields = ['priority', 'maxAttempts', 'leaseMs', 'backoff'] as const;
 
 export const taskFields = {
-  task: name<TaskId>(),
+  task: taskName,
   type: tag,
   /** JSON text. */
   payload: text(0, maxPayloadLength),
@@ -100,7 +100,10 @@ export const taskFields = {
   own: since(3, setOf(queuedFields)),
   options: {
     ...since(3, optionsField),
-    versionOf: (options: TaskOptions | undefined) => (options === undefined ? 1 : options.baggage === undefined ? 3 : 4),
+    versionOf: (options: TaskOptions | undefined) => {
+      if (options === undefined) return 1;
+      return Math.max(options.baggage === undefined ? 3 : 4, ...(options.after ?? []).map((id) => taskName.versionOf?.(id) ?? 1));
+    },
   },
 };
 

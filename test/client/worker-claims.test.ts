@@ -1,7 +1,8 @@
 import { expect } from 'chai';
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { TaskHandler } from '../../src/client/handler.ts';
-import { createWorker, type WorkerOptions } from '../../src/client/worker.ts';
+import { createWorker } from '../../src/client/worker.ts';
+import type { WorkerOptions } from '../../src/client/worker-options.ts';
 import { agentId, taskId } from '../../src/core/ids.ts';
 import { MemoryCluster } from './memory-cluster.ts';
 

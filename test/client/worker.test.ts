@@ -1,7 +1,8 @@
 import { expect } from 'chai';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { FatalTaskError, type TaskContext } from '../../src/client/handler.ts';
-import { createWorker, type WorkerOptions } from '../../src/client/worker.ts';
+import { createWorker } from '../../src/client/worker.ts';
+import type { WorkerOptions } from '../../src/client/worker-options.ts';
 import { failure } from '../../src/core/errors.ts';
 import { agentId, taskId } from '../../src/core/ids.ts';
 import { maxTags } from '../../src/state/bounds.ts';

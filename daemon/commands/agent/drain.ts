@@ -5,6 +5,7 @@ import { CliError, exitCodes } from '../../cli/errors.ts';
 import { tallyText } from '../../cli/facts.ts';
 import { everyItem } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
+import { eventsFromNow, type Follow } from '../../cli/cells.ts';
 
 export const withinFlag = [
   '--within <duration>',
@@ -49,7 +50,7 @@ export async function drain({ path, body, agent, text }: Drain, session: Session
     const { answer, agents } = await request();
     return printer.value(answer, () => text(agents));
   }
-  const { appliedIndex } = z.object({ appliedIndex: z.number() }).parse(await http.request('GET', '/v1/status'));
+  const follow = await eventsFromNow(session);
   // Tasks may arrive until the drain begins, and may leave right after it.
   const before = await heldTasks(agent, session);
   const { answer, agents } = await request();
@@ -57,7 +58,7 @@ export async function drain({ path, body, agent, text }: Drain, session: Session
   const held = [...before, ...(await heldTasks(agent, session))].filter((task) => drained.has(task.agent));
   if (printer.format === 'table') printer.line(text(agents));
   const tasks: Report[] = [];
-  for await (const report of departures(held, appliedIndex, session)) {
+  for await (const report of departures(held, follow)) {
     tasks.push(report);
     if (printer.format !== 'json') printer.event(report, () => `task ${report.task} of ${report.agent}: ${report.outcome}`);
   }
@@ -75,10 +76,10 @@ async function heldTasks(agent: string | undefined, { http }: Session): Promise<
 const outcomes: Readonly<Record<string, string>> = { succeeded: 'finished', pending: 'moved', retry_wait: 'failed', dead: 'died' };
 
 /** Yields each task when the attempt that was held has ended. */
-async function* departures(held: readonly TaskAnswer[], from: number, { http }: Session): AsyncGenerator<Report> {
+async function* departures(held: readonly TaskAnswer[], follow: Follow): AsyncGenerator<Report> {
   const left = new Map(held.map((task) => [task.id, task]));
   if (left.size === 0) return;
-  for await (const { data } of http.events('/v1/events', { from, kinds: 'task' })) {
+  for await (const { data } of follow('task')) {
     const { kind, task: id = '', state, fence } = eventSchema.parse(data);
     if (kind === 'gap')
       throw new CliError(exitCodes.error, 'the drain goes on, but the node no longer has all its events', 'run the same command again');

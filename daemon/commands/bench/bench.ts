@@ -4,6 +4,7 @@ import { duration, durationFrom, formerly, seedNumber, someOf, wholeNumber, whol
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { wantsJson } from '../../cli/session.ts';
+import { addCellsBench } from './cells-command.ts';
 import type { GossipBenchFlags } from './gossip.ts';
 import type { RoundFigures } from './chaos.ts';
 import type { FailoverBench } from './failover.ts';
@@ -96,6 +97,7 @@ export function addBenchCommands(program: Command, context: Context): void {
   addChaosBench(bench, context);
   addHaBench(bench, context);
   addGossipBench(bench, context);
+  addCellsBench(bench, context, lines);
 }
 
 const withLoad = (command: Command): Command =>

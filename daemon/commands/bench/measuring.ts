@@ -43,7 +43,8 @@ export async function withOwnCluster<T>(
   const env = { ...process.env, ...settings };
   const dev = (...args: string[]) => execute(process.execPath, [executable, 'dev', ...args, '--dir', directory], { env });
   try {
-    const ports = ['--http-port', String(await freeRange(nodes)), '--peer-port', String(await freeRange(nodes))];
+    const cells = flags.includes('--cells') ? Number(flags[flags.indexOf('--cells') + 1]) : 1;
+    const ports = ['--http-port', String(await freeRange(cells * nodes)), '--peer-port', String(await freeRange(cells * nodes))];
     await dev('up', '--nodes', String(nodes), ...ports, ...flags, '--detach');
     const { members } = await readGenesis(join(directory, 'genesis.json'));
     return await measure(

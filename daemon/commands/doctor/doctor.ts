@@ -1,10 +1,12 @@
 import type { Command } from 'commander';
+import type { Status } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { exitCodes } from '../../cli/errors.ts';
 import type { Http } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { secretsSchema } from '../secret.ts';
 import { type Check, chaosChecks, failOn, healthChecks, setupChecks, showChecks } from './cluster-checks.ts';
+import { cellChecks } from './cell-checks.ts';
 import { layoutChecks } from './layout-checks.ts';
 import { openPorts, securityChecks, tokenChecks } from './security-checks.ts';
 import { askStatus, isStarting, type MemberView, refusalOf, viewsOf } from './member-view.ts';
@@ -35,7 +37,9 @@ async function clusterChecks(session: Session): Promise<readonly Check[]> {
   const silent = answers.filter(({ status }) => status === undefined).map(({ url }) => url);
   const [refusal] = (await Promise.all(silent.map((url) => refusalOf(url, session)))).flatMap((found) => found ?? []);
   const statuses = answers.flatMap(({ status }) => status ?? []);
-  const clusters = new Set(statuses.map(({ clusterId }) => clusterId));
+  // Each cell has an id of its own.
+  const isOtherCell = ({ cell }: Status): boolean => cell?.of === statuses[0]?.cell?.of && cell?.number !== statuses[0]?.cell?.number;
+  const clusters = new Set(statuses.filter((status) => !isOtherCell(status)).map(({ clusterId }) => clusterId));
   const endpoints: Check = {
     name: 'endpoints',
     ok: silent.length === 0 && clusters.size === 1,
@@ -62,6 +66,7 @@ async function clusterChecks(session: Session): Promise<readonly Check[]> {
     ...(await tokenChecks(http)),
     await clocks(views, context.interrupt),
     ...(await secrets(http)),
+    ...(await cellChecks(asked, session)),
   ];
 }
 

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { cellOf } from '../../../src/core/cell.ts';
 import {
   type AgentAnswer,
   agentSchema,
@@ -119,7 +120,21 @@ async function showTask(session: Session, id: string): Promise<void> {
   const isHeld = task.state === 'assigned' || task.state === 'running';
   // The agent may be gone by now, or hidden from this token.
   const holder = isHeld && typeof task.agent === 'string' ? await agentNamed(task.agent).catch(() => undefined) : undefined;
-  show(session, explainTask(task, { able, others, holder }, Date.now()), { task: answer, able });
+  const explanation = explainTask(task, { able, others, holder }, Date.now());
+  const elsewhere = await onlyElsewhere(id, able, session);
+  show(session, { ...explanation, reasons: [...elsewhere, ...explanation.reasons] }, { task: answer, able });
+}
+
+/** Says so if all agents that could take a task are registered in other cells. */
+async function onlyElsewhere(id: string, able: readonly AgentAnswer[], { http }: Session): Promise<readonly string[]> {
+  const up = able.filter(({ status, cells }) => status !== 'down' && cells !== undefined);
+  if (up.length === 0) return [];
+  const cell = cellOf(id, statusSchema.parse(await http.request('GET', '/v1/status')).cell?.of ?? 1);
+  if (up.some(({ cells = [] }) => cells.includes(cell))) return [];
+  const cells = [...new Set(up.flatMap((agent) => agent.cells ?? []))].join(', ');
+  return [
+    `it is in cell ${cell}, and only cell ${cells} has a capable agent: register one at a node of cell ${cell}, or use \`quorate agent run\``,
+  ];
 }
 
 async function showLeader(session: Session): Promise<void> {

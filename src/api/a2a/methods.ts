@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import * as z from 'zod';
-import { isName, taskId } from '../../core/ids.ts';
+import { isTaskId, taskId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
 import { maxNameLength } from '../../state/bounds.ts';
 import type { Scope } from '../../state/tokens.ts';
@@ -80,7 +80,7 @@ export const noPushes = (): A2aError =>
   new A2aError('PUSH_NOTIFICATION_NOT_SUPPORTED', 'this agent sends no push notifications; use GetTask');
 
 function taskNamed(node: NodeService, id: string): Task {
-  const task = isName(id) ? node.state().tasks.get(taskId(id)) : undefined;
+  const task = isTaskId(id) ? node.state().tasks.get(taskId(id)) : undefined;
   if (task !== undefined && isOfDoor(task)) return task;
   throw new A2aError(
     'TASK_NOT_FOUND',

@@ -15,14 +15,14 @@ import { route, type Route } from '../route.ts';
 import { idParams, schemaParts } from '../schemas.ts';
 import { fitting, handedView } from '../views.ts';
 
-const { name, index, consistency } = schemaParts;
+const { taskName, index, consistency } = schemaParts;
 
 /** Limit of the tasks in an answer. */
 const maxItems = 256;
 
 const query = z.strictObject({
   consistency,
-  task: name.optional().describe('asks for `fence`'),
+  task: taskName.optional().describe('asks for `fence`'),
   ready: z.literal('true').optional().describe('asks for `ready`'),
   after: z
     .string()

@@ -124,7 +124,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
       // If the request is repeated, the node is already a learner or a voter.
       if (!isMember(node, member.nodeId)) await change(node, { signal }, { type: 'add-learner', node: member.nodeId });
       const { index } = await node.readPoint('linearizable', { signal });
-      return { body: { genesis: node.genesis(), roster: { index, members: node.status().members } } };
+      return { body: { genesis: node.genesis(), cells: node.cells?.records, roster: { index, members: node.status().members } } };
     },
   }),
   route({

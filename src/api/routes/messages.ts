@@ -9,12 +9,12 @@ import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { idParams, noQuery, schemaParts, swarmParams } from '../schemas.ts';
 import { dateOf } from '../views.ts';
 
-const { name, index, consistency, limit } = schemaParts;
+const { name, taskName, index, consistency, limit } = schemaParts;
 
 const messageBody = z.strictObject({
   text: z.string().min(1).max(maxMessageLength),
   from: name.optional().describe('the agent that speaks; with a token, one that this token has registered'),
-  task: name.optional().describe('the task that it is about'),
+  task: taskName.optional().describe('the task that it is about'),
 });
 
 const sentAnswer = answerParts.named('SentMessage', z.object({ number: index, recipients: z.array(z.string()) }));

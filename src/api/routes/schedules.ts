@@ -52,7 +52,7 @@ export const scheduleRoutes = (node: NodeService): Route[] => [
     body: scheduleBody,
     answers: { 200: scheduleAnswer },
     handle: async ({ params: { name }, body: { task, ...schedule }, submit }) => {
-      const tasks = [submissionFor(node, { ...task, id: name }, undefined, 'task.payload')];
+      const tasks = [submissionFor(node, { ...task, id: node.cells === undefined ? name : `{${name}}` }, undefined, 'task.payload')];
       const { index } = resultOf(await submit({ op: 'PutSchedule', name, ...schedule, tasks, nextTs: firstDate(schedule, node.logTs()) }));
       return { headers: indexHeader(index), body: scheduleView(scheduleNamed(node, name)) };
     },

@@ -5,7 +5,7 @@ import type { NodeService } from '../../node/service.ts';
 import { taskStates } from '../../tasks/task.ts';
 import { offsetAfter, noOutput, textOfPiece } from '../../wire/output.ts';
 import { route, type Route } from '../route.ts';
-import { idParams, readQuery } from '../schemas.ts';
+import { taskParams, readQuery } from '../schemas.ts';
 
 const whole = z.coerce.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
 
@@ -29,7 +29,7 @@ export const taskOutputRoute = (node: NodeService): Route =>
     path: '/v1/tasks/:id/output',
     needs: 'read',
     summary: "The last 64 KiB of the output of a task's newest attempt. Volatile: it is only in the memory of one node",
-    params: idParams,
+    params: taskParams,
     query: outputQuery,
     answers: { 200: outputAnswer },
     handle: async ({ params: { id }, query, read, signal }) => {

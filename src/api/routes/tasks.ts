@@ -11,7 +11,7 @@ import {
   completeBody,
   failBody,
   gateBody,
-  idParams,
+  taskParams,
   emptyBody,
   noQuery,
   purgeQuery,
@@ -55,7 +55,9 @@ export const taskRoutes = (node: NodeService): Route[] => [
       const items = fitting(page.items, textIn);
       const last = items.length < page.items.length ? items.at(-1) : undefined;
       const next = last === undefined ? page.next : ordinalOf(last);
-      return { body: { items: items.map((task) => liveTaskView(node, task)), ...(next === undefined ? {} : { cursor: String(next) }) } };
+      // With cells, a merged page may end after any task.
+      const viewOf = (task: Task) => ({ ...liveTaskView(node, task), position: node.cells && String(ordinalOf(task)) });
+      return { body: { items: items.map(viewOf), ...(next === undefined ? {} : { cursor: String(next) }) } };
     },
   }),
   route({
@@ -72,7 +74,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
     path: '/v1/tasks/:id',
     needs: 'read',
     summary: 'One task; with wait, blocks until it has ended',
-    params: idParams,
+    params: taskParams,
     query: taskQuery,
     answers: { 200: taskAnswer },
     handle: async ({ params: { id }, query: { consistency, wait }, read, signal }) => {
@@ -91,7 +93,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
     path: '/v1/tasks/:id',
     needs: 'submit',
     summary: 'Cancel a task',
-    params: idParams,
+    params: taskParams,
     query: noQuery,
     answers: { 200: taskChangeAnswer },
     handle: async ({ params: { id }, submit }) => stateAnswer(id, await submit({ op: 'CancelTask', task: taskId(id) })),
@@ -101,7 +103,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
     path: '/v1/tasks/:id/complete',
     needs: 'work',
     summary: 'Complete a task, as its holder',
-    params: idParams,
+    params: taskParams,
     query: noQuery,
     body: completeBody,
     answers: { 200: taskChangeAnswer },
@@ -120,7 +122,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
     path: '/v1/tasks/:id/fail',
     needs: 'work',
     summary: 'Report a failed attempt, as the holder of the task',
-    params: idParams,
+    params: taskParams,
     query: noQuery,
     body: failBody,
     answers: { 200: taskChangeAnswer },
@@ -134,7 +136,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
     path: '/v1/tasks/:id/release',
     needs: 'work',
     summary: 'Return a task to the queue, as its holder, without counting the attempt',
-    params: idParams,
+    params: taskParams,
     query: noQuery,
     body: releaseBody,
     answers: { 200: taskChangeAnswer },
@@ -148,7 +150,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
     path: '/v1/tasks/:id/heartbeat',
     needs: 'work',
     summary: 'Renew the lease of a task, as its holder',
-    params: idParams,
+    params: taskParams,
     query: noQuery,
     body: taskHeartbeatBody,
     answers: { 200: taskHeartbeatAnswer },
@@ -163,7 +165,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
     path: '/v1/tasks/:id/retry',
     needs: 'submit',
     summary: 'Requeue a dead, expired or cancelled task',
-    params: idParams,
+    params: taskParams,
     query: noQuery,
     body: emptyBody,
     answers: { 200: taskChangeAnswer },
@@ -181,7 +183,7 @@ const gateRoute = (gate: 'approval' | 'after', needs: 'approve' | 'submit', summ
     path: `/v1/tasks/:id/gates/${gate}`,
     needs,
     summary,
-    params: idParams,
+    params: taskParams,
     query: noQuery,
     body: gateBody,
     answers: { 200: taskChangeAnswer },

@@ -5,7 +5,7 @@ import type { NodeService } from '../../node/service.ts';
 import { type Task, taskStates } from '../../tasks/task.ts';
 import { answerParts } from '../answers.ts';
 import { route, type Route } from '../route.ts';
-import { idParams, readQuery } from '../schemas.ts';
+import { taskParams, readQuery } from '../schemas.ts';
 
 /** Limits on each side of a task: of the tasks in an answer, and of the edges that are followed for it. */
 const [maxTasks, maxEdges] = [1000, 50_000];
@@ -38,7 +38,7 @@ export const treeRoutes = (node: NodeService): Route[] => [
     path: '/v1/tasks/:id/tree',
     needs: 'read',
     summary: `Up to ${maxTasks} predecessors of a task, and as many tasks that wait for it`,
-    params: idParams,
+    params: taskParams,
     query: readQuery,
     answers: { 200: treeAnswer },
     handle: async ({ params: { id }, query: { consistency }, read }) => {

@@ -1,11 +1,11 @@
-import { type AgentId, isName, nodeId, type TaskId } from '../../core/ids.ts';
+import { type AgentId, isName, nodeId } from '../../core/ids.ts';
 import { mayAssign } from '../../tasks/scheduler.ts';
 import { maxNameLength } from '../bounds.ts';
 import { done } from '../machine.ts';
 import { fenceOf, maxAssignmentsPerCommand } from '../../tasks/task.ts';
 import { assign } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
-import { list, name, since, texts, whole } from '../field.ts';
+import { list, name, taskName, since, texts, whole } from '../field.ts';
 
 /**
  * The leader chose these pairs from volatile data, which may be stale, and it may have lost its leadership since. So
@@ -16,7 +16,7 @@ export const assignTasks = command({
   number: 16,
   leadersSince: 1,
   fields: {
-    assignments: list(maxAssignmentsPerCommand, { task: name<TaskId>(), agent: name<AgentId>(), generation: whole(0) }),
+    assignments: list(maxAssignmentsPerCommand, { task: taskName, agent: name<AgentId>(), generation: whole(0) }),
     /** The node that delivers each task. */
     nodes: since(2, texts(maxAssignmentsPerCommand, 0, maxNameLength)),
   },

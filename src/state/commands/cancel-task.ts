@@ -1,15 +1,14 @@
-import type { TaskId } from '../../core/ids.ts';
 import { isTerminal, isWaiting } from '../../tasks/task.ts';
 import { become, end } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
-import { name } from '../field.ts';
+import { taskName } from '../field.ts';
 import { taskAccepted, unknownTask, wrongState } from '../machine.ts';
 
 /** A waiting task ends at once. If an agent holds the task, it is asked to stop. */
 export const cancelTask = command({
   op: 'CancelTask',
   number: 8,
-  fields: { task: name<TaskId>() },
+  fields: { task: taskName },
   apply(machine, { task: id }) {
     const task = machine.tasks.record(id);
     if (task === undefined) return unknownTask(id);

@@ -19,7 +19,8 @@ export const fireSchedule = command({
     const schedule = machine.schedules.get(id);
     if (schedule?.nextTs !== atTs || (nextTs ?? Infinity) <= atTs)
       return refused('wrong_state', 'this is not the next date of the schedule');
-    const task = taskOfDate(id, dateTs ?? atTs);
+    // With cells, the name is in braces, so that the task belongs to the cell of its schedule.
+    const task = taskOfDate(schedule.tasks[0]?.task === `{${id}}` ? `{${id}}` : id, dateTs ?? atTs);
     const isSubmitted = dateTs !== undefined && submit(machine, schedule, task);
     if (!isSubmitted) emitQueue(machine, schedule.tasks[0]?.queue ?? defaultQueue, 'skipped', task);
     machine.schedules.set(id, { ...schedule, nextTs, lastTask: isSubmitted ? task : schedule.lastTask });

@@ -1,9 +1,8 @@
-import type { TaskId } from '../../core/ids.ts';
 import { end } from '../../tasks/transitions.ts';
 import { approve, onGateOpened } from '../../tasks/unblocking.ts';
 import { maxNameLength, maxNoteLength } from '../bounds.ts';
 import { command } from '../command.ts';
-import { flag, name, oneOf, optional, text } from '../field.ts';
+import { flag, taskName, oneOf, optional, text } from '../field.ts';
 import { refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
 
 /** A person opens a gate of a blocked task, or refuses to, which cancels the task. */
@@ -12,7 +11,7 @@ export const openGate = command({
   number: 45,
   since: 3,
   fields: {
-    task: name<TaskId>(),
+    task: taskName,
     gate: oneOf(['after', 'approval']),
     open: flag,
     who: optional(text(1, maxNameLength)),

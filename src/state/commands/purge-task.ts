@@ -1,8 +1,7 @@
-import type { TaskId } from '../../core/ids.ts';
 import { done, refused, unknownTask, wrongState } from '../machine.ts';
 import { purge } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
-import { name } from '../field.ts';
+import { taskName } from '../field.ts';
 
 /**
  * Removes a dead task before its retention time is over. Its id is remembered for a while, as for every removed task.
@@ -11,7 +10,7 @@ export const purgeTask = command({
   op: 'PurgeTask',
   number: 27,
   since: 2,
-  fields: { task: name<TaskId>() },
+  fields: { task: taskName },
   apply(machine, { task: id }) {
     const task = machine.tasks.record(id);
     if (task === undefined) return unknownTask(id);

@@ -1,10 +1,9 @@
-import type { TaskId } from '../../core/ids.ts';
 import { passedOn } from '../../tasks/passing.ts';
 import { byCreation, type StoredTask } from '../../tasks/task.ts';
 import { become } from '../../tasks/transitions.ts';
 import { isBlocked } from '../../tasks/unblocking.ts';
 import { command } from '../command.ts';
-import { name } from '../field.ts';
+import { taskName } from '../field.ts';
 import { type CommandOutcome, lackOfRoom, type Machine, refused, taskAccepted, unknownQueue, unknownTask, wrongState } from '../machine.ts';
 
 /**
@@ -14,7 +13,7 @@ import { type CommandOutcome, lackOfRoom, type Machine, refused, taskAccepted, u
 export const retryTask = command({
   op: 'RetryTask',
   number: 9,
-  fields: { task: name<TaskId>() },
+  fields: { task: taskName },
   apply(machine, { task: id }) {
     const { tasks, index, ts } = machine;
     const task = tasks.record(id);

@@ -1,7 +1,7 @@
 import { type AgentId, agentId, isName } from '../../core/ids.ts';
 import { maxMessageLength, maxNameLength, maxRecipients } from '../bounds.ts';
 import { command } from '../command.ts';
-import { name, oneOf, optional, text } from '../field.ts';
+import { name, oneOf, optional, taskName, text } from '../field.ts';
 import { done, type Machine, refused, unknownAgent } from '../machine.ts';
 import { roomOf } from '../messages.ts';
 
@@ -16,7 +16,7 @@ export const sendMessage = command({
     /** The agent that speaks. Without one, the token does. */
     from: optional(name<AgentId>()),
     text: text(1, maxMessageLength),
-    task: optional(name()),
+    task: optional<string>(taskName),
   },
   apply(machine, { kind, to, from, text: said, task }) {
     const { messages, registry, limits, index, ts, by, events } = machine;

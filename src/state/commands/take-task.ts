@@ -1,10 +1,10 @@
-import type { AgentId, TaskId } from '../../core/ids.ts';
+import type { AgentId } from '../../core/ids.ts';
 import { closedGates } from '../../tasks/gates/all.ts';
 import { mayAssign } from '../../tasks/scheduler.ts';
 import { fenceOf } from '../../tasks/task.ts';
 import { assign } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
-import { name, whole } from '../field.ts';
+import { name, taskName, whole } from '../field.ts';
 import { refused, staleGeneration, taskAccepted, unknownAgent, unknownTask, wrongState } from '../machine.ts';
 
 /** An agent takes this very task, out of turn. All its gates must be open. */
@@ -12,7 +12,7 @@ export const takeTask = command({
   op: 'TakeTask',
   number: 46,
   since: 3,
-  fields: { task: name<TaskId>(), agent: name<AgentId>(), generation: whole(0) },
+  fields: { task: taskName, agent: name<AgentId>(), generation: whole(0) },
   apply(machine, { task: id, agent: taker, generation }) {
     const [task, agent] = [machine.tasks.record(id), machine.registry.get(taker)];
     if (agent === undefined) return unknownAgent(taker);

@@ -1,0 +1,33 @@
+import { type Command, Option } from 'commander';
+import { wholeNumber } from '../../cli/arguments.ts';
+import { cellsOption } from '../../cli/cells.ts';
+import type { Context } from '../../cli/context.ts';
+import { usageError } from '../../cli/errors.ts';
+import type { CellsBench } from './cells.ts';
+import type { Figure } from './figure.ts';
+
+type Flags = Omit<CellsBench, 'executable' | 'interrupt'> & { readonly load?: string };
+
+/** `bench cells`. */
+export function addCellsBench(
+  bench: Command,
+  context: Context,
+  lines: (command: Command, context: Context) => (figure: Figure) => void,
+): void {
+  bench
+    .command('cells')
+    .description('how many times the writes of one cell several give, each pinned to a core with its load; the cost of an idle daemon')
+    .option('--cells <n>', 'cells of one node each, a power of two', cellsOption[2], 2)
+    .option('--outstanding <n>', 'writes in flight to each cell', wholeNumber(1, 8192), 1024)
+    .option('--value-bytes <n>', 'length of each value', wholeNumber(0, 65_536), 256)
+    .option('--rounds <n>', 'how often both are measured, in alternation', wholeNumber(1, 100), 3)
+    .option('--seconds <n>', 'seconds for each measurement, after a warm-up of 1 s', wholeNumber(1, 3600), 3)
+    .option('--warm-up <n>', 'seconds of load on each cluster before it is measured', wholeNumber(0, 3600), 4)
+    .option('--idle <n>', 'seconds for which the idle daemons are watched', wholeNumber(1, 3600), 10)
+    .addOption(new Option('--load <url>').hideHelp())
+    .action(async ({ load, ...flags }: Flags, command: Command) => {
+      if (flags.cells === 1) throw usageError('one cell is what the others are compared with', 'choose --cells 2 or more');
+      const { benchCells, runLoad } = await import('./cells.ts');
+      await (load === undefined ? benchCells({ ...flags, ...context }, lines(command, context)) : runLoad(load, { ...flags, ...context }));
+    });
+}

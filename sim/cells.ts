@@ -1,0 +1,129 @@
+import { acrossCells } from '../src/api/cells/cell-routes.ts';
+import type { Surroundings } from '../src/client/surroundings.ts';
+import { defined } from '../src/core/assert.ts';
+import { cellsFrom } from '../src/core/cell.ts';
+import type { NodeService } from '../src/node/service.ts';
+import { HttpDoor } from './clients/http-door.ts';
+import { Lines, type LinesParts } from './clients/lines.ts';
+import { assertMicrotasksRun } from './clients/microtasks.ts';
+import { cancellable, urlOf } from './clients/people.ts';
+import type { Plan } from './plan/plan.ts';
+import { hold } from './violation.ts';
+import { schedule } from './world/steps.ts';
+import { streams } from './world/streams.ts';
+import { World, type WorldOptions } from './world/world.ts';
+import { CellClients } from './clients/cell-clients.ts';
+
+/** The faults that the other cells get too. They heal from these whatever their order. */
+const mildFaults: ReadonlySet<string> = new Set(['crash', 'kill', 'stop', 'pause', 'split']);
+/** Their faults come so much later for each cell, so that one cell is often down while another works. */
+const shiftMs = 1300;
+/** Virtual time in which healed cells must answer all clients and finish all tasks. */
+const patienceMs = 120_000;
+
+/**
+ * Several worlds on one clock, as the cells of one cluster. Each node runs the production routing, and the clients use
+ * plain HTTP and the library. Cell 0 is the world of the run, with all faults of the plan.
+ */
+export class Cells {
+  readonly first: World;
+  readonly #worlds: readonly World[];
+  readonly #plan: Plan;
+  readonly #lines: readonly Lines[];
+  readonly #clients: CellClients;
+  #bug: { readonly error: unknown } | undefined;
+
+  constructor(options: WorldOptions, of: number) {
+    assertMicrotasksRun();
+    const { plan, seed } = options;
+    this.#plan = plan;
+    this.first = new World({ ...options, hasGuests: true, plan: { ...plan, cell: { number: 0, of } } });
+    const { queue } = this.first;
+    const others = cellsFrom(0, of)
+      .slice(1)
+      .map((number) => new World({ seed: seed + number * 1_000_003, queue, hasGuests: true, plan: { ...plan, cell: { number, of } } }));
+    this.first.neighbours = others;
+    this.#worlds = [this.first, ...others];
+    const random = this.first.stream(streams.cells);
+    this.#lines = this.#worlds.map((world) => new Lines({ queue, random, doorOf: this.#doorsOf(world) }));
+    let ids = 0;
+    const after = (ms: number, job: () => void): void => queue.after(Math.ceil(ms * 1000), job);
+    const surroundings: Surroundings = {
+      after: (ms, job) => cancellable(job, (later) => after(ms, later)),
+      defer: (job) => after(0, job),
+      connect: (url) => this.#linesTo(url).connect(new URL(url)),
+      fetch: (url, init) => this.#linesTo(url).fetch(new URL(url), init),
+      now: () => queue.nowUs / 1000,
+      id: () => `id${++ids}`,
+      random: () => random.below(1000) / 1000,
+    };
+    this.#clients = new CellClients(surroundings, this.#endpoints(), (error) => (this.#bug ??= { error }));
+  }
+
+  start(): void {
+    for (const [number, world] of this.#worlds.entries()) {
+      if (number === 0) continue;
+      world.start();
+      const steps = this.#plan.steps.filter(({ action }) => mildFaults.has(action.kind));
+      schedule(world, { ...this.#plan, steps: steps.map((step) => ({ ...step, atMs: step.atMs + number * shiftMs })) });
+    }
+    this.#clients.start();
+  }
+
+  /** Ends the faults of the other cells. The clients begin nothing new. */
+  drain(): void {
+    if (this.#bug !== undefined) throw this.#bug.error;
+    for (const world of this.first.neighbours) world.heal(world.indices);
+    this.#clients.drain();
+  }
+
+  /** Once cell 0 has healed too: waits for the clients, and looks at what each cell has accepted. */
+  end(): void {
+    const { queue } = this.first;
+    const statesNow = () => this.#worlds.flatMap((world) => (world.leader === undefined ? [] : (world.replica(world.leader)?.state ?? [])));
+    const isDone = (): boolean => statesNow().length === this.#worlds.length && this.#clients.isDone(statesNow());
+    const endUs = queue.nowUs + 1000 * patienceMs;
+    for (let atUs = queue.nowUs; atUs < endUs && this.#bug === undefined && !isDone(); atUs += 500_000) this.first.runUntil(atUs);
+    if (this.#bug !== undefined) throw this.#bug.error;
+    hold(isDone(), 'cells-work', () => 'clients still wait, or tasks are unfinished, although all cells have healed');
+    this.#clients.judge(statesNow());
+    for (const world of this.first.neighbours) world.observer.end();
+  }
+
+  #endpoints(): string[][] {
+    return this.#worlds.map((world, cell) => world.indices.map((node) => urlOf(node, cell)));
+  }
+
+  #linesTo(url: string): Lines {
+    return defined(this.#lines[Number(new URL(url).port) - Number(new URL(urlOf(0)).port)], 'each cell has a port');
+  }
+
+  #doorsOf(world: World): LinesParts['doorOf'] {
+    const doors = new WeakMap<NodeService, HttpDoor>();
+    const failed = (error: unknown) => {
+      this.#bug ??= { error };
+      return { status: 500, text: '' };
+    };
+    return (node) => {
+      const { door, isRewritten } = world.machine(node);
+      if (door === undefined || isRewritten) return undefined;
+      const { service, timers, logger } = door;
+      const http = doors.get(service) ?? this.#open(service, timers);
+      doors.set(service, http);
+      return { service, timers, logger, http: { answer: (request) => http.answer(request).catch(failed) } };
+    };
+  }
+
+  #open(service: NodeService, timers: Pick<Surroundings, 'after' | 'defer'>): HttpDoor {
+    const book = defined(service.cells, 'the genesis names the cell');
+    book.know(this.#endpoints().map((urls) => ({ clusterId: 'simulated', voters: urls.map((http) => ({ nodeId: '', http })) })));
+    // A process that has ended or is paused neither sends nor hears.
+    const inProcess = (): Promise<void> => new Promise((resolve) => timers.defer(resolve));
+    const fetch: Surroundings['fetch'] = (url, init) => {
+      const answer = inProcess().then(() => this.#linesTo(url).fetch(new URL(url), init));
+      return answer.then(inProcess, inProcess).then(() => answer);
+    };
+    const ports = { ...timers, fetch, now: () => this.first.queue.nowUs / 1000 };
+    return new HttpDoor(service, [], (routes) => acrossCells(service, book, routes, { ports }));
+  }
+}

@@ -1,0 +1,136 @@
+import { Http, HttpError } from '../../client/http.ts';
+import type { HttpAnswer } from '../../client/secure-fetch.ts';
+import type { Surroundings } from '../../client/surroundings.ts';
+import { type Failure, failure, QuorateError } from '../../core/errors.ts';
+import type { CellBook } from '../../node/cell-book.ts';
+import { tokenIdIn } from '../../node/client-token.ts';
+import { bearerOf } from '../callers.ts';
+import type { Route, RouteAnswer, RouteContext } from '../route.ts';
+
+/** All that a node needs to reach other cells. A simulator has its own. */
+export type CellPorts = Pick<Surroundings, 'fetch' | 'after' | 'defer' | 'now'>;
+
+/**
+ * Header of a request that comes from another cell, and is never forwarded again. It grants nothing. Its value is
+ * `token` if the first node has checked one, and then the second must do so too.
+ */
+export const forwardedHeader = 'quorate-forwarded';
+
+/** A request, as it goes to one cell. */
+export interface Sending {
+  readonly method: Route['method'];
+  readonly path: string;
+  readonly query: Readonly<Record<string, string | undefined>>;
+  readonly body: unknown;
+  /** How long the cell may wait on purpose, in all. */
+  readonly waitMs?: number | undefined;
+  /** When to give up the cell, even if some of its nodes were not asked yet. */
+  readonly withinMs?: number | undefined;
+}
+
+/** The failure of a request to another cell, with the headers of its answer. */
+export class CellError extends QuorateError {
+  readonly headers: Readonly<Record<string, string>>;
+
+  constructor(why: Failure, headers: Readonly<Record<string, string>>) {
+    super(why);
+    this.headers = headers;
+  }
+}
+
+const sentHeaders = ['idempotency-key', 'traceparent', 'baggage', 'a2a-version'];
+const keptHeaders = /^(quorate-[a-z-]+|location|retry-after|www-authenticate)$/;
+/** Longer than a node takes to give up a request by itself. A node that is frozen is noticed earlier. */
+const answerMs = 8000;
+/** Longest answer of another cell: more than any honest one gives. */
+const maxAnswerBytes = 32 * 1024 * 1024;
+/** Requests to one cell that are in flight, and as many that wait there. Others wait here. */
+const maxCalls = 2048;
+
+/** Sends requests to the voters of other cells, in the name of the client and with no rights but its token. */
+export class Forwarder {
+  readonly #book: CellBook;
+  readonly #ports: CellPorts;
+  readonly #ways = new Map<number, { readonly endpoints: readonly string[]; readonly http: Http }>();
+
+  constructor(book: CellBook, ports: CellPorts) {
+    this.#book = book;
+    this.#ports = { ...ports, fetch: async (url, init) => bounded(await ports.fetch(url, init)) };
+  }
+
+  /** A write whose answer is lost is not sent again: only the client knows whether that is safe. @throws CellError */
+  async send(cell: number, { method, path, query, body, waitMs = 0, withinMs }: Sending, context: RouteContext): Promise<RouteAnswer> {
+    const { signal } = context;
+    const abort = new AbortController();
+    const end = (): void => abort.abort();
+    if (signal.aborted) end();
+    signal.addEventListener('abort', end);
+    const cancel = withinMs === undefined ? () => {} : this.#ports.after(withinMs, end);
+    let [status, headers] = [200, {}];
+    const onAnswer = (answer: HttpAnswer): void => {
+      status = answer.status;
+      headers = Object.fromEntries(Object.entries(answer.rawHeaders ?? {}).filter(([name]) => keptHeaders.test(name)));
+    };
+    const isRead = method === 'GET';
+    // A read is repeated at the next node, and each gets its share of the time.
+    const nodes = isRead ? this.#book.endpointsOf(cell).length : 1;
+    const timeoutMs = withinMs === undefined ? answerMs * nodes : Math.max(withinMs, (withinMs * nodes) / 2);
+    const init = { query: { ...query, cell }, body, headers: headersOf(context), signal: abort.signal, onAnswer };
+    try {
+      const answer = await this.#httpOf(cell).request(method, path, { ...init, timeoutMs, patienceMs: waitMs });
+      // The node that has answered remembers that for repeats, and knows when it no longer holds.
+      return { status, headers: { ...headers, 'quorate-cell': String(cell) }, body: answer, isPartial: true };
+    } catch (error) {
+      if (!(error instanceof HttpError)) throw error;
+      const { code, detail, data } = error.failure;
+      const isAnswer = error.status !== 0 && code !== 'wrong_cell';
+      const isUnsure = !isRead && (code === 'outcome_unknown' || code === 'aborted');
+      const said = `cell ${cell} does not answer${code === 'aborted' ? ' in time' : `: ${detail}`}`;
+      const why = isAnswer
+        ? failure(code, detail, { ...data, cell })
+        : failure(isUnsure ? 'outcome_unknown' : 'unavailable', said, { cell });
+      throw new CellError(why, isAnswer ? { ...headers, 'quorate-cell': String(cell) } : {});
+    } finally {
+      cancel();
+      signal.removeEventListener('abort', end);
+    }
+  }
+
+  #httpOf(cell: number): Http {
+    const endpoints = this.#book.endpointsOf(cell);
+    const known = this.#ways.get(cell);
+    if (known?.endpoints.join() === endpoints.join()) return known.http;
+    // A look at a node takes a second at most, so that a frozen one doesn't use up the client's time.
+    const http = new Http({ endpoints, timeoutMs: 1000 * endpoints.length, surroundings: this.#ports, maxCalls });
+    this.#ways.set(cell, { endpoints, http });
+    return http;
+  }
+}
+
+function headersOf({ header, by }: RouteContext): Record<string, string> {
+  // With the operator's token, a node of another cell could cast this node's ballots.
+  const isClients = tokenIdIn(bearerOf(header('authorization')) ?? '') !== undefined;
+  const headers: Record<string, string> = { [forwardedHeader]: by === undefined ? 'open' : 'token' };
+  for (const name of isClients ? [...sentHeaders, 'authorization'] : sentHeaders) {
+    const value = header(name);
+    if (value !== undefined) headers[name] = value;
+  }
+  return headers;
+}
+
+/** A dishonest node may send without end. */
+function bounded(answer: HttpAnswer): HttpAnswer {
+  const { body } = answer;
+  if (body === null) return answer;
+  const text = async (): Promise<string> => {
+    const chunks: Uint8Array[] = [];
+    let bytes = 0;
+    for await (const chunk of body) {
+      bytes += chunk.length;
+      if (bytes > maxAnswerBytes) throw new Error(`the answer is longer than ${maxAnswerBytes} bytes`);
+      chunks.push(chunk);
+    }
+    return Buffer.concat(chunks).toString();
+  };
+  return { ...answer, text };
+}

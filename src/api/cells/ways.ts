@@ -1,0 +1,130 @@
+import * as z from 'zod';
+import { cellOf, cellOfKey, cellsFrom } from '../../core/cell.ts';
+import { type FailureCode, failure, QuorateError } from '../../core/errors.ts';
+import { parsePart } from '../route.ts';
+import { votesBody } from '../schemas.ts';
+import { type CellCall, isOutage, type Way } from './cell-call.ts';
+import { joinAgents, joinedBy, mergedBy, summing, tasksInOrder, waiting } from './listings.ts';
+import { creatingToken, submitting, toAllCells } from './writes.ts';
+
+/** The cell that holds what a request names; undefined if the request is for any cell. */
+export type Home = (call: CellCall) => number | undefined;
+
+const byName: Home = ({ name, own }) => cellOf(name, own.of);
+
+/** The cell of a text in the body. An invalid body is refused where it arrives. */
+const byBody =
+  (schema: z.ZodType<string | undefined>): Home =>
+  ({ body, own }) => {
+    const name = schema.safeParse(body).data;
+    return name === undefined ? undefined : cellOf(name, own.of);
+  };
+
+const firstChange = z.object({ changes: z.tuple([z.object({ key: z.string() })], z.unknown()) });
+const a2aName = z
+  .object({
+    params: z.object({ id: z.string().nullish(), message: z.object({ messageId: z.string(), taskId: z.string().nullish() }).nullish() }),
+  })
+  .transform(({ params: { id, message } }) => id ?? (message?.taskId || message?.messageId));
+
+/** Routes whose requests have one cell, which `?cell=` can't overrule. The first pattern that fits counts. */
+const homes: readonly (readonly [RegExp, Home])[] = [
+  [/ \/v1\/kv\/\*$/, ({ name, own }) => cellOfKey(name, own)],
+  [/ \/v1\/sessions\/[:*]/, ({ name, own }) => cellOfKey(`sessions/${name}`, own)],
+  [/ \/v1\/(tasks|groups|schedules)\/:/, byName],
+  [/^POST \/v1\/txn$/, ({ body, own }) => cellOfKey(firstChange.safeParse(body).data?.changes[0].key ?? '', own)],
+  [/^PUT \/v1\/agents\/:id$/, byBody(z.object({ group: z.string() }).transform(({ group }) => group))],
+  [/ \/v1\/(secrets|seal-keys|reservations)/, () => 0],
+  [/^POST \/a2a$/, byBody(a2aName)],
+];
+
+const toFirst: Way = (call) => call.at(0);
+
+/**
+ * Asks one cell after the other, until one knows the subject. `passes`: a cell that is down is passed over, and the
+ * result is that of the first cell. Otherwise a repeat could take effect in a second cell.
+ */
+const seeking =
+  (unknown: FailureCode, firstOf: (call: CellCall) => number, { passes = false } = {}): Way =>
+  async (call) => {
+    let first: unknown;
+    for (const cell of cellsFrom(firstOf(call), call.own.of))
+      try {
+        return await call.at(cell);
+      } catch (error) {
+        const mayPass = passes && cell !== call.own.number && error instanceof QuorateError && isOutage(error.failure);
+        if (!mayPass && !(error instanceof QuorateError && error.code === unknown)) throw error;
+        first ??= error;
+      }
+    throw first;
+  };
+
+/** An agent over plain HTTP belongs to one cell, and may ask a node of any. */
+const ofAgent = seeking('unknown_agent', ({ own }) => own.number, { passes: true });
+const ofMailbox = seeking('unknown_agent', ({ name, own }) => cellOf(name, own.of));
+const withGeneration = z.object({ generation: z.number() });
+
+/** A generation names one registration. Without one, the request is for all. */
+const leaving: Way = (call) =>
+  call.query['generation'] === undefined && !withGeneration.safeParse(call.body).success ? toAllCells()(call) : ofAgent(call);
+
+const openingVotes: Way = (call) => {
+  const { own } = call;
+  const cells = [parsePart(votesBody, call.body, 'body')].flat().map(({ kind, subject }) => {
+    if (kind === 'membership') return own.number;
+    return subject.startsWith('task:') ? cellOf(subject.slice('task:'.length), own.of) : 0;
+  });
+  if (new Set(cells).size <= 1) return call.at(cells[0] ?? 0);
+  throw new QuorateError(failure('invalid_argument', 'these votes belong to different cells; open those on tasks and members one by one'));
+};
+
+const ofVote = seeking('not_found', ({ node, name, own }) => (node.votes?.view(name) === undefined ? 0 : own.number), { passes: true });
+const queueCounts = ['waiting', 'running', 'tasks', 'spent', 'closed'];
+
+/** Routes that ask several cells, or choose one. With `?cell=` they are for that cell alone. */
+const ways = new Map<string, Way>([
+  ['GET /v1/kv', mergedBy('key')],
+  ['GET /v1/sessions', mergedBy('id')],
+  ['POST /v1/tasks', submitting],
+  ['GET /v1/tasks', tasksInOrder],
+  ['DELETE /v1/tasks', toAllCells('purged')],
+  ['GET /v1/waiting', waiting],
+  ['GET /v1/agents', mergedBy('id', joinAgents)],
+  ['GET /v1/agents/:id', joinedBy(joinAgents)],
+  ['DELETE /v1/agents/:id', leaving],
+  ['POST /v1/agents/:id/drain', leaving],
+  ['POST /v1/agents/:id/heartbeat', ofAgent],
+  ['POST /v1/agents/:id/claims', ofAgent],
+  ['GET /v1/agents/:id/tasks', ofAgent],
+  ['GET /v1/agents/:id/messages', ofMailbox],
+  ['POST /v1/agents/:id/messages', ofMailbox],
+  ['POST /v1/agents/:id/messages/read', ofMailbox],
+  ['GET /v1/swarms', mergedBy('name', summing('agents', 'up'))],
+  ['POST /v1/swarms/:name/broadcast', toAllCells('delivered', 'reachable')],
+  ['POST /v1/swarms/:name/drain', toAllCells('agents')],
+  ['POST /v1/swarms/:name/messages', toAllCells('recipients')],
+  ['GET /v1/groups', mergedBy('name')],
+  ['GET /v1/schedules', mergedBy('name')],
+  ['GET /v1/queues', mergedBy('name', summing(...queueCounts))],
+  ['GET /v1/queues/:name', joinedBy(summing(...queueCounts))],
+  ['PUT /v1/queues/:name', toAllCells(...queueCounts)],
+  ['DELETE /v1/queues/:name', toAllCells()],
+  ['GET /v1/routes', toFirst],
+  ['PUT /v1/routes', toAllCells()],
+  ['POST /v1/tokens', creatingToken],
+  ['PUT /v1/tokens/:id', toAllCells()],
+  ['DELETE /v1/tokens/:id', toAllCells()],
+  ['POST /v1/votes', openingVotes],
+  ['GET /v1/votes', toFirst],
+  ['GET /v1/votes/:id', ofVote],
+  // Only the cell whose members have signed accepts a certificate.
+  ['POST /v1/decisions', seeking('bad_certificate', () => 0, { passes: true })],
+  ['GET /v1/decisions', toFirst],
+  ['GET /v1/epoch', toFirst],
+]);
+
+/** The table of docs/cells.md. A route that it doesn't name is for the cell of the node that is asked. */
+export function routingOf(method: string, path: string): { readonly home: Home | undefined; readonly way: Way | undefined } {
+  const name = `${method} ${path}`;
+  return { home: homes.find(([pattern]) => pattern.test(name))?.[1], way: ways.get(name) };
+}

@@ -1,0 +1,103 @@
+import * as z from 'zod';
+import { cellOfSubmission, cellsFrom } from '../../core/cell.ts';
+import { type Failure, failure, isDefinite, QuorateError } from '../../core/errors.ts';
+import { hashOf } from '../../node/client-token.ts';
+import { apartFailure } from '../../state/cells.ts';
+import { parsePart, type RouteAnswer } from '../route.ts';
+import { tasksBody } from '../schemas.ts';
+import { checkPayload } from '../submitting.ts';
+import { type CellCall, isOutage, jsonIn, type CellOutcome, valuesIn, type Way } from './cell-call.ts';
+import { withSums } from './listings.ts';
+
+const object = z.looseObject({});
+const itemsAnswer = z.object({ items: z.array(object) });
+
+/** Gives each task to its cell. A list is split, and has its results in its own order. */
+export const submitting: Way = async (call) => {
+  const { body, context } = call;
+  const parsed = parsePart(tasksBody, body, 'body');
+  const tasks = [parsed].flat();
+  call.parsedQuery();
+  for (const [at, task] of tasks.entries()) {
+    const apart = apartFailure('task', [...(task.id === undefined ? [] : [task.id]), ...(task.after ?? [])]);
+    const prefix = Array.isArray(parsed) ? `${at}.` : '';
+    if (apart !== undefined)
+      throw new QuorateError(failure(apart.code, `body ${prefix}after: ${apart.detail}`, { path: `${prefix}after`, in: 'body' }));
+    checkPayload(task.payload, `${prefix}payload`);
+  }
+  // A tool of MCP repeats only at this node, and its agent follows the events of this cell.
+  const key = context.target === undefined ? context.header('idempotency-key') : undefined;
+  const homes = tasks.map((task) => cellOfSubmission(task, key, call.own));
+  const cells = [...new Set(homes)];
+  if (!Array.isArray(body) || cells.length <= 1) return await call.at(cells[0] ?? call.own.number);
+  const outcomes = await Promise.all(
+    cells.map((cell) => call.outcome(cell, itemsAnswer, { body: body.filter((_, at) => homes[at] === cell) })),
+  );
+  const failures = failuresIn(outcomes);
+  const worst = failures.find((why) => !isDefinite(why)) ?? failures[0];
+  if (worst !== undefined && failures.length === cells.length) throw new QuorateError(worst);
+  const items = tasks.map(({ id }, at) => {
+    const outcome = outcomes.find(({ cell }) => cell === homes[at]);
+    return outcome !== undefined && 'why' in outcome
+      ? { id, code: outcome.why.code, detail: outcome.why.detail }
+      : outcome?.value.items.shift();
+  });
+  // Each cell knows the repeats of its part.
+  return { body: { items }, isPartial: true };
+};
+
+const failuresIn = (outcomes: readonly CellOutcome<unknown>[]): Failure[] => outcomes.flatMap((each) => ('why' in each ? each.why : []));
+
+/** The error of a write that some cells have and others lack. */
+function unfinished(outcomes: readonly CellOutcome<unknown>[], next: string): QuorateError {
+  const missingCells = outcomes.flatMap((each) => ('why' in each ? { cell: each.cell, code: each.why.code, detail: each.why.detail } : []));
+  const [first] = missingCells;
+  const code = first === undefined || isOutage(first) ? 'outcome_unknown' : first.code;
+  const detail = `not done in cell ${missingCells.map(({ cell }) => cell).join(', ')}: ${first?.detail}; ${next}`;
+  return new QuorateError(failure(code, detail, { missingCells, isPartial: true }));
+}
+
+const isAbsence = ({ code }: Failure): boolean => code === 'not_found' || code === 'unknown_agent';
+
+/**
+ * Writes to one cell after the other. A cell that is down doesn't keep a revocation or a pause from the others. It is
+ * done when all have it, or lack what it changes. The answer is that of the first cell, with the sums of these fields.
+ */
+export const toAllCells =
+  (...summed: string[]): Way =>
+  async (call) => {
+    const { ifVersion, ...unconditional } = object.safeParse(call.body).data ?? {};
+    const outcomes: CellOutcome<z.infer<typeof object>>[] = [];
+    for (const cell of call.cells) {
+      // A version is an index of cell 0.
+      const outcome = await call.outcome(cell, object, cell > 0 && ifVersion !== undefined ? { body: unconditional } : {});
+      const why = cell === 0 && 'why' in outcome ? outcome.why : undefined;
+      // A token that cell 0 has revoked, or never got, may still have to do its work in the others.
+      const mayGoOn = why === undefined || isAbsence(why) || isOutage(why) || why.code === 'unauthorized';
+      if (why !== undefined && (ifVersion !== undefined || !mayGoOn)) throw new QuorateError(why);
+      outcomes.push(outcome);
+    }
+    const lacking = outcomes.filter((each) => 'why' in each && !isAbsence(each.why));
+    const first = outcomes.find((each) => 'value' in each);
+    const [worst] = [...failuresIn(lacking).filter((why) => !isDefinite(why)), ...failuresIn(lacking), ...failuresIn(outcomes)];
+    if (first === undefined && worst !== undefined) throw new QuorateError(worst);
+    if (lacking.length > 0) throw unfinished(lacking, 'the other cells have it; repeat the request');
+    const body = withSums(valuesIn(outcomes), summed);
+    const { index = body['version'] } = body;
+    const headers = { 'quorate-cell': String(first?.cell), ...(typeof index === 'number' && { 'quorate-index': String(index) }) };
+    return { headers, body };
+  };
+
+const createdToken = z.looseObject({ id: z.string(), token: z.string() });
+
+/** Creates the token in this cell, and gives the others its hash. No one learns a token that some cell lacks. */
+export const creatingToken: Way = async (call: CellCall): Promise<RouteAnswer> => {
+  const answer = await call.at(call.own.number);
+  const { id, token, ...rights } = createdToken.parse(jsonIn(answer));
+  const copy = { method: 'PUT', path: `/v1/tokens/${id}`, body: { ...rights, hash: hashOf(token).toString('hex') } } as const;
+  for (const cell of cellsFrom(call.own.number, call.own.of).slice(1)) {
+    const outcome = await call.outcome(cell, object, copy);
+    if ('why' in outcome) throw unfinished([outcome], `no one has the token ${id}: revoke it, and create another`);
+  }
+  return answer;
+};

@@ -1,0 +1,228 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import * as z from 'zod';
+import { secureFetch } from '../../src/client/secure-fetch.ts';
+import { createClient, createWorker } from '../../src/client/index.ts';
+import { ClientStream } from '../../src/client/stream.ts';
+import { realSurroundings } from '../../src/client/surroundings.ts';
+import { cellOf, drawnId } from '../../src/core/cell.ts';
+import { executable, freePorts, quorate, until } from './dev-cluster.ts';
+
+const record = z.record(z.string(), z.unknown());
+const itemsOf = (body: unknown) => z.object({ items: z.array(record) }).parse(body).items;
+/** A name of this cell. */
+const inCell = (name: string, number: number): string => drawnId(name, { number, of: 2 });
+
+describe('end to end: two cells that ask for tokens', function () {
+  this.timeout(90_000);
+  const directory = join(mkdtempSync(join(tmpdir(), 'quorate-cells-')), 'cluster');
+  const send = secureFetch({ keepAlive: false });
+  const children: ChildProcess[] = [];
+  let urls: string[] = [];
+  let admin = '';
+
+  /** A request at the node of a cell. */
+  async function ask(at: number, line: string, body?: unknown, headers: Readonly<Record<string, string>> = {}) {
+    const [method = '', path] = line.split(' ');
+    const init = { method, headers: { authorization: `Bearer ${admin}`, ...headers }, signal: new AbortController().signal };
+    const answer = await send(`${urls[at]}${path}`, body === undefined ? init : { ...init, body: JSON.stringify(body) });
+    return { status: answer.status, cell: answer.rawHeaders?.['quorate-cell'], body: record.parse(JSON.parse(await answer.text())) };
+  }
+
+  async function everyPage(path: string): Promise<Record<string, unknown>[]> {
+    const items = [];
+    for (let cursor: unknown = '', page = 0; typeof cursor === 'string'; page++) {
+      const { body } = await ask(page % 2, `GET ${path}${cursor === '' ? '' : `&cursor=${encodeURIComponent(cursor)}`}`);
+      items.push(...itemsOf(body));
+      cursor = body['cursor'];
+    }
+    return items;
+  }
+
+  const command = (...args: string[]) => quorate(...args, '--endpoints', urls[0] ?? '', '--token', admin);
+
+  before(async () => {
+    const port = await freePorts(4);
+    urls = [0, 1].map((cell) => `http://127.0.0.1:${port + cell}`);
+    await quorate(
+      'cluster',
+      'init',
+      '--nodes',
+      '1',
+      '--cells',
+      '2',
+      '--dir',
+      directory,
+      '--http-port',
+      `${port}`,
+      '--peer-port',
+      `${port + 2}`,
+    );
+    admin = readFileSync(join(directory, 'admin.token'), 'utf8').trim();
+    for (const name of ['node-1', 'node-2'])
+      children.push(
+        spawn(process.execPath, [executable, 'start', '--data-dir', join(directory, name), '--auth', 'token'], { stdio: 'ignore' }),
+      );
+    for (const at of [0, 1])
+      await until('the cell to serve', async () =>
+        (await ask(at, 'GET /readyz').catch(() => undefined))?.status === 200 ? true : undefined,
+      );
+  });
+
+  after(async () => {
+    const running = children.filter((child) => child.kill('SIGKILL'));
+    await Promise.all(running.map((child) => once(child, 'exit')));
+    rmSync(join(directory, '..'), { recursive: true });
+  });
+
+  it('serve a key and a session through the other cell, and say whose log the index counts', async () => {
+    const key = inCell('dir/a b?', 1);
+    const path = `/v1/kv/${encodeURIComponent(key)}`;
+
+    const put = await ask(0, `PUT ${path}`, { value: 'v', ifVersion: 0 }, { 'idempotency-key': 'once' });
+    const repeat = await ask(1, `PUT ${path}`, { value: 'v', ifVersion: 0 }, { 'idempotency-key': 'once' });
+    const late = await ask(0, `PUT ${path}`, { value: 'w', ifVersion: 0 });
+    const sessions = await Promise.all([0, 1].map((at) => ask(at, 'PUT /v1/sessions/alice', { data: at, ttlMs: 60_000 })));
+
+    expect(put).to.deep.equal(repeat).and.to.include({ status: 200, cell: '1' });
+    expect(late.body).to.include({ status: 409, code: 'version_mismatch', version: put.body['version'] });
+    expect(sessions.map(({ cell }) => Number(cell))).to.deep.equal([0, 1].map(() => cellOf('sessions/alice', 2)));
+    expect((await ask(0, 'GET /v1/status?cell=1')).body['cell']).to.deep.equal({ number: 1, of: 2 });
+    expect(await ask(0, 'GET /openapi.json')).to.have.nested.property('body.paths./v1/cells');
+  });
+
+  it('refuse what is of another cell on a stream, if it was forwarded before, or if it names the wrong cell', async () => {
+    const key = inCell('k', 1);
+    const stream = new ClientStream([urls[0] ?? ''], realSurroundings, admin);
+
+    const written = await new Promise((resolve) =>
+      stream.write({ op: 'PutKey', key, value: '', ifVersion: undefined }, undefined, { timeoutMs: 20_000 }, resolve),
+    );
+    const read = await stream.request('get', [key, 'local'], { timeoutMs: 20_000 }).catch((error: unknown) => error);
+    stream.close();
+    const again = await ask(0, `PUT /v1/kv/${key}`, { value: '' }, { 'quorate-forwarded': 'token' });
+    const named = await ask(0, `PUT /v1/kv/${key}?cell=0`, { value: '' });
+    const task = await ask(0, 'POST /v1/tasks?cell=0', { id: key, type: 't' });
+
+    for (const answer of [written, read]) expect(answer).to.have.nested.property('failure.code', 'wrong_cell');
+    expect([again, named, task].map(({ status }) => status)).to.deep.equal([421, 421, 421]);
+  });
+
+  it('split a list of tasks, keep tied ones together, and list tasks and keys of both page by page', async () => {
+    const ids = [1, 0, 0, 1, 0].map((cell, at) => inCell(`t${at}`, cell));
+    const tasks = [...ids.map((id) => ({ id })), { id: '{g}a' }, { id: '{g}b', after: ['{g}a'] }].map((task) => ({
+      ...task,
+      type: 'listed',
+    }));
+
+    const submitted = await ask(0, 'POST /v1/tasks', tasks);
+    const apart = await ask(0, 'POST /v1/tasks', [
+      { id: 'x', type: 'listed' },
+      { id: 'y', type: 'listed', after: ['x'] },
+    ]);
+    for (const id of ids) await ask(0, `PUT /v1/kv/${encodeURIComponent(`{${id}}`)}`, { value: id });
+    const txn = await ask(0, 'POST /v1/txn', { changes: ids.slice(1, 3).map((key) => ({ key, value: '' })) });
+
+    expect(itemsOf(submitted.body).map((item) => item['id'])).to.deep.equal(tasks.map(({ id }) => id));
+    expect(apart.body).to.include({ status: 400, path: '1.after' });
+    expect(txn.status).to.equal(400);
+    for (const order of ['oldest', 'newest'])
+      expect((await everyPage(`/v1/tasks?type=listed&limit=2&order=${order}`)).map((item) => item['id'])).to.have.members(
+        tasks.map(({ id }) => id),
+      );
+    expect((await everyPage('/v1/kv?prefix=%7B&limit=2')).map((item) => item['value'])).to.deep.equal(ids);
+  });
+
+  it("hold a token to its limits in the other cell, end it in both, and don't pass on an operator's", async () => {
+    const { token } = (await ask(1, 'POST /v1/tokens', { id: 'narrow', scopes: ['keys'], keys: 'mine/' })).body;
+    const as = (bearer: unknown) => ({ authorization: `Bearer ${String(bearer)}` });
+    const put = async (key: string) => (await ask(1, `PUT /v1/kv/${inCell(key, 0)}`, { value: '' }, as(token))).status;
+    const operator = readFileSync(join(directory, 'node-1', 'operator.token'), 'utf8').trim();
+
+    const before = [await put('mine/a'), await put('theirs/a')];
+    await ask(0, 'DELETE /v1/tokens/narrow');
+    const revoked = await Promise.all(
+      [0, 1].map(async (at) => (await ask(at, `PUT /v1/kv/${inCell('mine/', at)}`, { value: '' }, as(token))).status),
+    );
+    const posing = await ask(0, `GET /v1/kv/${inCell('k', 0)}`, undefined, { authorization: '', 'quorate-forwarded': 'open' });
+    const asOperator = await ask(0, 'GET /v1/status?cell=1', undefined, as(operator));
+
+    expect([...before, ...revoked, posing.status]).to.deep.equal([200, 403, 401, 401, 401]);
+    expect(asOperator.body).to.include({ status: 401 }).and.to.have.property('detail').that.contains('needs a token');
+  });
+
+  it('give one worker the tasks of both, also of a schedule, and merge their events', async () => {
+    const client = createClient({ endpoints: [urls[0] ?? ''], token: admin });
+    const worker = createWorker({ client, agent: { id: 'both', capabilities: [] } }).onTask('run', ({ id }) => Promise.resolve(id));
+    const ids = [0, 1, 1, 0].map((cell, at) => inCell(`run${at}`, cell));
+    const name = inCell('often', 1);
+    const seen = new Map<string, unknown>();
+
+    const keyed = await client.tasks.submit({ type: 'run' }, { idempotencyKey: inCell('key', 1) });
+    await worker.start();
+    await client.schedules.set(name, { cron: '* * * * * *', task: { type: 'run' } });
+    await client.tasks.submitAll(ids.map((id) => ({ id, type: 'run' })));
+    for await (const event of client.events({ kinds: ['task'] })) {
+      if (event.kind === 'task' && event.state === 'succeeded') seen.set(event.task.replace(/@.*/, ''), event.cell);
+      if (seen.size === ids.length + 2) break;
+    }
+    await client.schedules.delete(name);
+    const agents = itemsOf((await ask(1, 'GET /v1/agents')).body);
+    await worker.drain();
+    client.close();
+
+    expect([...ids, keyed.id, `{${name}}`].map((id) => seen.get(id))).to.deep.equal([0, 1, 1, 0, 1, 1]);
+    expect(agents.map((agent) => [agent['id'], agent['cells']])).to.deep.equal([['both', [0, 1]]]);
+  });
+
+  it('find a plain agent and its mailbox through any node, and explain that it is in the wrong cell for a task', async () => {
+    const [agent, id] = [inCell('plain', 0), inCell('rare', 0)];
+    const { generation } = (await ask(1, `PUT /v1/agents/${agent}`, { capabilities: ['rare'], ttlMs: 300_000 })).body;
+
+    const beat = await ask(0, `POST /v1/agents/${agent}/heartbeat`, { generation });
+    await ask(0, `POST /v1/agents/${agent}/messages`, { text: 'hello' });
+    const mailbox = await ask(1, `GET /v1/agents/${agent}/messages`);
+    await ask(1, 'POST /v1/tasks', { id, type: 'rare', requires: ['rare'] });
+
+    expect(beat).to.include({ status: 200, cell: '1' });
+    expect(mailbox.body).to.include({ unread: 1 });
+    expect((await command('explain', 'task', id)).stdout).to.contain('it is in cell 0, and only cell 1 has a capable agent');
+  });
+
+  it('write queues and routes to both, and doctor names a difference', async () => {
+    await ask(1, 'PUT /v1/queues/q', { maxRunning: 2 });
+    const { version } = (await ask(1, 'GET /v1/routes')).body;
+    const routes = await ask(1, 'PUT /v1/routes', { rules: [{ id: 'r', when: { type: 'x' }, to: 'q' }], ifVersion: version });
+    await ask(0, 'PUT /v1/queues/q?cell=1', { maxRunning: 3 });
+
+    const { code, stdout } = await command('doctor');
+
+    expect([routes.status, code]).to.deep.equal([200, 8]);
+    expect(stdout)
+      .to.contain('q differs in cell 0 and cell 1')
+      .and.to.match(/routes of cells.*the same/)
+      .and.to.match(/tokens of cells.*the same/);
+  });
+
+  it('go on without a cell, name it in listings, and say that a revocation is not done', async () => {
+    await ask(0, 'POST /v1/tokens', { id: 'leaked', scopes: ['read'] });
+    const lost = children.pop();
+    lost?.kill('SIGKILL');
+    if (lost !== undefined) await once(lost, 'exit');
+
+    const own = await ask(0, `PUT /v1/kv/${inCell('left', 0)}`, { value: '' });
+    const other = await ask(0, `PUT /v1/kv/${inCell('left', 1)}`, { value: '' });
+    const revoked = await ask(0, 'DELETE /v1/tokens/leaked');
+    const listed = await command('kv', 'list', '--prefix', 'left');
+
+    expect([own.status, other.status, revoked.status]).to.deep.equal([200, 503, 504]);
+    expect(itemsOf((await ask(0, 'GET /v1/tokens')).body).map((item) => item['id'])).to.deep.equal(['admin']);
+    expect(listed).to.include({ code: 4 });
+    expect(listed.stdout).to.contain('left');
+    expect(listed.stderr).to.contain('the items of cell 1 are missing');
+  });
+});
