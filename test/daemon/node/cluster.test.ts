@@ -26,6 +26,16 @@ describe('daemon: cluster init', () => {
     expect(await refusal('-o', 'k8s-secret', '--release', 'A.b')).to.contain("can't name a StatefulSet");
   });
 
+  it('makes 2+2+2 voters and two spares of eight nodes in three regions', async () => {
+    await run('cluster', 'init', '--regions', 'a=3,b=3,c=2', '--dir', parent);
+
+    const { members, layout } = await readGenesis(join(parent, 'genesis.json'));
+    expect(members.map(({ labels, voter }) => `${labels?.['region']}${voter === false ? '-spare' : ''}`).join(' ')).to.equal('a a a-spare b b b-spare c c');
+    expect(layout).to.deep.equal({ survive: 'region', voters: { a: 2, b: 2, c: 2 }, leaders: ['a', 'b', 'c'] });
+    expect((await run('cluster', 'init', '--regions', 'a=3,b=3', '--survive', 'region')).err).to.contain('takes three regions');
+    expect((await run('cluster', 'init', '--regions', 'a=3', '--nodes', '2')).err).to.contain('leave out --nodes');
+  });
+
   it('writes a genesis whose members have the keys of their data directories', async () => {
     const directory = join(parent, 'c');
 
