@@ -47,7 +47,7 @@ export function drawRegionsPlan(seed: number, faultyMs: number): Plan {
     regions,
     faultyMs,
     disk: { minWriteUs: 100, maxWriteUs: 500 + below(10_000) },
-    clients: { writers: 1 + below(2), readers: below(2), agents: below(2), deciders: hasVotes ? 1 : 0, people: 0 },
+    clients: { writers: 1 + below(2), readers: below(2), agents: below(2), deciders: hasVotes ? 1 : 0, people: 0, sessions: below(3) },
     snapshotBytes: 2000 * 2 ** below(4),
     reads: below(4) === 0 ? 'lease' : 'safe',
     isExact: true,

@@ -4,6 +4,7 @@ import type { Logger } from '../core/logger.ts';
 import { permitOf } from '../core/permit.ts';
 import { type Layout, leadsLast, rankOf } from '../placement/layout.ts';
 import { type Contender, LeaderChoice, type LeaderMove, orderOfCandidates, type Outlook } from '../placement/leader-choice.ts';
+import { defaultPolicy } from '../placement/policy.ts';
 import { isJoint } from '../raft/configuration.ts';
 import { ticksPerHeartbeat } from '../replica/replica-options.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -98,7 +99,8 @@ export class NodePlacement {
     // The node that has the permit to restart may be the preferred one.
     const isChanging = isJoint(configuration) || permitOf(replica.state.keys, clock.unixMs()) !== undefined;
     const isCalm = (state === 'healthy' || state === 'majority') && !degraded && !isChanging;
-    return { layout: this.#layout, leader, commitIndex, voters, isCalm, calmMs: 30_000 };
+    const { stableForMs: calmMs } = replica.state.placement.autopilot ?? defaultPolicy;
+    return { layout: this.#layout, leader, commitIndex, voters, isCalm, calmMs };
   }
 
   /** Stores the labels of the settings if the log has others. Only a voter may write the record of a member. */
