@@ -28,8 +28,8 @@ interface PlacementPorts {
   readonly onMove: ((move: LeaderMove) => void) | undefined;
 }
 
-/** Time between two tries to store this node's labels. */
-const labelPauseMs = 10_000;
+/** Time until the next try to store this node's labels: after a read, and after a write, which costs all nodes. */
+const [readPauseMs, writePauseMs] = [1000, 10_000];
 
 /**
  * A node's part in choosing where the leader is (docs/regions.md): its turn in an election, the move to a preferred
@@ -112,10 +112,11 @@ export class NodePlacement {
     const { lead, ...kept } = own.labels ?? {};
     if (lead === wanted.lead && Object.entries(wanted).every(([name, value]) => own.labels?.[name] === value)) return;
     if (state.version < 2 || raft.leader === undefined || !raft.configuration.voters.includes(id)) return;
-    this.#labelDueMs = nowMs + labelPauseMs;
+    this.#labelDueMs = nowMs + readPauseMs;
     // The record has its addresses and its role too, which must be the newest.
-    replica.requests.read('linearizable', undefined, (answer) => {
+    replica.requests.read('linearizable', readPauseMs, (answer) => {
       if (!answer.ok || JSON.stringify(peers.infoOf(id)) !== JSON.stringify(own)) return;
+      this.#labelDueMs = nowMs + writePauseMs;
       const member = { ...own, promote: false, labels: { ...kept, ...wanted } };
       replica.requests.submit({ op: 'PutMember', member }, undefined, undefined, () => {});
     });
