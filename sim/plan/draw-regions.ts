@@ -13,7 +13,7 @@ const shapes: readonly ByRegion[] = [
   { a: 3, b: 3, c: 2 },
   { a: 2, b: 3, c: 2 },
   { a: 2, b: 2, c: 1 },
-  { a: 3, b: 2, c: 1 },
+  { a: 2, b: 1, c: 1, d: 1 },
   { a: 2, b: 1, c: 1 },
   { a: 1, b: 2, c: 2 },
   { a: 4, b: 1 },

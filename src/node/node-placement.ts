@@ -81,7 +81,7 @@ export class NodePlacement {
   }
 
   #outlook(contenders: readonly Contender[], nowMs: number): Outlook {
-    const { replica, partition, clock } = this.#ports;
+    const { replica, partition } = this.#ports;
     const { configuration, leader, commitIndex, progress } = replica.raft.status();
     const voters = contenders.map(({ nodeId, labels }) => {
       const known = replica.isServing ? progress.get(nodeId) : undefined;
@@ -95,12 +95,21 @@ export class NodePlacement {
         match: known?.state === 'replicate' && !known.isRejoining ? known.match : undefined,
       };
     });
-    const { state, degraded } = partition.standing;
+    return { layout: this.#layout, leader, commitIndex, voters, ...this.#calm };
+  }
+
+  /** The voters return to their regions before the leader does, because a new leader holds autopilot up. */
+  get #calm(): Pick<Outlook, 'isCalm' | 'calmMs'> {
+    const { replica, partition, clock } = this.#ports;
+    const { mode, stableForMs } = replica.state.placement.autopilot ?? defaultPolicy;
+    const { reason, exchange } = (mode === 'act' ? replica.leadership.autopilot.report : undefined) ?? {};
+    const isExchanging = exchange !== undefined && (reason === 'exchange' || reason === 'new_leader' || reason === 'vote');
     // The node that has the permit to restart may be the preferred one.
-    const isChanging = isJoint(configuration) || permitOf(replica.state.keys, clock.unixMs()) !== undefined;
+    const isChanging = isExchanging || isJoint(replica.raft.configuration) || permitOf(replica.state.keys, clock.unixMs()) !== undefined;
+    const { state, degraded } = partition.standing;
     const isCalm = (state === 'healthy' || state === 'majority') && !degraded && !isChanging;
-    const { stableForMs: calmMs } = replica.state.placement.autopilot ?? defaultPolicy;
-    return { layout: this.#layout, leader, commitIndex, voters, isCalm, calmMs };
+    // A spare that has just come back is about to mend the layout. If none has, the leader still moves.
+    return { isCalm, calmMs: reason === 'layout_broken' ? 2 * stableForMs : stableForMs };
   }
 
   /** Stores the labels of the settings if the log has others. Only a voter may write the record of a member. */

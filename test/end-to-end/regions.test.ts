@@ -3,13 +3,15 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DevCluster, json, quorate, until } from './dev-cluster.ts';
 
-const put = (url: string, body: unknown) => json(url, { method: 'PUT', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
+const put = (url: string, body: unknown) =>
+  json(url, { method: 'PUT', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
 
 describe('end to end: regions', function () {
   this.timeout(180_000);
   let cluster: DevCluster;
   const at = (node: number): string => cluster.endpoints[node - 1] ?? '';
-  const leads = (node: number) => until(`node ${node} to lead`, async () => ((await json(`${at(node)}/v1/status`))?.['role'] === 'leader' ? true : undefined));
+  const leads = (node: number) =>
+    until(`node ${node} to lead`, async () => ((await json(`${at(node)}/v1/status`))?.['role'] === 'leader' ? true : undefined));
 
   before(async () => {
     cluster = await DevCluster.up(3, '--regions', 'a=1,b=1,c=1', '--rtt', '80ms');

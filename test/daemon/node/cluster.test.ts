@@ -30,7 +30,9 @@ describe('daemon: cluster init', () => {
     await run('cluster', 'init', '--regions', 'a=3,b=3,c=2', '--dir', parent);
 
     const { members, layout } = await readGenesis(join(parent, 'genesis.json'));
-    expect(members.map(({ labels, voter }) => `${labels?.['region']}${voter === false ? '-spare' : ''}`).join(' ')).to.equal('a a a-spare b b b-spare c c');
+    expect(members.map(({ labels, voter }) => `${labels?.['region']}${voter === false ? '-spare' : ''}`).join(' ')).to.equal(
+      'a a a-spare b b b-spare c c',
+    );
     expect(layout).to.deep.equal({ survive: 'region', voters: { a: 2, b: 2, c: 2 }, leaders: ['a', 'b', 'c'] });
     expect((await run('cluster', 'init', '--regions', 'a=3,b=3', '--survive', 'region')).err).to.contain('takes three regions');
     expect((await run('cluster', 'init', '--regions', 'a=3', '--nodes', '2')).err).to.contain('leave out --nodes');
