@@ -40,6 +40,8 @@ export function drawRegionsPlan(seed: number, faultyMs: number): Plan {
     ...(below(2) === 0 ? otherFaults(seed, placed.nodes, faultyMs, below) : []),
     ...(isUpgraded ? drawUpgrade(placed.nodes, faultyMs, below) : []),
   ];
+  const hasAutopilot = below(4) > 0;
+  if (hasAutopilot && placed.nodes > placed.founders) steps.push(...drawExchange(placed.founders, faultyMs, below));
   return {
     ...calmPlan,
     ...placed,
@@ -53,7 +55,7 @@ export function drawRegionsPlan(seed: number, faultyMs: number): Plan {
     isExact: true,
     ...(below(3) === 0 && { links: drawShortcut(regions, below) }),
     ...(isUpgraded && { release: newestVersion - 1, stateVersion: newestVersion - 1 }),
-    ...(below(4) > 0 && { autopilot: { replaceAfterMs: 1000 + 500 * below(5), stableForMs: 1000 + 500 * below(2) } }),
+    ...(hasAutopilot && { autopilot: { replaceAfterMs: 1000 + 500 * below(2), stableForMs: 1000 + 500 * below(2) } }),
     steps: steps.toSorted((a, b) => a.atMs - b.atMs),
   };
 }
@@ -70,6 +72,19 @@ function drawLoss(regions: Regions, faultyMs: number, below: Below): readonly St
   const atMs = Math.round(faultyMs / 5) + below(Math.ceil(faultyMs / 8));
   const first = lose(region, atMs, 3100 + below(Math.ceil(faultyMs / 4)));
   return below(8) === 0 ? [first, lose(region + 1, atMs + below(4000), 200 + below(2000))] : [first];
+}
+
+/** In half of the draws one more voter is lost. In half a node fails in the middle of an exchange. */
+function drawExchange(voters: number, faultyMs: number, below: Below): readonly Step[] {
+  const kind = (['crash', 'kill', 'pause'] as const)[below(3)] ?? 'crash';
+  const lost: Step = {
+    atMs: below(Math.ceil(faultyMs / 2)),
+    forMs: 2000 + below(Math.ceil(faultyMs / 2)),
+    action: { kind, who: [below(voters)] },
+  };
+  const on = { cue: 'members', afterUs: below(100_000), repeats: false } as const;
+  const sudden: Step = { atMs: 0, forMs: 100 + below(3000), action: { kind, who: [below(2) === 0 ? 'leader' : below(voters)] }, on };
+  return [lost, sudden].filter(() => below(2) === 0);
 }
 
 function drawPreference({ layout: { leaders } }: Regions, faultyMs: number, below: Below): Step {
