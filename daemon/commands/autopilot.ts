@@ -71,7 +71,8 @@ function show({ printer }: Session, context: Context, answer: unknown): void {
     ['why', detail],
     ['last', last && `exchanged ${last.old} for ${last.new} at ${new Date(last.ts).toISOString()}`],
   ]);
-  const rows = members.map(({ name, role, region, zone, missedMs, healthyMs }) => [
+  const sorted = members.toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+  const rows = sorted.map(({ name, role, region, zone, missedMs, healthyMs }) => [
     name,
     role,
     region ?? '-',

@@ -220,6 +220,9 @@ function addExchange(member: Command, context: Context): void {
     .option('--learner', 'the old voter becomes a learner, which autopilot never promotes')
     .action(async (old: string, name: string, flags: CertificateFlags & { readonly learner?: boolean }, command: Command) => {
       const session = openSession(command, context);
+      // The route would take two names in the wrong order for a repeat. With a certificate it may be one.
+      if (flags.cert === undefined && !(await find(session, old)).voter)
+        throw new CliError(exitCodes.conflict, `${old} is not a voter`, 'name the voter first; `quorate member list` shows the roles');
       const body = { old, new: name, role: flags.learner === true ? 'learner' : 'spare', ...(await certificateOf(flags)) };
       show(session, await session.http.request('POST', '/v1/members/exchange', { body, isRepeatable: true }));
     });

@@ -160,7 +160,8 @@ function replacement(view: LeaderView, voters: readonly Observed[]): Finding {
 }
 
 function mendingOf(view: LeaderView): Finding {
-  const [problem] = problemsOf(view);
+  const problems = problemsOf(view);
+  const [problem] = problems;
   const spares = withRole(view, 'spare');
   if (problem === undefined) {
     const up = spares.filter(({ missedMs }) => missedMs === 0).length;
@@ -171,7 +172,8 @@ function mendingOf(view: LeaderView): Finding {
     .filter((pair) => pair.spare.isCaughtUp && mendsLayout(view, pair))
     .toSorted((a, b) => byLayout(view, a, b) || cost(a) - cost(b));
   const waiting = `${problem}, and no spare that fits has been healthy for ${seconds(view.policy.stableForMs)}`;
-  return choose(view, pairs, () => problem) ?? { reason: 'layout_broken', detail: waiting };
+  const why = ({ spare }: Pair): string => problems.find((each) => each.startsWith(`region ${regionOf(spare)} `)) ?? problem;
+  return choose(view, pairs, why) ?? { reason: 'layout_broken', detail: waiting };
 }
 
 const pairsOf = (voters: readonly Observed[], spares: readonly Observed[]): readonly Pair[] =>

@@ -43,6 +43,14 @@ describe('daemon: members', () => {
   });
   after(() => node.stop());
 
+  it('refuses an exchange whose first member is no voter', async () => {
+    const spare = await fakeNode({ 'GET /v1/members': [200, { items: [{ ...member, voter: false }] }] });
+
+    const { code, err } = await run('member', 'exchange', 'node-1', 'node-2', ...spare.at).finally(() => spare.stop());
+
+    expect([code, err.includes('node-1 is not a voter')]).to.deep.equal([5, true]);
+  });
+
   it('names the new leader as people name it', async () => {
     expect(await run('member', 'transfer-leader', ...at)).to.include({ code: 0, out: 'node-1 leads\n' });
   });
