@@ -22,13 +22,14 @@ export async function withChaosCluster<Figures extends { readonly violations: re
 ): Promise<Figures & { readonly directory: string | null }> {
   const directory = await mkdtemp(join(tmpdir(), 'quorate-chaos-'));
   const cluster = new DevCluster(directory, executable, interrupt);
-  // The logs of the nodes have the details.
-  let isKept = true;
+  let isKept = false;
   try {
     const { nodes } = plan;
     const httpPort = await freeRange(2 * nodes);
     const peerPort = httpPort + nodes;
     await found?.(directory, ['--dir', directory, '--nodes', `${nodes}`, '--http-port', `${httpPort}`, '--peer-port', `${peerPort}`]);
+    // From here on, the logs of the nodes have the details of a failure.
+    isKept = true;
     await cluster.up({ guardMembership: undefined, startFlags: [], ...plan, httpPort, peerPort, detach: false });
     const endpoints = Array.from({ length: nodes }, (_, i) => `http://127.0.0.1:${httpPort + i}`);
     const figures = await run(cluster, endpoints);

@@ -88,7 +88,7 @@ async function foundEarlier(directory: string, flags: readonly string[], { from,
   await promisify(execFile)(process.execPath, [from ?? executable, 'cluster', 'init', ...flags], { signal: interrupt }).catch(
     (error: unknown) => {
       if (interrupt.aborted) throw interrupted();
-      const [, why = ''] = messageOf(error).split('\n');
+      const [why = 'it has failed'] = /^(quorate:|\w*Error\b).*/m.exec(messageOf(error)) ?? [];
       throw usageError(
         `${from ?? executable} can't create a cluster: ${why.slice(0, 200)}`,
         'name bin/quorate.js of a release that is built',
