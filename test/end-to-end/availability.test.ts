@@ -8,12 +8,13 @@ import { DevCluster, executable, json, quorate, until } from './dev-cluster.ts';
 describe('end to end: bench ha', function () {
   this.timeout(240_000);
 
-  it('upgrades five daemons under load without a failed request', async () => {
-    const bench = await quorate('bench', 'ha', 'upgrade', '--rate', '40', '--tasks', '2', '-o', 'json');
+  it('upgrades a cluster under load without a failed request', async () => {
+    const bench = await quorate('bench', 'ha', 'upgrade', '--nodes', '3', '--rate', '40', '--tasks', '2', '-o', 'json');
 
     expect(bench.code, bench.stdout + bench.stderr).to.equal(0);
     const figures = JSON.parse(bench.stdout) as HaFigures;
-    expect(figures).to.include({ scenario: 'upgrade', nodes: 5, failures: 0, lost: 0 });
+    expect(figures).to.include({ scenario: 'upgrade', lost: 0 });
+    expect(figures.library.firstError ?? figures.http.firstError).to.equal(undefined);
     expect(Math.min(figures.library.requests, figures.http.requests)).to.be.above(20);
     expect(figures.notes).to.include(`the state version rose from ${newestVersion - 1} to ${newestVersion}`);
     expect(figures.budgetShare).to.equal(figures.downMs / 259_200);

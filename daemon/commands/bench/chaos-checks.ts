@@ -165,7 +165,7 @@ export class ChaosChecks {
     while (!(await isSo().catch(() => false))) {
       if (this.#signal.aborted) throw interrupted();
       if (performance.now() > startedMs + waitMs) return undefined;
-      await pause(50, this.#signal);
+      await pause(100, this.#signal);
     }
     return performance.now() - startedMs;
   }

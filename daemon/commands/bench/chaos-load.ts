@@ -1,5 +1,6 @@
 import { createClient, createWorker, type QuorateClient, type Worker } from '../../../src/index.ts';
 import { keySchema } from '../../cli/answers.ts';
+import { messageOf } from '../../cli/errors.ts';
 import { ApiError, Http, pause } from '../../cli/http.ts';
 import { type PauseFigures, Pauses } from '../../cli/pauses.ts';
 import { Loops } from './loops.ts';
@@ -22,6 +23,8 @@ export interface RequestFigures {
   requests: number;
   failures: number;
   slowestMs: number;
+  /** The message of the first failure. */
+  firstError?: string | undefined;
 }
 
 const noRequests = (): Record<'library' | 'http', RequestFigures> => ({
@@ -65,6 +68,8 @@ export class ChaosLoad {
   readonly #loops = new Loops();
   readonly #clients: QuorateClient[] = [];
   readonly #workers: Worker[] = [];
+  /** By endpoint, so that connections are used again. */
+  readonly #https = new Map<string, Http>();
   readonly #inFlight = new Set<Promise<unknown>>();
   #requests = noRequests();
   #pauses: Pauses;
@@ -144,6 +149,7 @@ export class ChaosLoad {
       await request;
     } catch (error) {
       this.#requests[door].failures++;
+      this.#requests[door].firstError ??= messageOf(error);
       throw error;
     } finally {
       const figures = this.#requests[door];
@@ -226,6 +232,8 @@ export class ChaosLoad {
 
   /** `stop` doesn't abort requests in flight. They end with an answer or a timeout. */
   #http(endpoint: string): Http {
-    return new Http({ endpoints: [endpoint], timeoutMs: httpMs, signal: new AbortController().signal });
+    const http = this.#https.get(endpoint) ?? new Http({ endpoints: [endpoint], timeoutMs: httpMs, signal: new AbortController().signal });
+    this.#https.set(endpoint, http);
+    return http;
   }
 }

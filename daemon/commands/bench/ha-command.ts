@@ -108,6 +108,9 @@ function summaryOf(all: readonly HaFigures[], objective: number): string {
     `${sum(({ acknowledged }) => acknowledged)} acknowledged writes, ${sum(({ lost }) => lost)} lost; ${sum(({ tasks }) => tasks.submitted)} tasks, ${sum(({ tasks }) => tasks.completedTwice)} completed twice`,
     `at ${percentText(objective, 6)} a month's error budget is ${budgetMs(objective) / 1000} s without writes; this run used ${percentText(sum(({ budgetShare }) => budgetShare))} of it`,
     ...all.flatMap(({ scenario, notes }) => (notes.length === 0 ? [] : [`${scenario}: ${notes.join('; ')}`])),
+    ...all.flatMap(({ scenario, library, http }) =>
+      [library, http].flatMap(({ firstError }) => (firstError === undefined ? [] : [`a failure in ${scenario}: ${firstError}`])),
+    ),
     ...all.flatMap(({ scenario, violations }) => violations.map((text) => `WRONG in ${scenario}: ${text}`)),
   ].join('\n');
 }

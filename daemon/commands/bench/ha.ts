@@ -164,6 +164,7 @@ function costOf(spans: readonly (PauseFigures & Pick<Cost, 'library' | 'http'>)[
     requests: sum((span) => span[door].requests),
     failures: sum((span) => span[door].failures),
     slowestMs: Math.max(...spans.map((span) => span[door].slowestMs)),
+    firstError: spans.find((span) => span[door].failures > 0)?.[door].firstError,
   });
   const [library, http, downMs] = [through('library'), through('http'), sum((span) => span.downMs)];
   return {

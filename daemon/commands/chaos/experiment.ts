@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { secureFetch } from '../../../src/client/secure-fetch.ts';
+import { drawnId } from '../../../src/core/cell.ts';
 import { durationText } from '../../cli/arguments.ts';
 import { budgetMs, budgetShare, percentText } from '../../cli/error-budget.ts';
 import { CliError, exitCodes, interrupted, messageOf, usageError } from '../../cli/errors.ts';
@@ -28,7 +29,6 @@ const endings = {
 };
 type Ending = keyof typeof endings;
 
-const key = 'quorate-chaos';
 /** Time limit of a write that measures, and of a look at a node. */
 const requestMs = 2000;
 const lookMs = 20;
@@ -46,6 +46,8 @@ export async function experiment(kind: string, words: readonly string[], flags: 
   const body = bodyOf(kind, flags, targets, members);
   checkAllowed(targets);
   const nodes = targets.map(({ name }) => name);
+  // Writes of another cell would go on without these nodes.
+  const key = drawnId('quorate-chaos', targets[0]?.status?.cell ?? { number: 0, of: 1 });
   const allowedMs = flags.budget * budgetMs(flags.objective);
   const takeBack = new AbortController();
   const endKeys = context.onKey((text) => takeBack.abort(text === '\u0003' ? 'signal' : 'key'));
@@ -62,7 +64,7 @@ export async function experiment(kind: string, words: readonly string[], flags: 
     const lastedMs = Math.round(performance.now() - beganMs);
     endKeys();
     if (printer.format === 'table') printer.line(`after ${(lastedMs / 1000).toFixed(1)} s ${endings[ending]}`);
-    const missing = ending === 'signal' ? null : await notReady(targets, session);
+    const missing = ending === 'signal' ? null : await notReady(targets, key, session);
     const { longestMs, downMs } = started.figures;
     const share = budgetShare(downMs, flags.objective);
     printer.value(
@@ -166,7 +168,7 @@ async function endOf(
 }
 
 /** Waits until the nodes are ready. Returns the names of those that aren't after `returnMs`. */
-async function notReady(targets: readonly MemberView[], session: Session): Promise<readonly string[]> {
+async function notReady(targets: readonly MemberView[], key: string, session: Session): Promise<readonly string[]> {
   const endMs = performance.now() + returnMs;
   const waitFor = async (member: MemberView): Promise<readonly string[]> => {
     const node = wayTo(member, session).at(member.http, requestMs);
