@@ -53,7 +53,8 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Add>
     layout: async () => (await import('./commands/layout.ts')).addLayoutCommands,
     autopilot: async () => (await import('./commands/autopilot.ts')).addAutopilotCommands,
     upgrade: async () => (await import('./commands/upgrade/upgrade.ts')).addUpgradeCommands,
-    'snapshot recover': async () => (await import('./commands/snapshot.ts')).addSnapshotCommands,
+    snapshot: async () => (await import('./commands/snapshot.ts')).addSnapshotCommands,
+    'dr recover': async () => (await import('./commands/dr/dr.ts')).addRecoveryCommands,
   },
   'Simulate, test and measure:': {
     sim: async () => (await import('./commands/sim/sim.ts')).addSimCommands,

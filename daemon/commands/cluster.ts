@@ -5,11 +5,12 @@ import { list, port, wholeNumber } from '../cli/arguments.ts';
 import { cellsOption } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
+import { type RecoveryFlags, recoveryOf, withRecoveryOptions } from '../cli/recovery-keys.ts';
 import { type RegionFlags, type RegionPlan, regionPlanOf, textOfLayout, withRegionOptions } from '../cli/regions.ts';
 import { openSession } from '../cli/session.ts';
 import type { GlobalFlags } from '../cli/settings.ts';
 
-interface InitFlags extends RegionFlags {
+interface InitFlags extends RegionFlags, RecoveryFlags {
   readonly dir?: string;
   readonly cells?: number;
   readonly hosts?: readonly string[];
@@ -37,7 +38,7 @@ export function addClusterCommands(program: Command, context: Context): void {
     .command('init')
     .description('create the genesis of a cluster and a data directory for each node; with -o k8s-secret, print a Secret instead')
     .option('--nodes <n>', 'number of nodes (required, except with --regions)', wholeNumber(1, 99));
-  withRegionOptions(init)
+  withRecoveryOptions(withRegionOptions(init))
     .option(...cellsOption)
     .option('--dir <dir>', 'new or empty directory (required, except with -o k8s-secret)')
     .option('--hosts <hosts>', 'comma-separated machine of each node; all then have the same ports and ask for tokens', hostList)
@@ -51,7 +52,7 @@ export function addClusterCommands(program: Command, context: Context): void {
       const nodes = regions === undefined ? flags.nodes : totalOf(regions.nodes);
       if (nodes === undefined) throw usageError('the number of nodes is not given', 'set --nodes or --regions');
       if (command.optsWithGlobals<GlobalFlags>().output === 'k8s-secret') return context.out(await secretOf(flags, nodes, regions));
-      const { dir, release, ...plan } = { ...flags, nodes, regions };
+      const { dir, release, ...plan } = { ...flags, nodes, regions, recovery: recoveryOf(flags) };
       const { printer } = openSession(command, context);
       if (dir === undefined) throw usageError('no directory is given', 'set --dir');
       if (release !== undefined) throw usageError('--release needs -o k8s-secret', 'add that, or leave it out');
@@ -84,5 +85,5 @@ async function secretOf(flags: InitFlags, nodes: number, regions: RegionPlan | u
     throw usageError('-o k8s-secret writes no directory, and the chart sets hosts and ports', 'leave out --dir, --hosts and the ports');
   if ((flags.cells ?? 1) > 1) throw usageError('-o k8s-secret is for a cluster of one cell', 'leave out --cells, or use --dir and --hosts');
   const { k8sSecret } = await import('../node/k8s-secret.ts');
-  return await k8sSecret(release, nodes, guardMembership, regions);
+  return await k8sSecret(release, nodes, guardMembership, regions, recoveryOf(flags));
 }

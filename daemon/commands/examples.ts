@@ -156,6 +156,13 @@ export const examples: Readonly<Record<string, string>> = {
   'snapshot save': 'quorate snapshot save state.snap --timeout 5m',
   'snapshot inspect': 'quorate snapshot inspect state.snap',
   'snapshot restore': 'quorate snapshot restore state.snap --data-dir new/node-1',
+  'dr check': 'quorate dr check --max-copy-age 90m',
+  'dr switchover': 'quorate dr switchover --to eu-central',
+  'dr promote': 'quorate dr promote --data-dir /var/lib/quorate --request promotion.json',
+  'dr drill': 'quorate dr drill /var/backups/quorate',
+  'dr keygen': 'quorate dr keygen ann.key',
+  'dr sign': 'quorate dr sign promotion.json --key ann.key',
+  'dr verify': 'quorate dr verify new-genesis.json --genesis genesis.json',
   recover: 'quorate recover --data-dir /var/lib/quorate --dry-run',
 
   'sim run': 'quorate sim run random --seeds 100 --jobs 4',

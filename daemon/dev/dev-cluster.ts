@@ -418,7 +418,7 @@ export class DevCluster {
 }
 
 /** Removes settings from the environment. With QUORATE_HTTP_PORT all nodes would use the same port. */
-const withoutSettings = (env: Environment): NodeJS.ProcessEnv =>
+export const withoutSettings = (env: Environment): NodeJS.ProcessEnv =>
   Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith('QUORATE_')));
 
 /** Whether a process is stopped by SIGSTOP. Works on Linux only. */

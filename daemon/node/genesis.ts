@@ -15,6 +15,7 @@ import {
   writeDurably,
 } from '../../src/index.ts';
 import { layoutSchema } from '../../src/api/layout-schema.ts';
+import { promotionSchema } from '../../src/api/promotion-schema.ts';
 import { defined } from '../../src/core/assert.ts';
 import { cellsFrom, maxCells } from '../../src/core/cell.ts';
 import { codeOf } from '../../src/core/errors.ts';
@@ -77,6 +78,7 @@ const genesisSchema = z.strictObject({
       'must ask for more than half of the keys, and for no more than there are',
     )
     .optional(),
+  promotions: z.array(promotionSchema).optional(),
   token: z
     .string()
     .regex(/^[0-9a-f]{64}$/, 'must be a SHA-256 in hexadecimal digits')
@@ -131,6 +133,7 @@ export interface ClusterPlan {
   readonly guardMembership?: boolean | undefined;
   /** Has as many nodes as `nodes`. They are numbered region by region. */
   readonly regions?: RegionPlan | undefined;
+  readonly recovery?: Genesis['recovery'];
   /** For development: every local program may act as the operator of these nodes. */
   readonly isToy?: boolean;
 }
@@ -159,7 +162,12 @@ interface Place {
 }
 
 /** A new cluster with nodes at these places: its genesis, and the texts of its files. */
-export async function foundCluster(places: readonly Place[], guardMembership: boolean | undefined, layout?: Layout) {
+export async function foundCluster(
+  places: readonly Place[],
+  guardMembership: boolean | undefined,
+  layout?: Layout,
+  recovery?: Genesis['recovery'],
+) {
   const nodes = await Promise.all(places.map(async (place) => ({ ...place, ...(await newKey()) })));
   const members = nodes.map((node): Genesis['members'][number] => ({
     nodeId: node.id,
@@ -178,6 +186,7 @@ export async function foundCluster(places: readonly Place[], guardMembership: bo
     stateVersion: newestStateVersion,
     ...votes,
     ...(layout && { layout }),
+    ...(recovery && { recovery }),
     token: hash,
   };
   return { genesis, nodes, genesisText: textOf(genesis), tokenText: `${token}\n` };
@@ -223,7 +232,7 @@ export async function initCells(plan: ClusterPlan): Promise<readonly Genesis[]> 
   const { directory, hosts, guardMembership, regions, cells: of = 1, isToy = false } = plan;
   const places = placesOf(plan);
   return await fillDirectory(directory, privateMode, async () => {
-    const founded = await Promise.all(places.map((some) => foundCluster(some, guardMembership, regions?.layout)));
+    const founded = await Promise.all(places.map((some) => foundCluster(some, guardMembership, regions?.layout, plan.recovery)));
     const first = defined(founded[0], 'a cluster has a cell');
     const cells = founded.map(({ genesis, nodes }, number) => ({
       number,

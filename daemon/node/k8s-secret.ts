@@ -1,5 +1,6 @@
 import { stringify } from 'yaml';
 import { seatsOf } from '../../src/placement/layout.ts';
+import type { RecoveryKeys } from '../../src/verify/promotion.ts';
 import { usageError } from '../cli/errors.ts';
 import { adminTokenFile } from '../cli/operator-token.ts';
 import type { RegionPlan } from '../cli/regions.ts';
@@ -17,6 +18,7 @@ export async function k8sSecret(
   count: number,
   guardMembership: boolean | undefined,
   regions?: RegionPlan,
+  recovery?: RecoveryKeys,
 ): Promise<string> {
   const { 'http-port': httpPort, 'peer-port': peerPort } = nodeDefaults;
   const seats = regions === undefined ? [] : seatsOf(regions.nodes, regions.layout);
@@ -26,7 +28,7 @@ export async function k8sSecret(
     const name = `${set}-${seat === undefined ? i : seat.number - 1}`;
     return { set, name, host: `${name}.${set}-peers`, httpPort, peerPort, seat };
   });
-  const { nodes, genesisText, tokenText } = await foundCluster(places, guardMembership, regions?.layout);
+  const { nodes, genesisText, tokenText } = await foundCluster(places, guardMembership, regions?.layout, recovery);
   const secretOf = (set: string): string => {
     const keys = Object.fromEntries(nodes.filter((_, i) => places[i]?.set === set).map(({ name, key }) => [`${name}.key`, key]));
     const stringData = { 'genesis.json': genesisText, [adminTokenFile]: tokenText, ...keys };

@@ -8,3 +8,6 @@ export const wayBack = (aside: readonly string[]): string =>
   aside.includes(damagedInVolume)
     ? `move all else in store elsewhere, move the files of ${damagedInVolume} into store`
     : `move store elsewhere, rename ${aside.join(' or ')} to store`;
+
+/** File in a data directory with the promotion that has ended its cluster. */
+export const supersededFile = 'superseded.json';

@@ -4,14 +4,11 @@ import { join, resolve } from 'node:path';
 import {
   foundStore,
   type Genesis,
-  guardsMembership,
   isMount,
   isName,
   loadIdentity,
   lockDirectory,
   type MemberInfo,
-  readStoredLog,
-  type StoppedLog,
   syncPath,
   writeDurably,
 } from '../../src/index.ts';
@@ -19,10 +16,10 @@ import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { fillDirectory, isThere } from '../cli/files.ts';
 import { advertisedAddresses } from './addresses.ts';
 import { type NodeSettings, nodeSettings } from './config.ts';
-import { createKey, member, privateMode, readGenesis } from './genesis.ts';
+import { createKey, privateMode, readGenesis } from './genesis.ts';
 import { nodeToml, withGenesis } from './keys.ts';
-import { damagedInVolume, wayBack } from './moved-aside.ts';
-import { readRoster, rosterFile } from './roster.ts';
+import { supersededFile } from './moved-aside.ts';
+import { rosterFile } from './roster.ts';
 import { loadFile } from './snapshot-file.ts';
 
 export type RestorePlan = Pick<NodeSettings, 'name' | 'httpHost' | 'httpPort' | 'peerHost' | 'peerPort'> & {
@@ -30,6 +27,7 @@ export type RestorePlan = Pick<NodeSettings, 'name' | 'httpHost' | 'httpPort' | 
   readonly dataDir: string;
   /** Whether changes of 4 or more voters need a certificate. Default: yes if the saved cluster had 4 or more. */
   readonly guardMembership?: boolean | undefined;
+  readonly recovery?: Genesis['recovery'];
 };
 
 export interface Restored {
@@ -43,14 +41,20 @@ export interface Restored {
  *
  * @throws CliError if the file is damaged or the directory isn't empty.
  */
-export async function restoreCluster({ file, dataDir, guardMembership, ...node }: RestorePlan): Promise<Restored> {
+export async function restoreCluster(
+  { file, dataDir, guardMembership, recovery, ...node }: RestorePlan,
+  load = loadFile,
+): Promise<Restored> {
   if (!isName(node.name)) throw usageError(`${node.name} is not a name`, 'use letters, digits and . _ : @ -');
   const addresses = advertisedAddresses(node);
   const restored = await fillDirectory(dataDir, privateMode, async () => {
-    const saved = await loadFile(file);
+    const saved = await load(file);
     const nodeId = await createKey(join(dataDir, 'key'));
     const { configuration, leftOut = [] } = saved.header;
-    const genesis = clusterOf({ nodeId, name: node.name, ...addresses }, guardMembership ?? configuration.voters.length >= 4);
+    const genesis = {
+      ...clusterOf({ nodeId, name: node.name, ...addresses }, guardMembership ?? configuration.voters.length >= 4),
+      ...(recovery && { recovery }),
+    };
     await foundStore({ dataDir, genesis, nodeId }, saved);
     await writeDurably(join(dataDir, 'genesis.json'), jsonText(genesis), 0o644);
     const keys = { 'http-host': node.httpHost, 'http-port': node.httpPort, 'peer-host': node.peerHost, 'peer-port': node.peerPort };
@@ -60,20 +64,6 @@ export async function restoreCluster({ file, dataDir, guardMembership, ...node }
   });
   await giveToOwner(dataDir);
   return restored;
-}
-
-export interface Recovery {
-  readonly genesis: Genesis;
-  /** Path of the old store, which is kept. */
-  readonly kept: string;
-  /** End of the old log; undefined if this run only completed an interrupted recovery. */
-  readonly end: LogEnd | undefined;
-}
-
-/** Where a log ends. */
-export interface LogEnd extends Omit<StoppedLog, 'state'> {
-  /** Damaged stores that a start has moved aside. They may hold what the node has not received again. */
-  readonly aside?: readonly string[];
 }
 
 const asidePrefix = 'recovered.';
@@ -104,63 +94,27 @@ export async function checkRecovered(dataDir: string, genesis: Genesis): Promise
     );
 }
 
+/** Completes a recovery that was interrupted, if there is one. Returns the path of the old store. */
+export const finishRecovery = async (dataDir: string, genesis: Genesis): Promise<string | undefined> =>
+  (await isHalfway(dataDir, genesis)) ? exchange(dataDir, genesis) : undefined;
+
 /**
- * Makes a stopped node the only voter of a new cluster with its state. This is the way back after a permanent loss of
- * the majority. The new cluster has its own id, so nodes of the old one can't connect to it. The old store is kept.
+ * Gives a stopped node the genesis and the store of a new cluster. Returns the path of the old store, which is kept.
  *
  * After a crash between two steps the node refuses to start, and the recovery can be repeated. First the new store is
  * created beside the old one. Then node.toml names the new genesis, which doesn't match the old store. Then the stores
  * are swapped.
- *
- * @throws CliError; StorageError if the store is in use or damaged.
  */
-export const recoverCluster = (dataDir: string): Promise<Recovery> => onStopped(dataDir, () => recover(dataDir));
-
-/**
- * Where the log of a stopped node ends.
- *
- * @throws CliError; StorageError when the store is in use or damaged.
- */
-export const endOfLog = (dataDir: string): Promise<LogEnd> =>
-  onStopped(dataDir, async () => {
-    const node = await readNode(dataDir);
-    await checkRecovered(dataDir, node.genesis);
-    const { state: _state, ...end } = await readStoredLog({ dataDir, ...node });
-    const aside = end.isIncomplete ? await movedAside(dataDir) : [];
-    return aside.length === 0 ? end : { ...end, aside };
-  });
-
-async function movedAside(dataDir: string): Promise<readonly string[]> {
-  if (await isThere(join(dataDir, damagedInVolume))) return [damagedInVolume];
-  return (await readdir(dataDir)).filter((name) => name.startsWith('store.damaged-'));
-}
-
-async function recover(dataDir: string): Promise<Recovery> {
-  const { text, tomlPath, genesis, nodeId } = await readNode(dataDir);
-  if (await isHalfway(dataDir, genesis)) return { genesis, kept: await exchange(dataDir, genesis), end: undefined };
+export async function replaceCluster(dataDir: string, next: Genesis, saved: Parameters<typeof foundStore>[1]): Promise<string> {
+  const { text, tomlPath, nodeId } = await readNode(dataDir);
   const home = await homeOf(dataDir);
   for (const name of await readdir(home)) if (name.startsWith(asidePrefix)) await rm(join(home, name), { recursive: true });
-  const { state, ...end } = await readStoredLog({ dataDir, genesis, nodeId });
-  if (end.index === 0) {
-    const aside = await movedAside(dataDir);
-    const older = aside.length === 0 ? '' : `, or ${wayBack(aside)} and run this again`;
-    throw new CliError(exitCodes.error, `the store in ${dataDir} is empty`, `recover another node, or restore a snapshot file${older}`);
-  }
-  // A founder may have moved since. The list of members may be lost.
-  const listed = await readRoster(join(dataDir, rosterFile)).catch(() => undefined);
-  const members = [...(listed?.members ?? []), ...state.members.all(), ...genesis.members];
-  // A dishonest member may have changed the address in the log to any text.
-  const { http, peer } = member.shape;
-  const own = members.find((one) => one.nodeId === nodeId && http.safeParse(one.http).success && peer.safeParse(one.peer).success);
-  if (own === undefined)
-    throw new CliError(exitCodes.error, `the key in ${dataDir} does not belong to a member of the cluster`, 'restore the key');
-  const next = clusterOf({ nodeId, name: own.name, http: own.http, peer: own.peer }, guardsMembership(genesis));
   const aside = asideOf(home, next);
   await mkdir(aside);
-  await foundStore({ dataDir: aside, genesis: next, nodeId }, { state, index: end.index });
+  await foundStore({ dataDir: aside, genesis: next, nodeId }, saved);
   await writeDurably(join(dataDir, genesisName(next)), jsonText(next), 0o644);
   await writeDurably(tomlPath, withGenesis(text, genesisName(next)), 0o644);
-  return { genesis: next, kept: await exchange(dataDir, next), end };
+  return exchange(dataDir, next);
 }
 
 /** @throws CliError unless the directory has the settings, the genesis and the key of a node. */
@@ -172,7 +126,7 @@ export async function readNode(dataDir: string) {
   const settings = nodeSettings({ file: { text, path: tomlPath }, env: {}, flags: {} });
   const genesis = await readGenesis(resolve(dataDir, settings.genesis));
   const { nodeId } = loadIdentity(Buffer.from(await readFile(join(dataDir, 'key'), 'utf8'), 'base64'));
-  return { text, tomlPath, genesis, nodeId, asksTokens: settings.asksTokens };
+  return { text, tomlPath, genesis, nodeId, settings, asksTokens: settings.asksTokens };
 }
 
 /**
@@ -180,7 +134,7 @@ export async function readNode(dataDir: string) {
  *
  * @throws StorageError if the directory is in use.
  */
-async function onStopped<T>(dataDir: string, job: () => Promise<T>): Promise<T> {
+export async function onStopped<T>(dataDir: string, job: () => Promise<T>): Promise<T> {
   try {
     const release = await lockDirectory(dataDir);
     try {
@@ -218,6 +172,7 @@ async function exchange(dataDir: string, genesis: Genesis): Promise<string> {
   while (taken.has(`store.before-recovery-${number}`)) number++;
   const roster = join(dataDir, rosterFile);
   if (await isThere(roster)) await rename(roster, `${roster}.before-recovery-${number}`);
+  await rm(join(dataDir, supersededFile), { force: true });
   // This file records the last opening of the new store. With the old file, the new store would look like an outdated
   // copy.
   await writeDurably(join(dataDir, 'started'), await readFile(join(aside, 'started')));
@@ -241,11 +196,12 @@ async function exchange(dataDir: string, genesis: Genesis): Promise<string> {
  * A cluster founded by one node is unguarded by default, however many join later. So the genesis states explicitly what
  * held in the old cluster.
  */
-const clusterOf = (founder: MemberInfo, guardMembership: boolean): Genesis => ({
+export const clusterOf = (founder: MemberInfo, guardMembership: boolean): Genesis => ({
   version: 1,
   clusterId: randomUUID(),
   members: [founder],
   votes: { guardMembership },
+  promotions: [],
 });
 
 /** The old genesis is kept, because other nodes may use the same file. */

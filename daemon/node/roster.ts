@@ -87,6 +87,12 @@ export class RosterKeeper {
   }
 }
 
+/** The client port of a member. Signatures prove more than its certificate, whose authority this node may not know. */
+export function memberAt(url: string, signal: AbortSignal, own?: Pick<Tls, 'cert' | 'key'>): Http {
+  const tls = { cert: own?.cert.toString(), key: own?.key.toString(), rejectUnauthorized: false, keepAlive: false } as const;
+  return new Http({ endpoints: [url], tls, timeoutMs: 2_000, signal });
+}
+
 const signedRosterSchema = z.object({ by: member.shape.nodeId, signature: z.string().max(128), roster: z.unknown() });
 
 /**
@@ -101,10 +107,7 @@ export async function askRoster(
 ): Promise<SignedRoster | undefined> {
   const nonce = randomBytes(32).toString('base64url');
   try {
-    // The signature proves more than a certificate, whose authority this node may not know.
-    const tls = { cert: own?.cert.toString(), key: own?.key.toString(), rejectUnauthorized: false, keepAlive: false } as const;
-    const http = new Http({ endpoints: [url], tls, timeoutMs: 2_000, signal });
-    const answer = signedRosterSchema.parse(await http.request('GET', '/v1/members/roster', { query: { nonce } }));
+    const answer = signedRosterSchema.parse(await memberAt(url, signal, own).request('GET', '/v1/members/roster', { query: { nonce } }));
     const signed = { ...answer, roster: parseRoster(answer.roster, `of ${url}`) };
     return isAnswerTo(clusterId, nonce, signed) ? signed : undefined;
   } catch {

@@ -20,6 +20,7 @@ import { joinCluster, joinedGenesis, type JoinOptions } from './join.ts';
 import { type NodeKeys, shownKeys } from './keys.ts';
 import { createLogger, logLines } from './logger.ts';
 import { checkRecovered } from './new-cluster.ts';
+import { reachOf, Succession } from './succession.ts';
 import { readTelemetry } from './telemetry.ts';
 import { readTls, renewOnHangup } from './tls.ts';
 import { type AskRoster, askRoster, callRoll, findTwin, readRoster, rosterFile, RosterKeeper, runningAt } from './roster.ts';
@@ -48,7 +49,7 @@ export interface RunOptions {
 export async function runNode(
   { dataDir, keys, starting, stopOnStdinEnd, devFaults, rttMs, join: joining }: RunOptions,
   context: Context,
-): Promise<'stopped' | 'damaged'> {
+): Promise<'stopped' | 'again'> {
   const settings = settingsOf(keys);
   if (devFaults) checkLocal(settings);
   const isNew = joining !== undefined && (await joinCluster(dataDir, joining, keys, context));
@@ -79,6 +80,7 @@ export async function runNode(
     throw cannotStart(error);
   });
   const [crashes, chaos] = [new Crashes(dataDir), faultsOf(node, settings, { dataDir, devFaults }, logger)];
+  const succession = new Succession(node, dataDir, logger, () => end.stop(superseded));
   let reason: string | undefined;
   try {
     const followCells = await readCells(node, dataDir, settings, logger);
@@ -90,6 +92,7 @@ export async function runNode(
       diagnostics: () => ({ ...processFacts(), settings: shownKeys(keys), log: log.lines.map((line): unknown => JSON.parse(line)) }),
       crashes: crashes.agesMs,
       onLeft: (why) => end.stop(why),
+      onPromotion: succession.take,
     });
     logger.info(addressesOf(settings, api.port), 'ready');
     const stopFaults = devFaults ? followFaults((links) => chaos.partition(links), join(dataDir, faultsFile), logger) : () => {};
@@ -97,6 +100,7 @@ export async function runNode(
     const rollCalls = Promise.all([
       callRoll(node, ask, 2 * settings.electionTimeoutMs, rollCall.signal),
       followCells(rollCall.signal),
+      succession.run(reachOf(dataDir, settings, rollCall.signal), rollCall.signal),
       findTwin(node, ask, rollCall.signal).then((url) => url !== undefined && end.fail(runsTwice(dataDir, url))),
     ]);
     try {
@@ -113,7 +117,7 @@ export async function runNode(
   }
   await crashes.noteStop();
   logger.info({}, 'stopped');
-  return reason === damagedStore ? 'damaged' : 'stopped';
+  return reason === damagedStore || reason === superseded ? 'again' : 'stopped';
 }
 
 function checkLocal({ peerHost }: NodeSettings): void {
@@ -174,7 +178,7 @@ async function serveClients(
   {
     dataDir,
     ...parts
-  }: Pick<RunOptions, 'dataDir'> & Pick<ApiOptions, 'starting' | 'logger' | 'diagnostics' | 'crashes' | 'chaos' | 'onLeft'>,
+  }: Pick<RunOptions, 'dataDir'> & Pick<ApiOptions, 'starting' | 'logger' | 'diagnostics' | 'crashes' | 'chaos' | 'onLeft' | 'onPromotion'>,
 ): ReturnType<typeof startApi> {
   const { httpHost, httpPort, httpAllowedHosts, httpAllowedOrigins, asksTokens, hasOpenMetrics, isToy } = settings;
   // A node on a public address always requires its operator token.
@@ -250,6 +254,7 @@ async function within(ms: number, job: Promise<unknown>): Promise<void> {
 }
 
 const damagedStore = 'the store is damaged';
+const superseded = 'a promotion has ended this cluster';
 
 /** The end of a daemon's life, whatever causes it. Only the first cause counts. */
 class Ending {

@@ -10,6 +10,7 @@ import { isThere, namingFullDisk } from '../cli/files.ts';
 import { cannotListen, isLoopback } from './addresses.ts';
 import { mergedKeys, type NodeConfigSources, type NodeSettings, settingsOf } from './config.ts';
 import type { NodeKeys } from './keys.ts';
+import { supersededFile } from './moved-aside.ts';
 import type { RunOptions } from './run-node.ts';
 import { readTls } from './tls.ts';
 
@@ -28,18 +29,24 @@ export async function startDaemon(options: StartOptions, context: Context): Prom
   // would end the process, and a service manager would take that for a normal end.
   const stay = (): void => {};
   if (!context.stdinIsTerminal) process.on('SIGHUP', stay);
-  const run = async (): Promise<'stopped' | 'damaged'> => {
+  const run = async (): Promise<'stopped' | 'again'> => {
     // Read again for the next start, because a node that joins writes its settings.
     const keys = await keysOf(options, context);
     const settings = settingsOf(keys);
     checkClosed(settings);
+    if (await isThere(join(options.dataDir, supersededFile))) {
+      const { runSignpost } = await import('./succession.ts');
+      if (options.join !== undefined) throw usageError(`the cluster of ${options.dataDir} has ended`, 'join with an empty directory');
+      await runSignpost(options.dataDir, settings, options.stopOnStdinEnd, context);
+      return 'stopped';
+    }
     const starting = await openPort(settings, await readTls(options.dataDir, settings));
     const { runNode } = await import('./run-node.ts');
     return namingFullDisk(options.dataDir, () => runNode({ ...options, keys, starting }, context)).finally(() => starting.close());
   };
   try {
-    // The next start repairs a damaged store.
-    while ((await run()) === 'damaged');
+    // The next start repairs a damaged store, or sends clients to a promoted cluster.
+    while ((await run()) === 'again');
   } finally {
     process.off('SIGHUP', stay);
   }

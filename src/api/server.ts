@@ -5,6 +5,7 @@ import { codeOf, QuorateError } from '../core/errors.ts';
 import type { Logger } from '../core/logger.ts';
 import type { NodeService } from '../node/service.ts';
 import type { Freshness } from '../replica/requests/reads.ts';
+import type { Promotion } from '../verify/promotion.ts';
 import { A2aError } from './a2a/rpc-error.ts';
 import { anyAnswer } from './answers.ts';
 import { type BrowserGuard, browserGuard, type BrowserRules } from './access.ts';
@@ -37,6 +38,7 @@ import { nodeRoutes } from './routes/node.ts';
 import { queueStatsRoutes } from './routes/queue-stats.ts';
 import { queueRoutes } from './routes/queues.ts';
 import { replicationRoute } from './routes/replication.ts';
+import { copyRoutes, promotionRoutes } from './routes/recovery.ts';
 import { reservationRoutes } from './routes/reservations.ts';
 import { scheduleRoutes } from './routes/schedules.ts';
 import { secretRoutes } from './routes/secrets.ts';
@@ -67,6 +69,8 @@ export interface ApiOptions extends BrowserRules, AccessRules {
   readonly chaos?: Chaos;
   /** Called when the node has left the cluster or is drained, and should stop. */
   readonly onLeft: (reason: string) => void;
+  /** Must keep a verified promotion that ends this cluster, and stop the node. */
+  readonly onPromotion?: (promotion: Promotion) => Promise<void>;
 }
 
 interface Api {
@@ -100,9 +104,10 @@ async function routesOf(
     crashes,
     chaos,
     onLeft,
+    onPromotion,
     hasOpenMetrics,
     tls,
-  }: Pick<ApiOptions, 'host' | 'diagnostics' | 'crashes' | 'chaos' | 'onLeft' | 'hasOpenMetrics' | 'tls'>,
+  }: Pick<ApiOptions, 'host' | 'diagnostics' | 'crashes' | 'chaos' | 'onLeft' | 'onPromotion' | 'hasOpenMetrics' | 'tls'>,
 ): Promise<readonly Route[]> {
   // The leader takes such changes from voters only.
   const administered = (each: Route): Route => (each.method === 'GET' || each.needs === 'operator' ? each : byVoter(node, each));
@@ -132,6 +137,8 @@ async function routesOf(
     ...secretRoutes(node),
     ...eventRoutes(node),
     ...auditRoutes(node),
+    ...copyRoutes(node),
+    ...promotionRoutes(node, onPromotion),
     ...a2aRoutes(node, access.asksFor('token')),
     ...tokenRoutes(node).map(administered),
   ];

@@ -12,6 +12,7 @@ import type { Configuration } from '../raft/messages.ts';
 import { Guard } from '../replica/certificates/guard.ts';
 import type { MemberInfo } from '../state/members.ts';
 import type { ClusterState } from '../state/state.ts';
+import type { Promotion, RecoveryKeys } from '../verify/promotion.ts';
 
 /** A member at the founding. */
 interface Founder extends Omit<MemberInfo, 'spare'> {
@@ -55,7 +56,12 @@ export interface Genesis {
    * Ed25519 keys of people, written like node ids. At least `quorum` of them can move the cluster to a single surviving
    * node.
    */
-  readonly recovery?: { readonly keys: readonly string[]; readonly quorum: number } | undefined;
+  readonly recovery?: RecoveryKeys | undefined;
+  /**
+   * The promotions that led to this cluster, the oldest first; none if it was restored from a file. Releases that can't
+   * compute the fences of such a cluster refuse the field.
+   */
+  readonly promotions?: readonly Promotion[] | undefined;
   /** SHA-256 of the first administrator token, in hexadecimal digits. */
   readonly token?: string | undefined;
 }

@@ -424,6 +424,7 @@ export class LocalService implements NodeService {
   }
 
   async snapshot(options: RequestBounds = {}): Promise<SnapshotDownload> {
+    const savedAtMs = Math.round(this.#parts.clock.unixMs());
     const { index: point } = await this.readPoint('linearizable', options);
     const meta = await new Promise<SnapshotMeta | undefined>((resolve) => this.#replica.freshSnapshot(point, resolve));
     if (meta === undefined) {
@@ -439,7 +440,7 @@ export class LocalService implements NodeService {
     });
     const header = { clusterId: this.#parts.clusterId, nodeId: this.#replica.id, version: this.#parts.version, index, term, configuration };
     const chunks = withoutSecrets(chunksAfter(this.#replica.snapshots, index, first));
-    return { index, term, file: writeSnapshotFile({ ...header, chunks: first.chunks, leftOut: ['secrets'] }, chunks) };
+    return { index, term, file: writeSnapshotFile({ ...header, chunks: first.chunks, savedAtMs, leftOut: ['secrets'] }, chunks) };
   }
 
   // Votes.

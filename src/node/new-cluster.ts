@@ -13,8 +13,8 @@ import type { RaftStore, SaveBatch } from '../storage/store.ts';
 import { Flaw } from '../state/field.ts';
 import { upgradeThis } from '../state/versions.ts';
 import { forNewCluster } from '../state/snapshot/snapshot.ts';
+import { skipAhead } from '../state/successor.ts';
 import type { ClusterState } from '../state/state.ts';
-import { fenceOf } from '../tasks/task.ts';
 import { decodeEntry } from '../wire/commands.ts';
 import { snapshotChunkBytes } from '../wire/limits.ts';
 import { encodeSnapshot } from '../wire/snapshot.ts';
@@ -53,13 +53,6 @@ interface StorePlace {
   readonly logger?: Logger | undefined;
 }
 
-/**
- * Indices skipped between a state and the cluster that continues from it. The old cluster may have gone on after the
- * state was saved. Its versions and fences must not be reused. If it made more writes than this, only a newer state
- * helps.
- */
-const skippedIndices = 1_000_000_000;
-
 /** A new cluster has its own id, so its terms restart, however high a fault or an attacker drove the old ones. */
 const firstTerm = 1;
 
@@ -75,10 +68,8 @@ export async function foundStore({ dataDir, genesis, nodeId, logger }: StorePlac
   try {
     assert(found.snapshot === undefined && found.entries.length === 0, 'a cluster is founded in an empty store');
     const chain = genesisChain(nodeHashes, genesis.clusterId);
-    const snapshot = { index: index + skippedIndices, term: firstTerm, configuration: configurationOf([nodeId]), chain };
+    const snapshot = { index: skipAhead(state, index), term: firstTerm, configuration: configurationOf([nodeId]), chain };
     const hardState = { currentTerm: firstTerm, votedFor: undefined, commitIndex: snapshot.index, rejoining: 0 };
-    // Workers and guarded systems ignore a fence below one that the old cluster gave after the state was saved.
-    for (const seat of state.seats.all()) state.seats.put({ ...seat, fence: fenceOf(snapshot.index, 0) });
     let chunk = 0;
     let data: Uint8Array | undefined;
     // Writes one chunk behind, because the last one, which makes the snapshot current, must be marked as the last.

@@ -18,6 +18,8 @@ interface SnapshotHeader {
   readonly term: Term;
   readonly configuration: Configuration;
   readonly chunks: number;
+  /** Unix time by the node's clock. Absent in files of earlier releases. */
+  readonly savedAtMs?: number;
   /** Data that the file leaves out. Absent in files of releases that wrote everything. */
   readonly leftOut?: readonly 'secrets'[];
 }
@@ -78,6 +80,10 @@ async function readSnapshotFile(
   return { header, chunks: readChunks(bytes, header.chunks) };
 }
 
+/** Reads only the header, without the checksum. @throws SnapshotFileError */
+export const readSnapshotHeader = async (source: AsyncIterable<Uint8Array>): Promise<SnapshotHeader> =>
+  (await readSnapshotFile(source)).header;
+
 async function* readChunks(bytes: Pieces, chunks: number): AsyncGenerator<Uint8Array, void, undefined> {
   for (let chunk = 0; chunk < chunks; chunk++) {
     const missing = `it ends after ${chunk} of ${chunks} chunks`;
@@ -110,9 +116,9 @@ function isHeader(value: unknown): value is SnapshotHeader {
   const areLists = [voters, outgoing, learners, learnersNext].every(
     (ids) => Array.isArray(ids) && ids.every((id) => typeof id === 'string'),
   );
-  const { leftOut = [] } = value;
+  const { leftOut = [], savedAtMs = 0 } = value;
   const isLeftOut = Array.isArray(leftOut) && leftOut.every((what) => what === 'secrets');
-  return areTexts && areNumbers && areLists && isLeftOut && typeof autoLeave === 'boolean';
+  return areTexts && areNumbers && areLists && isLeftOut && Number.isSafeInteger(savedAtMs) && typeof autoLeave === 'boolean';
 }
 
 const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> => typeof value === 'object' && value !== null;

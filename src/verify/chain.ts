@@ -1,9 +1,11 @@
+import { isDeepStrictEqual } from 'node:util';
 import { type EpochLink, followChain, isGuardedByDefault } from '../byzantine/certificates/epoch-chain.ts';
 import { genesisConfiguration } from '../byzantine/configuration.ts';
 import { decodeConfiguration } from '../byzantine/encoding/encoding.ts';
 import { publicKeyOf } from '../byzantine/encoding/peer-id.ts';
 import type { EpochConfiguration } from '../byzantine/epoch.ts';
 import { nodeHashes, verifySignature } from '../crypto/node.ts';
+import { flawOfPromotion, type Promotion, type RecoveryKeys } from './promotion.ts';
 
 /**
  * The content of a cluster's `genesis.json`: the members of epoch 0, and whether changing them requires a certificate.
@@ -11,17 +13,67 @@ import { nodeHashes, verifySignature } from '../crypto/node.ts';
 export interface Founding {
   readonly configuration: EpochConfiguration;
   readonly guardMembership: boolean;
+  readonly clusterId: string;
+  readonly recovery: RecoveryKeys | undefined;
 }
 
 /** @throws RangeError if the text is unusable; the message says why. */
 export function foundingOf(genesis: FileText): Founding {
   const value = parse(genesis);
   if (!isRecord(value) || value['version'] !== 1) throw new RangeError('the genesis must be JSON of version 1');
-  const { clusterId, members, votes } = value;
+  const { clusterId, members, votes, recovery } = value;
   if (typeof clusterId !== 'string' || !Array.isArray(members)) throw new RangeError('the genesis has no clusterId or no members');
   const configuration = genesisConfiguration(clusterId, members.filter(isVoter).map(idOf));
   const said = isRecord(votes) ? votes['guardMembership'] : undefined;
-  return { configuration, guardMembership: typeof said === 'boolean' ? said : isGuardedByDefault(configuration) };
+  const guardMembership = typeof said === 'boolean' ? said : isGuardedByDefault(configuration);
+  return { configuration, guardMembership, clusterId, recovery: isRecovery(recovery) ? recovery : undefined };
+}
+
+function isRecovery(value: unknown): value is RecoveryKeys {
+  if (!isRecord(value) || !Array.isArray(value['keys']) || typeof value['quorum'] !== 'number') return false;
+  return value['keys'].every((key) => typeof key === 'string') && value['quorum'] > value['keys'].length / 2;
+}
+
+const hasFields = (value: unknown, type: 'string' | 'number', ...fields: readonly string[]): value is Record<string, unknown> =>
+  isRecord(value) && fields.every((field) => typeof value[field] === type);
+
+const isPromotion = (value: unknown): value is Promotion =>
+  hasFields(value, 'string', 'oldCluster', 'nodeId', 'http', 'newCluster', 'seal') &&
+  hasFields(value, 'number', 'epoch', 'term', 'index', 'notAfterMs', 'atMs') &&
+  Array.isArray(value['oldMembers']) &&
+  Array.isArray(value['signatures']) &&
+  value['signatures'].every((each) => hasFields(each, 'string', 'key', 'signature'));
+
+type Followed =
+  | { readonly valid: true; readonly founding: Founding; readonly promotions: readonly Promotion[] }
+  | { readonly valid: false; readonly detail: string };
+
+/** Follows the promotions in an untrusted genesis from a trusted cluster to the one that it founds. */
+export function followPromotions(trusted: Founding, genesis: FileText): Followed {
+  const value = genesis.length > maxChainCharacters ? undefined : parse(genesis);
+  const all: unknown = isRecord(value) ? (value['promotions'] ?? []) : undefined;
+  if (!Array.isArray(all) || !all.every(isPromotion)) return { valid: false, detail: 'it is not a genesis, or a promotion is malformed' };
+  const first = all.findIndex(({ oldCluster }) => oldCluster === trusted.clusterId);
+  if (first < 0) return { valid: false, detail: `nobody signed: it has no promotion from cluster ${trusted.clusterId}` };
+  const promotions = all.slice(first);
+  let [clusterId, founder] = [trusted.clusterId, ''];
+  for (const promotion of promotions) {
+    // A new cluster keeps the recovery keys.
+    const detail = flawOfPromotion(promotion, clusterId, trusted.recovery);
+    if (detail !== undefined) return { valid: false, detail };
+    [clusterId, founder] = [promotion.newCluster, promotion.nodeId];
+  }
+  const founding = { ...trusted, clusterId, configuration: genesisConfiguration(clusterId, [founder]) };
+  if (says(genesis, founding)) return { valid: true, founding, promotions };
+  return { valid: false, detail: 'its id, its voters, its recovery keys or its need of certificates differ from what was signed' };
+}
+
+function says(genesis: FileText, founding: Founding): boolean {
+  try {
+    return isDeepStrictEqual(foundingOf(genesis), founding);
+  } catch {
+    return false;
+  }
 }
 
 /** Spares start as learners, so they are not voters. */
@@ -70,13 +122,22 @@ export interface KnownEpochs {
    * must come from a source you trust.
    */
   readonly allowUncertified?: boolean;
+  /**
+   * The genesis of a cluster that `dr promote` made from this one, from any source. If the recovery keys have signed
+   * it, its members count in place of the old ones, and `chain` is its chain.
+   */
+  readonly promoted?: FileText;
 }
 
 /** Returns the configurations of all known epochs. */
-export const epochsOf = ({ configuration, guardMembership }: Founding, { chain, allowUncertified = false }: KnownEpochs): Chain =>
-  chain === undefined
+export function epochsOf(trusted: Founding, { chain, promoted, allowUncertified = false }: KnownEpochs): Chain {
+  const followed = promoted === undefined ? undefined : followPromotions(trusted, promoted);
+  if (followed?.valid === false) return { ok: false, detail: `the promoted genesis: ${followed.detail}` };
+  const { configuration, guardMembership } = followed?.founding ?? trusted;
+  return chain === undefined
     ? { ok: true, configurations: [configuration] }
     : readChain(chain, configuration, { guardMembership, allowUncertified });
+}
 
 /**
  * Verifies a chain file, as `GET /v1/epoch` returns it, from the founding members on. A change without a certificate

@@ -3,9 +3,21 @@ import type { VerifySignature } from '../byzantine/crypto.ts';
 import { rememberSignatures } from '../byzantine/certificates/member-notary.ts';
 import { digestOf } from '../byzantine/digest.ts';
 import { nodeHashes, verifySignature } from '../crypto/node.ts';
-import { epochsOf, type FileText, type Founding, foundingOf, isRecord, type KnownEpochs, parse, textOf } from './chain.ts';
+import {
+  epochsOf,
+  type FileText,
+  followPromotions,
+  type Founding,
+  foundingOf,
+  isRecord,
+  type KnownEpochs,
+  parse,
+  textOf,
+} from './chain.ts';
 import { certificateDocument, type CertificateDocument, type DecidedItem, decisionText } from './document.ts';
+import type { Promotion } from './promotion.ts';
 
+export type { Promotion } from './promotion.ts';
 export { type KnownEpochs } from './chain.ts';
 export { type EvidenceVerdict, verifyEvidence } from './evidence.ts';
 export { type CertificateDocument, type DecidedItem, decisionText, type EvidenceDocument } from './document.ts';
@@ -134,6 +146,23 @@ export function latestMembers(genesis: FileText, known: KnownEpochs): readonly s
   const epochs = epochsOf(foundingOf(genesis), known);
   if (!epochs.ok) throw new RangeError(epochs.detail);
   return epochs.configurations.at(-1)?.members.map(({ nodeId }) => nodeId) ?? [];
+}
+
+export type PromotionVerdict =
+  | { readonly valid: true; readonly promotions: readonly Promotion[] }
+  | { readonly valid: false; readonly detail: string };
+
+/**
+ * Checks that a cluster is the successor of another: enough of the old recovery keys have signed each promotion between
+ * them. If one was made without signatures, the verdict says that nobody signed.
+ *
+ * @param promoted The content of the new cluster's genesis, from any source.
+ * @param genesis The content of the old cluster's `genesis.json`, from a source you trust.
+ * @throws RangeError if the old genesis is unusable.
+ */
+export function verifyPromotion(promoted: FileText, genesis: FileText): PromotionVerdict {
+  const followed = followPromotions(foundingOf(genesis), promoted);
+  return followed.valid ? { valid: true, promotions: followed.promotions } : followed;
 }
 
 function verdictOn(file: FileText, founding: Founding, verify: VerifySignature, expected: Expectation): Verdict {

@@ -31,6 +31,7 @@ export function addVerify(vote: Command, context: Context): void {
     .option('--option <option>', 'reject any other result, for example approve')
     .option('--chain <file>', 'chain of epochs since the founding, written by `quorate vote epoch FILE`')
     .option('--allow-uncertified', 'accept epochs without a certificate; only for a chain from a source you trust')
+    .option('--promoted <file>', 'genesis of the cluster that `dr promote` made from that of --genesis; its recovery keys must have signed')
     .option('--at-present', 'reject it if it has expired; with --chain also if it is older than the last epoch but one')
     .option('--allow-no-fault-tolerance', 'accept clusters of fewer than 4 members, which tolerate no Byzantine node')
     .action(async (argument: string | undefined, { cert, ...flags }: VerifyFlags, command: Command) => {
@@ -59,6 +60,7 @@ interface VerifyFlags {
   readonly option?: string;
   readonly chain?: string;
   readonly allowUncertified?: boolean;
+  readonly promoted?: string;
   readonly atPresent?: boolean;
   readonly allowNoFaultTolerance?: boolean;
 }
@@ -69,6 +71,7 @@ async function verify(file: string, flags: VerifyFlags & { readonly genesis: str
   const payload = flags.payload === undefined ? undefined : await bytesOf(flags.payload, context);
   const known: KnownEpochs = {
     ...(flags.chain === undefined ? {} : { chain: (await readInput(flags.chain)).toString('utf8') }),
+    ...(flags.promoted === undefined ? {} : { promoted: await readInput(flags.promoted) }),
     allowUncertified: flags.allowUncertified === true,
   };
   if (flags.approves !== undefined) {

@@ -1,0 +1,39 @@
+import type { Command } from 'commander';
+import { publicKeyOf } from '../../src/byzantine/encoding/peer-id.ts';
+import { majority } from '../../src/core/quorum.ts';
+import type { RecoveryKeys } from '../../src/verify/promotion.ts';
+import { list, wholeNumber } from './arguments.ts';
+import { usageError } from './errors.ts';
+
+export interface RecoveryFlags {
+  readonly recoveryKeys?: readonly string[];
+  readonly recoveryQuorum?: number;
+}
+
+const maxKeys = 99;
+
+/** The options of a command that writes a genesis. */
+export const withRecoveryOptions = (command: Command): Command =>
+  command
+    .option('--recovery-keys <ids>', 'comma-separated keys of the persons who sign a promotion, from `quorate dr keygen`', list)
+    .option('--recovery-quorum <n>', 'signatures that a promotion needs (default and least: more than half)', wholeNumber(1, maxKeys));
+
+/** @throws CliError if the flags are wrong. */
+export function recoveryOf({ recoveryKeys: keys, recoveryQuorum }: RecoveryFlags): RecoveryKeys | undefined {
+  if (keys === undefined) {
+    if (recoveryQuorum === undefined) return undefined;
+    throw usageError('--recovery-quorum needs --recovery-keys', 'add them, or leave it out');
+  }
+  const wrong = keys.findIndex((key) => publicKeyOf(key) === undefined);
+  // Not the text itself, which may be a private key.
+  if (wrong >= 0) throw usageError(`--recovery-keys: number ${wrong + 1} is not the id of a key`, 'name what `quorate dr keygen` printed');
+  if (new Set(keys).size < keys.length || keys.length > maxKeys)
+    throw usageError(`--recovery-keys must name 1 to ${maxKeys} different keys`, 'name one for each person');
+  const [least, quorum = least] = [majority(keys.length), recoveryQuorum];
+  if (quorum < least || quorum > keys.length)
+    throw usageError(
+      `--recovery-quorum is ${quorum}; it must be ${least} to ${keys.length}`,
+      'ask for more than half of the keys, so that two groups cannot each promote a node',
+    );
+  return { keys, quorum };
+}

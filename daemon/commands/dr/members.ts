@@ -1,0 +1,58 @@
+import * as z from 'zod';
+import { regionOf, zoneOf } from '../../../src/placement/layout.ts';
+import { membersSchema } from '../../cli/answers.ts';
+import type { Http } from '../../cli/http.ts';
+
+const replicationSchema = z.object({
+  leader: z.string(),
+  members: z.array(z.object({ nodeId: z.string(), lagEntries: z.number(), lagMs: z.number(), lastContactMs: z.number() })),
+});
+
+/** A member with its place, and how far it is behind. */
+export interface Member {
+  readonly name: string;
+  readonly region: string;
+  readonly zone: string;
+  readonly role: 'voter' | 'spare' | 'learner';
+  readonly isLeader: boolean;
+  readonly lagEntries: number;
+  readonly lagMs: number;
+  readonly lastContactMs: number;
+}
+
+export async function membersOf(http: Http): Promise<readonly Member[]> {
+  const { leader, members } = replicationSchema.parse(await http.request('GET', '/v1/replication'));
+  const { items } = membersSchema.parse(await http.request('GET', '/v1/members'));
+  return members.flatMap(({ nodeId, ...lag }) => {
+    const item = items.find((each) => each.nodeId === nodeId);
+    if (item === undefined) return [];
+    const role = item.voter ? 'voter' : item.spare === true ? 'spare' : 'learner';
+    return { name: item.name, region: regionOf(item), zone: zoneOf(item), role, isLeader: nodeId === leader, ...lag };
+  });
+}
+
+/** The reason why a member can't be relied on. */
+export function weaknessOf({ name, lagMs, lastContactMs }: Member, limitMs: number): string | undefined {
+  if (lastContactMs > limitMs) return `${name} was last heard ${Math.round(lastContactMs / 1000)} s ago`;
+  return lagMs > limitMs ? `${name} is ${Math.round(lagMs / 1000)} s behind` : undefined;
+}
+
+/** The answer to `GET /v1/layout`. */
+export const surveySchema = z.object({
+  layout: z
+    .object({ survive: z.enum(['zone', 'region']), voters: z.record(z.string(), z.number()), leaders: z.array(z.string()) })
+    .nullable(),
+  version: z.number(),
+  regions: z.array(
+    z.object({
+      name: z.string(),
+      voters: z.number(),
+      spares: z.number(),
+      learners: z.number(),
+      without: z.object({ voters: z.number(), majority: z.boolean(), certificateQuorum: z.boolean() }),
+    }),
+  ),
+  problems: z.array(z.string()),
+});
+
+export type Survey = z.infer<typeof surveySchema>;

@@ -1,0 +1,150 @@
+import { readFile } from 'node:fs/promises';
+import type { RequestListener } from 'node:http';
+import { join } from 'node:path';
+import type * as z from 'zod';
+import { backlog, clientServer, closeServer } from '../../src/api/client-port.ts';
+import { pathOf, problem } from '../../src/api/problem.ts';
+import { maxOldMembers, promotionSchema, standingSchema } from '../../src/api/promotion-schema.ts';
+import { type Logger, type Node, writeDurably } from '../../src/index.ts';
+import { flawOfPromotion, type Promotion } from '../../src/verify/promotion.ts';
+import type { Context } from '../cli/context.ts';
+import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
+import { ApiError, type Http, pause } from '../cli/http.ts';
+import { cannotListen } from './addresses.ts';
+import type { NodeSettings } from './config.ts';
+import { createLogger, logLines } from './logger.ts';
+import { supersededFile } from './moved-aside.ts';
+import { memberAt } from './roster.ts';
+import { readTls } from './tls.ts';
+
+// After a promotion the old majority may be alive. The new cluster shows it the signatures, which end it.
+
+export type Standing = z.infer<typeof standingSchema>;
+
+/** Reaches the client port of another node. */
+export type Reach = (url: string) => Promise<Http>;
+
+export const reachOf =
+  (dataDir: string, settings: Pick<NodeSettings, 'httpTls'>, signal: AbortSignal): Reach =>
+  async (url) =>
+    memberAt(url, signal, await readTls(dataDir, settings).catch(() => undefined));
+
+/** Returns `unclear` if a node answers without a standing: it may be starting, or of an earlier release. */
+export async function askStanding(url: string, reach: Reach): Promise<Standing | 'unclear' | 'silent'> {
+  try {
+    return standingSchema.safeParse(await (await reach(url)).request('GET', '/v1/dr/standing')).data ?? 'unclear';
+  } catch (error) {
+    return error instanceof ApiError && error.status !== 0 ? 'unclear' : 'silent';
+  }
+}
+
+/** The addresses that a promotion can hold. A dishonest member may have put any text into the log. */
+export const addressesIn = (urls: readonly string[]): string[] =>
+  [...new Set(urls)].filter((url) => promotionSchema.shape.http.safeParse(url).success).slice(0, maxOldMembers);
+
+/** The longest time in which an old majority that can be reached again still takes writes. */
+const showEveryMs = 2000;
+
+/** Shows the signed promotions to their old members, for ever: one may return at any time. */
+async function show(promotions: readonly Promotion[], reach: Reach, signal: AbortSignal, isOwn = (_url: string) => false): Promise<void> {
+  const signed = promotions.filter(({ signatures }) => signatures.length > 0);
+  const showAt = async (url: string, body: Promotion): Promise<unknown> => (await reach(url)).request('POST', '/v1/dr/promotion', { body });
+  if (signed.length === 0) return;
+  while (!signal.aborted) {
+    await Promise.allSettled(signed.flatMap((each) => each.oldMembers.filter((url) => !isOwn(url)).map((url) => showAt(url, each))));
+    await pause(showEveryMs, signal);
+  }
+}
+
+/** A running node's part in promotions, as a member of the new cluster or of the old one. */
+export class Succession {
+  readonly #node: Pick<Node, 'service' | 'peers'>;
+  readonly #dataDir: string;
+  readonly #logger: Logger;
+  readonly #stop: () => void;
+  #kept: Promise<void> | undefined;
+
+  constructor(node: Pick<Node, 'service' | 'peers'>, dataDir: string, logger: Logger, stop: () => void) {
+    this.#node = node;
+    this.#dataDir = dataDir;
+    this.#logger = logger;
+    this.#stop = stop;
+  }
+
+  /** Keeps a verified promotion, and stops the node. It passes the promotion on to the members that it knows itself. */
+  readonly take = (promotion: Promotion): Promise<void> => {
+    const text = JSON.stringify({ ...promotion, oldMembers: this.#others }, undefined, 2);
+    this.#kept ??= writeDurably(join(this.#dataDir, supersededFile), `${text}\n`, 0o644).finally(this.#stop);
+    return this.#kept;
+  };
+
+  /** Asks the members whether this cluster has ended, because an election comes sooner than the next showing. */
+  async run(reach: Reach, signal: AbortSignal): Promise<void> {
+    const { service, peers } = this.#node;
+    const { clusterId, recovery, promotions = [] } = service.genesis();
+    const ask = async (url: string): Promise<void> => {
+      const standing = await askStanding(url, reach);
+      const found = typeof standing === 'string' ? undefined : standing.promotions.find(({ oldCluster }) => oldCluster === clusterId);
+      if (found === undefined || flawOfPromotion(found, clusterId, recovery) !== undefined) return;
+      await this.take(found).catch((error: unknown) => this.#logger.error({ err: error }, `cannot write ${supersededFile}`));
+    };
+    const isOwn = (url: string): boolean => peers.members().some(({ http }) => http === url);
+    await Promise.all([show(promotions, reach, signal, isOwn), ...(recovery === undefined ? [] : this.#others.map(ask))]);
+  }
+
+  get #others(): string[] {
+    const { service, peers } = this.#node;
+    const { nodeId } = service.status();
+    return addressesIn(peers.known().flatMap((member) => (member.nodeId === nodeId ? [] : member.http)));
+  }
+}
+
+/** @throws CliError if the file is damaged: the node must not take that for a cluster that goes on. */
+export async function readSuperseded(dataDir: string): Promise<Promotion> {
+  const path = join(dataDir, supersededFile);
+  try {
+    return promotionSchema.parse(JSON.parse(await readFile(path, 'utf8')));
+  } catch (error) {
+    const why = `${path} says that this cluster has ended, and can't be read: ${messageOf(error).split('\n')[0]}`;
+    throw new CliError(exitCodes.error, why, 'join the new cluster with an empty directory');
+  }
+}
+
+const signpost = (promotion: Promotion): RequestListener => {
+  const { oldCluster, newCluster, nodeId, http } = promotion;
+  const detail = `cluster ${oldCluster} has ended: its recovery keys promoted cluster ${newCluster}; use ${http}`;
+  const gone = problem(503, 'unavailable', detail, { supersededBy: newCluster, leader: { nodeId, http } });
+  const served = new Map<string, object>([
+    ['/livez', { status: 'ok' }],
+    ['/v1/dr/standing', { clusterId: oldCluster, promotions: [promotion] }],
+  ]);
+  return ({ url = '' }, response) => {
+    const body = served.get(pathOf(url));
+    const type = body === undefined ? 'application/problem+json' : 'application/json; charset=utf-8';
+    response.writeHead(body === undefined ? 503 : 200, { 'content-type': type, 'cache-control': 'no-store', connection: 'close' });
+    response.end(JSON.stringify(body ?? gone));
+  };
+};
+
+/**
+ * Runs in place of a node whose cluster has ended. It opens neither store nor links, and tells clients where to go. It
+ * doesn't exit, because a service manager would start it again.
+ */
+export async function runSignpost(dataDir: string, settings: NodeSettings, stopOnStdinEnd: boolean, context: Context): Promise<void> {
+  const promotion = await readSuperseded(dataDir);
+  const server = clientServer(signpost(promotion), {}, await readTls(dataDir, settings));
+  await new Promise<void>((resolve, reject) => {
+    server.once('error', (error) => reject(cannotListen(error, settings)));
+    server.listen({ host: settings.httpHost, port: settings.httpPort, backlog }, resolve);
+  });
+  const { newCluster, http } = promotion;
+  createLogger(settings, logLines()).error(
+    { newCluster, http },
+    'a promotion has ended this cluster, and this node only sends clients on; to join the new cluster, start it with an empty directory',
+  );
+  const stdinEnd = new AbortController();
+  if (stopOnStdinEnd) context.onStdinEnd(() => stdinEnd.abort());
+  const signal = AbortSignal.any([context.interrupt, stdinEnd.signal]);
+  await show([promotion], reachOf(dataDir, settings, signal), signal);
+  await closeServer(server, 1000);
+}

@@ -1,0 +1,89 @@
+import * as z from 'zod';
+import { failure, QuorateError } from '../../core/errors.ts';
+import type { NodeService } from '../../node/service.ts';
+import { reportKinds } from '../../state/copies.ts';
+import { flawOfPromotion, type Promotion } from '../../verify/promotion.ts';
+import { indexAnswer } from '../answers.ts';
+import { promotionSchema, standingSchema } from '../promotion-schema.ts';
+import { indexHeader, resultOf, route, type Route } from '../route.ts';
+import { noQuery, readQuery } from '../schemas.ts';
+
+const count = z.int().min(0);
+const reported = { index: count, stateHash: z.string().regex(/^([\da-f]{64})?$/), tookMs: count.default(0), ageMs: count.default(0) };
+const report = z.object({ ...reported, ts: count.describe('Unix time of the report, in milliseconds') }).nullable();
+
+const recoveryAnswer = z.object({
+  clusterId: z.string(),
+  ts: count.describe("the log's time now"),
+  recovery: z.object({ keys: z.array(z.string()), quorum: count }).nullable(),
+  copy: report,
+  drill: report.describe('the last one that passed'),
+  failure: report.describe('a drill that failed since'),
+});
+
+/** The last copy and the last drill. */
+export const copyRoutes = (node: NodeService): Route[] => [
+  route({
+    method: 'GET',
+    path: '/v1/dr',
+    needs: 'read',
+    summary: 'The recovery keys, the last saved copy and the last drill',
+    query: readQuery,
+    answers: { 200: recoveryAnswer },
+    handle: async ({ query: { consistency }, read }) => {
+      await read(consistency);
+      const { clusterId, recovery = null } = node.genesis();
+      const reports = Object.fromEntries(reportKinds.map((kind) => [kind, node.state().copies.get(kind) ?? null]));
+      return { body: { clusterId, ts: node.logTs(), recovery, ...reports } };
+    },
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/dr/reports',
+    needs: 'admin',
+    summary: 'Report that a snapshot file was saved, or that a drill passed or failed',
+    query: noQuery,
+    body: z.strictObject({ kind: z.enum(reportKinds), ...reported }),
+    answers: { 200: indexAnswer },
+    handle: async ({ body, submit }) => {
+      const { index } = resultOf(await submit({ op: 'ReportCopy', ...body }));
+      return { headers: indexHeader(index), body: { index } };
+    },
+  }),
+];
+
+/** They need no token: a new cluster has none of the old one's, and without a majority none can be made. */
+export const promotionRoutes = (node: NodeService, onPromotion: ((promotion: Promotion) => Promise<void>) | undefined): Route[] => [
+  route({
+    method: 'GET',
+    path: '/v1/dr/standing',
+    needs: 'nothing',
+    summary: 'The end of the log of this node, and when it last had a leader; `quorate dr promote` asks for it',
+    query: noQuery,
+    answers: { 200: standingSchema },
+    handle: async ({ signal }) => {
+      const { ageMs } = await node.readPoint('local', { signal });
+      const { clusterId, nodeId, logEnd, lost, leader } = node.status();
+      const standing = { nodeId, logEnd, isWhole: lost === null, leaderMs: leader?.nodeId === nodeId ? 0 : ageMs };
+      return { body: { clusterId, promotions: node.genesis().promotions ?? [], node: standing } };
+    },
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/dr/promotion',
+    needs: 'nothing',
+    summary: 'Show a promotion. If the recovery keys of this cluster have signed it, this node serves nothing from then on',
+    query: noQuery,
+    body: promotionSchema,
+    answers: { 200: z.object({ supersededBy: z.string() }) },
+    handle: async ({ body }) => {
+      const { clusterId, recovery } = node.genesis();
+      const flaw = flawOfPromotion(body, clusterId, recovery);
+      if (flaw !== undefined) throw new QuorateError(failure('bad_certificate', flaw));
+      if (onPromotion === undefined)
+        throw new QuorateError(failure('wrong_state', 'this node is no daemon; stop the program that runs it'));
+      await onPromotion(body);
+      return { body: { supersededBy: body.newCluster } };
+    },
+  }),
+];
