@@ -11,3 +11,6 @@ export const wayBack = (aside: readonly string[]): string =>
 
 /** File in a data directory with the promotion that has ended its cluster. */
 export const supersededFile = 'superseded.json';
+
+/** File that `cluster init` leaves in a data directory, and the first start deletes. */
+export const unusedFile = 'unused';

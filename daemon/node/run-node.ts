@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import type { Server } from 'node:http';
 import { availableParallelism, totalmem } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
@@ -7,6 +7,7 @@ import { codeOf } from '../../src/core/errors.ts';
 import { type Genesis, loadIdentity, type Logger, type Node, startApi, startNode, version } from '../../src/index.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
+import { isThere } from '../cli/files.ts';
 import { pause } from '../cli/http.ts';
 import { operatorToken } from '../cli/operator-token.ts';
 import { cannotListen, hostPort, isLoopback } from './addresses.ts';
@@ -19,6 +20,7 @@ import { readGenesis } from './genesis.ts';
 import { joinCluster, joinedGenesis, type JoinOptions } from './join.ts';
 import { type NodeKeys, shownKeys } from './keys.ts';
 import { createLogger, logLines } from './logger.ts';
+import { unusedFile } from './moved-aside.ts';
 import { checkRecovered } from './new-cluster.ts';
 import { reachOf, Succession } from './succession.ts';
 import { readTelemetry } from './telemetry.ts';
@@ -69,7 +71,8 @@ export async function runNode(
     genesis,
     roster,
     rttMs,
-    beforeLinks: () => refuseTwin(dataDir, runningAt(loadIdentity(privateKey).nodeId, (roster ?? genesis).members, ask, context.interrupt)),
+    mayHaveRun: !(await isThere(join(dataDir, unusedFile))),
+    beforeLinks: () => beginUse(dataDir, runningAt(loadIdentity(privateKey).nodeId, (roster ?? genesis).members, ask, context.interrupt)),
     onRoster: (latest) => keeper.keep(latest),
     privateKey,
     telemetry: await readTelemetry(dataDir, keys, context.env, logger),

@@ -36,7 +36,6 @@ export async function startDaemon(options: StartOptions, context: Context): Prom
     checkClosed(settings);
     if (await isThere(join(options.dataDir, supersededFile))) {
       const { runSignpost } = await import('./succession.ts');
-      if (options.join !== undefined) throw usageError(`the cluster of ${options.dataDir} has ended`, 'join with an empty directory');
       await runSignpost(options.dataDir, settings, options.stopOnStdinEnd, context);
       return 'stopped';
     }

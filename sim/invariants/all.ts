@@ -15,6 +15,7 @@ import { ChainIsOfTheLog, LeaderAppendOnly, LogMatching } from './log.ts';
 import { MembershipOverlap, OwnConfiguration } from './membership.ts';
 import { HealedMeansEqual, NoFalseBlame, NoFalseLoss } from './peers.ts';
 import { NoStaleRead, ReadsMatchLog } from './reads.ts';
+import { RecoveredFencesAreHigher } from './recovery.ts';
 import { AnsweredInTime, Dedupe, UnknownHasAReason } from './requests.ts';
 import { AuditsAgree, SameLogSameState, SnapshotMatchesLog, StateMachineSafety } from './state.ts';
 import { CompletedOnce, FencesRise, OneHolderPerFence, TaskNeverLost } from './tasks.ts';
@@ -48,6 +49,7 @@ export const allInvariants = (facts: Facts): readonly Invariant[] => [
   new AnsweredInTime(),
   new OneHolderPerFence(),
   new FencesRise(),
+  new RecoveredFencesAreHigher(),
   new CompletedOnce(),
   new TaskNeverLost(),
   new NoStaleRead(),

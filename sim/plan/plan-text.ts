@@ -24,6 +24,7 @@ const maxExpectations = 1000;
 const plainKinds = [
   'crash',
   'lose',
+  'wipe',
   'members',
   'transfer',
   'skew',

@@ -61,6 +61,8 @@ export type Action =
   | { readonly kind: 'stop'; readonly who: readonly Target[] }
   /** Like `crash`, and the disk is lost with all its data. */
   | { readonly kind: 'lose'; readonly who: readonly Target[] }
+  /** The same without a trace, also of a majority of the founders. */
+  | { readonly kind: 'wipe'; readonly who: readonly Target[] }
   /**
    * Like `crash`, and a bit on the disk is flipped. Either that has no effect, or the node detects it and rejoins as
    * after `lose`.

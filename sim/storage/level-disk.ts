@@ -128,6 +128,13 @@ export class LevelDisk implements SimulatedDisk {
     this.#disk.erase();
   }
 
+  /** Always without a trace, like the volume of a pod. */
+  wipe(): void {
+    this.lose();
+    this.files.texts.delete(markerName);
+    this.files.roster = undefined;
+  }
+
   revert(): void {
     if (this.#damage !== undefined || this.#older === undefined) return this.lose();
     this.#damage = { durable: { ...this.durable, isWhole: false }, sequence: this.#head()?.sequence ?? 0 };
@@ -240,7 +247,7 @@ export class LevelDisk implements SimulatedDisk {
     return yield* openStore(engine, {
       directory: `of ${this.#node}`,
       identity: { clusterId: 'simulated', nodeId: this.#node },
-      rejoining: lossOf(this.files.texts.has(markerName), false, nonce),
+      rejoining: lossOf(this.files.texts.has(markerName), false, nonce, this.#hasLived),
       kept,
       last: openingIn(this.files.texts.get(markerName)),
     });

@@ -65,6 +65,11 @@ export class MemoryDisk implements SimulatedDisk {
     this.crash();
   }
 
+  /** This disk always leaves a trace. */
+  wipe(): void {
+    this.lose();
+  }
+
   lose(): void {
     const rejoining = 1 + this.#random.below(2 ** 31);
     this.#image = { ...emptyDisk, boot: this.#image.boot, hardState: { ...emptyDisk.hardState, rejoining } };

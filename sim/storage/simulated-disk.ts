@@ -54,6 +54,8 @@ export interface SimulatedDisk {
   lose(random: SeededRandom): void;
   /** Replaces the data by an older copy, from before the last start. */
   revert(random: SeededRandom): void;
+  /** Like `lose`, and leaves no trace if this disk can. */
+  wipe(random: SeededRandom): void;
   /** Copies the store and the files beside it. The returned function puts them back, once. */
   copy(): () => void;
   /** Flips a bit somewhere. */

@@ -101,6 +101,7 @@ function act(world: World, action: Action, forMs: number): (() => void) | undefi
     case 'revert':
     case 'spoil':
     case 'lose':
+    case 'wipe':
     case 'skew':
     case 'flip':
     case 'rewrite':
@@ -173,10 +174,11 @@ function actOn(world: World, action: MachineFault, nodes: readonly number[], for
       each(stop)();
       return each((machine) => machine.start());
     case 'lose':
+    case 'wipe':
     case 'flip':
     case 'revert':
       // Skip it if a majority would lose its votes and log: no cluster can recover from that.
-      if (world.isChanging || !world.canSpare(nodes) || world.mayFound(nodes)) return leaveOut(world);
+      if (world.isChanging || !world.canSpare(nodes) || (action.kind !== 'wipe' && world.mayFound(nodes))) return leaveOut(world);
       each((machine) => machine.damage(action.kind))();
       return each((machine) => machine.start());
     case 'spoil':

@@ -12,6 +12,8 @@ export interface NodeConfig {
   readonly roster?: Roster | undefined;
   /** Must save the roster durably: without it, a node that was away or lost its store may not find the others. */
   readonly onRoster?: (roster: Roster) => void;
+  /** Set unless this is known to be the node's first start: its volume may be empty because it was lost. */
+  readonly mayHaveRun?: boolean;
   /** Called once the data directory is locked, and before any link. If it rejects, the node doesn't start. */
   readonly beforeLinks?: () => Promise<void>;
   readonly name: string;

@@ -51,6 +51,7 @@ export async function startNode(config: NodeConfig): Promise<Node> {
   const opened = await openNodeStore({
     dataDir: config.dataDir,
     isAlone: (config.roster?.members ?? config.genesis.members).every(({ nodeId, voter = true }) => !voter || nodeId === id),
+    mayHaveRun: config.mayHaveRun,
     nonce: () => randomInt(1, 2 ** 47),
     identity: { clusterId: config.genesis.clusterId, nodeId: id },
     logger: config.logger,

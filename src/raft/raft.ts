@@ -23,7 +23,7 @@ import {
 import { Outbox } from './outbox.ts';
 import { isAsNew, RaftLog } from './raft-log.ts';
 import { ForwardedReads } from './read-index.ts';
-import { OwnLoss } from './rejoin.ts';
+import { OwnLoss, saysEmpty } from './rejoin.ts';
 import type { Ready, SentChunk, SnapshotSend } from './ready.ts';
 import { isCredibleSnapshot, Snapshots } from './snapshots.ts';
 import type { ProposeResult, RaftStatus, Role } from './status.ts';
@@ -159,7 +159,7 @@ export class Raft {
   campaign(): void {
     this.#timer.slacken();
     if (this.#role === 'leader' || !this.#mayVote || this.#hasUnappliedChange) return;
-    if (this.#options.preVote) this.#becomePreCandidate();
+    if (this.#options.preVote || this.#loss.awaitsFounders) this.#becomePreCandidate();
     else this.#becomeCandidate(false);
   }
 
@@ -242,7 +242,9 @@ export class Raft {
    * would need the votes of nodes that do know, have longer logs, and no longer campaign (etcd #12359; the fix is
    * raft-rs's). Commands wait for a leader, because the sender may be dishonest.
    */
-  #learnCommit(from: NodeId, { commitIndex, commitTerm }: Pick<RequestVote, 'commitIndex' | 'commitTerm'>): void {
+  #learnCommit(from: NodeId, message: RequestVote | RequestVoteResponse): void {
+    const { commitIndex, commitTerm } = message;
+    if (this.#loss.awaitsFounders && this.#term === 0 && saysEmpty(message)) this.#loss.hearEmpty(from, this.id, this.#configuration);
     if (this.#loss.hear(from, commitIndex, this.#configuration.voters.length)) this.#becomeFollower(this.#term, undefined);
     if (this.isLed || !this.#log.matches({ index: commitIndex, term: commitTerm }) || !this.#log.hasChange(commitIndex)) return;
     this.#log.commitTo(commitIndex);
@@ -260,6 +262,7 @@ export class Raft {
     this.#learnCommit(from, message);
     if (this.#role !== (preVote ? 'precandidate' : 'candidate')) return;
     this.#votes.record(from, voteGranted);
+    if (this.#loss.awaitsFounders) return;
     const result = this.#votes.result(this.#configuration);
     if (result === 'won') {
       if (preVote) this.#becomeCandidate(false);

@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId } from '../core/ids.ts';
-import type { Entry, HardState, Position } from './messages.ts';
+import type { Configuration, Entry, HardState, Position, RequestVote, RequestVoteResponse } from './messages.ts';
 import { isAsNew } from './raft-log.ts';
 
 // A node that lost its disk has forgotten its votes and acknowledgements. It may give no others until a majority
@@ -10,8 +10,14 @@ const nonceBytes = 8;
 /** Numbers of losses from here on are of nodes without a trace of an earlier store: each may also be new. */
 const firstUncertain = 2 ** 47;
 
-/** `rejoining` of a node that finds no trace of an earlier store. `nonce`: below 2^47. */
-export const uncertainLoss = (nonce: number): number => firstUncertain + nonce;
+/** Of those, the numbers from here on are of nodes that have no sign of being new either. */
+const firstEmpty = firstUncertain + 2 ** 46;
+
+/** `rejoining` of a node in a directory that was made for its first start. It may still be a copy of that directory. */
+export const uncertainLoss = (nonce: number): number => firstUncertain + (nonce % 2 ** 46);
+
+/** `rejoining` of a node that has its key and an empty volume, like a pod at its first start, or after a loss. */
+export const emptyVolume = (nonce: number): number => firstEmpty + (nonce % 2 ** 46);
 
 /** True if the node lost its disk, false if it is whole, has its votes, or may be new. */
 export const isCertainLoss = (rejoining: number): boolean => rejoining > 0 && rejoining < firstUncertain;
@@ -38,6 +44,13 @@ export function decodeRejoin(data: Uint8Array): { readonly node: string; readonl
   return { node: new TextDecoder().decode(data.subarray(nonceBytes)), nonce };
 }
 
+/** True if only a node without a log, and in term 0, sends this. A granted pre-vote has the term that was asked for. */
+export function saysEmpty(message: RequestVote | RequestVoteResponse): boolean {
+  if (!message.preVote || message.commitIndex > 0) return false;
+  if (message.type === 'RequestVote') return message.term === 1 && message.lastLogIndex === 0;
+  return message.term === (message.voteGranted ? 1 : 0);
+}
+
 /** The loss of this node's own disk or log, if any. */
 export class OwnLoss {
   #number: number;
@@ -45,6 +58,8 @@ export class OwnLoss {
   #endedAt: LogIndex | undefined;
   /** Voters that know of committed entries, while this node may be new. */
   readonly #witnesses = new Set<NodeId>();
+  /** Voters that have said that they have no log and no term. */
+  readonly #empty = new Set<NodeId>();
 
   constructor({ rejoining, held }: HardState) {
     this.#number = rejoining;
@@ -70,6 +85,20 @@ export class OwnLoss {
     return this.#number >= firstUncertain;
   }
 
+  /** True while the node only asks the other founders, with pre-votes. It neither votes nor stands. */
+  get awaitsFounders(): boolean {
+    return this.#number >= firstEmpty;
+  }
+
+  /**
+   * A voter has no log and no term. Once all others have said so, nobody can have counted on an earlier volume of
+   * this node. A majority is not enough: it may have lost its volumes, while the rest has acknowledged writes.
+   */
+  hearEmpty(from: NodeId, id: NodeId, { voters }: Configuration): void {
+    this.#empty.add(from);
+    if (voters.every((voter) => voter === id || this.#empty.has(voter))) this.#number = 0;
+  }
+
   /** True if a node whose own log ends at `last` may campaign. */
   allowsCampaign(last: Position): boolean {
     return this.#number === 0 || (this.#mayBeNew && last.index === 0);
@@ -80,6 +109,7 @@ export class OwnLoss {
    * logs that are at least as up to date as the lost one.
    */
   allowsVoteFor(last: Position): boolean {
+    if (this.awaitsFounders) return false;
     if (this.#mayBeNew) return last.index === 0;
     return this.#number <= 0 && (this.#held === undefined || isAsNew(last, this.#held));
   }

@@ -21,6 +21,8 @@ interface NodeStoreOptions {
   readonly identity: StoreIdentity;
   /** True if this node is the cluster's only voter, so that no other node could repair it. */
   readonly isAlone: boolean;
+  /** Without a store, the node takes itself for new only once all other founders are. */
+  readonly mayHaveRun?: boolean | undefined;
   /** Draws the number that identifies a disk loss: a positive integer below 2^47, never the same twice. */
   readonly nonce: () => number;
   readonly logger?: Logger | undefined;
@@ -51,7 +53,7 @@ export async function openNodeStore(options: NodeStoreOptions): Promise<OpenedSt
 }
 
 async function openLocked(
-  { dataDir, identity, isAlone, nonce, logger }: NodeStoreOptions,
+  { dataDir, identity, isAlone, mayHaveRun, nonce, logger }: NodeStoreOptions,
   release: () => Promise<void>,
 ): Promise<OpenedStore> {
   const directory = join(dataDir, 'store');
@@ -59,7 +61,7 @@ async function openLocked(
   const open = async (kept?: Kept): Promise<OpenedStore> => {
     const { hadStore, last } = await readMarker(marker);
     await tryOnCopy({ directory, identity, last }, isAlone);
-    return openLevelStore({ directory, identity, logger, rejoining: lossOf(hadStore, isAlone, nonce), kept, last }, release);
+    return openLevelStore({ directory, identity, logger, rejoining: lossOf(hadStore, isAlone, nonce, mayHaveRun), kept, last }, release);
   };
   await placeCopy(dataDir, directory, isAlone);
   const opened = await open().catch(async (error: unknown) => {

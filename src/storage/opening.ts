@@ -1,6 +1,6 @@
 import type { Logger } from '../core/logger.ts';
 import { isAsNew } from '../raft/raft-log.ts';
-import { uncertainLoss } from '../raft/rejoin.ts';
+import { emptyVolume, uncertainLoss } from '../raft/rejoin.ts';
 import { DurableStore } from './durable-store.ts';
 import type { Operation, StorageEngine } from './engine.ts';
 import { decodeSlots, encodeSlot, type GuardSlot, slotOf } from './guard.ts';
@@ -52,10 +52,11 @@ export interface OpenOptions {
 
 /**
  * `rejoining` of a new store: a number that identifies the loss of the one before. Without a trace of one the node is
- * new, or only its key and settings were put on a new disk. A node that is alone can only be new.
+ * new, or only its key and settings were put on a new disk. A node that is alone can only be new. `mayHaveRun`:
+ * nothing says that this is its first start.
  */
-export const lossOf = (hadStore: boolean, isAlone: boolean, nonce: () => number): number =>
-  hadStore ? nonce() : isAlone ? 0 : uncertainLoss(nonce());
+export const lossOf = (hadStore: boolean, isAlone: boolean, nonce: () => number, mayHaveRun = false): number =>
+  hadStore ? nonce() : isAlone ? 0 : (mayHaveRun ? emptyVolume : uncertainLoss)(nonce());
 
 /**
  * One opening of a node's store. Openings are ordered by `life`, which counts the stores that the node has created,

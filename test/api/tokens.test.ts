@@ -99,6 +99,8 @@ describe('api: tokens', function () {
       'GET /readyz',
       'GET /v1/members/roster',
       'POST /v1/members/join',
+      'GET /v1/dr/standing',
+      'POST /v1/dr/promotion',
       'GET /.well-known/agent-card.json',
     ]);
   });

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { defined } from '../../src/core/assert.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import type { RaftMessage } from '../../src/raft/messages.ts';
-import { decodeRejoin, encodeRejoin, uncertainLoss } from '../../src/raft/rejoin.ts';
+import { decodeRejoin, emptyVolume, encodeRejoin, uncertainLoss } from '../../src/raft/rejoin.ts';
 import { emptyDisk } from '../../src/storage/memory-store.ts';
 import { drain, electionTicks, entry, makeRaft, n1, n2, n3, n4, n5, Network, ofType, requestVote } from './network.ts';
 import { restart } from './restart.ts';
@@ -323,5 +323,40 @@ describe('raft: a member without a trace of an earlier disk', () => {
     network.tick(6 * electionTicks);
     expect(again.status().rejoining).to.equal(0);
     expect(again.commitIndex).to.be.at.least(acknowledged);
+  });
+});
+
+describe('raft: a founder with an empty volume', () => {
+  function wipe(network: Network, ...ids: typeof three): void {
+    for (const [i, id] of ids.entries()) {
+      network.disks.set(id, { hardState: { ...emptyDisk.hardState, rejoining: emptyVolume(i + 1) }, entries: [] });
+      restart(network, id, product, true);
+    }
+  }
+
+  it('is new once every other founder has said that it is empty too', () => {
+    const network = new Network(three, product);
+    wipe(network, ...three);
+    network.isolate(n3);
+    network.tick(4 * electionTicks);
+    expect(three.map((id) => network.at(id).term)).to.deep.equal([0, 0, 0]);
+
+    network.heal();
+    network.tick(4 * electionTicks);
+
+    expect(three.map((id) => network.at(id).role)).to.include('leader');
+    expect(three.map((id) => network.at(id).status().rejoining)).to.deep.equal([0, 0, 0]);
+  });
+
+  it('founds no second cluster with a majority like it, while the node with the log is away', () => {
+    const network = new Network(three, product);
+    network.elect(n1).propose(new Uint8Array([1]));
+    network.settle();
+    network.isolate(n1);
+
+    wipe(network, n2, n3);
+    network.tick(6 * electionTicks);
+
+    expect([n2, n3].map((id) => network.at(id).term)).to.deep.equal([0, 0]);
   });
 });

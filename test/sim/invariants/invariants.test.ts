@@ -10,6 +10,7 @@ import { encodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts
 import { ClusterState } from '../../../src/state/state.ts';
 import type { TaskState } from '../../../src/tasks/task.ts';
 import { allInvariants, Canary } from '../../../sim/invariants/all.ts';
+import { RecoveredFencesAreHigher } from '../../../sim/invariants/recovery.ts';
 import { AnsweredInTime, Dedupe, UnknownHasAReason } from '../../../sim/invariants/requests.ts';
 import { AttemptsAreTried, NoWarningWithoutAFault, StartsInTime, WinnersAreFollowed } from '../../../sim/invariants/treatment.ts';
 import { AppliedIsCommitted, CommitNeverGoesBack, CommitsOwnTerm, CommittedIsDurable } from '../../../sim/invariants/commits.ts';
@@ -385,6 +386,7 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
       bad: () => carryOut(new FencesRise(), [assigned(1, 10), assigned(2, 9)]),
     },
   ],
+  'recovered-fences-are-higher': [{ of: 'a promotion', good: () => recoverAfter(10), bad: () => recoverAfter(2 ** 53 - 1) }],
   'completed-once': [
     {
       of: 'the log',
@@ -622,6 +624,12 @@ function complete(...results: readonly string[]): void {
 function completeAndLose(): void {
   const invariant = new CompletedOnce();
   invariant.onCompleted(task, '1');
+  invariant.onWhole(new ClusterState());
+}
+
+function recoverAfter(fence: number): void {
+  const invariant = new RecoveredFencesAreHigher();
+  carryOut(invariant, [assigned(1, fence)]);
   invariant.onWhole(new ClusterState());
 }
 

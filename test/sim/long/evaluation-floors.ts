@@ -60,6 +60,7 @@ const floors: Readonly<Record<string, number>> = {
   'one-holder-per-fence': 1000,
   'one-holder-per-seat': 4000,
   'one-task-per-key': 300,
+  'recovered-fences-are-higher': 8,
   'one-vote-per-term': 10_000,
   'only-begun-attempts-count': 2000,
   'only-holders-give-back': 2000,
