@@ -10,6 +10,7 @@ export { honestPart } from './byzantine/quorum.ts';
 export { InvariantError } from './core/assert.ts';
 export { isName, nodeId, type NodeId } from './core/ids.ts';
 export type { Logger } from './core/logger.ts';
+export { signingKey } from './crypto/node.ts';
 export { type Deed, deedsOf, startLogCheck } from './node/audited-log.ts';
 export { createClientToken } from './node/client-token.ts';
 export type { GossipSettings } from './node/gossip/driver.ts';
@@ -21,7 +22,8 @@ export { foundStore, readStoredLog, type StoppedLog } from './node/new-cluster.t
 export { Node, startNode, version } from './node/node.ts';
 export type { NodeConfig } from './node/node-config.ts';
 export type { TelemetrySettings } from './node/telemetry/telemetry.ts';
-export { inspectSnapshot, loadSnapshot, type SnapshotContents, SnapshotFileError } from './node/snapshot-file.ts';
+export { inspectSnapshot, loadSnapshot, readSnapshotHeader, type SnapshotContents, SnapshotFileError } from './node/snapshot-file.ts';
+export { isAsNew } from './raft/raft-log.ts';
 export { LatestFile, syncPath, writeDurably } from './storage/files.ts';
 export { lockDirectory } from './storage/level-store.ts';
 export { isMount } from './storage/node-store.ts';

@@ -1,5 +1,4 @@
 import type { Command } from 'commander';
-import { publicKeyOf } from '../../src/byzantine/encoding/peer-id.ts';
 import { majority } from '../../src/core/quorum.ts';
 import type { RecoveryKeys } from '../../src/verify/promotion.ts';
 import { list, wholeNumber } from './arguments.ts';
@@ -19,12 +18,13 @@ export const withRecoveryOptions = (command: Command): Command =>
     .option('--recovery-quorum <n>', 'signatures that a promotion needs (default and least: more than half)', wholeNumber(1, maxKeys));
 
 /** @throws CliError if the flags are wrong. */
-export function recoveryOf({ recoveryKeys: keys, recoveryQuorum }: RecoveryFlags): RecoveryKeys | undefined {
+export async function recoveryOf({ recoveryKeys: keys, recoveryQuorum }: RecoveryFlags): Promise<RecoveryKeys | undefined> {
   if (keys === undefined) {
     if (recoveryQuorum === undefined) return undefined;
     throw usageError('--recovery-quorum needs --recovery-keys', 'add them, or leave it out');
   }
-  const wrong = keys.findIndex((key) => publicKeyOf(key) === undefined);
+  const { isPeerId } = await import('../../src/index.ts');
+  const wrong = keys.findIndex((key) => !key.startsWith('12D3') || !isPeerId(key));
   // Not the text itself, which may be a private key.
   if (wrong >= 0) throw usageError(`--recovery-keys: number ${wrong + 1} is not the id of a key`, 'name what `quorate dr keygen` printed');
   if (new Set(keys).size < keys.length || keys.length > maxKeys)

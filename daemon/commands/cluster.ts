@@ -52,7 +52,7 @@ export function addClusterCommands(program: Command, context: Context): void {
       const nodes = regions === undefined ? flags.nodes : totalOf(regions.nodes);
       if (nodes === undefined) throw usageError('the number of nodes is not given', 'set --nodes or --regions');
       if (command.optsWithGlobals<GlobalFlags>().output === 'k8s-secret') return context.out(await secretOf(flags, nodes, regions));
-      const { dir, release, ...plan } = { ...flags, nodes, regions, recovery: recoveryOf(flags) };
+      const { dir, release, ...plan } = { ...flags, nodes, regions, recovery: await recoveryOf(flags) };
       const { printer } = openSession(command, context);
       if (dir === undefined) throw usageError('no directory is given', 'set --dir');
       if (release !== undefined) throw usageError('--release needs -o k8s-secret', 'add that, or leave it out');
@@ -85,5 +85,5 @@ async function secretOf(flags: InitFlags, nodes: number, regions: RegionPlan | u
     throw usageError('-o k8s-secret writes no directory, and the chart sets hosts and ports', 'leave out --dir, --hosts and the ports');
   if ((flags.cells ?? 1) > 1) throw usageError('-o k8s-secret is for a cluster of one cell', 'leave out --cells, or use --dir and --hosts');
   const { k8sSecret } = await import('../node/k8s-secret.ts');
-  return await k8sSecret(release, nodes, guardMembership, regions, recoveryOf(flags));
+  return await k8sSecret(release, nodes, guardMembership, regions, await recoveryOf(flags));
 }

@@ -62,7 +62,7 @@ export function addSnapshotCommands(program: Command, context: Context): void {
   withRecoveryOptions(restore).action(async (file: string, flags: Omit<RestorePlan, 'file'> & RecoveryFlags, command: Command) => {
     const { printer } = openSession(command, context);
     const { restoreCluster } = await clusters();
-    const { genesis, leftOut } = await restoreCluster({ ...flags, file, recovery: recoveryOf(flags) });
+    const { genesis, leftOut } = await restoreCluster({ ...flags, file, recovery: await recoveryOf(flags) });
     const answer = { clusterId: genesis.clusterId, dataDir: flags.dataDir, leftOut, guardMembership: isGuarded(genesis) };
     printer.value(answer, () => `cluster ${genesis.clusterId} is in ${flags.dataDir}`);
     if (printer.format !== 'table') return;

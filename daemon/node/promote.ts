@@ -103,7 +103,7 @@ async function prepare(plan: Plan) {
 export const requestPromotion = (plan: Plan, validForMs: number) =>
   onStopped(plan.dataDir, async () => {
     if ((await readNode(plan.dataDir)).genesis.recovery === undefined)
-      throw usageError('the genesis of this cluster has no recovery keys, so nobody can sign', 'leave out --request');
+      throw usageError('the genesis of this cluster has no recovery keys, so no one can sign', 'leave out --request');
     const { facts, end, state } = await prepare(plan);
     const request: PromotionRequest = { ...facts, newCluster: randomUUID(), notAfterMs: Date.now() + validForMs, signatures: [] };
     return { request, end, lastWriteMs: state.ts };

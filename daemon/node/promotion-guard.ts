@@ -1,6 +1,5 @@
 import { majority } from '../../src/core/quorum.ts';
-import type { Genesis, NodeId, StoppedLog } from '../../src/index.ts';
-import { isAsNew } from '../../src/raft/raft-log.ts';
+import { type Genesis, isAsNew, type NodeId, type StoppedLog } from '../../src/index.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { askStanding, type Reach, type Standing } from './succession.ts';
 

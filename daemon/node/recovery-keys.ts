@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { requestSchema } from '../../src/api/promotion-schema.ts';
-import { signingKey } from '../../src/crypto/node.ts';
-import { loadIdentity, writeDurably } from '../../src/index.ts';
+import { loadIdentity, signingKey, writeDurably } from '../../src/index.ts';
 import { type PromotionRequest, requestBytes } from '../../src/verify/promotion.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { isThere } from '../cli/files.ts';

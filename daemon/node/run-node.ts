@@ -4,7 +4,7 @@ import { availableParallelism, totalmem } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { ApiOptions } from '../../src/api/server.ts';
 import { codeOf } from '../../src/core/errors.ts';
-import { type Genesis, loadIdentity, type Logger, type Node, startApi, startNode, version } from '../../src/index.ts';
+import { type Genesis, loadIdentity, type Logger, type Node, type NodeId, startApi, startNode, version } from '../../src/index.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { isThere } from '../cli/files.ts';
@@ -57,7 +57,6 @@ export async function runNode(
   const isNew = joining !== undefined && (await joinCluster(dataDir, joining, keys, context));
   const genesis = await readGenesis(resolve(dataDir, isNew ? joinedGenesis : settings.genesis));
   await checkRecovered(dataDir, genesis);
-  const privateKey = await readKey(join(dataDir, 'key'));
   const log = logLines();
   const logger = createLogger(settings, log);
   const end = new Ending(context, stopOnStdinEnd);
@@ -67,14 +66,11 @@ export async function runNode(
   const ask = rosterSource(dataDir, settings, genesis);
   const node = await startNode({
     ...settings,
-    dataDir,
+    ...(await identityIn(dataDir, (node) => runningAt(node, (roster ?? genesis).members, ask, context.interrupt))),
     genesis,
     roster,
     rttMs,
-    mayHaveRun: !(await isThere(join(dataDir, unusedFile))),
-    beforeLinks: () => beginUse(dataDir, runningAt(loadIdentity(privateKey).nodeId, (roster ?? genesis).members, ask, context.interrupt)),
     onRoster: (latest) => keeper.keep(latest),
-    privateKey,
     telemetry: await readTelemetry(dataDir, keys, context.env, logger),
     autoApprove: settings.votesAutoApprove,
     logger,
@@ -158,9 +154,16 @@ const addressesOf = ({ httpTls, httpHost, peerHost, peerPort }: NodeSettings, ht
   pid: process.pid,
 });
 
-async function refuseTwin(dataDir: string, found: Promise<string | undefined>): Promise<void> {
-  const url = await found;
-  if (url !== undefined) throw runsTwice(dataDir, url);
+/** The parts of a node's configuration that say which node it is, and that it runs once. */
+async function identityIn(dataDir: string, findRunning: (node: NodeId) => Promise<string | undefined>) {
+  const privateKey = await readKey(join(dataDir, 'key'));
+  const unused = join(dataDir, unusedFile);
+  const beforeLinks = async (): Promise<void> => {
+    await rm(unused, { force: true });
+    const url = await findRunning(loadIdentity(privateKey).nodeId);
+    if (url !== undefined) throw runsTwice(dataDir, url);
+  };
+  return { dataDir, privateKey, mayHaveRun: !(await isThere(unused)), beforeLinks };
 }
 
 const runsTwice = (dataDir: string, url: string): CliError =>

@@ -45,7 +45,7 @@ export const addressesIn = (urls: readonly string[]): string[] =>
 /** The longest time in which an old majority that can be reached again still takes writes. */
 const showEveryMs = 2000;
 
-/** Shows the signed promotions to their old members, for ever: one may return at any time. */
+/** Shows the signed promotions to their old members until the signal aborts: one may return at any time. */
 async function show(promotions: readonly Promotion[], reach: Reach, signal: AbortSignal, isOwn = (_url: string) => false): Promise<void> {
   const signed = promotions.filter(({ signatures }) => signatures.length > 0);
   const showAt = async (url: string, body: Promotion): Promise<unknown> => (await reach(url)).request('POST', '/v1/dr/promotion', { body });

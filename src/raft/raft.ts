@@ -23,7 +23,7 @@ import {
 import { Outbox } from './outbox.ts';
 import { isAsNew, RaftLog } from './raft-log.ts';
 import { ForwardedReads } from './read-index.ts';
-import { OwnLoss, saysEmpty } from './rejoin.ts';
+import { OwnLoss } from './rejoin.ts';
 import type { Ready, SentChunk, SnapshotSend } from './ready.ts';
 import { isCredibleSnapshot, Snapshots } from './snapshots.ts';
 import type { ProposeResult, RaftStatus, Role } from './status.ts';
@@ -244,8 +244,7 @@ export class Raft {
    */
   #learnCommit(from: NodeId, message: RequestVote | RequestVoteResponse): void {
     const { commitIndex, commitTerm } = message;
-    if (this.#loss.awaitsFounders && this.#term === 0 && saysEmpty(message)) this.#loss.hearEmpty(from, this.id, this.#configuration);
-    if (this.#loss.hear(from, commitIndex, this.#configuration.voters.length)) this.#becomeFollower(this.#term, undefined);
+    if (this.#loss.hear(from, message, this.id, this.#configuration)) this.#becomeFollower(this.#term, undefined);
     if (this.isLed || !this.#log.matches({ index: commitIndex, term: commitTerm }) || !this.#log.hasChange(commitIndex)) return;
     this.#log.commitTo(commitIndex);
     // It may be counting votes under a configuration that is no longer in force.
@@ -262,8 +261,7 @@ export class Raft {
     this.#learnCommit(from, message);
     if (this.#role !== (preVote ? 'precandidate' : 'candidate')) return;
     this.#votes.record(from, voteGranted);
-    if (this.#loss.awaitsFounders) return;
-    const result = this.#votes.result(this.#configuration);
+    const result = this.#loss.awaitsFounders ? undefined : this.#votes.result(this.#configuration);
     if (result === 'won') {
       if (preVote) this.#becomeCandidate(false);
       else this.#becomeLeader();

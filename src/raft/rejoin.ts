@@ -45,7 +45,7 @@ export function decodeRejoin(data: Uint8Array): { readonly node: string; readonl
 }
 
 /** True if only a node without a log, and in term 0, sends this. A granted pre-vote has the term that was asked for. */
-export function saysEmpty(message: RequestVote | RequestVoteResponse): boolean {
+function saysEmpty(message: RequestVote | RequestVoteResponse): boolean {
   if (!message.preVote || message.commitIndex > 0) return false;
   if (message.type === 'RequestVote') return message.term === 1 && message.lastLogIndex === 0;
   return message.term === (message.voteGranted ? 1 : 0);
@@ -91,10 +91,10 @@ export class OwnLoss {
   }
 
   /**
-   * A voter has no log and no term. Once all others have said so, nobody can have counted on an earlier volume of
+   * Notes a voter without log and term. Once all others are such, no one can have counted on an earlier volume of
    * this node. A majority is not enough: it may have lost its volumes, while the rest has acknowledged writes.
    */
-  hearEmpty(from: NodeId, id: NodeId, { voters }: Configuration): void {
+  #hearEmpty(from: NodeId, id: NodeId, voters: readonly NodeId[]): void {
     this.#empty.add(from);
     if (voters.every((voter) => voter === id || this.#empty.has(voter))) this.#number = 0;
   }
@@ -118,10 +118,11 @@ export class OwnLoss {
    * One of the `voters` says up to where its log is committed. If more than a third of the others have a log, not all
    * of them lie: the cluster isn't new, so this node has lost its disk. Then returns true: it may not win any more.
    */
-  hear(from: NodeId, commitIndex: LogIndex, voters: number): boolean {
-    if (!this.#mayBeNew || commitIndex === 0) return false;
+  hear(from: NodeId, message: RequestVote | RequestVoteResponse, id: NodeId, { voters }: Configuration): boolean {
+    if (this.awaitsFounders && saysEmpty(message)) this.#hearEmpty(from, id, voters);
+    if (!this.#mayBeNew || message.commitIndex === 0) return false;
     this.#witnesses.add(from);
-    if (3 * this.#witnesses.size <= voters - 1) return false;
+    if (3 * this.#witnesses.size <= voters.length - 1) return false;
     this.#number -= firstUncertain;
     return true;
   }

@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util';
 import { type EpochLink, followChain, isGuardedByDefault } from '../byzantine/certificates/epoch-chain.ts';
 import { genesisConfiguration } from '../byzantine/configuration.ts';
 import { decodeConfiguration } from '../byzantine/encoding/encoding.ts';
@@ -54,7 +53,7 @@ export function followPromotions(trusted: Founding, genesis: FileText): Followed
   const all: unknown = isRecord(value) ? (value['promotions'] ?? []) : undefined;
   if (!Array.isArray(all) || !all.every(isPromotion)) return { valid: false, detail: 'it is not a genesis, or a promotion is malformed' };
   const first = all.findIndex(({ oldCluster }) => oldCluster === trusted.clusterId);
-  if (first < 0) return { valid: false, detail: `nobody signed: it has no promotion from cluster ${trusted.clusterId}` };
+  if (first < 0) return { valid: false, detail: `no one signed: it has no promotion from cluster ${trusted.clusterId}` };
   const promotions = all.slice(first);
   let [clusterId, founder] = [trusted.clusterId, ''];
   for (const promotion of promotions) {
@@ -69,8 +68,10 @@ export function followPromotions(trusted: Founding, genesis: FileText): Followed
 }
 
 function says(genesis: FileText, founding: Founding): boolean {
+  const essence = ({ clusterId, configuration, guardMembership, recovery }: Founding): string =>
+    JSON.stringify([clusterId, configuration.members.map(({ nodeId }) => nodeId), guardMembership, recovery?.keys, recovery?.quorum]);
   try {
-    return isDeepStrictEqual(foundingOf(genesis), founding);
+    return essence(foundingOf(genesis)) === essence(founding);
   } catch {
     return false;
   }

@@ -154,7 +154,7 @@ export type PromotionVerdict =
 
 /**
  * Checks that a cluster is the successor of another: enough of the old recovery keys have signed each promotion between
- * them. If one was made without signatures, the verdict says that nobody signed.
+ * them. If one was made without signatures, the verdict says that no one signed.
  *
  * @param promoted The content of the new cluster's genesis, from any source.
  * @param genesis The content of the old cluster's `genesis.json`, from a source you trust.

@@ -25,7 +25,7 @@ export interface PromotionRequest {
 /** A request that was carried out. */
 export interface Promotion extends PromotionRequest {
   readonly atMs: number;
-  /** The node's signature over the request and `atMs`. Without it, a request that nobody used could end a cluster. */
+  /** The node's signature over the request and `atMs`. Without it, a request that no one used could end a cluster. */
   readonly seal: string;
   /** Client addresses at which the promotion is shown. They are not signed. */
   readonly oldMembers: readonly string[];
@@ -49,10 +49,10 @@ export const requestBytes = (request: PromotionRequest): Uint8Array => labelledT
 export const sealBytes = (request: PromotionRequest, atMs: number): Uint8Array =>
   labelledText('quorate/promoted/v1', ...fieldsOf(request), atMs);
 
-/** The reason why the signatures don't permit the request. Stops at the first wrong one, so that forgeries are cheap. */
+/** The reason why the signatures don't permit the request. Stops at the first wrong one, to bound the cost. */
 export function flawOfSignatures(request: PromotionRequest, recovery: RecoveryKeys | undefined): string | undefined {
   const { signatures, oldCluster } = request;
-  if (signatures.length === 0) return `nobody signed the promotion from cluster ${oldCluster}`;
+  if (signatures.length === 0) return `no one signed the promotion from cluster ${oldCluster}`;
   if (recovery === undefined) return `the genesis of cluster ${oldCluster} has no recovery keys`;
   const stranger = signatures.find(({ key }) => !recovery.keys.includes(key));
   if (stranger !== undefined) return `${stranger.key} is not a recovery key of cluster ${oldCluster}`;

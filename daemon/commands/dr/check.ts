@@ -74,6 +74,6 @@ const linesOf = ({ copy, drill, recovery, ts }: Recovery): string[] =>
     ['last drill', drill === null ? 'none has passed' : `passed ${spanText(ts - drill.ts)} ago, in ${spanText(drill.tookMs)}`],
     [
       'recovery keys',
-      recovery === null ? 'none: nobody can sign a promotion' : `${recovery.quorum} of ${recovery.keys.length} sign a promotion`,
+      recovery === null ? 'none: no one can sign a promotion' : `${recovery.quorum} of ${recovery.keys.length} sign a promotion`,
     ],
   ]);

@@ -76,7 +76,7 @@ function show({ genesis, kept, end, lastWriteMs }: Recovery, dataDir: string, as
   if (end !== undefined) printer.note(`It continues from the state of the node: ${endText(end)}`);
   printer.note(
     signers.length === 0
-      ? 'Nobody signed: stop the other nodes of the old cluster by hand, and never start them again'
+      ? 'No one signed: stop the other nodes of the old cluster by hand, and never start them again'
       : `Signed by ${signers.length} of the recovery keys: old members stop serving once the new cluster reaches them`,
   );
   printer.note(guardText(genesis));
@@ -118,7 +118,7 @@ If several nodes are left, promote the one whose log ends last: compare them wit
 `;
 
 const unsigned = `This cluster has recovery keys. Without their signatures nothing stops old members that are alive, and
-\`quorate dr verify\` says that nobody signed. Unless too few keys are left, use --request.
+\`quorate dr verify\` says that no one signed. Unless too few keys are left, use --request.
 `;
 
 /** @throws CliError unless the user types the sentence exactly. */

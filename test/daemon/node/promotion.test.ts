@@ -91,7 +91,7 @@ describe('daemon: the signatures of a promotion', () => {
   });
 
   const flaws: readonly (readonly [string, () => Promotion, () => object])[] = [
-    ['nobody signed', () => signedBy([]), () => ({})],
+    ['no one signed', () => signedBy([]), () => ({})],
     ['1 of the recovery keys signed; 2 required', () => signedBy(['ann']), () => ({})],
     ['has signed twice', () => signedBy(['ann', 'ann']), () => ({})],
     ['is not a recovery key', () => signedBy(['ann', 'stranger']), () => ({})],
