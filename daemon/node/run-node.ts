@@ -66,7 +66,7 @@ export async function runNode(
   const ask = rosterSource(dataDir, settings, genesis);
   const node = await startNode({
     ...settings,
-    ...(await identityIn(dataDir, (node) => runningAt(node, (roster ?? genesis).members, ask, context.interrupt))),
+    ...(await identityIn(dataDir, (id) => runningAt(id, (roster ?? genesis).members, ask, context.interrupt))),
     genesis,
     roster,
     rttMs,
