@@ -5,6 +5,7 @@ import type { World } from './world.ts';
 export function prefer(world: World, leaders: readonly string[]): undefined {
   const { replica, door } = world.machine(world.leader ?? 0);
   const layout = replica && door && layoutOf(replica.state, door.service.genesis());
-  if (layout !== undefined)
+  // A node's service refuses the command until the upgrade is finished.
+  if (layout !== undefined && (replica?.state.version ?? 0) >= 5)
     replica?.requests.submit({ op: 'PutLayout', layout: { ...layout, leaders }, ifVersion: undefined }, undefined, undefined, () => {});
 }
