@@ -58,7 +58,10 @@ export const rosterAnswer = z.object({ roster, by: text, signature: text });
 export const joinedAnswer = z.object({
   genesis: z.looseObject({ version: z.literal(1), clusterId: text }),
   roster,
-  cells: z.array(z.looseObject({})).optional().describe('the voters of all cells, if there are several'),
+  cells: z
+    .array(z.object({ clusterId: text, voters: z.array(z.object({ nodeId: text, http: text })) }))
+    .optional()
+    .describe('the voters of all cells, if there are several'),
 });
 export const leftAnswer = z.object({ name: text, removed: z.boolean().describe('false if it stops although it is still a member') });
 export const transferAnswer = z.object({ leader: node });

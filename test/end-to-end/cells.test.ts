@@ -10,6 +10,7 @@ import { createClient, createWorker } from '../../src/client/index.ts';
 import { ClientStream } from '../../src/client/stream.ts';
 import { realSurroundings } from '../../src/client/surroundings.ts';
 import { cellOf, drawnId } from '../../src/core/cell.ts';
+import { permitKey } from '../../src/core/permit.ts';
 import { executable, freePorts, quorate, until } from './dev-cluster.ts';
 
 const record = z.record(z.string(), z.unknown());
@@ -92,6 +93,7 @@ describe('end to end: two cells that ask for tokens', function () {
     expect(late.body).to.include({ status: 409, code: 'version_mismatch', version: put.body['version'] });
     expect(sessions.map(({ cell }) => Number(cell))).to.deep.equal([0, 1].map(() => cellOf('sessions/alice', 2)));
     expect((await ask(0, 'GET /v1/status?cell=1')).body['cell']).to.deep.equal({ number: 1, of: 2 });
+    expect(await ask(0, `GET /v1/kv/${permitKey}?cell=1`)).to.include({ status: 404, cell: '1' });
     expect(await ask(0, 'GET /openapi.json')).to.have.nested.property('body.paths./v1/cells');
   });
 

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { cellOf, cellOfKey, cellsFrom } from '../../core/cell.ts';
 import { type FailureCode, failure, QuorateError } from '../../core/errors.ts';
+import { upgradeKeys } from '../../core/permit.ts';
 import { parsePart } from '../route.ts';
 import { votesBody } from '../schemas.ts';
 import { type CellCall, isOutage, type Way } from './cell-call.ts';
@@ -29,7 +30,7 @@ const a2aName = z
 
 /** Routes whose requests have one cell, which `?cell=` can't overrule. The first pattern that fits counts. */
 const homes: readonly (readonly [RegExp, Home])[] = [
-  [/ \/v1\/kv\/\*$/, ({ name, own }) => cellOfKey(name, own)],
+  [/ \/v1\/kv\/\*$/, ({ name, own }) => (name.startsWith(upgradeKeys) ? undefined : cellOf(name, own.of))],
   [/ \/v1\/sessions\/[:*]/, ({ name, own }) => cellOfKey(`sessions/${name}`, own)],
   [/ \/v1\/(tasks|groups|schedules)\/:/, byName],
   [/^POST \/v1\/txn$/, ({ body, own }) => cellOfKey(firstChange.safeParse(body).data?.changes[0].key ?? '', own)],
@@ -79,11 +80,13 @@ const openingVotes: Way = (call) => {
 };
 
 const ofVote = seeking('not_found', ({ node, name, own }) => (node.votes?.view(name) === undefined ? 0 : own.number), { passes: true });
+const listingKeys: Way = (call) =>
+  [call.query['prefix']].join().startsWith(upgradeKeys) ? call.at(call.own.number) : mergedBy('key')(call);
 const queueCounts = ['waiting', 'running', 'tasks', 'spent', 'closed'];
 
 /** Routes that ask several cells, or choose one. With `?cell=` they are for that cell alone. */
 const ways = new Map<string, Way>([
-  ['GET /v1/kv', mergedBy('key')],
+  ['GET /v1/kv', listingKeys],
   ['GET /v1/sessions', mergedBy('id')],
   ['POST /v1/tasks', submitting],
   ['GET /v1/tasks', tasksInOrder],

@@ -3,6 +3,7 @@ import { cellOfSubmission, cellsFrom } from '../../core/cell.ts';
 import { type Failure, failure, isDefinite, QuorateError } from '../../core/errors.ts';
 import { hashOf } from '../../node/client-token.ts';
 import { apartFailure } from '../../state/cells.ts';
+import { operatorId } from '../../state/tokens.ts';
 import { parsePart, type RouteAnswer } from '../route.ts';
 import { tasksBody } from '../schemas.ts';
 import { checkPayload } from '../submitting.ts';
@@ -93,6 +94,8 @@ const createdToken = z.looseObject({ id: z.string(), token: z.string() });
 /** Creates the token in this cell, and gives the others its hash. No one learns a token that some cell lacks. */
 export const creatingToken: Way = async (call: CellCall): Promise<RouteAnswer> => {
   const answer = await call.at(call.own.number);
+  // An operator's token counts in no other cell. After an error, no one would know the new administrator.
+  if (call.context.by === operatorId) return answer;
   const { id, token, ...rights } = createdToken.parse(jsonIn(answer));
   const copy = { method: 'PUT', path: `/v1/tokens/${id}`, body: { ...rights, hash: hashOf(token).toString('hex') } } as const;
   for (const cell of cellsFrom(call.own.number, call.own.of).slice(1)) {
