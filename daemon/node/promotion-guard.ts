@@ -57,7 +57,7 @@ export function refusalOf(candidate: Candidate, answers: readonly Answer[]): Cli
       `the majority is not lost: ${[...up, ...(isCounted ? ['this node'] : [])].join(', ')} are ${up.length + Number(isCounted)} of ${voters.length} voters`,
       'start this node again, and run `quorate doctor`',
     );
-  const led = nodes.find(({ leaderMs }) => leaderMs < leaderlessMs);
+  const led = nodes.find(({ leaderMs, logEnd }) => logEnd.index > 0 && leaderMs < leaderlessMs);
   if (led !== undefined)
     return refusal(
       `${led.name} had a leader, or started, ${Math.round(led.leaderMs / 1000)} s ago, so the cluster may be alive`,

@@ -33,7 +33,7 @@ export const standingSchema = z.object({
     .object({
       nodeId: name,
       logEnd: z.object({ term: count, index: count }),
-      isWhole: z.boolean().describe('false if it lost its store or its log'),
+      isWhole: z.boolean().describe('false if it lost its store or its log, or has an empty one'),
       leaderMs: count.describe('time since it last heard a leader, or since its start'),
     })
     .optional()

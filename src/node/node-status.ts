@@ -2,7 +2,7 @@ import type { Cell } from '../core/cell.ts';
 import type { PartitionState } from '../partition/partition-state.ts';
 import type { DiskSpace } from './disk-space.ts';
 import type { Peers } from './peers.ts';
-import { isCertainLoss } from '../raft/rejoin.ts';
+import { isCertainLoss, isEmptyVolume } from '../raft/rejoin.ts';
 import type { RaftStatus } from '../raft/status.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Voting } from '../voting/votes.ts';
@@ -74,6 +74,8 @@ function roleOf(role: string, isLearner: boolean): NodeStatus['role'] {
   return 'candidate';
 }
 
+const awaitsFounders = ', and a node with an empty volume elects one only once all founders run and are empty too';
+
 /** Whether a node can serve requests, and the reason if not. */
 export function readinessOf({ replica, peers, disk }: StatusParts, nowMs: number): Health {
   const { raft, links, appliedIndex, isInstalling, divergence, requests } = replica;
@@ -89,7 +91,10 @@ export function readinessOf({ replica, peers, disk }: StatusParts, nowMs: number
     {
       name: 'leader',
       ok: raft.leader !== undefined,
-      detail: raft.leader === undefined ? 'no leader is known' : `leader is ${raft.leader}`,
+      detail:
+        raft.leader === undefined
+          ? `no leader is known${isEmptyVolume(raft.status().rejoining) ? awaitsFounders : ''}`
+          : `leader is ${raft.leader}`,
     },
     {
       name: 'store',

@@ -19,6 +19,9 @@ export const uncertainLoss = (nonce: number): number => firstUncertain + (nonce 
 /** `rejoining` of a node that has its key and an empty volume, like a pod at its first start, or after a loss. */
 export const emptyVolume = (nonce: number): number => firstEmpty + (nonce % 2 ** 46);
 
+/** True until such a node has heard that all other founders are empty, or that the cluster has a log. */
+export const isEmptyVolume = (rejoining: number): boolean => rejoining >= firstEmpty;
+
 /** True if the node lost its disk, false if it is whole, has its votes, or may be new. */
 export const isCertainLoss = (rejoining: number): boolean => rejoining > 0 && rejoining < firstUncertain;
 
@@ -87,7 +90,7 @@ export class OwnLoss {
 
   /** True while the node only asks the other founders, with pre-votes. It neither votes nor stands. */
   get awaitsFounders(): boolean {
-    return this.#number >= firstEmpty;
+    return isEmptyVolume(this.#number);
   }
 
   /**

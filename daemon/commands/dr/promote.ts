@@ -49,7 +49,7 @@ export function asPromote(promote: Command, context: Context): void {
         const { request, end, lastWriteMs } = await requestPromotion(plan, flags.validFor ?? 3_600_000);
         await writeNewFile(flags.request, requestText(request));
         printer.value(request, () => `wrote ${flags.request}: ${endText(end)}\n${missingText(lastWriteMs)}`);
-        const steps = `${genesis.recovery?.quorum} persons run \`quorate dr sign ${flags.request} --key KEY\`; leave this node stopped`;
+        const steps = `\`quorate dr sign ${flags.request} --key KEY\`, with ${genesis.recovery?.quorum} of the keys; leave this node stopped`;
         return printer.note(`Next: ${steps}\nThen: quorate dr promote --data-dir ${flags.dataDir} --signed ${flags.request}`);
       }
       const signed = flags.signed && (await readSigned(flags.signed));

@@ -64,7 +64,7 @@ export const promotionRoutes = (node: NodeService, onPromotion: ((promotion: Pro
     handle: async ({ signal }) => {
       const { ageMs } = await node.readPoint('local', { signal });
       const { clusterId, nodeId, logEnd, lost, leader } = node.status();
-      const standing = { nodeId, logEnd, isWhole: lost === null, leaderMs: leader?.nodeId === nodeId ? 0 : ageMs };
+      const standing = { nodeId, logEnd, isWhole: lost === null && logEnd.index > 0, leaderMs: leader?.nodeId === nodeId ? 0 : ageMs };
       return { body: { clusterId, promotions: node.genesis().promotions ?? [], node: standing } };
     },
   }),

@@ -28,6 +28,7 @@ describe('daemon: the guard of a promotion', () => {
     ['counts no voter that lost its store', [up(2), up(3, { isWhole: false })], {}, /^$/],
     ['ignores another cluster at an old address', [up(2, { clusterId: 'other', leaderMs: 0 })], {}, /^$/],
     ['refuses if a node had a leader in the last minute', [up(2, { leaderMs: 59_000 })], { force: true }, /n2 had a leader/],
+    ['passes a node that has just started with an empty volume', [up(2, { term: 0, index: 0, leaderMs: 0, isWhole: false })], {}, /^$/],
     ['refuses the shorter log', [up(2, { index: 11 })], {}, /log of n2 ends later/],
     ['compares terms first', [up(2, { term: 3, index: 9 })], {}, /log of n2 ends later/],
     ['passes a longer log of an earlier term', [up(2, { term: 1, index: 99 })], {}, /^$/],
