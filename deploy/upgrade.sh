@@ -18,10 +18,15 @@ back() {
   exit 8
 }
 
+check() {
+  $quorate upgrade check --since "$1" --timeout 5m
+  case $? in 0) ;; 8) back ;; *) exit 1 ;; esac
+}
+
 while node=$($quorate upgrade next --wait 11m --timeout 5m -o table) || exit 1; [ -n "$node" ]; do
   "$restart" "$node" new || back
   # Some faults turn the canary back at once, and the others take time to show.
-  $quorate upgrade check --since 2m --timeout 5m || back
+  check 2m
   sleep "$seconds"
-  $quorate upgrade check --since "${seconds}s" --timeout 5m || back
+  check "${seconds}s"
 done

@@ -46,13 +46,13 @@ export class UpgradeSteps {
   }
 
   /** See `StateRepair.goBack`. @throws QuorateError without the permit. */
-  goBack(): boolean {
+  goBack(from: readonly string[] | undefined): boolean {
     const node = this.#node;
     const { name } = node.status();
     const permit = permitOf(this.#replica.state.keys, node.logTs());
     if (permit?.node !== name && !this.#replica.repair.isGoingBack)
       throw new QuorateError(failure('wrong_state', `${name} doesn't have the permit to restart; use quorate upgrade next --back`));
-    return this.#replica.repair.goBack();
+    return this.#replica.repair.goBack(from);
   }
 
   /**

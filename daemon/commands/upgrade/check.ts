@@ -1,5 +1,5 @@
 import { CliError, exitCodes } from '../../cli/errors.ts';
-import { pause } from '../../cli/http.ts';
+import { ApiError, pause } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
 import { type Finding, judge, latencyMs, trafficOf } from './judge.ts';
 import { goBack, isPassing } from './next.ts';
@@ -49,8 +49,11 @@ async function whenBack(session: Session, without: readonly string[], withinMs: 
   for (let isTold = false; ; ) {
     const spentMs = performance.now() - beganMs;
     const found = await survey(session).catch((error: unknown) => {
+      const isLate = spentMs >= Math.min(withinMs, session.settings.timeoutMs);
+      // The only endpoint may be the node that restarts.
+      if (!isLate && error instanceof ApiError && error.status === 0) return;
       if (!isPassing(error)) throw error;
-      if (spentMs >= Math.min(withinMs, session.settings.timeoutMs))
+      if (isLate)
         throw new CliError(
           exitCodes.unhealthy,
           `the cluster can't decide: ${error.message}`,

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { type Permit, permitKey, permitMs, roundKey, roundMs } from '../../../src/core/permit.ts';
+import { type Permit, permitKey, permitMs, roundKey } from '../../../src/core/permit.ts';
 import { newestVersion } from '../../../src/state/versions.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
-import { ApiError, pause } from '../../cli/http.ts';
+import { ApiError, type Http, pause } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
 import { latencyMs, trafficOf } from './judge.ts';
 import { dueOf, objectionTo, upgradedOf, type Wish } from './order.ts';
@@ -57,7 +57,7 @@ async function step(session: Session, wish: Wish, isAgain: boolean): Promise<voi
   }
   const before = trafficOf(await vitalsOf(found), 0, latencyMs);
   const permit: Permit = { node: node.name, untilMs: Date.now() + permitMs, knows: node.flaw === undefined ? node.knows : 0 };
-  await put(session, permitKey, permit, found.permitVersion);
+  await put(session.http, permitKey, permit, found.permitVersion);
   const others = upgradedOf(found).flatMap(({ nodeId }) => (nodeId === node.nodeId ? [] : nodeId));
   const { stateVersion: version } = found;
   const round: Round = {
@@ -68,9 +68,11 @@ async function step(session: Session, wish: Wish, isAgain: boolean): Promise<voi
     upgraded: wish.isBack ? others : [...others, node.nodeId],
     before,
   };
-  if (wish.isBack && oldVoters(found, node).length > 0)
-    await takeOldState(session, node, () => put(session, roundKey, { ...round, isTaking: true }));
-  await put(session, roundKey, round);
+  const old = wish.isBack ? oldVoters(found, node) : [];
+  // The only endpoint may be the node that stops serving.
+  const http = old[0] === undefined ? session.http : session.at(old[0].url);
+  if (old.length > 0) await takeOldState(session, node, old, () => put(http, roundKey, { ...round, isTaking: true }));
+  await put(http, roundKey, round);
   printer.value({ node: node.name, nodeId: node.nodeId, voter: node.voter, untilMs: permit.untilMs, left }, () => node.name);
   return printer.note(`Restart ${node.name} with the ${wish.isBack ? 'previous' : 'new'} release within 10 min. Left after it: ${left}.`);
 }
@@ -81,13 +83,15 @@ const allDone = 'Every node has been restarted. Next: quorate upgrade finish; or
 /** @throws CliError if it isn't safe. */
 function choose(found: Survey, wish: Wish): { readonly node: Seen | undefined; readonly left: number } {
   const { permit, round, stateVersion } = found;
-  if (wish.isBack && round !== undefined && round.version < stateVersion && Date.now() < round.atMs + roundMs)
+  const due = dueOf(found, wish);
+  if (wish.isBack && found.upgraded === undefined && due.length === 0) {
+    const why = `there is no way back: no upgrade is under way, and the cluster is at state version ${stateVersion}`;
     throw new CliError(
       exitCodes.unhealthy,
-      `there is no way back: the state version has risen to ${stateVersion}`,
-      'go on to a later release',
+      why,
+      'to restart all nodes with another release of this state version, use `quorate upgrade next`',
     );
-  const due = dueOf(found, wish);
+  }
   // A canary that never became ready goes back under its own permit, and a step back that was interrupted goes on.
   const isOwn = wish.isBack && round !== undefined && permit?.node === round.node && (!round.isBack || round.isTaking === true);
   const held = isOwn ? found.members.find(({ name }) => name === round.node) : undefined;
@@ -110,20 +114,28 @@ function oldVoters(found: Survey, node: Seen): readonly Seen[] {
  * Moves the leadership away from the node. On the way back it moves it to the previous release, whose state the node
  * will take. Returns the leader.
  */
-async function handOver({ http }: Session, found: Survey, node: Seen, { isBack }: Wish): Promise<string | undefined> {
+async function handOver(session: Session, found: Survey, node: Seen, { isBack }: Wish): Promise<string | undefined> {
   const old = isBack ? oldVoters(found, node) : [];
   if (old.length === 0 ? node.nodeId !== found.leader : old.some(({ nodeId }) => nodeId === found.leader)) return found.leader;
+  // A leader follows another member's wish only once a minute.
+  const leader = found.members.find(({ nodeId }) => nodeId === found.leader);
+  const http = leader === undefined ? session.http : session.at(leader.url);
   const answer = await http.request('POST', '/v1/leader/transfer', { body: old[0] === undefined ? {} : { to: old[0].nodeId } });
   return z.object({ leader: z.string() }).parse(answer).leader;
 }
 
-const put = ({ http }: Session, key: string, value: object, ifVersion?: number): Promise<unknown> =>
+const put = (http: Http, key: string, value: object, ifVersion?: number): Promise<unknown> =>
   http.request('PUT', `/v1/kv/${key}`, { body: { value: JSON.stringify(value), ifVersion }, idempotencyKey: crypto.randomUUID() });
 
-/** Has the node save the leader's state in place of its own. `write` adds the entry that it needs for that. */
-async function takeOldState({ printer, context, settings }: Session, node: Seen, write: () => Promise<unknown>): Promise<void> {
+/**
+ * Has the node save the leader's state in place of its own, while one of `old` leads. `write` adds the entry that it
+ * needs for that.
+ */
+async function takeOldState(session: Session, node: Seen, old: readonly Seen[], write: () => Promise<unknown>): Promise<void> {
+  const { printer, context, settings } = session;
+  const init = { body: { from: old.map(({ nodeId }) => nodeId) }, isRepeatable: true };
   const ask = async (): Promise<boolean> =>
-    z.object({ done: z.boolean() }).parse(await node.http.request('POST', '/v1/upgrade/back', { isRepeatable: true })).done;
+    z.object({ done: z.boolean() }).parse(await node.http.request('POST', '/v1/upgrade/back', init)).done;
   const endMs = performance.now() + settings.timeoutMs;
   let refusal: ApiError | undefined;
   do {
@@ -139,7 +151,11 @@ async function takeOldState({ printer, context, settings }: Session, node: Seen,
     return printer.note(`${node.name} keeps its own state: ${isMissing(refusal) ? "its release can't take another" : refusal.message}.`);
   while (!(await ask())) {
     if (performance.now() >= endMs)
-      throw new CliError(exitCodes.timeout, `${node.name} is still taking the state of the leader`, 'run this again; it goes on meanwhile');
+      throw new CliError(
+        exitCodes.timeout,
+        `${node.name} is still taking the state of the leader`,
+        'it goes on meanwhile; run this again, with another node in --endpoints',
+      );
     await pause(lookMs, context.interrupt);
   }
   return printer.note(`${node.name} has taken the state of a node with the previous release, and serves nothing until its restart.`);

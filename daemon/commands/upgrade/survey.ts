@@ -39,6 +39,8 @@ const auditSchema = z.object({
 });
 
 export interface Seen extends Member {
+  readonly url: string;
+  /** For questions that it answers at once. */
   readonly http: Http;
   readonly holds: boolean;
 }
@@ -49,7 +51,7 @@ export interface Survey extends Picture<Seen> {
   readonly permit: Permit | undefined;
   /** The version of the permit's key; 0 if there is none. */
   readonly permitVersion: number;
-  /** The last step, also if the state version has risen since. */
+  /** The last step. */
   readonly round: Round | undefined;
 }
 
@@ -93,7 +95,7 @@ export async function survey(session: Session): Promise<Survey> {
       const lagMs = replication?.members.find(({ nodeId }) => nodeId === member.nodeId)?.lagMs ?? 0;
       const own = wayTo(member, session).at(member.http, askMs);
       const flaw = (await unreadiness(own)) ?? (lagMs > maxLagMs ? `it is ${lagMs} ms behind the log` : undefined);
-      return { ...member, http: own, knows, holds, flaw };
+      return { ...member, url: member.http, http: own, knows, holds, flaw };
     }),
   );
   const round = roundSchema.safeParse(fieldsIn(noted?.value)).data;

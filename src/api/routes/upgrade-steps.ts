@@ -28,6 +28,12 @@ const vitalsAnswer = named(
   }),
 );
 
+const backBody = z
+  .strictObject({
+    from: z.array(z.string().max(128)).max(256).optional().describe('ids of the nodes whose state it may take; by default any leader'),
+  })
+  .prefault({});
+
 /** The requests of `quorate upgrade next` and `check` to single nodes. */
 export const upgradeStepRoutes = (node: NodeService, crashes: () => readonly number[] = () => []): Route[] => [
   route({
@@ -64,7 +70,8 @@ export const upgradeStepRoutes = (node: NodeService, crashes: () => readonly num
     summary:
       "This node, which has the permit to restart, stops serving and saves the leader's state in place of its own; repeat until it is done",
     query: noQuery,
+    body: backBody,
     answers: { 200: z.object({ done: z.boolean() }) },
-    handle: () => ({ body: { done: node.steps.goBack() } }),
+    handle: ({ body }) => ({ body: { done: node.steps.goBack(body.from) } }),
   }),
 ];

@@ -38,6 +38,8 @@ interface WayBack {
   /** When the node stops waiting for its restart. */
   readonly untilMs: number;
   phase: 'taking' | 'saving' | 'saved';
+  /** The nodes whose state may be taken; any if undefined. */
+  from?: readonly string[] | undefined;
 }
 
 type GivenState = Extract<Reply, { readonly kind: 'state' }>;
@@ -80,8 +82,9 @@ export class StateRepair {
    * Begins the way back. Returns true once the node may be stopped. It needs one more entry in the log, because a
    * snapshot replaces only an older one. If the node is still running when a permit would end, it serves again.
    */
-  goBack(): boolean {
+  goBack(from?: readonly string[]): boolean {
     this.#back ??= { untilMs: this.#context.clock.monotonicMs() + permitMs, phase: 'taking' };
+    this.#back.from = from;
     return this.#back.phase === 'saved';
   }
 
@@ -139,7 +142,8 @@ export class StateRepair {
     taking.isBusy = true;
     this.#parts.questions.ask({ kind: 'state', index: taking.index, chunk: taking.chunk }, (reply) => {
       if (this.#taking !== taking) return;
-      if (reply.kind === 'state') this.#take(taking, reply);
+      // A question is sent again to a new leader, which may have the release that this node leaves.
+      if (reply.kind === 'state' && this.#back?.from?.includes(this.#context.raft.leader ?? '') !== false) this.#take(taking, reply);
       else taking.isBusy = false;
     });
   }
