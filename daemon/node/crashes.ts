@@ -13,11 +13,14 @@ export class Crashes {
   readonly #path: string;
   /** For each crash the time of the start that followed it. */
   #times: readonly number[] = [];
-  readonly #noted: Promise<void>;
+  #noted = Promise.resolve();
 
-  /** Notes a start. Call it only when the store is open, because its lock keeps other daemons out. */
   constructor(dataDir: string) {
     this.#path = join(dataDir, 'crashes.json');
+  }
+
+  /** Call it only when the store is open, because its lock keeps other daemons out. */
+  noteStart(): void {
     this.#noted = this.#begin();
   }
 

@@ -61,12 +61,12 @@ export async function runNode(
   const logger = createLogger(settings, log);
   const end = new Ending(context, stopOnStdinEnd);
   const keeper = new RosterKeeper(join(dataDir, rosterFile), logger);
-  const rollCall = new AbortController();
+  const [rollCall, crashes] = [new AbortController(), new Crashes(dataDir)];
   const roster = await readRoster(join(dataDir, rosterFile));
   const ask = rosterSource(dataDir, settings, genesis);
   const node = await startNode({
     ...settings,
-    ...(await identityIn(dataDir, (id) => runningAt(id, (roster ?? genesis).members, ask, context.interrupt))),
+    ...(await identityIn(dataDir, crashes, (id) => runningAt(id, (roster ?? genesis).members, ask, context.interrupt))),
     genesis,
     roster,
     rttMs,
@@ -78,7 +78,7 @@ export async function runNode(
   }).catch((error: unknown) => {
     throw cannotStart(error);
   });
-  const [crashes, chaos] = [new Crashes(dataDir), faultsOf(node, settings, { dataDir, devFaults }, logger)];
+  const chaos = faultsOf(node, settings, { dataDir, devFaults }, logger);
   const succession = new Succession(node, dataDir, logger, () => end.stop(superseded));
   let reason: string | undefined;
   try {
@@ -155,13 +155,14 @@ const addressesOf = ({ httpTls, httpHost, peerHost, peerPort }: NodeSettings, ht
 });
 
 /** The parts of a node's configuration that say which node it is, and that it runs once. */
-async function identityIn(dataDir: string, findRunning: (node: NodeId) => Promise<string | undefined>) {
+async function identityIn(dataDir: string, crashes: Crashes, findRunning: (node: NodeId) => Promise<string | undefined>) {
   const privateKey = await readKey(join(dataDir, 'key'));
   const unused = join(dataDir, unusedFile);
   const beforeLinks = async (): Promise<void> => {
     await rm(unused, { force: true });
     const url = await findRunning(loadIdentity(privateKey).nodeId);
     if (url !== undefined) throw runsTwice(dataDir, url);
+    crashes.noteStart();
   };
   return { dataDir, privateKey, mayHaveRun: !(await isThere(unused)), beforeLinks };
 }
