@@ -5,7 +5,7 @@ import type { AgentId, LogIndex, NodeId, TaskId } from '../core/ids.ts';
 import { nodeHashes } from '../crypto/node.ts';
 import type { ConfigurationChange } from '../raft/configuration-change.ts';
 import type { Configuration, SnapshotMeta } from '../raft/messages.ts';
-import { type Command, type CommandOf, notYetKnown, refusalOf, type SessionCommand } from '../state/commands.ts';
+import { type Command, type CommandOf, refusalOf, type SessionCommand } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import type { HandedTask, ClaimRequest } from '../replica/requests/claims.ts';
 import type { Freshness, ReadPoint } from '../replica/requests/reads.ts';
@@ -259,7 +259,7 @@ export class LocalService implements NodeService {
   }
 
   submitEncoded(command: SessionCommand, bytes: Uint8Array, done: (answer: Answer<CommandResult>) => void): void {
-    const refused = notYetKnown(command.command, this.#replica.state.version) ?? this.#refusalOf(command.command);
+    const refused = this.#refusalOf(command.command);
     if (refused === undefined) this.#replica.requests.submitEncoded(command, bytes, this.steps.vitals.write(done, false));
     else done({ ok: false, failure: refused });
   }

@@ -1,6 +1,6 @@
 import { type Answer, failure, type Failure } from '../../core/errors.ts';
 import type { AgentId, NodeId } from '../../core/ids.ts';
-import type { Command, SessionCommand } from '../../state/commands.ts';
+import { type Command, notYetKnown, type SessionCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { newestVersion, upgradeNeeded } from '../../state/versions.ts';
 import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
@@ -70,7 +70,7 @@ export class Requests {
     done: Done<CommandResult>,
     by?: string,
   ): void {
-    const refused = this.#refusal() ?? this.#refusalBehind();
+    const refused = this.#refusalOf(command);
     if (refused !== undefined) return done({ ok: false, failure: refused });
     this.#queues.pipeline.submit(command, idempotencyKey, this.#deadline(timeoutMs), done, by);
     return this.#context.turns.ask();
@@ -78,7 +78,7 @@ export class Requests {
 
   /** Proposes a command of a client's own session, already encoded. */
   submitEncoded(command: SessionCommand, bytes: Uint8Array, done: Done<CommandResult>): void {
-    const refused = this.#refusal() ?? this.#refusalBehind();
+    const refused = this.#refusalOf(command.command);
     if (refused !== undefined) return done({ ok: false, failure: refused });
     this.#queues.pipeline.submitEncoded(command, bytes, this.#deadline(undefined), done);
     return this.#context.turns.ask();
@@ -282,6 +282,11 @@ export class Requests {
     if (this.#isRemoved) return failure('unavailable', removedDetail);
     if (this.suspended !== undefined) return failure('unavailable', this.suspended);
     return this.#isMinority(this.#context.clock.monotonicMs()) ? failure('no_quorum', minorityDetail) : undefined;
+  }
+
+  /** Reason to reject a command. Members of the previous release would stop at one above the state version. */
+  #refusalOf(command: Command): Failure | undefined {
+    return this.#refusal() ?? this.#refusalBehind() ?? notYetKnown(command, this.#context.applier.state.version);
   }
 
   /** Reason to reject what waits for this node to apply the log. */
