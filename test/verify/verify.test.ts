@@ -223,6 +223,7 @@ describe('verify: as a part of other programs', () => {
       'verifyApproval',
       'verifyCertificate',
       'verifyEvidence',
+      'verifyPromotion',
     ]);
   });
 });
