@@ -15,6 +15,7 @@ interface InitFlags extends RegionFlags, RecoveryFlags {
   readonly cells?: number;
   readonly hosts?: readonly string[];
   readonly release?: string;
+  readonly domain?: string;
   readonly httpPort: number;
   readonly peerPort: number;
 }
@@ -31,6 +32,12 @@ function hostList(text: string): readonly string[] {
   return hosts;
 }
 
+function domainName(text: string): string {
+  if (text.length > 120 || !/^[a-z\d][a-z\d-]*(\.[a-z\d][a-z\d-]*)*$/.test(text))
+    throw new InvalidArgumentError('Expected a domain of up to 120 characters in small letters, such as nodes.example.org.');
+  return text;
+}
+
 /** `cluster init`. */
 export function addClusterCommands(program: Command, context: Context): void {
   const cluster = program.command('cluster').description('create a cluster');
@@ -45,6 +52,7 @@ export function addClusterCommands(program: Command, context: Context): void {
     .option('--http-port <port>', 'client port of the first node; the others use the next ones', port, 7401)
     .option('--peer-port <port>', 'peer port of the first node; the others use the next ones', port, 7501)
     .option('--release <name>', 'with -o k8s-secret: name of the Helm release, and so of the Secret (default quorate)')
+    .option('--domain <domain>', "with -o k8s-secret: the chart's value domain, for regions in several clusters of Kubernetes", domainName)
     .option('--guard-membership', guardMembershipHelp)
     .option('--no-guard-membership', noGuardMembershipHelp)
     .action(async (flags: InitFlags, command: Command) => {
@@ -55,7 +63,8 @@ export function addClusterCommands(program: Command, context: Context): void {
       const { dir, release, ...plan } = { ...flags, nodes, regions, recovery: await recoveryOf(flags) };
       const { printer } = openSession(command, context);
       if (dir === undefined) throw usageError('no directory is given', 'set --dir');
-      if (release !== undefined) throw usageError('--release needs -o k8s-secret', 'add that, or leave it out');
+      if ((release ?? flags.domain) !== undefined)
+        throw usageError(`--${release === undefined ? 'domain' : 'release'} needs -o k8s-secret`, 'add that, or leave it out');
       if (plan.hosts !== undefined && plan.hosts.length !== plan.nodes)
         throw usageError(`--hosts names ${plan.hosts.length} machines for ${plan.nodes} nodes`, 'name one for each node');
       const { initCells } = await import('../node/genesis.ts');
@@ -80,10 +89,9 @@ export function addClusterCommands(program: Command, context: Context): void {
 }
 
 async function secretOf(flags: InitFlags, nodes: number, regions: RegionPlan | undefined): Promise<string> {
-  const { release = 'quorate', httpPort, peerPort, guardMembership, dir, hosts } = flags;
+  const { release = 'quorate', domain, cells, httpPort, peerPort, guardMembership, dir, hosts } = flags;
   if (dir !== undefined || hosts !== undefined || httpPort !== 7401 || peerPort !== 7501)
     throw usageError('-o k8s-secret writes no directory, and the chart sets hosts and ports', 'leave out --dir, --hosts and the ports');
-  if ((flags.cells ?? 1) > 1) throw usageError('-o k8s-secret is for a cluster of one cell', 'leave out --cells, or use --dir and --hosts');
   const { k8sSecret } = await import('../node/k8s-secret.ts');
-  return await k8sSecret(release, nodes, guardMembership, regions, await recoveryOf(flags));
+  return await k8sSecret({ release, domain, nodes, cells, guardMembership, regions, recovery: await recoveryOf(flags) });
 }

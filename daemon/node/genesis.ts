@@ -162,8 +162,8 @@ interface Place {
   readonly seat?: NewNode | undefined;
 }
 
-/** A new cluster with nodes at these places: its genesis, and the texts of its files. */
-export async function foundCluster(
+/** A new cluster with nodes at these places: its genesis, their keys, and the administrator's token. */
+async function foundCluster(
   places: readonly Place[],
   guardMembership: boolean | undefined,
   layout?: Layout,
@@ -190,7 +190,22 @@ export async function foundCluster(
     ...(recovery && { recovery }),
     token: hash,
   };
-  return { genesis, nodes, genesisText: textOf(genesis), tokenText: `${token}\n` };
+  return { genesis, nodes, tokenText: `${token}\n` };
+}
+
+/** The same with these places in each cell. All cells have one administrator's token. */
+export async function foundCells(
+  places: readonly (readonly Place[])[],
+  { guardMembership, regions, recovery }: Pick<ClusterPlan, 'guardMembership' | 'regions' | 'recovery'>,
+) {
+  const founded = await Promise.all(places.map((some) => foundCluster(some, guardMembership, regions?.layout, recovery)));
+  const [first, of] = [defined(founded[0], 'a cluster has a cell'), places.length];
+  const cells = founded.map(({ genesis, nodes }, number) => ({
+    number,
+    nodes,
+    genesis: of === 1 ? genesis : { ...genesis, token: first.genesis.token, cell: { number, of } },
+  }));
+  return { cells, tokenText: first.tokenText };
 }
 
 /** The settings of a node on a machine of its own. Its directory is copied there, so it has its own genesis. */
@@ -230,16 +245,10 @@ function placesOf({ nodes: count, cells = 1, httpPort, peerPort, hosts, regions 
  * @throws CliError if the directory isn't empty or the ports overlap.
  */
 export async function initCells(plan: ClusterPlan): Promise<readonly Genesis[]> {
-  const { directory, hosts, guardMembership, regions, cells: of = 1, isToy = false } = plan;
+  const { directory, hosts, cells: of = 1, isToy = false } = plan;
   const places = placesOf(plan);
   return await fillDirectory(directory, privateMode, async () => {
-    const founded = await Promise.all(places.map((some) => foundCluster(some, guardMembership, regions?.layout, plan.recovery)));
-    const first = defined(founded[0], 'a cluster has a cell');
-    const cells = founded.map(({ genesis, nodes }, number) => ({
-      number,
-      nodes,
-      genesis: of === 1 ? genesis : { ...genesis, token: first.genesis.token, cell: { number, of } },
-    }));
+    const { cells, tokenText } = await foundCells(places, plan);
     const geneses = cells.map(({ genesis }) => genesis);
     for (const { number, genesis, nodes } of cells)
       for (const node of nodes) {
@@ -259,7 +268,7 @@ export async function initCells(plan: ClusterPlan): Promise<readonly Genesis[]> 
         if (hosts !== undefined) await writeDurably(join(dataDir, 'genesis.json'), textOf(genesis), 0o644);
         if (of > 1) await writeCells(dataDir, geneses.map(recordOf));
       }
-    await writeDurably(join(directory, adminTokenFile), first.tokenText);
+    await writeDurably(join(directory, adminTokenFile), tokenText);
     // That of cell 0 is written last: a directory without it is incomplete.
     for (const { number, genesis } of cells.toReversed())
       await writeDurably(join(directory, genesisFileOf(number)), textOf(genesis), 0o644);

@@ -3,6 +3,7 @@
 #   severity  at once       if it still fires
 #   page      pager, chat   after 15 minutes: the second pager and mail
 #   warning   chat          after 1 hour: mail
+#   ticket    mail, chat    each day: mail
 #   info      chat          after 1 day: mail
 #
 # Put in your own addresses, and the secrets into the files that it names.
@@ -24,6 +25,7 @@ route:
     - { matchers: ['severity="page"'], receiver: second-page, group_wait: 15m, repeat_interval: 30m, continue: true }
     - { matchers: ['severity="page"'], receiver: mail, group_wait: 15m, continue: true }
     - { matchers: ['severity="warning"'], receiver: mail, group_wait: 1h, repeat_interval: 1d, continue: true }
+    - { matchers: ['severity="ticket"'], receiver: mail, repeat_interval: 1d, continue: true }
     - { matchers: ['severity="info"'], receiver: mail, group_wait: 1d, repeat_interval: 1d, continue: true }
     - receiver: chat
 
@@ -34,6 +36,12 @@ inhibit_rules:
     equal: [cluster]
   - source_matchers: ['alertname="AgentsGone"']
     target_matchers: ['alertname="WorkWaits"']
+    equal: [cluster]
+  - source_matchers: ['alertname="AutopilotStopped"']
+    target_matchers: ['alertname="VoterNotReplaced"']
+    equal: [cluster]
+  - source_matchers: ['alertname="ErrorBudgetBurnsFast"']
+    target_matchers: ['alertname="ErrorBudgetBurns"']
     equal: [cluster]
 
 receivers:

@@ -284,3 +284,126 @@ tests:
             exp_annotations:
               summary: 'a has dropped spans or notifications.'
               runbook: docs/operations.md#telemetrydropped
+
+  - interval: 1m
+    input_series:
+      - series: 'quorate_probe_rounds_total{cluster="sick", instance="a", result="wrong"}'
+        values: 0x5 1x5
+      - series: 'quorate_probe_rounds_total{cluster="well", instance="a", result="timeout"}'
+        values: 0x5 1x5
+      - series: 'up{cluster="sick", instance="a", job="quorate-probe"}'
+        values: 0x10
+      - series: 'up{cluster="well", instance="a", job="quorate-probe"}'
+        values: 1x7 0x2
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: ProbeWrong
+        exp_alerts:
+          - exp_labels: { cluster: sick, instance: a, result: wrong, severity: page }
+            exp_annotations:
+              summary: 'A read of the probe a lacked a write that was acknowledged before it.'
+              runbook: docs/operations.md#probewrong
+      - eval_time: 10m
+        alertname: ProbeDown
+        exp_alerts:
+          - exp_labels: { cluster: sick, instance: a, job: quorate-probe, severity: warning }
+            exp_annotations:
+              summary: 'The probe a does not answer, so failures in its region are not counted.'
+              runbook: docs/operations.md#probedown
+
+  - interval: 1m
+    input_series:
+      - series: 'quorate_voters_margin{cluster="sick"}'
+        values: 2 0x3
+      - series: 'quorate_voters_missing{cluster="sick"}'
+        values: 0 2x3
+      - series: 'quorate_voters_margin{cluster="well"}'
+        values: 2 1x3
+      - series: 'quorate_voters_missing{cluster="well"}'
+        values: 0 1x3
+      - series: 'quorate_voters_margin{cluster="single"}'
+        values: 0x4
+      - series: 'quorate_voters_missing{cluster="single"}'
+        values: 0x4
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: NoMargin
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: page }
+            exp_annotations:
+              summary: 'Voters are missing, and the loss of one more stops all writes.'
+              runbook: docs/operations.md#nomargin
+
+  - interval: 1m
+    input_series:
+      - series: 'quorate_autopilot_lost_voters{cluster="sick"}'
+        values: 1x6
+      - series: 'quorate_autopilot_lost_voters{cluster="well"}'
+        values: 0x4 1 1
+      - series: 'quorate_autopilot_stopped{cluster="sick"}'
+        values: 0x4 1 1
+      - series: 'quorate_autopilot_stopped{cluster="well"}'
+        values: 0x6
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: VoterNotReplaced
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: warning }
+            exp_annotations:
+              summary: 'A voter is lost, and autopilot has not replaced it.'
+              runbook: docs/operations.md#voternotreplaced
+      - eval_time: 6m
+        alertname: AutopilotStopped
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: warning }
+            exp_annotations:
+              summary: 'Autopilot needs a person to go on.'
+              runbook: docs/operations.md#autopilotstopped
+
+  - interval: 1m
+    input_series:
+      - series: 'quorate_autopilot_spares{cluster="sick", instance="a"}'
+        values: 0x16
+      - series: 'quorate_raft_is_leader{cluster="sick", instance="a"}'
+        values: 1x16
+      - series: 'quorate_autopilot_mode{cluster="sick", mode="off"}'
+        values: 0x16
+      - series: 'quorate_autopilot_spares{cluster="well", instance="a"}'
+        values: 1x16
+      - series: 'quorate_raft_is_leader{cluster="well", instance="a"}'
+        values: 1x16
+      - series: 'quorate_autopilot_mode{cluster="well", mode="off"}'
+        values: 0x16
+      - series: 'quorate_autopilot_spares{cluster="without", instance="a"}'
+        values: 0x16
+      - series: 'quorate_raft_is_leader{cluster="without", instance="a"}'
+        values: 1x16
+      - series: 'quorate_autopilot_mode{cluster="without", mode="off"}'
+        values: 1x16
+      - series: 'quorate_autopilot_spares{cluster="leaderless", instance="a"}'
+        values: 0x16
+      - series: 'quorate_raft_is_leader{cluster="leaderless", instance="a"}'
+        values: 0x16
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: NoSpare
+        exp_alerts:
+          - exp_labels: { cluster: sick, severity: ticket }
+            exp_annotations:
+              summary: 'No healthy spare could take the place of a lost voter.'
+              runbook: docs/operations.md#nospare
+
+  - interval: 1m
+    input_series:
+      - series: 'quorate_replication_lag_seconds{cluster="sick", member="b"}'
+        values: 11x3
+      - series: 'quorate_replication_lag_seconds{cluster="well", member="b"}'
+        values: 9x3
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: ReplicationLags
+        exp_alerts:
+          - exp_labels: { cluster: sick, member: b, severity: warning }
+            exp_annotations:
+              summary: 'b is more than 10 s behind the leader.'
+              runbook: docs/operations.md#replicationlags

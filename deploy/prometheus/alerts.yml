@@ -59,6 +59,145 @@ groups:
           summary: 'The disk of {{ $labels.instance }} is nearly full, or will be within 4 hours.'
           runbook: docs/operations.md#diskfills
 
+  # Only the leader knows how the members are.
+  - name: quorate-members
+    rules:
+      # A restart of one of three nodes takes less than a minute. A cluster of one or two never had a margin.
+      - alert: NoMargin
+        expr: min by (cluster) (quorate_voters_margin) < 1 and max by (cluster) (quorate_voters_missing) > 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: 'Voters are missing, and the loss of one more stops all writes.'
+          runbook: docs/operations.md#nomargin
+
+      - alert: VoterNotReplaced
+        expr: max by (cluster) (quorate_autopilot_lost_voters) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A voter is lost, and autopilot has not replaced it.'
+          runbook: docs/operations.md#voternotreplaced
+
+      - alert: AutopilotStopped
+        expr: max by (cluster) (quorate_autopilot_stopped) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Autopilot needs a person to go on.'
+          runbook: docs/operations.md#autopilotstopped
+
+      - alert: NoSpare
+        expr: |
+          max by (cluster) (quorate_autopilot_spares and quorate_raft_is_leader == 1) == 0
+          unless max by (cluster) (quorate_autopilot_mode{mode="off"}) == 1
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'No healthy spare could take the place of a lost voter.'
+          runbook: docs/operations.md#nospare
+
+      - alert: ReplicationLags
+        expr: max by (cluster, member) (quorate_replication_lag_seconds) > 10
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.member }} is more than 10 s behind the leader.'
+          runbook: docs/operations.md#replicationlags
+
+  # The burn rate is the share of the time in which probes fail, divided by the share that the objective allows. The long
+  # window says that it matters, and the short one that it goes on. The time before a probe's start counts as good.
+  - name: quorate-probes
+    rules:
+      - alert: ErrorBudgetBurnsFast
+        expr: |
+          max by (cluster, region) (
+            rate(quorate_probe_failed_seconds_total[1h]) > 14.4 * (1 - quorate_probe_objective)
+            and rate(quorate_probe_failed_seconds_total[5m]) > 14.4 * (1 - quorate_probe_objective)
+          )
+        labels: { severity: page }
+        annotations:
+          summary: 'Probes have failed for 2 % of a month''s error budget within an hour.'
+          runbook: docs/operations.md#errorbudgetburnsfast
+
+      - alert: ErrorBudgetBurns
+        expr: |
+          max by (cluster, region) (
+            rate(quorate_probe_failed_seconds_total[6h]) > 6 * (1 - quorate_probe_objective)
+            and rate(quorate_probe_failed_seconds_total[30m]) > 6 * (1 - quorate_probe_objective)
+          )
+        labels: { severity: page }
+        annotations:
+          summary: 'Probes have failed for 5 % of a month''s error budget within 6 hours.'
+          runbook: docs/operations.md#errorbudgetburns
+
+      - alert: ErrorBudgetLeaks
+        expr: |
+          max by (cluster, region) (
+            rate(quorate_probe_failed_seconds_total[3d]) > 1 * (1 - quorate_probe_objective)
+            and rate(quorate_probe_failed_seconds_total[6h]) > 1 * (1 - quorate_probe_objective)
+          )
+        labels: { severity: ticket }
+        annotations:
+          summary: 'Probes have failed for 10 % of a month''s error budget within 3 days.'
+          runbook: docs/operations.md#errorbudgetleaks
+
+      - alert: ProbeWrong
+        expr: increase(quorate_probe_rounds_total{result="wrong"}[15m]) > 0
+        labels: { severity: page }
+        annotations:
+          summary: 'A read of the probe {{ $labels.instance }} lacked a write that was acknowledged before it.'
+          runbook: docs/operations.md#probewrong
+
+      - alert: ProbeDown
+        expr: up{job="quorate-probe"} == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The probe {{ $labels.instance }} does not answer, so failures in its region are not counted.'
+          runbook: docs/operations.md#probedown
+
+  # The times are 0 until the first copy, drill and plan. A new cluster has an hour for them.
+  - name: quorate-precautions
+    rules:
+      - alert: CopyTooOld
+        expr: time() - max by (cluster) (quorate_dr_last_copy_timestamp_seconds) > 3 * 3600
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: 'No snapshot has been saved for 3 hours.'
+          runbook: docs/operations.md#copytooold
+
+      - alert: DrillTooOld
+        expr: time() - max by (cluster) (quorate_dr_last_drill_timestamp_seconds) > 8 * 86400
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: 'No drill has restored a copy for 8 days.'
+          runbook: docs/operations.md#drilltooold
+
+      - alert: DrillFailed
+        expr: max by (cluster) (quorate_dr_last_drill_failed) == 1
+        labels: { severity: warning }
+        annotations:
+          summary: 'The last drill could not restore its copy.'
+          runbook: docs/operations.md#drillfailed
+
+      - alert: CapacityEnds
+        expr: min by (cluster, resource) (quorate_plan_left_seconds) < 8 * 7 * 86400
+        labels: { severity: ticket }
+        annotations:
+          summary: 'By the plan, {{ $labels.resource }} ends within 8 weeks.'
+          runbook: docs/operations.md#capacityends
+
+      - alert: PlanTooOld
+        expr: time() - max by (cluster) (quorate_plan_timestamp_seconds or 0 * up{job="quorate-plan"}) > 86400
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: 'No plan has been made for a day.'
+          runbook: docs/operations.md#plantooold
+
   - name: quorate-work
     rules:
       - alert: WorkWaits

@@ -24,3 +24,18 @@ scrape_configs:
       - targets: ['127.0.0.1:7401', '127.0.0.1:7402', '127.0.0.1:7403']
         labels:
           cluster: main
+
+  # `quorate probe --listen 7601`, one in each region. Give each cell of a cluster its own value of the label cluster.
+  - job_name: quorate-probe
+    static_configs:
+      - targets: ['127.0.0.1:7601']
+        labels:
+          cluster: main
+          region: a
+
+  # `quorate plan --prometheus http://127.0.0.1:9090 --listen 7602`, one for each cluster.
+  - job_name: quorate-plan
+    static_configs:
+      - targets: ['127.0.0.1:7602']
+        labels:
+          cluster: main

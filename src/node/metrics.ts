@@ -32,7 +32,7 @@ export class Metrics {
   });
   readonly #routes: Histogram;
   readonly #refused: Counter;
-  #moreText = (): string => '';
+  readonly #texts: (() => string)[] = [];
   #longestPauseMs = 0;
 
   constructor(version: string) {
@@ -87,7 +87,7 @@ export class Metrics {
 
   /** Adds metrics that another part writes as text. */
   include(text: () => string): void {
-    this.#moreText = text;
+    this.#texts.push(text);
   }
 
   onToolCall(tool: string, outcome: string): void {
@@ -306,7 +306,7 @@ export class Metrics {
   }
 
   async text(): Promise<string> {
-    return (await this.#registry.metrics()) + this.#moreText();
+    return (await this.#registry.metrics()) + this.#texts.map((text) => text()).join('');
   }
 }
 

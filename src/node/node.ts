@@ -23,6 +23,7 @@ import { checkKey, clusterTag, foundingConfiguration, guardOf } from './genesis.
 import type { LocalService } from './local-service.ts';
 import { nodeKeys } from '../replica/audit/log-head.ts';
 import { Metrics } from './metrics.ts';
+import { replicationMetrics } from './replication-metrics.ts';
 import type { NodeConfig } from './node-config.ts';
 import type { Peers } from './peers.ts';
 import { ReachedFile } from './reached-file.ts';
@@ -218,6 +219,7 @@ export class Node {
     );
     metrics.watchDisk(this.#disk);
     metrics.watchGossip(assembly.gossip);
+    metrics.include(() => replicationMetrics(assembly.replica, (node) => assembly.peers.nameOf(node)));
     metrics.include(() => this.#telemetry.text() + autopilotMetrics(assembly.replica) + capacityMetrics(assembly.replica, transport.stats));
     await this.#disk.start();
     assembly.start();

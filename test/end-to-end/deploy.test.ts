@@ -40,7 +40,7 @@ async function expectKnown(args: readonly string[]): Promise<void> {
 
 /** The arguments of each call of the executable in a script. */
 const callsIn = (script: string): string[][] =>
-  [...script.matchAll(/(?<![\w/-])quorate ([a-z][^\n>]*)/g)].map(([, args = '']) => args.trim().split(' '));
+  [...script.matchAll(/(?<![\w/-])quorate ([a-z][^\n>]*)/g)].map(([, args = '']) => args.trim().match(/"[^"]*"|\S+/g) ?? []);
 
 describe('deployment files', () => {
   let folder: string;
@@ -54,15 +54,21 @@ describe('deployment files', () => {
 
   describe('the Helm chart', () => {
     const chart = 'deploy/helm/quorate';
-    const rendered = (...flags: string[]) =>
-      parseAllDocuments(outputOf('helm', ['template', 'work', chart, '--namespace', 'team', ...flags])).map(
-        (document) => document.toJS() as { kind: string; apiVersion: string; spec?: object },
-      );
+    const objectsIn = (text: string) =>
+      parseAllDocuments(text).map((document) => document.toJS() as { kind: string; apiVersion: string; spec?: object });
+    const renderedAs = (release: string, ...flags: string[]) =>
+      objectsIn(outputOf('helm', ['template', release, chart, '--namespace', 'team', ...flags]));
+    const rendered = (...flags: string[]) => renderedAs('work', ...flags);
+    const valuesOf = (...names: string[]): string[] => names.flatMap((name) => ['-f', `deploy/helm/values/${name}.yaml`]);
+    const [workers] = objectsIn(textOf('deploy/kubernetes/workers.yaml'));
+    /** The probe, the plan and all jobs. */
+    let tools: ReturnType<typeof rendered>;
     let objects: ReturnType<typeof rendered>;
     let secret: ISecret;
     let set: IStatefulSet;
     before(async () => {
       objects = rendered();
+      tools = rendered(...valuesOf('region-b'), '--set', 'replicas=0,promote.pod=work-0,promote.step=signed');
       set = objects.find(({ kind }) => kind === 'StatefulSet') as IStatefulSet;
       secret = parse((await quorate('cluster', 'init', '--nodes', '3', '--release', 'work', '-o', 'k8s-secret')).stdout) as ISecret;
       mkdirSync(join(folder, 'etc/quorate/founders'), { recursive: true });
@@ -73,8 +79,8 @@ describe('deployment files', () => {
     const envOf = (container: IContainer | undefined, pod: string): Record<string, string> =>
       Object.fromEntries((container?.env ?? []).map(({ name, value = pod }) => [name, moved(value.replace('$(POD)', pod))]));
     const moved = (text: string): string => text.replaceAll(/\/(var\/lib|etc)\/quorate/g, `${folder}$&`);
-    function initialize(pod: string) {
-      const [container] = set.spec?.template.spec?.initContainers ?? [];
+    function initialize(pod: string, of = set) {
+      const [container] = of.spec?.template.spec?.initContainers ?? [];
       const [program = '', ...args] = container?.command ?? [];
       return tool(program, args.map(moved), { env: { PATH: process.env['PATH'], ...envOf(container, pod) } });
     }
@@ -89,7 +95,10 @@ describe('deployment files', () => {
       const values = 'storage.className=fast,env.QUORATE_METRICS_OPEN=true,env.QUORATE_SNAPSHOT_BYTES=67108864,tolerations[0].key=a';
       const sourceOf = (object: { kind: string; apiVersion: string }): string =>
         `(${JSON.stringify(object, undefined, 1)}) satisfies import('kubernetes-models/${object.apiVersion}/${object.kind}').I${object.kind};`;
-      writeFileSync(join(folder, 'right.cts'), [...objects, ...rendered('--set', values), secret].map(sourceOf).join('\n'));
+      writeFileSync(
+        join(folder, 'right.cts'),
+        [...objects, ...rendered('--set', values), ...tools, ...(workers ? [workers] : []), secret].map(sourceOf).join('\n'),
+      );
       writeFileSync(join(folder, 'wrong.cts'), sourceOf(set).replace('livenessProbe', 'livenesProbe'));
       const compilerOptions = { strict: true, noEmit: true, module: 'nodenext', skipLibCheck: true, types: [] };
       writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['right.cts', 'wrong.cts'] }));
@@ -106,7 +115,11 @@ describe('deployment files', () => {
       expect(set.spec).to.deep.include({ podManagementPolicy: 'Parallel', updateStrategy: { type: 'OnDelete' } });
       expect([node?.livenessProbe?.httpGet?.path, node?.readinessProbe?.httpGet?.path]).to.deep.equal(['/livez', '/readyz']);
       expect(specs).to.contain('"maxUnavailable":1').and.to.contain('"publishNotReadyAddresses":true');
-      await expectKnown(callsIn(node?.lifecycle?.preStop?.exec?.command?.at(-1) ?? '')[0] ?? ['none']);
+      const [drain = []] = callsIn(node?.lifecycle?.preStop?.exec?.command?.at(-1) ?? '');
+      await expectKnown(drain);
+      expect(drain.join(' ')).to.contain('--permit 600s');
+      expect(set.spec?.template.spec?.terminationGracePeriodSeconds).to.be.above(615);
+      expect(set.spec?.volumeClaimTemplates?.[0]?.spec?.accessModes).to.deep.equal(['ReadWriteOncePod']);
     });
 
     it('gives a pod its own key of the Secret, valid settings, and the address that the genesis has for that key', async () => {
@@ -129,6 +142,52 @@ describe('deployment files', () => {
       const { spec } = rendered('--set', 'envFrom[0].secretRef.name=keys').find(({ kind }) => kind === 'StatefulSet') ?? {};
 
       expect(spec).to.nested.include({ 'template.spec.containers[0].envFrom[0].secretRef.name': 'keys' });
+    });
+
+    it('runs commands that exist in the probe, the plan, the jobs and the workers, and takes none of them for a node', async () => {
+      const others = [...tools.filter(({ kind }) => /Deployment|Job/.test(kind)), workers].map((object) => JSON.stringify(object));
+      const scripts = others.flatMap((text) => text.match(/(?<="sh","-c",)"(?:\\.|[^"])*"/g) ?? []);
+      const calls = scripts.flatMap((script) => callsIn(JSON.parse(script) as string));
+
+      expect(calls.map(([name]) => name)).to.have.members(['probe', 'plan', 'snapshot', 'dr', 'dr', 'agent']);
+      for (const args of calls) await expectKnown(args);
+      expect(others.join()).to.not.contain('"labels":{"app.kubernetes.io/name":"quorate"');
+      expect(tool('helm', ['template', chart, '--set', 'promote.pod=work-0']).all).to.contain('set replicas to 0');
+    });
+
+    it('has a release for each region and cell, whose pods have the keys and addresses of its Secret', async () => {
+      const flags = ['--regions', 'a=3,b=3,c=2', '--cells', '2', '--domain', 'nodes.example.org', '-o', 'k8s-secret'];
+      const secrets = objectsIn((await runWith({}, 'cluster', 'init', ...flags)).out) as ISecret[];
+      const files = secrets.map(({ stringData = {} }) => stringData);
+
+      expect(new Set(files.map((each) => each['admin.token']))).to.have.length(1);
+      for (const [region, cell] of [
+        ['a', 0],
+        ['b', 1],
+        ['c', 1],
+      ] as const) {
+        const release = `quorate-${region}-c${cell}`;
+        const own = Object.entries(files[secrets.findIndex(({ metadata }) => metadata?.name === release)] ?? {});
+        const found = renderedAs(release, ...valuesOf(`region-${region}`, `cell-${cell}`));
+        const nodes = found.find(({ kind }) => kind === 'StatefulSet') as IStatefulSet;
+        const pod = `${release}-${(nodes.spec?.replicas ?? 0) - 1}`;
+        const env = envOf(nodes.spec?.template.spec?.containers[0], pod);
+        const dataDir = env['QUORATE_DATA_DIR'] ?? '';
+        for (const [name, text] of own) writeFileSync(join(folder, 'etc/quorate/founders', name), text);
+
+        expect(initialize(pod, nodes)).to.include({ status: 0 });
+
+        const { genesis, nodeId } = await readNode(dataDir);
+        const addresses = { http: env['QUORATE_ADVERTISE_HTTP'], peer: env['QUORATE_ADVERTISE_PEER'] };
+        expect(genesis.members.find((member) => member.nodeId === nodeId)).to.deep.include({ ...addresses, labels: { region } });
+        expect(genesis.cell).to.deep.equal({ number: cell, of: 2 });
+        expect(own.filter(([name]) => name.endsWith('.key'))).to.have.length(nodes.spec?.replicas ?? 0);
+        expect(readFileSync(join(dataDir, 'cells.json'), 'utf8'))
+          .to.contain('quorate-a-c0-0')
+          .and.to.contain('quorate-a-c1-0');
+        expect(JSON.stringify(found)).to.contain(`/hostname":"${release}.nodes.example.org"`);
+        expect(await runWith({ env }, 'config', 'check', '--data-dir', dataDir)).to.include({ code: 0 });
+      }
     });
 
     it('says what a further pod lacks', () => {
@@ -191,15 +250,27 @@ describe('deployment files', () => {
     await expectKnown(argsOf(/^CMD (.*)$/m));
   });
 
-  it('the systemd unit is valid, is hardened, and calls commands that exist', async () => {
-    const source = textOf('deploy/systemd/quorate.service');
-    const unit = join(folder, 'quorate.service');
-    // systemd-analyze wants programs that exist.
-    writeFileSync(unit, source.replaceAll(/^(Exec\w+)=\w+/gm, `$1=${executable}`));
+  for (const name of ['quorate', 'quorate@', 'quorate-probe'])
+    it(`the unit ${name}.service is valid, is hardened, and calls commands that exist`, async () => {
+      const source = textOf(`deploy/systemd/${name}.service`);
+      const unit = join(folder, `${name}.service`);
+      const instance = unit.replace('@', '@1');
+      // systemd-analyze wants programs that exist.
+      writeFileSync(unit, source.replaceAll(/^(Exec\w+)=\w+/gm, `$1=${executable}`));
 
-    // It only warns of an unknown setting.
-    expect(tool('systemd-analyze', ['verify', unit])).to.include({ status: 0, all: '' });
-    outputOf('systemd-analyze', ['security', '--offline=true', '--threshold=20', unit]);
-    for (const args of callsIn(source.replaceAll(/^(?!Exec).*/gm, ''))) await expectKnown(args);
+      // It only warns of an unknown setting.
+      expect(tool('systemd-analyze', ['verify', instance])).to.include({ status: 0, all: '' });
+      outputOf('systemd-analyze', ['security', '--offline=true', '--threshold=20', instance]);
+      for (const args of callsIn(source.replaceAll(/^(?!Exec).*/gm, ''))) await expectKnown(args);
+    });
+
+  it('HAProxy accepts its configuration without a warning, and NSD the zone; a mistake in either is noticed', () => {
+    const check = (file: string, right: string, ...[program = '', ...args]: string[]): readonly (number | null)[] => {
+      writeFileSync(join(folder, 'wrong'), textOf(file).replace(right, `${right}x`));
+      return [file, join(folder, 'wrong')].map((path) => tool(program, [...args, path]).status);
+    };
+
+    expect(check('deploy/haproxy/haproxy.cfg', 'option allbackups', 'haproxy', '-c', '-dW', '-f')).to.deep.equal([0, 1]);
+    expect(check('deploy/dns/quorate.example.org.zone', '192.0.2.10', 'nsd-checkzone', 'quorate.example.org')).to.deep.equal([0, 1]);
   });
 });

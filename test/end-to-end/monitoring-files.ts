@@ -20,7 +20,7 @@ export function run(program: string, args: readonly string[], input = ''): { rea
 const rule = z.object({
   alert: z.string(),
   expr: z.string(),
-  labels: z.object({ severity: z.enum(['page', 'warning', 'info']) }),
+  labels: z.object({ severity: z.enum(['page', 'warning', 'ticket', 'info']) }),
   annotations: z.object({ runbook: z.string() }),
 });
 
@@ -29,6 +29,8 @@ export const alertRules = (): readonly z.infer<typeof rule>[] =>
     .object({ groups: z.array(z.object({ rules: z.array(rule) })) })
     .parse(parse(textOf('deploy/prometheus/alerts.yml')))
     .groups.flatMap(({ rules }) => rules);
+
+export const scalingQueries = (): readonly string[] => textOf('deploy/kubernetes/workers.yaml').match(/(?<=query: ).*/g) ?? [];
 
 export const panelQueries = (): readonly string[] =>
   z

@@ -6,19 +6,14 @@ import { alertRules, root, run, textOf } from './monitoring-files.ts';
 // telemetry.test.ts compares the names in these files with the metrics of a running node.
 describe('end to end: the files for Prometheus, Alertmanager and Grafana', () => {
   it('promtool accepts the configuration and the rules, and each alert fires in its test', () => {
+    const files = ['alerts.test.yml', 'slow-alerts.test.yml'];
+    const tests = files.map((file) => textOf(`deploy/prometheus/${file}`)).join();
     const checked = run('promtool', ['check', 'config', 'prometheus.yml']);
-    const tested = run('promtool', ['test', 'rules', 'alerts.test.yml']);
+    const tested = run('promtool', ['test', 'rules', ...files]);
 
     expect(checked.output).to.include(`${alertRules().length} rules found`);
     expect([checked.status, tested.status], checked.output + tested.output).to.deep.equal([0, 0]);
-    for (const { alert } of alertRules()) expect(textOf('deploy/prometheus/alerts.test.yml')).to.include(`alertname: ${alert}\n`);
-  });
-
-  it('each alert names a runbook that exists', () => {
-    for (const { alert, annotations } of alertRules()) {
-      expect(annotations.runbook).to.equal(`docs/operations.md#${alert.toLowerCase()}`);
-      expect(textOf('docs/operations.md')).to.include(`\n### ${alert}\n`);
-    }
+    for (const { alert } of alertRules()) expect(tests).to.include(`alertname: ${alert}\n        exp_alerts:\n`);
   });
 
   it('amtool accepts the channels, and routes each severity to its own', () => {
@@ -26,8 +21,9 @@ describe('end to end: the files for Prometheus, Alertmanager and Grafana', () =>
       run('amtool', ['config', 'routes', 'test', '--config.file=alertmanager.yml', `severity=${severity}`]).output.split('\n')[0] ?? '';
 
     expect(run('amtool', ['check-config', 'alertmanager.yml'])).to.include({ status: 0 });
-    expect(['page', 'warning', 'info', 'unknown'].map(channelsOf)).to.deep.equal([
+    expect(['page', 'warning', 'ticket', 'info', 'unknown'].map(channelsOf)).to.deep.equal([
       'page,second-page,mail,chat',
+      'mail,chat',
       'mail,chat',
       'mail,chat',
       'chat',

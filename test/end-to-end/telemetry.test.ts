@@ -10,12 +10,14 @@ import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
 import { SimpleSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
 import { expect } from 'chai';
 import * as z from 'zod';
+import { freeRange } from '../../daemon/node/addresses.ts';
 import { publicKeyOf } from '../../src/byzantine/encoding/peer-id.ts';
 import { createClient, createWorker } from '../../src/client/index.ts';
 import { verifySignature } from '../../src/crypto/node.ts';
+import { runWith } from '../daemon/run.ts';
 import { dataOf, joinAs, modernAt } from '../mcp/clients.ts';
 import { DevCluster, executable, until } from './dev-cluster.ts';
-import { alertRules, namesIn, panelQueries, run } from './monitoring-files.ts';
+import { alertRules, namesIn, panelQueries, run, scalingQueries } from './monitoring-files.ts';
 import { type ReceivedSpan, spansIn, WebReceiver } from './web-receiver.ts';
 
 const secret = Buffer.from('a secret of thirty-two bytes ...');
@@ -62,6 +64,15 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
       'a leader',
       async () => z.object({ leader: z.object({ http: z.string() }) }).safeParse(await call('GET', '/v1/status')).data?.leader.http,
     );
+  /** Runs a command that serves metrics until they match. */
+  async function metricsOfCommand(wanted: RegExp, ...args: string[]): Promise<string> {
+    const [port, stop] = [await freeRange(1), new AbortController()];
+    const ended = runWith({ interrupt: stop.signal }, ...args, '--endpoints', base, '--listen', String(port));
+    const read = async () => [await metricsOf(`http://127.0.0.1:${port}`).catch(() => '')].find((text) => wanted.test(text));
+    const text = await until(`the metrics of ${args[0]}`, read).finally(() => stop.abort());
+    expect(await ended).to.include({ code: 0 });
+    return text;
+  }
   const notices = () => hook.accepted.map(({ body }) => noticeSchema.parse(JSON.parse(body)));
 
   before(async () => {
@@ -246,15 +257,23 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
 
     const metrics = await metricsOf(base);
 
-    expect(run('promtool', ['check', 'metrics'], metrics)).to.deep.equal({ status: 0, output: '' });
-    const lines = metrics.split('\n');
-    for (const query of [...alertRules().map(({ expr }) => expr), ...panelQueries()]) {
+    const probeToken = (await call('POST', '/v1/tokens', { scopes: ['read', 'keys'], keys: 'quorate-probe' }))['token'];
+    const others = await Promise.all([
+      leader().then(metricsOf),
+      metricsOfCommand(/^quorate_probe_rounds_total\{result="ok"\} [1-9]/m, 'probe', '--token', String(probeToken)),
+      metricsOfCommand(/^quorate_plan_left_seconds\{resource="memory"\}/m, 'plan', '--sample', '1s', '--token', token),
+    ]);
+
+    for (const text of [metrics, ...others]) expect(run('promtool', ['check', 'metrics'], text)).to.deep.equal({ status: 0, output: '' });
+    expect(['missing', 'margin'].map((name) => valueIn(others[0], `quorate_voters_${name}`))).to.deep.equal([0, 1]);
+    const lines = [metrics, ...others].join('\n').split('\n');
+    for (const query of [...alertRules().map(({ expr }) => expr), ...panelQueries(), ...scalingQueries()]) {
       const names = namesIn(query);
       const seriesOf = (name: string): string[] => lines.filter((line) => line.startsWith(`${name} `) || line.startsWith(`${name}{`));
       expect(names.metrics, query).to.not.be.empty;
       // Prometheus adds `up` and these labels.
       for (const name of names.metrics) if (name !== 'up') expect(seriesOf(name), name).to.not.be.empty;
-      for (const label of names.labels.filter((each) => !['cluster', 'instance', 'job'].includes(each)))
+      for (const label of names.labels.filter((each) => !['cluster', 'region', 'instance', 'job'].includes(each)))
         expect(names.metrics.flatMap(seriesOf).join(), query).to.match(new RegExp(`[{,]${label}=`));
     }
     const expected = {

@@ -1,11 +1,13 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { durationFrom, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
-import { usageError } from '../../cli/errors.ts';
-import { openSession } from '../../cli/session.ts';
-import { forecast } from './forecast.ts';
+import { messageOf, usageError } from '../../cli/errors.ts';
+import { pause } from '../../cli/http.ts';
+import { type Address, address, withMetricsPort } from '../../cli/metrics-port.ts';
+import { openSession, type Session } from '../../cli/session.ts';
+import { forecast, type Plan } from './forecast.ts';
 import { fromCluster, fromFiles, fromPrometheus } from './sources.ts';
-import { planText } from './text.ts';
+import { metricsText, planText } from './text.ts';
 
 interface PlanFlags {
   readonly prometheus?: URL;
@@ -18,6 +20,7 @@ interface PlanFlags {
   readonly load?: number;
   readonly flushes: number;
   readonly bandwidth: number;
+  readonly listen?: Address;
 }
 
 /** `plan`. */
@@ -35,23 +38,47 @@ export function addPlanCommand(program: Command, context: Context): void {
     .option('--load <n>', "today's commands a second (default: the highest in the metrics)", wholeNumber(1, 1e8))
     .option('--flushes <n>', 'flushes a second that a disk allows', wholeNumber(1, 1e8), 3000)
     .option('--bandwidth <mbit>', 'Mbit/s that the leader may send', wholeNumber(1, 1e6), 1000)
+    .option('--listen <[host:]port>', 'keep running, plan every hour, and serve the result at /metrics for an alert', address)
     .action(async (flags: PlanFlags, command: Command) => {
-      const { prometheus, from = [], sample, growth } = flags;
       const session = openSession(command, context);
-      if (prometheus === undefined && sample === undefined && from.length === 0)
+      if ((flags.prometheus ?? flags.sample ?? flags.from) === undefined)
         throw usageError('no figures are given', 'add --prometheus URL, --from FILE… or --sample');
-      const { scrapes: saved, benched } = await fromFiles(from);
-      const scrapes = [
-        ...saved,
-        ...(prometheus === undefined ? [] : await fromPrometheus(session, prometheus, flags.since ?? 7 * 86_400_000, flags.cluster)),
-        ...(sample === undefined ? [] : await fromCluster(session, sample === true ? 10_000 : sample)),
-      ];
-      const limits = { targetP99Ms: flags.targetP99, load: flags.load, flushesPerSecond: flags.flushes, megabits: flags.bandwidth };
-      const plan = forecast({ scrapes, benched }, { ...limits, weeklyGrowth: weeklyGrowth(growth) });
-      if (plan.levels.length === 0 && plan.resources.every(({ factor, isBeyond }) => factor === null && !isBeyond))
-        throw usageError('the figures have no two scrapes of one node in one term', 'add a later one');
-      session.printer.value(plan, () => planText(plan, growth, session.printer));
+      await (flags.listen === undefined ? printPlan(session, flags) : keepPlanning(session, flags, flags.listen));
     });
+}
+
+async function printPlan(session: Session, flags: PlanFlags): Promise<Plan> {
+  const { prometheus, from = [], sample, growth } = flags;
+  const { scrapes: saved, benched } = await fromFiles(from);
+  const scrapes = [
+    ...saved,
+    ...(prometheus === undefined ? [] : await fromPrometheus(session, prometheus, flags.since ?? 7 * 86_400_000, flags.cluster)),
+    ...(sample === undefined ? [] : await fromCluster(session, sample === true ? 10_000 : sample)),
+  ];
+  const limits = { targetP99Ms: flags.targetP99, load: flags.load, flushesPerSecond: flags.flushes, megabits: flags.bandwidth };
+  const plan = forecast({ scrapes, benched }, { ...limits, weeklyGrowth: weeklyGrowth(growth) });
+  if (plan.levels.length === 0 && plan.resources.every(({ factor, isBeyond }) => factor === null && !isBeyond))
+    throw usageError('the figures have no two scrapes of one node in one term', 'add a later one');
+  session.printer.value(plan, () => planText(plan, growth, session.printer));
+  return plan;
+}
+
+/** After a failure the last plan stays, and the next try comes after a minute. */
+async function keepPlanning(session: Session, flags: PlanFlags, at: Address): Promise<void> {
+  const { interrupt } = session.context;
+  let metrics = metricsText(undefined, 0);
+  const job = async (): Promise<void> => {
+    while (!interrupt.aborted) {
+      try {
+        metrics = metricsText(await printPlan(session, flags), Date.now());
+        await pause(3_600_000, interrupt);
+      } catch (error) {
+        session.printer.note(`no plan: ${messageOf(error)}`);
+        await pause(60_000, interrupt);
+      }
+    }
+  };
+  await withMetricsPort(at, () => Promise.resolve(metrics), job);
 }
 
 const weeksIn: Readonly<Record<string, number>> = { week: 1, month: 30 / 7, year: 365 / 7 };

@@ -32,3 +32,16 @@ export function planText(plan: Plan, growth: string, { colors }: Printer): strin
     ...plan.advice.map((step, at) => `  ${at + 1}. ${step}`),
   ].join('\n');
 }
+
+/** The plan that was made at `unixMs`, for Prometheus. */
+export function metricsText(plan: Plan | undefined, unixMs: number): string {
+  const gauge = (name: string, help: string, samples: readonly string[]): string =>
+    `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${samples.map((sample) => `${name}${sample}\n`).join('')}`;
+  const left = (plan?.resources ?? []).map(
+    ({ resource, weeks }) => `{resource="${resource}"} ${weeks === null ? '+Inf' : weeks * 604_800}`,
+  );
+  return (
+    gauge('quorate_plan_left_seconds', 'Time from the plan until the resource ends; +Inf if no end is known', left) +
+    gauge('quorate_plan_timestamp_seconds', 'Unix time of the last plan; 0 before the first', [` ${unixMs / 1000}`])
+  );
+}

@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
-import { durationFrom, port, wholeNumber } from '../../cli/arguments.ts';
+import { durationFrom, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { objectivePercent } from '../../cli/error-budget.ts';
+import { address } from '../../cli/metrics-port.ts';
 import { openSession } from '../../cli/session.ts';
 import type { ProbeFlags } from './probe.ts';
 
@@ -21,10 +22,4 @@ export function addProbeCommand(program: Command, context: Context): void {
       const { probe } = await import('./probe.ts');
       await probe(openSession(command, context), flags);
     });
-}
-
-function address(text: string): NonNullable<ProbeFlags['listen']> {
-  const at = text.lastIndexOf(':');
-  const host = at < 0 ? '127.0.0.1' : text.slice(0, at).replace(/^\[(.*)\]$/, '$1') || '0.0.0.0';
-  return { host, port: port(text.slice(at + 1)) };
 }

@@ -1,16 +1,16 @@
-import { once } from 'node:events';
-import { createServer, type Server } from 'node:http';
+import * as z from 'zod';
+import { drawnId, hashedPart, maxCells } from '../../../src/core/cell.ts';
 import { defaultObjective } from '../../cli/error-budget.ts';
-import { CliError, exitCodes, interrupted, messageOf, usageError } from '../../cli/errors.ts';
+import { CliError, exitCodes, interrupted, usageError } from '../../cli/errors.ts';
 import { pause } from '../../cli/http.ts';
+import { type Address, withMetricsPort } from '../../cli/metrics-port.ts';
 import { visible } from '../../cli/output.ts';
 import type { Session } from '../../cli/session.ts';
-import { hostPort } from '../../node/addresses.ts';
 import { ProbeFigures, summaryText } from './figures.ts';
 import { Prober, type Round } from './round.ts';
 
 export interface ProbeFlags {
-  readonly listen?: { readonly host: string; readonly port: number };
+  readonly listen?: Address;
   readonly interval?: number;
   readonly count?: number;
   readonly duration?: number;
@@ -33,7 +33,6 @@ export async function probe(session: Session, flags: ProbeFlags): Promise<void> 
   const figures = new ProbeFigures(interval, objective);
   const nodes = settings.endpoints.map((url) => [url, session.at(url)] as const);
   const prober = new Prober(nodes, limitMs);
-  const server = listen === undefined ? undefined : await serve(figures, listen);
   const report = (round: Round, number: number, time: string): void => {
     // Later it is an outage, because clients may be refused too.
     if (number === 1 && round.result === 'refused')
@@ -41,16 +40,44 @@ export async function probe(session: Session, flags: ProbeFlags): Promise<void> 
     figures.count(round);
     if (flags.quiet !== true || round.result !== 'ok') printer.event({ time, round: number, ...round }, () => `${time}  ${textOf(round)}`);
   };
-  await onTime({ round: () => prober.round(flags.key), report }, count, interval, context.interrupt).finally(() => {
-    server?.close();
-    server?.closeAllConnections();
-  });
+  const keyOf = await keyInCell(session, flags.key, limitMs);
+  const job = { round: () => prober.round(keyOf()), report };
+  await withMetricsPort(
+    listen,
+    () => figures.registry.metrics(),
+    () => onTime(job, count, interval, context.interrupt),
+  );
   const { summary } = figures;
   printer.event(summary, () => summaryText(summary));
   if (count === Infinity) return;
   if (context.interrupt.aborted) throw interrupted();
   if (summary.succeeded < objective || summary.wrong > 0)
     throw new CliError(exitCodes.unhealthy, `${summary.failed} of ${summary.rounds} rounds failed`, 'run `quorate doctor`');
+}
+
+const statusSchema = z.object({
+  cell: z
+    .object({ number: z.int().min(0), of: z.int().max(maxCells) })
+    .refine((cell) => cell.number < cell.of)
+    .optional(),
+});
+
+/**
+ * The key to use: with cells, one that lies in the cell of `--cell` or of the first node that answers. Until a node has
+ * said which that is, each use asks again.
+ */
+async function keyInCell({ http }: Session, given: string, timeoutMs: number): Promise<() => string> {
+  // A part in braces has chosen the cell already.
+  let key = hashedPart(given) === given ? undefined : given;
+  const ask = async (): Promise<void> => {
+    const status = statusSchema.safeParse(await http.request('GET', '/v1/status', { timeoutMs }).catch(() => undefined)).data;
+    if (status !== undefined) key ??= status.cell === undefined ? given : drawnId(given, status.cell);
+  };
+  await ask();
+  return () => {
+    if (key === undefined) void ask();
+    return key ?? given;
+  };
 }
 
 const textOf = (round: Round): string =>
@@ -81,16 +108,4 @@ async function onTime({ round, report }: Job, count: number, intervalMs: number,
   }
   await reported;
   if (errors.length > 0 && !interrupt.aborted) throw errors[0];
-}
-
-async function serve({ registry }: ProbeFigures, { host, port }: NonNullable<ProbeFlags['listen']>): Promise<Server> {
-  const server = createServer(({ url }, response) => {
-    if (url?.split('?')[0] !== '/metrics') response.writeHead(404).end('only /metrics is here\n');
-    else void registry.metrics().then((text) => response.writeHead(200, { 'content-type': registry.contentType }).end(text));
-  });
-  server.maxConnections = 64;
-  await once(server.listen(port, host), 'listening').catch((error: unknown) => {
-    throw new CliError(exitCodes.error, `${hostPort(host, port)} can't be opened: ${messageOf(error)}`, 'choose another with --listen');
-  });
-  return server;
 }

@@ -162,9 +162,14 @@ export class Leader {
   }
 
   #withReplication({ knows }: QuestionOf<'upgrade'>, reply: Reply): Reply {
-    const { knownVersion = newestVersion, clock } = this.#context;
+    const { knownVersion = newestVersion } = this.#context;
     if (reply.kind !== 'upgrade' || Math.min(knows, knownVersion) < 5) return reply;
-    return { ...reply, replication: replicationOf(this.#context, this.#commitTimes, clock.monotonicMs()) };
+    return { ...reply, replication: this.replication() };
+  }
+
+  /** How far each member has come. */
+  replication(): ReturnType<typeof replicationOf> {
+    return replicationOf(this.#context, this.#commitTimes, this.#context.clock.monotonicMs());
   }
 
   /** Matches tasks with free agents. Each assignment has to name a node from state version 2 on. */

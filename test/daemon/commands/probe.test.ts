@@ -3,7 +3,10 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect } from 'chai';
+import { ProbeFigures } from '../../../daemon/commands/probe/figures.ts';
+import { cellOf } from '../../../src/core/cell.ts';
 import { run, runWith } from '../run.ts';
+import { fakeNode } from './fake-node.ts';
 
 type Behaviour = 'serve' | 'hang' | 'forget' | number;
 
@@ -39,15 +42,33 @@ describe('daemon: probe', () => {
   it('counts each round of an outage, and says what it has cost', async () => {
     const { code, results, summary } = await probe(await store('serve', 503, 503, 'serve', 503), '--count', '5');
 
-    expect([code, results]).to.deep.equal([8, ['ok', 'unavailable', 'unavailable', 'ok', 'unavailable']]);
-    expect(summary).to.include({ rounds: 5, failed: 3, succeeded: 0.4, longestOutageMs: 40, budgetSpent: 60 / 259_200 });
+    // Rounds overlap, so their writes may arrive in any order.
+    expect(code).to.equal(8);
+    expect(results).to.have.members(['ok', 'unavailable', 'unavailable', 'ok', 'unavailable']);
+    expect(summary).to.include({ rounds: 5, failed: 3, succeeded: 0.4, budgetSpent: 60 / 259_200 });
+  });
+
+  it('finds the longest outage, and tells Prometheus the failed seconds', async () => {
+    const figures = new ProbeFigures(500, 0.999);
+    const [good, bad] = [
+      { endpoint: '', result: 'ok', writeMs: 1, readMs: 1 },
+      { endpoint: '', result: 'timeout', error: '' },
+    ] as const;
+
+    for (const round of [bad, bad, good, bad]) figures.count(round);
+
+    expect(figures.summary).to.include({ longestOutageMs: 1000 });
+    expect(await figures.registry.metrics())
+      .to.contain('failed_seconds_total 1.5\n')
+      .and.to.contain('objective 0.999\n');
   });
 
   it('goes on while a round hangs, and reports the rounds in order', async () => {
-    const { results, rounds } = await probe(await store('hang'), '--count', '2', '--timeout', '600ms');
+    const { results, rounds } = await probe(await store('hang'), '--count', '2', '--timeout', '900ms');
 
-    expect(results).to.deep.equal(['timeout', 'ok']);
-    expect(Date.parse(String(rounds[1]?.['time'])) - Date.parse(String(rounds[0]?.['time']))).to.be.below(600);
+    expect(results).to.have.members(['timeout', 'ok']);
+    expect(rounds.map(({ round }) => round)).to.deep.equal([1, 2]);
+    expect(Date.parse(String(rounds[1]?.['time'])) - Date.parse(String(rounds[0]?.['time']))).to.be.below(900);
   });
 
   it('asks the next node in the same round', async () => {
@@ -62,7 +83,17 @@ describe('daemon: probe', () => {
   it('fails for one acknowledged write that a read lacks, whatever the objective', async () => {
     const { code, results } = await probe(await store('serve', 'forget'), '--count', '2', '--objective', '50', '--interval', '200ms');
 
-    expect([code, results]).to.deep.equal([8, ['ok', 'wrong']]);
+    expect([code, ...results]).to.have.members([8, 'ok', 'wrong']);
+  });
+
+  it('uses a key of the cell that it asks', async () => {
+    const node = await fakeNode({ 'GET /v1/status': [200, { cell: { number: 3, of: 4 } }] });
+
+    await run('probe', '--count', '1', ...node.at);
+    node.stop();
+
+    expect(cellOf(node.requests[1]?.replace('PUT /v1/kv/', '') ?? '', 4)).to.equal(3);
+    expect(cellOf('quorate-probe', 4)).to.not.equal(3);
   });
 
   it('ends with 7 if its first round is refused, and with a summary and 0 at a signal', async () => {

@@ -6,7 +6,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- define "quorate.container" -}}
 image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
 imagePullPolicy: {{ .Values.image.pullPolicy }}
-resources: {{- toYaml .Values.resources | nindent 2 }}
+resources: {{- toYaml (get . "resources" | default .Values.resources) | nindent 2 }}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
@@ -18,4 +18,34 @@ securityContext:
   valueFrom: { fieldRef: { fieldPath: metadata.name } }
 - name: QUORATE_DATA_DIR
   value: /var/lib/quorate/$(POD)
+{{- end }}
+
+{{- define "quorate.podSpec" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+imagePullSecrets: {{- toYaml .Values.imagePullSecrets | nindent 2 }}
+nodeSelector: {{- toYaml .Values.nodeSelector | nindent 2 }}
+tolerations: {{- toYaml .Values.tolerations | nindent 2 }}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+{{- end }}
+
+{{/* Labels of the probe and the jobs, which the services and the disruption budget must not take for nodes. */}}
+{{- define "quorate.toolLabels" -}}
+app.kubernetes.io/name: quorate-{{ index . 1 }}
+app.kubernetes.io/instance: {{ (index . 0).Release.Name }}
+{{- end }}
+
+{{/* The variables of a client, whose token has its name in the Secret RELEASE-tokens. */}}
+{{- define "quorate.client" -}}
+{{- $root := index . 0 -}}
+- name: QUORATE_ENDPOINTS
+  value: {{ join "," $root.Values.endpoints | default (printf "http://%s:7401" $root.Release.Name) | quote }}
+- name: QUORATE_TOKEN
+  valueFrom: { secretKeyRef: { name: {{ $root.Release.Name }}-tokens, key: {{ index . 1 }} } }
 {{- end }}

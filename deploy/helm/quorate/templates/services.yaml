@@ -4,6 +4,7 @@ kind: Service
 metadata:
   name: {{ .Release.Name }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
+  annotations: {{- toYaml (.Values.service.annotations | default dict) | nindent 4 }}
 spec:
   type: {{ .Values.service.type }}
   # Broadcasts wait at the node that got an agent's last heartbeat.
@@ -18,6 +19,12 @@ kind: Service
 metadata:
   name: {{ .Release.Name }}-peers
   labels: {{- include "quorate.labels" . | nindent 4 }}
+  {{- with .Values.domain }}
+  # ExternalDNS publishes each pod of a headless service as POD.HOSTNAME.
+  annotations:
+    external-dns.alpha.kubernetes.io/hostname: {{ $.Release.Name }}.{{ . }}
+    external-dns.alpha.kubernetes.io/ttl: '30'
+  {{- end }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

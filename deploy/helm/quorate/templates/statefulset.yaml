@@ -1,6 +1,7 @@
 {{- $name := .Release.Name }}
 {{- $service := printf "%s.%s" $name .Release.Namespace }}
-{{- $hosts := concat (list $name $service (print $service ".svc") (print $service ".svc.cluster.local")) .Values.allowedHosts -}}
+{{- $hosts := concat (list $name $service (print $service ".svc") (print $service ".svc.cluster.local")) .Values.allowedHosts }}
+{{- $peers := .Values.domain | empty | ternary (print $name "-peers") (print $name "." .Values.domain) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -20,19 +21,9 @@ spec:
       labels: {{- include "quorate.labels" . | nindent 8 }}
       annotations: {{- toYaml .Values.podAnnotations | nindent 8 }}
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      terminationGracePeriodSeconds: 45
-      imagePullSecrets: {{- toYaml .Values.imagePullSecrets | nindent 8 }}
-      nodeSelector: {{- toYaml .Values.nodeSelector | nindent 8 }}
-      tolerations: {{- toYaml .Values.tolerations | nindent 8 }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
+      {{- include "quorate.podSpec" . | nindent 6 }}
+      # The wait for the permit, the drain, and the stop.
+      terminationGracePeriodSeconds: {{ add .Values.permitSeconds 45 }}
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
@@ -64,6 +55,10 @@ spec:
                 cat "/etc/quorate/founders/$POD.key" > key
                 cat /etc/quorate/founders/genesis.json > genesis.json
                 sync key genesis.json
+                if [ -e /etc/quorate/founders/cells.json ]; then
+                  cat /etc/quorate/founders/cells.json > cells.json
+                  sync cells.json
+                fi
                 printf 'name = "%s"\ngenesis = "genesis.json"\n' "$POD" > node.toml
                 sync node.toml .
               else
@@ -83,7 +78,8 @@ spec:
             - |
               cd "$QUORATE_DATA_DIR"
               if [ -e join.token ] && [ ! -e peers.json ]; then
-                export QUORATE_JOIN=http://{{ $name }}:7401 QUORATE_JOIN_TOKEN_FILE=join.token
+                export QUORATE_JOIN={{ .Values.join.url | default (printf "http://%s:7401" $name) }} QUORATE_JOIN_TOKEN_FILE=join.token
+                export QUORATE_ROLE={{ .Values.join.role }}
               fi
               exec quorate start
           env:
@@ -91,9 +87,12 @@ spec:
             - { name: QUORATE_AUTH, value: token }
             - { name: QUORATE_HTTP_HOST, value: 0.0.0.0 }
             - { name: QUORATE_PEER_HOST, value: 0.0.0.0 }
-            - { name: QUORATE_ADVERTISE_HTTP, value: 'http://$(POD).{{ $name }}-peers:7401' }
-            - { name: QUORATE_ADVERTISE_PEER, value: '$(POD).{{ $name }}-peers:7501' }
+            - { name: QUORATE_ADVERTISE_HTTP, value: 'http://$(POD).{{ $peers }}:7401' }
+            - { name: QUORATE_ADVERTISE_PEER, value: '$(POD).{{ $peers }}:7501' }
             - { name: QUORATE_HTTP_ALLOWED_HOSTS, value: {{ join "," $hosts | quote }} }
+            {{- with .Values.region }}
+            - { name: QUORATE_REGION, value: {{ . | quote }} }
+            {{- end }}
             {{- range $variable, $value := .Values.env }}
             - { name: {{ $variable }}, value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }} }
             {{- end }}
@@ -106,16 +105,18 @@ spec:
             httpGet: { path: /livez, port: http }
             timeoutSeconds: 5
             failureThreshold: 6
+            # A node that hangs can't ask for the permit.
+            terminationGracePeriodSeconds: 45
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 2
             timeoutSeconds: 2
           lifecycle:
-            # Does what `member transfer-leader` does if this node leads, needs no administrator's token, and moves the
-            # clients too.
+            # The disruption budget can't see other regions, so the node waits for the cluster's one permit to restart.
+            # Then it hands over if it leads, and moves its clients. This needs no administrator's token.
             preStop:
               exec:
-                command: [sh, -c, 'quorate member drain --data-dir "$QUORATE_DATA_DIR" --within 15s']
+                command: [sh, -c, 'quorate member drain --data-dir "$QUORATE_DATA_DIR" --permit {{ .Values.permitSeconds }}s --within 15s']
           volumeMounts:
             - { name: data, mountPath: /var/lib/quorate }
       volumes:
@@ -126,7 +127,7 @@ spec:
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:
-        accessModes: [ReadWriteOnce]
+        accessModes: [{{ .Values.storage.accessMode }}]
         {{- with .Values.storage.className }}
         storageClassName: {{ . | quote }}
         {{- end }}

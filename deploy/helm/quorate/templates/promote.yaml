@@ -1,0 +1,42 @@
+{{- with .Values.promote.pod }}
+{{- if ne (int $.Values.replicas) 0 }}
+{{- fail "promote.pod needs a stopped node; set replicas to 0" }}
+{{- end }}
+{{- $steps := dict
+  "look" "--dry-run"
+  "request" "--request /scratch/promotion.json >&2 && cat /scratch/promotion.json"
+  "signed" "--signed /etc/quorate/promotion/promotion.json"
+  "accept-lost-work" "--i-accept-that-acknowledged-work-may-be-lost" }}
+{{- $flags := required "promote.step must be look, request, signed or accept-lost-work" (get $steps $.Values.promote.step) }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  # A job can't be changed, so each `helm upgrade` makes a new one.
+  name: {{ $.Release.Name }}-promote-{{ $.Release.Revision }}
+  labels: {{- include "quorate.toolLabels" (list $ "promote") | nindent 4 }}
+spec:
+  backoffLimit: 0
+  template:
+    metadata:
+      labels: {{- include "quorate.toolLabels" (list $ "promote") | nindent 8 }}
+    spec:
+      {{- include "quorate.podSpec" $ | nindent 6 }}
+      restartPolicy: Never
+      containers:
+        - name: promote
+          {{- include "quorate.container" $ | nindent 10 }}
+          command: [sh, -c, 'quorate dr promote --data-dir /var/lib/quorate/{{ . }} {{ if $.Values.promote.force }}--force {{ end }}{{ $flags }}']
+          env:
+            - { name: QUORATE_AUTH, value: token }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/quorate }
+            - { name: scratch, mountPath: /scratch }
+            - { name: promotion, mountPath: /etc/quorate/promotion, readOnly: true }
+      volumes:
+        # ReadWriteOncePod keeps the job waiting until the node's pod is gone.
+        - name: data
+          persistentVolumeClaim: { claimName: data-{{ . }} }
+        - { name: scratch, emptyDir: {} }
+        - name: promotion
+          secret: { secretName: {{ $.Release.Name }}-promotion, defaultMode: 288, optional: true }
+{{- end }}

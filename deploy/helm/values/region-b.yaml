@@ -1,0 +1,28 @@
+# Region b of `quorate cluster init --regions a=3,b=3,c=2 --domain nodes.example.org -o k8s-secret`. See docs/deploy.md.
+# Two voters and a spare.
+replicas: 3
+region: b
+domain: nodes.example.org
+join: { url: 'http://quorate.example.org:7401', role: spare }
+allowedHosts: [quorate.example.org]
+
+env:
+  # Lets the members certify autopilot's exchanges without a person. See docs/autopilot.md for what that costs.
+  QUORATE_VOTES_AUTO_APPROVE: autopilot
+
+service:
+  type: LoadBalancer
+  # One health-checked record for this region. The last three are for Route 53; other providers have their own.
+  annotations:
+    external-dns.alpha.kubernetes.io/hostname: quorate.example.org
+    external-dns.alpha.kubernetes.io/ttl: '30'
+    external-dns.alpha.kubernetes.io/set-identifier: b
+    external-dns.alpha.kubernetes.io/aws-region: eu-central-1
+    # A check of GET /readyz on port 7401 of this load balancer.
+    external-dns.alpha.kubernetes.io/aws-health-check-id: ID-OF-THE-CHECK
+
+probe: { enabled: true }
+
+# In a region that leads only after another is lost.
+copies: { enabled: true, remote: 'store:quorate/main' }
+plan: { prometheus: 'http://prometheus.monitoring:9090' }

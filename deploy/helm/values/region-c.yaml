@@ -1,0 +1,24 @@
+# Region c of `quorate cluster init --regions a=3,b=3,c=2 --domain nodes.example.org -o k8s-secret`. See docs/deploy.md.
+# Two voters.
+replicas: 2
+region: c
+domain: nodes.example.org
+join: { url: 'http://quorate.example.org:7401', role: spare }
+allowedHosts: [quorate.example.org]
+
+env:
+  # Lets the members certify autopilot's exchanges without a person. See docs/autopilot.md for what that costs.
+  QUORATE_VOTES_AUTO_APPROVE: autopilot
+
+service:
+  type: LoadBalancer
+  # One health-checked record for this region. The last three are for Route 53; other providers have their own.
+  annotations:
+    external-dns.alpha.kubernetes.io/hostname: quorate.example.org
+    external-dns.alpha.kubernetes.io/ttl: '30'
+    external-dns.alpha.kubernetes.io/set-identifier: c
+    external-dns.alpha.kubernetes.io/aws-region: us-east-1
+    # A check of GET /readyz on port 7401 of this load balancer.
+    external-dns.alpha.kubernetes.io/aws-health-check-id: ID-OF-THE-CHECK
+
+probe: { enabled: true }
