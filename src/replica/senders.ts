@@ -2,6 +2,7 @@ import { type Failure, failure } from '../core/errors.ts';
 import type { NodeId } from '../core/ids.ts';
 import { isVoter } from '../raft/configuration.ts';
 import { type Command, notYetKnown, type SessionCommand } from '../state/commands.ts';
+import { fieldCountOf } from '../wire/commands.ts';
 import type { Question } from '../wire/questions.ts';
 import type { Context } from './context.ts';
 
@@ -40,7 +41,8 @@ export function mayForward(view: View, from: NodeId, { session, command }: Sessi
  * Members of the previous release would stop at such a command, so the leader doesn't take it. That proves no lie: the
  * sender may have seen the version rise before a new leader has.
  */
-export const isTooEarly = (command: Command, version: number): boolean => notYetKnown(command, version) !== undefined;
+export const isTooEarly = (command: Command, bytes: Uint8Array, version: number): boolean =>
+  notYetKnown(command, version, fieldCountOf(bytes)) !== undefined;
 
 export function refusalOfSender(view: View, from: NodeId, question: Question): Failure | undefined {
   if (!administers(from, question) || mayAdminister(view, from)) return undefined;

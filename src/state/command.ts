@@ -34,6 +34,8 @@ export interface CommandType<Op extends string = string, Command extends object 
   readonly leadersSince: number;
   /** The lowest state version that knows the command with all the fields that it has. */
   versionOf(command: Command): number;
+  /** The lowest state version that knows the command with so many fields, even if they are null. */
+  versionOfSize(size: number): number;
   /** The most fields that it has in this release. */
   readonly size: number;
   /** Reads the fields from position `at` to the end. */
@@ -63,6 +65,7 @@ export function command<Op extends string, F extends Fields>(description: Descri
     leadersSince,
     size: body.size,
     versionOf: (given) => Math.max(since, body.versionOf?.(given) ?? 1),
+    versionOfSize: (size) => body.added?.[size - oldSize - 1] ?? since,
     read(values, at) {
       const size = values.length - at;
       if (size < oldSize || size > body.size) return new Flaw(`${op} has ${body.size} fields, not ${size}`, size > body.size);

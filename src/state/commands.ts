@@ -203,8 +203,12 @@ export function refusalOf(command: Command, version: number): Failure | undefine
   return read instanceof Flaw ? failure('invalid_argument', read.detail) : notYetKnown(command, version);
 }
 
-/** Reason to reject a command at this state version, if not all members know it. */
-export function notYetKnown(command: Command, version: number): Failure | undefined {
-  const needed = typeOf(command).versionOf(command);
+/**
+ * Reason to reject a command at this state version, if not all members know it. `size`: its number of fields, if
+ * another program has encoded it.
+ */
+export function notYetKnown(command: Command, version: number, size?: number): Failure | undefined {
+  const type = typeOf(command);
+  const needed = Math.max(type.versionOf(command), size === undefined ? 1 : type.versionOfSize(size));
   return needed > version ? upgradeNeeded(command.op, needed, version) : undefined;
 }

@@ -26,6 +26,8 @@ export interface Field<T> {
   readonly size: number;
   /** Number of positions at its end that older releases did not write. */
   readonly later?: number;
+  /** The state version that added each of those. */
+  readonly added?: readonly number[];
   /** The lowest state version that knows the value; absent if all do. */
   versionOf?(value: T): number;
   read(values: readonly unknown[], at: number): T | Flaw;
@@ -151,6 +153,7 @@ export const optional = <T>(field: Field<T>): Field<T | undefined> => ({
 export const since = <T>(version: number, field: Field<T>): Field<T | undefined> & Later => ({
   ...optional(field),
   later: 1,
+  added: [version],
   versionOf: (value) => (value === undefined ? 1 : version),
   read: (values, at) => (at >= values.length || values[at] === null ? undefined : field.read(values, at)),
 });
@@ -166,6 +169,7 @@ export function group<F extends Fields>(fields: F): Field<ValuesOf<F>> {
   return {
     size: entries.reduce((size, [, field]) => size + field.size, 0),
     ...(isNew ? { versionOf, later: entries.reduce((later, [, field]) => later + (field.later ?? 0), 0) } : {}),
+    added: each.flatMap(({ field }) => field.added ?? []),
     read(values, at) {
       // Assigned one by one: a spread takes ten times as long, and every node reads every command.
       const read: Record<string, unknown> = {};

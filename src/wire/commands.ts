@@ -57,6 +57,14 @@ export function refusalOfEncoded(bytes: Uint8Array): Failure | undefined {
   return values > maxCommandValues ? tooLarge(`${values} values`, maxCommandValues) : undefined;
 }
 
+/** The number of fields of an encoded command that was decoded without a flaw. */
+export function fieldCountOf(bytes: Uint8Array): number {
+  const first = bytes[0] ?? 0;
+  if (first < 0xdc) return first - 0x90 - 5;
+  // The last byte of a length of 16 or 32 bits: no command has 256 fields.
+  return (bytes[first === 0xdc ? 2 : 4] ?? 0) - 5;
+}
+
 // Data of a log entry: f64 timestamp | u32 count | count x (u32 length | command).
 const batchHeaderBytes = 12;
 

@@ -266,7 +266,7 @@ export class Pipeline {
     }
     const { sessions, version } = applier.state;
     const { session, command: sent, by } = command;
-    if (isTooEarly(sent, version)) return false;
+    if (isTooEarly(sent, bytes, version)) return false;
     const isOpening = sent.op === 'OpenSession' && !sessions.knows(sent.nonce, by);
     if (isOpening && !this.#openings.serve(from, 1, () => {})) return false;
     // Its only effect is the answer that the session has expired. A new leader may have yet to apply its opening.

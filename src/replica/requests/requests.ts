@@ -3,6 +3,7 @@ import type { AgentId, NodeId } from '../../core/ids.ts';
 import { type Command, notYetKnown, type SessionCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { newestVersion, upgradeNeeded } from '../../state/versions.ts';
+import { fieldCountOf } from '../../wire/commands.ts';
 import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Context } from '../context.ts';
 import type { Pulse } from '../pulse.ts';
@@ -78,7 +79,7 @@ export class Requests {
 
   /** Proposes a command of a client's own session, already encoded. */
   submitEncoded(command: SessionCommand, bytes: Uint8Array, done: Done<CommandResult>): void {
-    const refused = this.#refusalOf(command.command);
+    const refused = this.#refusalOf(command.command, fieldCountOf(bytes));
     if (refused !== undefined) return done({ ok: false, failure: refused });
     this.#queues.pipeline.submitEncoded(command, bytes, this.#deadline(undefined), done);
     return this.#context.turns.ask();
@@ -285,8 +286,8 @@ export class Requests {
   }
 
   /** Reason to reject a command. Members of the previous release would stop at one above the state version. */
-  #refusalOf(command: Command): Failure | undefined {
-    return this.#refusal() ?? this.#refusalBehind() ?? notYetKnown(command, this.#context.applier.state.version);
+  #refusalOf(command: Command, size?: number): Failure | undefined {
+    return this.#refusal() ?? this.#refusalBehind() ?? notYetKnown(command, this.#context.applier.state.version, size);
   }
 
   /** Reason to reject what waits for this node to apply the log. */

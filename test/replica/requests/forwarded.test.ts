@@ -3,6 +3,7 @@ import { nodeId } from '../../../src/core/ids.ts';
 import { Pipeline } from '../../../src/replica/requests/pipeline.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import { encodeSessionCommand } from '../../../src/wire/commands.ts';
+import { pack } from '../../../src/wire/pack.ts';
 import { contextOf } from '../support.ts';
 
 describe('replica: forwarded commands', () => {
@@ -16,5 +17,15 @@ describe('replica: forwarded commands', () => {
     };
 
     expect([4, 5].map(isTakenAt)).to.deep.equal([false, true]);
+  });
+
+  it('nor one with a later field that is null, because they count the fields', () => {
+    const isTakenAt = (version: number, ...fields: readonly unknown[]): boolean => {
+      const context = contextOf({ applier: { state: new ClusterState({}, version), index: 0 } });
+      Object.defineProperty(context.raft, 'role', { value: 'leader' });
+      return new Pipeline(context).takeForwarded(nodeId('n2'), pack([1, 1, 0, null, 2, 'k', '', ...fields]));
+    };
+
+    expect([isTakenAt(4, null), isTakenAt(4, null, null), isTakenAt(5, null, null)]).to.deep.equal([true, false, true]);
   });
 });
