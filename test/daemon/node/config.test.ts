@@ -104,6 +104,11 @@ describe('daemon: configuration of a node', () => {
     expect(settings.gossip.ttl).to.equal(3);
   });
 
+  it('a new node.toml sets no key that the previous release refuses, unless it was asked for', () => {
+    expect(nodeToml({ lead: 'normal' })).not.to.match(/^(lead|allow-chaos) /m);
+    expect(nodeToml({ lead: 'last' })).to.match(/^lead = "last"$/m);
+  });
+
   it('writes every key into node.toml, and reads the same settings from it', () => {
     const given = mergedKeys({
       file: undefined,
