@@ -105,9 +105,12 @@ export async function survey(session: Session): Promise<Survey> {
   const holder = members.find(({ name }) => name === named?.node);
   const isBack = holder === undefined || (holder.flaw === undefined && holder.knows > 0 && holder.knows !== (named?.knows ?? holder.knows));
   let upgraded = upgradedIn(noted?.value, upgrade.version, Date.now());
-  // The node of the last step has let its permit expire, and still has its release.
-  if (given === undefined && !isBack && holder.name === round?.node && upgraded !== undefined)
-    upgraded = round.isBack ? [...upgraded, holder.nodeId] : upgraded.filter((nodeId) => nodeId !== holder.nodeId);
+  // The node of the last step has let its permit expire, and still has its release. One that isn't ready may be a
+  // canary that never came back.
+  if (given === undefined && !isBack && holder.name === round?.node && upgraded !== undefined) {
+    if (round.isBack) upgraded = [...upgraded, holder.nodeId];
+    else if (holder.flaw === undefined) upgraded = upgraded.filter((nodeId) => nodeId !== holder.nodeId);
+  }
   const permit = isBack ? undefined : given;
   return {
     members,
