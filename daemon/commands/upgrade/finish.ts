@@ -1,7 +1,7 @@
 import { roundKey } from '../../../src/core/permit.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import type { Session } from '../../cli/session.ts';
-import { audit, isMissing, type Seen, type Survey, survey, upgradeSchema } from './survey.ts';
+import { audit, checkNames, isMissing, type Seen, type Survey, survey, upgradeSchema } from './survey.ts';
 
 /** `upgrade finish`. Returns the cluster's answer. */
 export async function finish(session: Session, without: readonly string[] | undefined): Promise<unknown> {
@@ -26,6 +26,10 @@ async function removeOld(session: Session, without: readonly string[]): Promise<
   const { version, members } = upgradeSchema.parse(await session.http.request('GET', '/v1/upgrade'));
   if (!members.some(({ knows }) => knows === version) || !members.some(({ knows }) => knows > version)) return undefined;
   const found = await survey(session);
+  checkNames(
+    found,
+    without.filter((name) => !found.members.some(({ nodeId }) => nodeId === name)),
+  );
   const leader = found.members.find(({ nodeId }) => nodeId === found.leader);
   if (leader === undefined || leader.knows <= version) return undefined;
   // A node with the previous release may not tell who has voted.
@@ -33,12 +37,20 @@ async function removeOld(session: Session, without: readonly string[]): Promise<
   const old = oldOnes(found, without, (nodeId) => told.some((one) => one.nodeId === nodeId && one.hasVoted));
   if (old.length === 0) return undefined;
   // They are the way back, and the only ones to show that the releases agree.
-  const { verdict, detail } = await audit(session, found);
+  const { verdict, detail } = await audit(session, found, old);
   if (verdict !== 'ok')
     throw new CliError(
       exitCodes.conflict,
       `${detail}; the cluster stays at state version ${version}`,
       'to go back, exchange the voters again',
+    );
+  // An audit may take minutes, in which a person or autopilot may have exchanged the voters again.
+  const voting = (await survey(session)).members.find((one) => one.voter && old.some(({ nodeId }) => nodeId === one.nodeId));
+  if (voting !== undefined)
+    throw new CliError(
+      exitCodes.conflict,
+      `${voting.name} votes again; the cluster stays at state version ${version}`,
+      'upgrade or exchange it first',
     );
   for (const { nodeId, name } of old) {
     await leader.http.request('DELETE', `/v1/members/${encodeURIComponent(nodeId)}`, { timeoutMs: session.settings.timeoutMs });

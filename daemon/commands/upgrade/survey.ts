@@ -151,8 +151,12 @@ export async function vitalsOf({ members }: Survey): Promise<readonly Vitals[]> 
   return told.flat();
 }
 
-/** Has the members that are ready compare their states now. @throws CliError if they don't finish in time. */
-export async function audit(session: Session, found: Survey): Promise<Finding> {
+/**
+ * Has the members that are ready compare their states now, and those in `also`.
+ *
+ * @throws CliError if they don't finish in time.
+ */
+export async function audit(session: Session, found: Survey, also: readonly Seen[] = []): Promise<Finding> {
   const finding = (verdict: Finding['verdict'], detail: string): Finding => ({ check: 'state audit', verdict, detail });
   const leader = found.members.find(({ nodeId }) => nodeId === found.leader);
   if (leader === undefined) throw new ApiError('no_leader', 'there is no leader', 503);
@@ -164,7 +168,7 @@ export async function audit(session: Session, found: Survey): Promise<Finding> {
   const endMs = performance.now() + session.settings.timeoutMs;
   const namesOf = (ids: readonly string[], members = found.members): string =>
     members.flatMap(({ nodeId, name }) => (ids.includes(nodeId) ? name : [])).join(', ');
-  const ready = found.members.filter(({ flaw }) => flaw === undefined);
+  const ready = found.members.filter((one) => one.flaw === undefined || also.includes(one));
   for (;;) {
     const told = auditSchema.safeParse(await leader.http.request('GET', '/v1/status').catch(unanswered)).data?.audit;
     const result = told !== undefined && told !== null && told.index >= index ? told : undefined;

@@ -45,4 +45,34 @@ describe('upgrade: a learner that is not ready', () => {
     expect(code, err).to.equal(8);
     expect(err).to.contain('b is not ready');
   });
+
+  it('is not removed by finish before its state was compared', async () => {
+    await cluster([5, 4]);
+
+    const { err } = await run('upgrade', 'finish', '--timeout', '300ms', ...node.at);
+
+    expect(node.requests).not.to.contain('DELETE /v1/members/b');
+    expect(err).to.contain('b has not hashed its state');
+  });
+
+  it('is not removed by a finish that leaves out an unknown name', async () => {
+    await cluster([5, 4]);
+
+    const { err } = await run('upgrade', 'finish', '--without', 'c', '--timeout', '300ms', ...node.at);
+
+    expect(node.requests).not.to.contain('DELETE /v1/members/b');
+    expect(err).to.contain('there is no member c');
+  });
+
+  it('is not removed if it has become a voter during the audit', async () => {
+    const answers = await cluster([5, 4]);
+    const earlier = answers['GET /v1/status'];
+    const later: unknown = JSON.parse(JSON.stringify(earlier).replace('"voter":false', '"voter":true').replace('["b"]', '[]'));
+    Object.defineProperty(answers, 'GET /v1/status', { get: () => (node.requests.includes('POST /v1/upgrade/audit') ? later : earlier) });
+
+    const { err } = await run('upgrade', 'finish', ...node.at);
+
+    expect(node.requests).not.to.contain('DELETE /v1/members/b');
+    expect(err).to.contain('b votes again');
+  });
 });
