@@ -50,11 +50,13 @@ export const cellOfKey = (key: string, own: Cell): number => (key.startsWith(upg
 
 /**
  * Turns a drawn text into the id of a new task of this cell, or into one that shares the part of its predecessors. The
- * same arguments give the same id.
+ * same arguments give the same id. If the part leaves no room for the whole text, the id lacks it, and is refused: a
+ * shortened one could be another task's.
  */
 export function drawnId(text: string, { number, of }: Cell, after: readonly string[] = []): string {
   const [first] = after;
-  if (first !== undefined) return `{${hashedPart(first)}}${text}`.slice(0, 128);
+  const tied = first === undefined ? undefined : `{${hashedPart(first)}}${text}`;
+  if (tied !== undefined && tied.length <= 128) return tied;
   let id = text;
   for (let tries = 1; cellOf(id, of) !== number; tries++) id = `${text}-${tries}`;
   return id;

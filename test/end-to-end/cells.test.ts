@@ -210,6 +210,15 @@ describe('end to end: two cells that ask for tokens', function () {
       .and.to.match(/tokens of cells.*the same/);
   });
 
+  it('refuse a successor without an id if the part of its predecessor leaves no room for one', async () => {
+    const id = 'L'.repeat(126);
+    await ask(0, 'POST /v1/tasks', { id, type: 'long' });
+
+    const answers = await Promise.all([0, 1].map((at) => ask(at, 'POST /v1/tasks', { type: 'long', after: [id] })));
+
+    expect(answers.map(({ status }) => status)).to.deep.equal([400, 400]);
+  });
+
   it('go on without a cell, name it in listings, and say that a revocation is not done', async () => {
     await ask(0, 'POST /v1/tokens', { id: 'leaked', scopes: ['read'] });
     const lost = children.pop();
