@@ -219,6 +219,21 @@ describe('end to end: two cells that ask for tokens', function () {
     expect(answers.map(({ status }) => status)).to.deep.equal([400, 400]);
   });
 
+  it('revoke a token while cell 0 hangs, long before that request times out', async () => {
+    await ask(1, 'POST /v1/tokens', { id: 'stolen', scopes: ['read'] });
+    let isAnswered = false;
+    children[0]?.kill('SIGSTOP');
+
+    const revoking = ask(1, 'DELETE /v1/tokens/stolen').finally(() => (isAnswered = true));
+    await until('cell 1 to drop the token', async () =>
+      itemsOf((await ask(1, 'GET /v1/tokens')).body).some((item) => item['id'] === 'stolen') ? undefined : true,
+    );
+    const wasAnswered = isAnswered;
+    children[0]?.kill('SIGCONT');
+
+    expect([wasAnswered, (await revoking).status]).to.deep.equal([false, 200]);
+  });
+
   it('go on without a cell, name it in listings, and say that a revocation is not done', async () => {
     await ask(0, 'POST /v1/tokens', { id: 'leaked', scopes: ['read'] });
     const lost = children.pop();

@@ -82,6 +82,11 @@ export class CellCall {
     }
   }
 
+  /** The result, or undefined if it takes longer. The work goes on. */
+  within<T>(ms: number, work: Promise<T>): Promise<T | undefined> {
+    return this.#forwarder.within(ms, work);
+  }
+
   /** The numbers of all cells. */
   get cells(): readonly number[] {
     return cellsFrom(0, this.own.of);

@@ -96,6 +96,14 @@ export class Forwarder {
     }
   }
 
+  /** The result, or undefined if it takes longer. The work goes on. */
+  within<T>(ms: number, work: Promise<T>): Promise<T | undefined> {
+    return new Promise((resolve, reject) => {
+      const cancel = this.#ports.after(ms, () => resolve(undefined));
+      void work.then(resolve, reject).finally(cancel);
+    });
+  }
+
   #httpOf(cell: number): Http {
     const endpoints = this.#book.endpointsOf(cell);
     const known = this.#ways.get(cell);

@@ -60,24 +60,26 @@ function unfinished(outcomes: readonly CellOutcome<unknown>[], next: string): Qu
 
 const isAbsence = ({ code }: Failure): boolean => code === 'not_found' || code === 'unknown_agent';
 
+/** How long the others wait for cell 0. A client may leave before the request to a cell that hangs times out. */
+const leadMs = 500;
+
 /**
- * Writes to one cell after the other. A cell that is down doesn't keep a revocation or a pause from the others. It is
+ * Writes to cell 0, then to all others. One that is down or hangs keeps no revocation or pause from the rest. It is
  * done when all have it, or lack what it changes. The answer is that of the first cell, with the sums of these fields.
  */
 export const toAllCells =
   (...summed: string[]): Way =>
   async (call) => {
     const { ifVersion, ...unconditional } = object.safeParse(call.body).data ?? {};
-    const outcomes: CellOutcome<z.infer<typeof object>>[] = [];
-    for (const cell of call.cells) {
-      // A version is an index of cell 0.
-      const outcome = await call.outcome(cell, object, cell > 0 && ifVersion !== undefined ? { body: unconditional } : {});
-      const why = cell === 0 && 'why' in outcome ? outcome.why : undefined;
-      // A token that cell 0 has revoked, or never got, may still have to do its work in the others.
-      const mayGoOn = why === undefined || isAbsence(why) || isOutage(why) || why.code === 'unauthorized';
-      if (why !== undefined && (ifVersion !== undefined || !mayGoOn)) throw new QuorateError(why);
-      outcomes.push(outcome);
-    }
+    const leading = call.outcome(0, object);
+    // A version is an index of cell 0, so only that cell can check it.
+    const early = await (ifVersion === undefined ? call.within(leadMs, leading) : leading);
+    const refusal = early !== undefined && 'why' in early ? early.why : undefined;
+    // A token that cell 0 has revoked, or never got, may still have to do its work in the others.
+    const mayGoOn = refusal === undefined || isAbsence(refusal) || isOutage(refusal) || refusal.code === 'unauthorized';
+    if (refusal !== undefined && (ifVersion !== undefined || !mayGoOn)) throw new QuorateError(refusal);
+    const others = call.cells.slice(1).map((cell) => call.outcome(cell, object, ifVersion === undefined ? {} : { body: unconditional }));
+    const outcomes = await Promise.all([leading, ...others]);
     const lacking = outcomes.filter((each) => 'why' in each && !isAbsence(each.why));
     const first = outcomes.find((each) => 'value' in each);
     const [worst] = [...failuresIn(lacking).filter((why) => !isDefinite(why)), ...failuresIn(lacking), ...failuresIn(outcomes)];
