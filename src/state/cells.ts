@@ -38,11 +38,12 @@ export const wrongCell = (cell: number, own: Cell): Failure =>
 export function cellRefusal(command: Command, own: Cell): Failure | undefined {
   const cell = cellOfCommand(command, own);
   if (cell !== undefined && cell !== own.number) return wrongCell(cell, own);
-  if (command.op === 'TransactKeys')
-    return apartFailure(
-      'key',
-      command.changes.map(({ key }) => key),
-    );
+  if (command.op === 'TransactKeys') {
+    const keys = command.changes.map(({ key }) => key);
+    // The keys of an upgrade are of this cell, whatever their part in braces.
+    const foreign = keys.find((key) => cellOfKey(key, own) !== own.number);
+    return apartFailure('key', keys) ?? (foreign === undefined ? undefined : wrongCell(cellOfKey(foreign, own), own));
+  }
   if (command.op !== 'SubmitTask' && command.op !== 'SubmitTasks') return undefined;
   const tasks = command.op === 'SubmitTask' ? [command] : command.tasks;
   return apartFailure(

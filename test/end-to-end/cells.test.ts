@@ -234,6 +234,13 @@ describe('end to end: two cells that ask for tokens', function () {
     expect([wasAnswered, (await revoking).status]).to.deep.equal([false, 200]);
   });
 
+  it("don't take a key of another cell in a transaction that begins with a key of an upgrade", async () => {
+    const part = `{${inCell('part', 1)}}`;
+    const changes = [`quorate/upgrade/${part}`, part].map((key) => ({ key, value: '' }));
+
+    expect(await ask(0, 'POST /v1/txn', { changes })).to.include({ status: 421 });
+  });
+
   it('go on without a cell, name it in listings, and say that a revocation is not done', async () => {
     await ask(0, 'POST /v1/tokens', { id: 'leaked', scopes: ['read'] });
     const lost = children.pop();
