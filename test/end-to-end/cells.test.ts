@@ -241,6 +241,10 @@ describe('end to end: two cells that ask for tokens', function () {
     expect(await ask(0, 'POST /v1/txn', { changes })).to.include({ status: 421 });
   });
 
+  it('take maxAge in a merged listing', async () => {
+    for (const path of ['kv', 'tasks']) expect(await ask(0, `GET /v1/${path}?maxAge=1s`), path).to.include({ status: 200 });
+  });
+
   it('go on without a cell, name it in listings, and say that a revocation is not done', async () => {
     await ask(0, 'POST /v1/tokens', { id: 'leaked', scopes: ['read'] });
     const lost = children.pop();

@@ -4,7 +4,7 @@ import { type Failure, failure, type FailureCode, QuorateError } from '../../cor
 import type { CellBook } from '../../node/cell-book.ts';
 import type { NodeService } from '../../node/service.ts';
 import { problemOf } from '../problem.ts';
-import { parsePart, type Route, type RouteAnswer, type RouteContext } from '../route.ts';
+import { isReadQuery, parsePart, type Route, type RouteAnswer, type RouteContext } from '../route.ts';
 import type { Forwarder, Sending } from './forward.ts';
 
 /** The parts that all requests of one route share. */
@@ -52,7 +52,8 @@ export class CellCall {
 
   /** The query with its defaults. @throws QuorateError if it is not valid. */
   parsedQuery(query = this.query): unknown {
-    return parsePart(this.route.query, definedIn(query), 'query');
+    // `maxAge` is no field of the schema; each cell checks it.
+    return parsePart(this.route.query, definedIn(isReadQuery(this.route.query) ? { ...query, maxAge: undefined } : query), 'query');
   }
 
   /** The answer of one cell. @throws QuorateError also if a voter that was asked in turn has refused. */
