@@ -245,6 +245,14 @@ describe('end to end: two cells that ask for tokens', function () {
     for (const path of ['kv', 'tasks']) expect(await ask(0, `GET /v1/${path}?maxAge=1s`), path).to.include({ status: 200 });
   });
 
+  it("open a vote that ends a task by force in the task's cell, which alone can carry it out", async () => {
+    const vote = { kind: 'force', subject: `end-task:${inCell('stuck', 1)}`, payload: 'p' };
+
+    expect(await ask(0, 'POST /v1/votes', vote))
+      .to.include({ cell: '1' })
+      .and.to.have.nested.property('body.code', 'byzantine_unavailable');
+  });
+
   it('go on without a cell, name it in listings, and say that a revocation is not done', async () => {
     await ask(0, 'POST /v1/tokens', { id: 'leaked', scopes: ['read'] });
     const lost = children.pop();

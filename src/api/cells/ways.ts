@@ -73,7 +73,8 @@ const openingVotes: Way = (call) => {
   const { own } = call;
   const cells = [parsePart(votesBody, call.body, 'body')].flat().map(({ kind, subject }) => {
     if (kind === 'membership') return own.number;
-    return subject.startsWith('task:') ? cellOf(subject.slice('task:'.length), own.of) : 0;
+    const task = /^(?:end-)?task:(.*)$/s.exec(subject)?.[1];
+    return task === undefined ? 0 : cellOf(task, own.of);
   });
   if (new Set(cells).size <= 1) return call.at(cells[0] ?? 0);
   throw new QuorateError(failure('invalid_argument', 'these votes belong to different cells; open those on tasks and members one by one'));
