@@ -253,6 +253,19 @@ describe('end to end: two cells that ask for tokens', function () {
       .and.to.have.nested.property('body.code', 'byzantine_unavailable');
   });
 
+  it('find the registration of a plain agent that has registered in both, as behind a load balancer', async () => {
+    const register = async (at: number) => (await ask(at, 'PUT /v1/agents/moved', { capabilities: [], ttlMs: 300_000 })).body['generation'];
+    const earlier = await register(0);
+    let generation = await register(1);
+    if (generation === earlier) generation = await register(1);
+
+    const beat = await ask(0, 'POST /v1/agents/moved/heartbeat', { generation });
+    const stale = await ask(0, 'POST /v1/agents/moved/heartbeat', { generation: 1 });
+
+    expect(beat).to.include({ status: 200, cell: '1' });
+    expect(stale.body).to.include({ code: 'stale_generation' });
+  });
+
   it('go on without a cell, name it in listings, and say that a revocation is not done', async () => {
     await ask(0, 'POST /v1/tokens', { id: 'leaked', scopes: ['read'] });
     const lost = children.pop();

@@ -46,7 +46,7 @@ const toFirst: Way = (call) => call.at(0);
  * result is that of the first cell. Otherwise a repeat could take effect in a second cell.
  */
 const seeking =
-  (unknown: FailureCode, firstOf: (call: CellCall) => number, { passes = false } = {}): Way =>
+  (unknown: readonly FailureCode[], firstOf: (call: CellCall) => number, { passes = false } = {}): Way =>
   async (call) => {
     let first: unknown;
     for (const cell of cellsFrom(firstOf(call), call.own.of))
@@ -54,15 +54,15 @@ const seeking =
         return await call.at(cell);
       } catch (error) {
         const mayPass = passes && cell !== call.own.number && error instanceof QuorateError && isOutage(error.failure);
-        if (!mayPass && !(error instanceof QuorateError && error.code === unknown)) throw error;
-        first ??= error;
+        if (!mayPass && !(error instanceof QuorateError && unknown.includes(error.code))) throw error;
+        if (first === undefined || (error instanceof QuorateError && error.code === 'stale_generation')) first = error;
       }
     throw first;
   };
 
-/** An agent over plain HTTP belongs to one cell, and may ask a node of any. */
-const ofAgent = seeking('unknown_agent', ({ own }) => own.number, { passes: true });
-const ofMailbox = seeking('unknown_agent', ({ name, own }) => cellOf(name, own.of));
+/** An agent over plain HTTP belongs to one cell, and may ask a node of any, even of one that it has left. */
+const ofAgent = seeking(['unknown_agent', 'stale_generation'], ({ own }) => own.number, { passes: true });
+const ofMailbox = seeking(['unknown_agent'], ({ name, own }) => cellOf(name, own.of));
 const withGeneration = z.object({ generation: z.number() });
 
 /** A generation names one registration. Without one, the request is for all. */
@@ -80,7 +80,7 @@ const openingVotes: Way = (call) => {
   throw new QuorateError(failure('invalid_argument', 'these votes belong to different cells; open those on tasks and members one by one'));
 };
 
-const ofVote = seeking('not_found', ({ node, name, own }) => (node.votes?.view(name) === undefined ? 0 : own.number), { passes: true });
+const ofVote = seeking(['not_found'], ({ node, name, own }) => (node.votes?.view(name) === undefined ? 0 : own.number), { passes: true });
 const listingKeys: Way = (call) =>
   [call.query['prefix']].join().startsWith(upgradeKeys) ? call.at(call.own.number) : mergedBy('key')(call);
 const queueCounts = ['waiting', 'running', 'tasks', 'spent', 'closed'];
@@ -122,7 +122,7 @@ const ways = new Map<string, Way>([
   ['GET /v1/votes', toFirst],
   ['GET /v1/votes/:id', ofVote],
   // Only the cell whose members have signed accepts a certificate.
-  ['POST /v1/decisions', seeking('bad_certificate', () => 0, { passes: true })],
+  ['POST /v1/decisions', seeking(['bad_certificate'], () => 0, { passes: true })],
   ['GET /v1/decisions', toFirst],
   ['GET /v1/epoch', toFirst],
 ]);
