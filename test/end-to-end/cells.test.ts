@@ -266,6 +266,15 @@ describe('end to end: two cells that ask for tokens', function () {
     expect(stale.body).to.include({ code: 'stale_generation' });
   });
 
+  it('make one task of a message of A2A, whatever else its parameters have', async () => {
+    const message = { messageId: 'm', role: 'ROLE_USER', parts: [{ text: 'x' }] };
+    const rpc = (cell: number) => ({ jsonrpc: '2.0', id: 1, method: 'SendMessage', params: { id: inCell('stray', cell), message } });
+
+    const [first, repeat] = await Promise.all([0, 1].map((at) => ask(at, 'POST /a2a', rpc(at), { 'a2a-version': '1.0' })));
+
+    expect(repeat).to.include({ status: 200, cell: first?.cell });
+  });
+
   it('go on without a cell, name it in listings, and say that a revocation is not done', async () => {
     await ask(0, 'POST /v1/tokens', { id: 'leaked', scopes: ['read'] });
     const lost = children.pop();

@@ -26,7 +26,7 @@ const a2aName = z
   .object({
     params: z.object({ id: z.string().nullish(), message: z.object({ messageId: z.string(), taskId: z.string().nullish() }).nullish() }),
   })
-  .transform(({ params: { id, message } }) => id ?? (message?.taskId || message?.messageId));
+  .transform(({ params: { id, message } }) => message?.taskId || message?.messageId || (id ?? undefined));
 
 /** Routes whose requests have one cell, which `?cell=` can't overrule. The first pattern that fits counts. */
 const homes: readonly (readonly [RegExp, Home])[] = [
