@@ -233,5 +233,9 @@ function disorder({ layout }: MemberView, voters: readonly Observed[]): number {
   // A voter that names no zone may be in any.
   const sharing = (one: Observed): number =>
     voters.filter((other) => regionOf(other) === regionOf(one) && [zoneOf(one), ''].includes(zoneOf(other))).length;
-  return misplaced + Math.max(...voters.map(sharing)) / (voters.length + 1);
+  const shares = voters.map(sharing);
+  const largest = Math.max(...shares);
+  // Of two zones with half of the voters each, one exchange can relieve only one. That must count as a step.
+  const crowded = shares.filter((share) => share === largest).length;
+  return misplaced + (largest + crowded / (voters.length + 1)) / (voters.length + 1);
 }

@@ -60,6 +60,7 @@ describe('placement: autopilot', () => {
     ['but only with a stable spare', 'layout_broken', 'a1 a2 a3 b1 b2 c1 | c2', { c2: { healthyMs: 29_000 } }, { layout }],
     ['and not while a voter restarts', 'voter_missed a3 c2', 'a1 a2 a3 b1 b2 c1 | c2', { a3: restarting }, { layout }],
     ['spreads the voters over the zones again', 'exchange a1x a3', 'a1 a1x a2 | a2x a3', {}, { layout: zones }],
+    ['also if two zones have half each', 'exchange a1x a3', 'a1 a1x a2 a2x | a3 a4', {}, { layout: { ...zones, voters: { a: 4 } } }],
   ];
   for (const [title, expected, ...view] of cases) it(title, () => void expect(planned(...view)).to.equal(expected));
 
