@@ -63,8 +63,8 @@ export class Http {
     const maxAge = init.query?.['consistency'] === 'local' ? this.#settings.maxAgeMs : undefined;
     const { cell, onMissing } = this.#settings;
     const answer = await this.#http.request(method, path, { ...init, query: { cell, ...init.query, maxAge } }).catch(fail);
-    if (typeof answer === 'object' && answer !== null && 'missingCells' in answer)
-      for (const each of missingSchema.parse(answer).missingCells) onMissing?.(each.cell, each.detail);
+    if (onMissing !== undefined && typeof answer === 'object' && answer !== null && 'missingCells' in answer)
+      for (const each of missingSchema.parse(answer).missingCells) onMissing(each.cell, each.detail);
     return answer;
   }
 

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import * as z from 'zod';
 import type { Tls } from '../../src/api/client-port.ts';
+import { untilFirstFlaw } from '../../src/api/first-flaw.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import {
   isAnswerTo,
@@ -36,7 +37,7 @@ const rosterSchema = z.strictObject({
 
 /** @throws CliError with the invalid field. */
 export function parseRoster(value: unknown, from: string): Roster {
-  const parsed = rosterSchema.safeParse(value);
+  const parsed = rosterSchema.safeParse(value, untilFirstFlaw);
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;
   throw notValid(from, `${issue?.path.join('.') ?? ''} ${issue?.message ?? ''}`);
@@ -87,9 +88,12 @@ export class RosterKeeper {
   }
 }
 
+/** Far more than a roster or a standing takes. A program at a member's address may send without end. */
+const maxAnswerBytes = 4 * 1024 * 1024;
+
 /** The client port of a member. Signatures prove more than its certificate, whose authority this node may not know. */
-export function memberAt(url: string, signal: AbortSignal, own?: Pick<Tls, 'cert' | 'key'>): Http {
-  const tls = { cert: own?.cert.toString(), key: own?.key.toString(), rejectUnauthorized: false, keepAlive: false } as const;
+export function memberAt(url: string, signal: AbortSignal, own?: Pick<Tls, 'cert' | 'key'>, maxTextBytes = maxAnswerBytes): Http {
+  const tls = { cert: own?.cert.toString(), key: own?.key.toString(), rejectUnauthorized: false, keepAlive: false, maxTextBytes } as const;
   return new Http({ endpoints: [url], tls, timeoutMs: 2_000, signal });
 }
 

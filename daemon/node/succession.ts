@@ -3,6 +3,7 @@ import type { RequestListener } from 'node:http';
 import { join } from 'node:path';
 import type * as z from 'zod';
 import { backlog, clientServer, closeServer } from '../../src/api/client-port.ts';
+import { untilFirstFlaw } from '../../src/api/first-flaw.ts';
 import { pathOf, problem } from '../../src/api/problem.ts';
 import { maxOldMembers, promotionSchema, standingSchema } from '../../src/api/promotion-schema.ts';
 import { type Logger, type Node, writeDurably } from '../../src/index.ts';
@@ -22,17 +23,17 @@ import { readTls } from './tls.ts';
 export type Standing = z.infer<typeof standingSchema>;
 
 /** Reaches the client port of another node. */
-export type Reach = (url: string) => Promise<Http>;
+export type Reach = (url: string, maxAnswerBytes?: number) => Promise<Http>;
 
 export const reachOf =
   (dataDir: string, settings: Pick<NodeSettings, 'httpTls'>, signal: AbortSignal): Reach =>
-  async (url) =>
-    memberAt(url, signal, await readTls(dataDir, settings).catch(() => undefined));
+  async (url, maxAnswerBytes) =>
+    memberAt(url, signal, await readTls(dataDir, settings).catch(() => undefined), maxAnswerBytes);
 
 /** Returns `unclear` if a node answers without a standing: it may be starting, or of an earlier release. */
 export async function askStanding(url: string, reach: Reach): Promise<Standing | 'unclear' | 'silent'> {
   try {
-    return standingSchema.safeParse(await (await reach(url)).request('GET', '/v1/dr/standing')).data ?? 'unclear';
+    return standingSchema.safeParse(await (await reach(url)).request('GET', '/v1/dr/standing'), untilFirstFlaw).data ?? 'unclear';
   } catch (error) {
     return error instanceof ApiError && error.status !== 0 ? 'unclear' : 'silent';
   }
@@ -44,11 +45,14 @@ export const addressesIn = (urls: readonly string[]): string[] =>
 
 /** The longest time in which an old majority that can be reached again still takes writes. */
 const showEveryMs = 2000;
+/** The answer is not used, and an old address may be anybody's by now. */
+const maxShownAnswerBytes = 4096;
 
 /** Shows the signed promotions to their old members until the signal aborts: one may return at any time. */
 async function show(promotions: readonly Promotion[], reach: Reach, signal: AbortSignal, isOwn = (_url: string) => false): Promise<void> {
   const signed = promotions.filter(({ signatures }) => signatures.length > 0);
-  const showAt = async (url: string, body: Promotion): Promise<unknown> => (await reach(url)).request('POST', '/v1/dr/promotion', { body });
+  const showAt = async (url: string, body: Promotion): Promise<unknown> =>
+    (await reach(url, maxShownAnswerBytes)).request('POST', '/v1/dr/promotion', { body });
   if (signed.length === 0) return;
   while (!signal.aborted) {
     await Promise.allSettled(signed.flatMap((each) => each.oldMembers.filter((url) => !isOwn(url)).map((url) => showAt(url, each))));

@@ -1,7 +1,8 @@
 import * as z from 'zod';
 
-const name = z.string().regex(/^[\x21-\x7e]{1,128}$/, 'must be 1 to 128 visible ASCII characters');
-const url = z.url({ protocol: /^https?$/ }).regex(/^[\x21-\x7e]{1,1024}$/);
+// `abort` lets `untilFirstFlaw` end a list at a text of the wrong form.
+const name = z.string().regex(/^[\x21-\x7e]{1,128}$/, { error: 'must be 1 to 128 visible ASCII characters', abort: true });
+const url = z.url({ protocol: /^https?$/, abort: true }).regex(/^[\x21-\x7e]{1,1024}$/, { abort: true });
 const count = z.int().min(0);
 /** A `Date` can hold it. */
 const time = count.max(8e15);

@@ -7,6 +7,7 @@ import type { Command } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import type { Subject } from '../state/rights.ts';
 import type { Scope } from '../state/tokens.ts';
+import { untilFirstFlaw } from './first-flaw.ts';
 import type { Need } from './needs.ts';
 import { emptyBody, maxAgeQuery } from './schemas.ts';
 
@@ -152,9 +153,6 @@ function agedRead(query: { readonly maxAge: unknown; readonly consistency?: unkn
 }
 
 const hasFields = (value: unknown): boolean => typeof value === 'object' && value !== null && Object.keys(value).length > 0;
-
-/** Ends the check at the first flaw. Describing the hundred thousand that fit into a body would stall the node. */
-const untilFirstFlaw: z.core.ParseContextInternal<z.core.$ZodIssue> = { abortEarly: true, async: false };
 
 /** @throws QuorateError that names the first wrong field. */
 export function parsePart<T extends z.ZodType>(schema: T | undefined, value: unknown, where: string): z.infer<T> {

@@ -23,13 +23,24 @@ export interface HttpsOptions extends ClientTls {
   readonly rejectUnauthorized?: false;
   /** False closes the connection after each answer. */
   readonly keepAlive?: false;
+  /** The text of a longer answer is an error, and is not read to its end. */
+  readonly maxTextBytes?: number;
+}
+
+async function* atMost(maxBytes: number, body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let bytes = 0;
+  for await (const piece of body) {
+    bytes += piece.length;
+    if (bytes > maxBytes) throw new Error(`the answer is longer than ${maxBytes} bytes`);
+    yield piece;
+  }
 }
 
 /**
  * `fetch` with certificates of the client's own choice. The built-in one has no option for that, and loading it takes
  * longer than a whole command of the executable.
  */
-export function secureFetch(tls: HttpsOptions = {}): (url: string, init: HttpInit) => Promise<HttpAnswer> {
+export function secureFetch({ maxTextBytes, ...tls }: HttpsOptions = {}): (url: string, init: HttpInit) => Promise<HttpAnswer> {
   const agents = new Map<string, Agent>();
   return async (url, { method, headers, body, signal }) => {
     const { protocol } = new URL(url);
@@ -40,7 +51,8 @@ export function secureFetch(tls: HttpsOptions = {}): (url: string, init: HttpIni
     return new Promise<HttpAnswer>((resolve, reject) => {
       const asked = request(url, { agent, method, headers, signal }, (answer) => {
         const { statusCode: status = 0 } = answer;
-        resolve({ ok: status >= 200 && status < 300, status, rawHeaders: answer.headers, body: answer, text: () => text(answer) });
+        const read = (): Promise<string> => text(maxTextBytes === undefined ? answer : atMost(maxTextBytes, answer));
+        resolve({ ok: status >= 200 && status < 300, status, rawHeaders: answer.headers, body: answer, text: read });
       });
       asked.once('error', reject);
       // A change to another protocol, which no one asked for, closes the connection without an answer or an error.

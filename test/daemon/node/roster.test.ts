@@ -7,7 +7,17 @@ import { createServer as createSecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { askRoster, callRoll, findTwin, readRoster, RosterKeeper, runningAt } from '../../../daemon/node/roster.ts';
+import {
+  askRoster,
+  callRoll,
+  findTwin,
+  memberAt as portAt,
+  parseRoster,
+  readRoster,
+  RosterKeeper,
+  runningAt,
+} from '../../../daemon/node/roster.ts';
+import { askStanding } from '../../../daemon/node/succession.ts';
 import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
 import { signingKey } from '../../../src/crypto/node.ts';
 import { signRoster } from '../../../src/node/signed-roster.ts';
@@ -94,6 +104,29 @@ describe('daemon: the roster of members', () => {
     answer = (nonce) => signRoster(sign, by, 'c', nonce, roster(9));
     expect(await ask()).to.deep.include({ by, roster: roster(9) });
     server.close();
+  });
+
+  it('is not read without end, nor searched for all its flaws, and neither is a standing', async () => {
+    const answer = (nonce: string): string => JSON.stringify(signRoster(sign, by, 'c', nonce, roster(9))) + ' '.repeat(5 << 20);
+    const server = createServer(({ url = '' }, response) => response.end(answer(url.replace(/.*nonce=/, ''))));
+    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    const [url, { signal }] = [`http://127.0.0.1:${(server.address() as AddressInfo).port}`, new AbortController()];
+    const long = await askRoster(url, 'c', signal);
+    const http = portAt(url, signal);
+    let looks = 0;
+    const flawed = new Proxy([{}, {}, {}], {
+      get: (list, field): unknown => {
+        looks += Number(field === '2');
+        return Reflect.get(list, field);
+      },
+    });
+    server.close();
+    http.request = () => Promise.resolve({ clusterId: 'c', promotions: flawed });
+
+    expect(long).to.equal(undefined);
+    expect(await askStanding(url, () => Promise.resolve(http))).to.equal('unclear');
+    expect(() => parseRoster({ index: 1, members: flawed }, url)).to.throw('not valid');
+    expect(looks).to.equal(0);
   });
 
   it('shows a node that another process with its key answers at its address', async () => {
