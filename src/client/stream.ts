@@ -2,6 +2,7 @@ import { failure, QuorateError, type Failure } from '../core/errors.ts';
 import { TransientMap } from '../core/transient-map.ts';
 import type { Command } from '../state/commands.ts';
 import { encodeStreamRequest, type StreamReply, type StreamRequest } from '../wire/stream.ts';
+import { scoutMs, Scouts } from './scouts.ts';
 import { ClientSession, encoded, mayPass, type PendingWrite, type SessionReply, type WriteDone } from './session.ts';
 import { replyOf, StreamConnection } from './stream-connection.ts';
 import type { Surroundings } from './surroundings.ts';
@@ -62,6 +63,8 @@ const maxQuietLooks = 6;
 const maxClaimingLooks = 11;
 /** How long a node that was left or lost is not preferred, even if others still call it the leader. */
 const shunMs = 5000;
+/** How long the leader may take to accept a connection before other nodes are tried too. It may be far away. */
+const leaderMs = 1000;
 /** How long a node's failure counts. If all nodes failed within this time, the callers get the error. */
 const refusedMs = 1000;
 /** Requests that may wait at the node for as long as the caller wants. */
@@ -80,6 +83,7 @@ export class ClientStream {
   readonly #surroundings: Surroundings;
   readonly #token: string | undefined;
   readonly #session: ClientSession;
+  readonly #scouts: Scouts;
   readonly #requests = new TransientMap<number, PendingRequest>();
   readonly #subscriptions = new Map<number, Subscription>();
   /** Called with an agent when messages wait for it at the node. */
@@ -115,6 +119,7 @@ export class ClientStream {
     this.#endpoints = endpoints;
     this.#surroundings = surroundings;
     this.#token = token;
+    this.#scouts = new Scouts(surroundings, (endpoint) => this.#open(endpoint));
     this.#session = new ClientSession({
       id: () => surroundings.id(),
       nextRequestId: () => this.#nextId++,
@@ -201,6 +206,7 @@ export class ClientStream {
     this.#isClosed = true;
     this.#cancelConnect?.();
     this.#endWatch();
+    this.#scouts.stop();
     this.#connection?.close();
     this.#connection = undefined;
     if (why !== undefined) {
@@ -256,9 +262,15 @@ export class ClientStream {
     return !this.#isClosed && (!this.#session.isIdle || this.#requests.size > 0 || this.#subscriptions.size > 0);
   }
 
-  #connect(): void {
+  /** `aloneMs`: how long the next endpoint is the only one that is tried. */
+  #connect(aloneMs = scoutMs): void {
     if (this.#connection !== undefined || this.#isClosed || this.#cancelConnect !== undefined) return;
-    const endpoint = this.#endpoints[this.#next % this.#endpoints.length] ?? '';
+    const at = this.#next % this.#endpoints.length;
+    this.#use(this.#open(this.#endpoints[at] ?? ''));
+    this.#scouts.start([...this.#endpoints.slice(at + 1), ...this.#endpoints.slice(0, at)], aloneMs);
+  }
+
+  #open(endpoint: string): StreamConnection {
     const connection = new StreamConnection(endpoint, this.#token, this.#surroundings, {
       cell: this.#hooks.cell,
       onOpen: () => this.#onOpen(connection),
@@ -269,6 +281,10 @@ export class ClientStream {
       },
       onClose: (why) => this.#onLost(connection, why),
     });
+    return connection;
+  }
+
+  #use(connection: StreamConnection): void {
     this.#connection = connection;
     this.#openedMs = this.#surroundings.now();
     this.#silentLooks = 0;
@@ -307,6 +323,7 @@ export class ClientStream {
     if (this.#connection !== connection) return;
     this.#connection = undefined;
     this.#endWatch();
+    this.#scouts.stop();
     this.#trouble = `${connection.endpoint}: ${why}`;
     this.#leftMs.set(connection.endpoint, this.#surroundings.now());
     this.#next = this.#endpoints.indexOf(connection.endpoint) + 1;
@@ -347,8 +364,19 @@ export class ClientStream {
     }
   }
 
+  /** Takes a scout that has opened first. The nodes that it has overtaken count as left, even if one is the leader. */
+  #adopt(scout: StreamConnection): void {
+    const [first, earlier] = [this.#connection, this.#scouts.before(scout)];
+    if (first === undefined || earlier === undefined) return;
+    for (const { endpoint } of [first, ...earlier]) this.#leftMs.set(endpoint, this.#surroundings.now());
+    this.#use(scout);
+    first.drop();
+  }
+
   #onOpen(connection: StreamConnection): void {
+    this.#adopt(connection);
     if (this.#connection !== connection) return;
+    this.#scouts.stop(connection);
     this.#openedMs = this.#surroundings.now();
     for (const { bytes } of this.#requests.values()) connection.send(bytes);
     for (const [id, subscription] of this.#subscriptions) this.#sendSubscription(id, subscription);
@@ -425,7 +453,7 @@ export class ClientStream {
     this.#connection = undefined;
     this.#onDisconnected();
     connection.close();
-    this.#connect();
+    this.#connect(leaderMs);
   }
 }
 
