@@ -41,6 +41,8 @@ const callMs = 5000;
 const httpMs = 2000;
 /** One in this many acknowledged writes is read back at once from any node. */
 const readEvery = 8;
+/** Most of those reads in flight. Further ones are left out. */
+const maxReads = 64;
 /** One in this many attempts fails. */
 const failEvery = 40;
 const maxViolations = 20;
@@ -71,6 +73,7 @@ export class ChaosLoad {
   /** By endpoint, so that connections are used again. */
   readonly #https = new Map<string, Http>();
   readonly #inFlight = new Set<Promise<unknown>>();
+  readonly #reads = new Set<Promise<void>>();
   #requests = noRequests();
   #pauses: Pauses;
   #nextWriteMs = 0;
@@ -86,7 +89,7 @@ export class ChaosLoad {
     await Promise.all(Array.from({ length: workers }, (_, i) => this.#startWorker(i)));
     const clients = this.writers.written.map((_, lane) => (lane % 2 === 0 ? this.#client(lane) : undefined));
     const put = (write: Write): Promise<void> => this.#put(write, clients[write.lane]);
-    this.writers.start(this.#loops, (1000 * writers) / writesPerSecond, put, (write) => this.#readBack(write));
+    this.writers.start(this.#loops, (1000 * writers) / writesPerSecond, put, (write) => this.#beginReadBack(write));
     if (this.#options.hasMisbehaviour) misbehave(this.#loops, this.#options.endpoints, misdeedMs, (text) => this.#violate(text));
     for (const lane of this.submitted.keys()) this.#loops.add(this.#submit(lane, (1000 * submitters) / tasksPerSecond));
   }
@@ -109,8 +112,9 @@ export class ChaosLoad {
   }
 
   /** Stops writers and submitters. The workers continue. */
-  stop(): Promise<void> {
-    return this.#loops.stop();
+  async stop(): Promise<void> {
+    await this.#loops.stop();
+    await Promise.all(this.#reads);
   }
 
   async close(): Promise<void> {
@@ -185,9 +189,15 @@ export class ChaosLoad {
     this.#workers.push(worker);
   }
 
+  /** The writer doesn't wait for it: soon all writers would wait for one silent node, which would count as a pause. */
+  #beginReadBack(write: Write): void {
+    if (write.i % readEvery !== 0 || this.#reads.size >= maxReads) return;
+    const read = this.#readBack(write).finally(() => this.#reads.delete(read));
+    this.#reads.add(read);
+  }
+
   /** A node that answers must know everything that was acknowledged before the request. */
   async #readBack({ lane, i, key, value }: Write): Promise<void> {
-    if (i % readEvery !== 0) return;
     const endpoint = this.#any(i + lane);
     try {
       const found = keySchema.parse(await this.#http(endpoint).request('GET', `/v1/kv/${key}`));

@@ -38,12 +38,7 @@ export class Writers {
    * Starts all writers, with at most one write every `everyMs` each. `put` throws if a write isn't acknowledged.
    * `onWritten` is called after each acknowledged write.
    */
-  start(
-    loops: Loops,
-    everyMs: number,
-    put: (write: Write) => Promise<unknown>,
-    onWritten: (write: Write) => Promise<void> = () => Promise.resolve(),
-  ): void {
+  start(loops: Loops, everyMs: number, put: (write: Write) => Promise<unknown>, onWritten: (write: Write) => void = () => {}): void {
     this.#lastMs = performance.now();
     for (const lane of this.written.keys()) {
       loops.add(
@@ -53,7 +48,7 @@ export class Writers {
           const write = { lane, i, key: keyOf(lane, i), value: valueOf(lane, i) };
           await put(write);
           this.#acknowledged(lane, i);
-          await onWritten(write);
+          onWritten(write);
         }),
       );
     }
