@@ -40,8 +40,8 @@ export function addHaBench(bench: Command, context: Context): void {
       new Option('--rtt <duration>', 'round trip between those regions').argParser(durationFrom('0ms', '300ms')).default(80, '80ms'),
     )
     .option('--seconds <n>', 'seconds of the baseline, and of each failure', wholeNumber(1, 600), 5)
-    .option('--rate <n>', 'maximum writes per second', wholeNumber(1, 10_000), 200)
-    .option('--tasks <n>', 'maximum tasks per second', wholeNumber(1, 1000), 20)
+    .option('--rate <n>', 'maximum writes per second', wholeNumber(1, 10_000), 100)
+    .option('--tasks <n>', 'maximum tasks per second', wholeNumber(1, 1000), 5)
     .addOption(
       new Option('--objective <percent>', 'share of a month in which writes must succeed; the rest is the error budget')
         .argParser(objectivePercent)
@@ -94,6 +94,7 @@ const columns: Readonly<Record<string, (figures: EventFigures, scenario: string)
   'down ms': ({ downMs }) => String(downMs),
   'of budget': (figures) => percentText(figures.budgetShare, 2),
   'fit a month': ({ fit }) => String(fit ?? '-'),
+  'cores busy ms': ({ busyMs }) => String(busyMs),
 };
 
 const widths = Object.keys(columns).map(({ length }, i) => [15, 22][i] ?? length);

@@ -46,7 +46,8 @@ const killed =
     const nodes = await choose(stage);
     await Promise.all(nodes.map((node) => stage.cluster.kill(node)));
     await stage.hold();
-    await Promise.all(nodes.map((node) => stage.cluster.restart(node)));
+    // A start takes a core for seconds. Several at once would starve the running nodes, as separate machines don't.
+    for (const node of nodes) await stage.cluster.restart(node);
   };
 
 /** A machine that loses its power or its network closes nothing, so peers and clients wait for their time limits. */

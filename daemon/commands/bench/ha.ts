@@ -11,6 +11,7 @@ import type { PauseFigures } from '../../cli/pauses.ts';
 import { type RegionPlan, textOfLayout } from '../../cli/regions.ts';
 import type { DevCluster } from '../../dev/dev-cluster.ts';
 import { parseGenesis } from '../../node/genesis.ts';
+import { BusyCores, sampleMs } from './busy-cores.ts';
 import { ChaosChecks, type Verdict } from './chaos-checks.ts';
 import { withChaosCluster } from './chaos-cluster.ts';
 import { ChaosLoad, type RequestFigures } from './chaos-load.ts';
@@ -47,6 +48,8 @@ export interface EventFigures extends Cost {
   readonly event: string;
   /** Number of such events that fit into a month's budget; null for the baseline. */
   readonly fit: number | null;
+  /** Time in which all cores of the machine were busy. */
+  readonly busyMs: number;
 }
 
 /** The cost of all events of a scenario together, and the checks after the last. */
@@ -146,13 +149,19 @@ async function measure(
   await stage.wait(calmMs);
   for (const [event, happen] of Object.entries(scenario === 'upgrade' && from !== undefined ? upAndBack(from) : scenarios[scenario])) {
     load.takeFigures();
-    const note = await happen(stage);
-    if (typeof note === 'string') notes.push(note);
-    await stage.settle();
-    await stage.wait(calmMs);
-    await load.untilAnswered();
+    const cores = new BusyCores(performance.now());
+    const sampling = setInterval(() => cores.sample(performance.now()), sampleMs);
+    try {
+      const note = await happen(stage);
+      if (typeof note === 'string') notes.push(note);
+      await stage.settle();
+      await stage.wait(calmMs);
+      await load.untilAnswered();
+    } finally {
+      clearInterval(sampling);
+    }
     const cost = costOf([load.takeFigures()], objective);
-    events.push({ event, ...cost, fit: scenario === 'baseline' ? null : eventsThatFit(cost.downMs, objective) });
+    events.push({ event, ...cost, fit: scenario === 'baseline' ? null : eventsThatFit(cost.downMs, objective), busyMs: cores.busyMs });
   }
   const verdict = await stage.checks.judge(load);
   return { bench: 'ha', scenario, nodes: stage.nodes, objective, ...costOf(events, objective), events, notes, ...verdict };
