@@ -40,16 +40,7 @@ const nodeArgument = [
   (text: string): number => wholeNumber(1, 99)(text.replace(/^node-/, '')),
 ] as const;
 
-/** `dev up`, `down`, `status`, `logs`, `kill`, `restart`, `pause`, `resume`, `partition`, `heal`. */
-export function addDevCommands(program: Command, context: Context): void {
-  const dev = program.command('dev').description('a cluster on this machine for development');
-  const open = async (dir: string): Promise<DevCluster> => {
-    const { DevCluster: Cluster } = await import('../dev/dev-cluster.ts');
-    return new Cluster(dir, context.executable, context.interrupt);
-  };
-  const devCommand: DevCommand = (name, description) =>
-    dev.command(name).description(description).option('--dir <dir>', 'directory of the cluster', devDirectory);
-
+function addUp(devCommand: DevCommand, open: (dir: string) => Promise<DevCluster>, context: Context): void {
   const upCommand = withRegionOptions(devCommand('up', 'start a cluster; Ctrl-C stops it'))
     .option('--rtt <duration>', 'delay the frames between nodes of different regions, so that a round trip takes this long', duration)
     .option('--nodes <n>', 'number of nodes (default: those of the cluster in the directory, else 3)', wholeNumber(1, 99))
@@ -71,6 +62,19 @@ export function addDevCommands(program: Command, context: Context): void {
   formerly(upCommand, { 'heartbeat-ms': 'heartbeat', 'election-timeout-ms': 'election-timeout' }).action(
     async (flags: UpFlags, command: Command) => up(await open(flags.dir), flags, command, context),
   );
+}
+
+/** `dev up`, `down`, `status`, `logs`, `kill`, `restart`, `pause`, `resume`, `partition`, `heal`. */
+export function addDevCommands(program: Command, context: Context): void {
+  const dev = program.command('dev').description('a cluster on this machine for development');
+  const open = async (dir: string): Promise<DevCluster> => {
+    const { DevCluster: Cluster } = await import('../dev/dev-cluster.ts');
+    return new Cluster(dir, context.executable, context.interrupt);
+  };
+  const devCommand: DevCommand = (name, description) =>
+    dev.command(name).description(description).option('--dir <dir>', 'directory of the cluster', devDirectory);
+
+  addUp(devCommand, open, context);
 
   devCommand('down', 'stop all nodes').action(async ({ dir }: DirFlags, command: Command) => {
     const stopped = await (await open(dir)).down();
