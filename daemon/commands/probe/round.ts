@@ -34,15 +34,21 @@ export class Prober {
   async round(key: string): Promise<Round> {
     const endsMs = performance.now() + this.#limitMs;
     let round: Round = { endpoint: '', result: 'unavailable', error: 'no endpoint is known' };
+    let answered: Round | undefined;
     const first = this.#current;
     for (const [endpoint, http] of [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)]) {
-      round = { endpoint, ...(await writeAndRead(http, key, endsMs).catch((error: unknown) => failureOf(error, endsMs))) };
-      if (round.result === 'ok' || round.result === 'wrong') break;
+      try {
+        return { endpoint, ...(await writeAndRead(http, key, endsMs)) };
+      } catch (error) {
+        round = { endpoint, ...failureOf(error, endsMs) };
+        if (error instanceof ApiError && error.status > 0) answered = round;
+      }
       // A round that overlaps may have moved on already.
       if (this.#nodes[this.#current]?.[0] === endpoint) this.#current = (this.#current + 1) % this.#nodes.length;
-      if (round.result === 'timeout') break;
+      if (round.result === 'timeout') return round;
     }
-    return round;
+    // A node that answers knows the cause. A dead one may only be the last in the list.
+    return answered ?? round;
   }
 }
 

@@ -80,6 +80,16 @@ describe('daemon: probe', () => {
     expect(rounds[0]).to.include({ result: 'ok', endpoint: second });
   });
 
+  it('tells what a node has answered, also if a later endpoint is dead', async () => {
+    const [lone, refusing, dead] = [await store(503), await store(401), await store()];
+    servers.pop()?.close();
+
+    const { rounds } = await probe(`${lone},${dead}`, '--count', '1');
+
+    expect(rounds[0]).to.include({ result: 'unavailable', endpoint: lone });
+    expect(await probe(`${refusing},${dead}`, '--count', '1')).to.include({ code: 7 });
+  });
+
   it('fails for one acknowledged write that a read lacks, whatever the objective', async () => {
     const { code, results } = await probe(await store('serve', 'forget'), '--count', '2', '--objective', '50', '--interval', '200ms');
 
