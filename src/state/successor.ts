@@ -1,6 +1,6 @@
 import type { LogIndex } from '../core/ids.ts';
-import { fenceOf, lastFencedIndex } from '../tasks/task.ts';
-import type { ClusterState } from './state.ts';
+import type { Seats } from '../registry/seats.ts';
+import { fenceOf, indexOfFence, lastFencedIndex } from '../tasks/task.ts';
 
 /**
  * Indices skipped between a state and the cluster that continues from it. The old cluster may have gone on after the
@@ -9,11 +9,14 @@ import type { ClusterState } from './state.ts';
  */
 const skippedIndices = 1_000_000_000_000;
 
+/** Whether a recovery lies between a fence and `index`. The old cluster may then have given higher ones to others. */
+export const isOfOldCluster = (fence: number, index: LogIndex): boolean => index - indexOfFence(fence) >= skippedIndices;
+
 /**
  * Prepares the state at `index` for a new cluster, and returns the index at which its log begins. From the eighth time
  * on it skips half of what is left, so that fences stay exact.
  */
-export function skipAhead({ seats }: Pick<ClusterState, 'seats'>, index: LogIndex): LogIndex {
+export function skipAhead({ seats }: { readonly seats: Seats }, index: LogIndex): LogIndex {
   const first = index + Math.min(skippedIndices, Math.floor((lastFencedIndex - index) / 2));
   // Workers and guarded systems ignore a fence below one that the old cluster gave after the state was saved.
   for (const seat of seats.all()) seats.put({ ...seat, fence: fenceOf(first, 0) });

@@ -3,7 +3,9 @@ import type { AgentId } from '../../src/core/ids.ts';
 import { type CommandOf, refusalOf } from '../../src/state/commands.ts';
 import { forNewCluster, tellsSecret } from '../../src/state/snapshot/snapshot.ts';
 import { ClusterState } from '../../src/state/state.ts';
+import { skipAhead } from '../../src/state/successor.ts';
 import type { StateLimits } from '../../src/tasks/limits.ts';
+import { fenceOf } from '../../src/tasks/task.ts';
 import { a1, a2, a3, Log, registration, tokenCreation } from './support.ts';
 
 type Send = CommandOf<'SendMessage'>;
@@ -141,6 +143,18 @@ describe('state: reservations', () => {
 
     expect(reserve(log, a1, 'f')).to.be.above(second);
     expect(log.refusal({ op: 'ReleaseReservation', fence: first })).to.equal('not_found');
+  });
+
+  it('get a fence above those of the old cluster when they are renewed after a recovery, and keep that one', () => {
+    const log = team();
+    const fence = reserve(log, a1, 'f') ?? 0;
+    log.index = skipAhead(log.state, log.index);
+
+    const renewed = reserve(log, a1, 'f');
+
+    expect(renewed).to.equal(fenceOf(log.index, 0));
+    expect(log.state.reservations.get(fence)).to.equal(undefined);
+    expect(reserve(log, a1, 'f')).to.equal(renewed);
   });
 
   it('keep their fence when they are renewed, and expire', () => {

@@ -6,6 +6,7 @@ import { flag, name, optional, text, texts, where, whole } from '../field.ts';
 import { emitReservation, endReservation, expireReservations } from '../lapses.ts';
 import { done, refused, staleGeneration, unknownAgent } from '../machine.ts';
 import { isPattern, patternRule } from '../reservations.ts';
+import { isOfOldCluster } from '../successor.ts';
 
 const { paths: most, pathLength, minMs, maxMs } = reservationBounds;
 
@@ -39,7 +40,8 @@ export const reservePaths = command({
     for (const [k, path] of wanted.entries()) {
       if (reservations.conflictOf({ agent, path, isShared }) !== undefined) continue;
       const own = reservations.of(agent).get(path);
-      const kept = own?.isShared === isShared ? own : undefined;
+      const isOutdated = machine.version >= 5 && own !== undefined && isOfOldCluster(own.fence, index);
+      const kept = own?.isShared === isShared && !isOutdated ? own : undefined;
       // The fence of an exclusive reservation is higher than those of all that shared its files.
       if (own !== undefined && kept === undefined) endReservation(machine, own, 'released');
       const reservation = { fence: kept?.fence ?? fenceOf(index, k), agent, path, isShared, why: why ?? own?.why, untilTs: ts + ttlMs };
