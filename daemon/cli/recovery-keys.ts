@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { majority } from '../../src/core/quorum.ts';
 import type { RecoveryKeys } from '../../src/verify/promotion.ts';
 import { list, wholeNumber } from './arguments.ts';
@@ -16,6 +16,13 @@ export const withRecoveryOptions = (command: Command): Command =>
   command
     .option('--recovery-keys <ids>', 'comma-separated keys of the persons who sign a promotion, from `quorate dr keygen`', list)
     .option('--recovery-quorum <n>', 'signatures that a promotion needs (default and least: more than half)', wholeNumber(1, maxKeys));
+
+/** The option of a command that makes a new cluster of an old state. */
+export const earlierRecoveriesOption = (): Option =>
+  new Option(
+    '--earlier-recoveries <n>',
+    'promotions and restores since this state was written; fences continue above theirs (default 0)',
+  ).argParser(wholeNumber(0, 7));
 
 /** @throws CliError if the flags are wrong. */
 export async function recoveryOf({ recoveryKeys: keys, recoveryQuorum }: RecoveryFlags): Promise<RecoveryKeys | undefined> {

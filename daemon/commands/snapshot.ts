@@ -5,7 +5,7 @@ import { port } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { alreadyExists, isThere } from '../cli/files.ts';
 import { ApiError } from '../cli/http.ts';
-import { type RecoveryFlags, recoveryOf, withRecoveryOptions } from '../cli/recovery-keys.ts';
+import { earlierRecoveriesOption, type RecoveryFlags, recoveryOf, withRecoveryOptions } from '../cli/recovery-keys.ts';
 import { openSession } from '../cli/session.ts';
 import type { RestorePlan } from '../node/new-cluster.ts';
 import { report } from './dr/reports.ts';
@@ -58,7 +58,8 @@ export function addSnapshotCommands(program: Command, context: Context): void {
       '--guard-membership',
       'require a certificate to change voters once there are 4 or more (default if the saved cluster had 4 or more)',
     )
-    .option('--no-guard-membership', 'let voters change without a certificate');
+    .option('--no-guard-membership', 'let voters change without a certificate')
+    .addOption(earlierRecoveriesOption());
   withRecoveryOptions(restore).action(async (file: string, flags: Omit<RestorePlan, 'file'> & RecoveryFlags, command: Command) => {
     const { printer } = openSession(command, context);
     const { restoreCluster } = await clusters();

@@ -28,6 +28,7 @@ export type RestorePlan = Pick<NodeSettings, 'name' | 'httpHost' | 'httpPort' | 
   /** Whether changes of 4 or more voters need a certificate. Default: yes if the saved cluster had 4 or more. */
   readonly guardMembership?: boolean | undefined;
   readonly recovery?: Genesis['recovery'];
+  readonly earlierRecoveries?: number | undefined;
 };
 
 export interface Restored {
@@ -42,7 +43,7 @@ export interface Restored {
  * @throws CliError if the file is damaged or the directory isn't empty.
  */
 export async function restoreCluster(
-  { file, dataDir, guardMembership, recovery, ...node }: RestorePlan,
+  { file, dataDir, guardMembership, recovery, earlierRecoveries, ...node }: RestorePlan,
   load = loadFile,
 ): Promise<Restored> {
   if (!isName(node.name)) throw usageError(`${node.name} is not a name`, 'use letters, digits and . _ : @ -');
@@ -55,7 +56,7 @@ export async function restoreCluster(
       ...clusterOf({ nodeId, name: node.name, ...addresses }, guardMembership ?? configuration.voters.length >= 4),
       ...(recovery && { recovery }),
     };
-    await foundStore({ dataDir, genesis, nodeId }, saved);
+    await foundStore({ dataDir, genesis, nodeId }, saved, earlierRecoveries);
     await writeDurably(join(dataDir, 'genesis.json'), jsonText(genesis), 0o644);
     const keys = { 'http-host': node.httpHost, 'http-port': node.httpPort, 'peer-host': node.peerHost, 'peer-port': node.peerPort };
     // Written last, because a directory without it doesn't start.
@@ -105,13 +106,18 @@ export const finishRecovery = async (dataDir: string, genesis: Genesis): Promise
  * created beside the old one. Then node.toml names the new genesis, which doesn't match the old store. Then the stores
  * are swapped.
  */
-export async function replaceCluster(dataDir: string, next: Genesis, saved: Parameters<typeof foundStore>[1]): Promise<string> {
+export async function replaceCluster(
+  dataDir: string,
+  next: Genesis,
+  saved: Parameters<typeof foundStore>[1],
+  earlierRecoveries?: number,
+): Promise<string> {
   const { text, tomlPath, nodeId } = await readNode(dataDir);
   const home = await homeOf(dataDir);
   for (const name of await readdir(home)) if (name.startsWith(asidePrefix)) await rm(join(home, name), { recursive: true });
   const aside = asideOf(home, next);
   await mkdir(aside);
-  await foundStore({ dataDir: aside, genesis: next, nodeId }, saved);
+  await foundStore({ dataDir: aside, genesis: next, nodeId }, saved, earlierRecoveries);
   await writeDurably(join(dataDir, genesisName(next)), jsonText(next), 0o644);
   await writeDurably(tomlPath, withGenesis(text, genesisName(next)), 0o644);
   return exchange(dataDir, next);

@@ -17,6 +17,7 @@ interface Plan {
   readonly dataDir: string;
   /** Promote the node although another has more, or may have. */
   readonly force: boolean;
+  readonly earlierRecoveries?: number | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -134,7 +135,8 @@ export const promoteNode = (plan: Plan, signed: PromotionRequest | undefined): P
       clusterId: request.newCluster,
       promotions: [...promotions, { ...request, atMs, seal, oldMembers }],
     };
-    return { genesis: next, kept: await replaceCluster(dataDir, next, { state, index: end.index }), end, lastWriteMs: state.ts };
+    const old = await replaceCluster(dataDir, next, { state, index: end.index }, plan.earlierRecoveries);
+    return { genesis: next, kept: old, end, lastWriteMs: state.ts };
   });
 
 /** @throws CliError unless enough persons have signed for this node as it is now. */

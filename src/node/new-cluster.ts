@@ -59,16 +59,23 @@ const firstTerm = 1;
 /**
  * Writes the store of a new cluster's first node, which is its only voter. Members, addresses and tokens of the old
  * cluster are left out, because its nodes don't belong to the new one. The seats of `state` get new fences.
+ * They also lie above those of `earlierRecoveries` clusters that were made since the state was saved.
  *
  * @throws StorageError
  */
-export async function foundStore({ dataDir, genesis, nodeId, logger }: StorePlace, { state, index }: SavedState): Promise<void> {
+export async function foundStore(
+  { dataDir, genesis, nodeId, logger }: StorePlace,
+  { state, index }: SavedState,
+  earlierRecoveries = 0,
+): Promise<void> {
   const identity = { clusterId: genesis.clusterId, nodeId };
   const { store, state: found } = await openNodeStore({ dataDir, identity, isAlone: true, nonce: lossNumber, logger });
   try {
     assert(found.snapshot === undefined && found.entries.length === 0, 'a cluster is founded in an empty store');
     const chain = genesisChain(nodeHashes, genesis.clusterId);
-    const snapshot = { index: skipAhead(state, index), term: firstTerm, configuration: configurationOf([nodeId]), chain };
+    let first = index;
+    for (let step = 0; step <= earlierRecoveries; step++) first = skipAhead(state, first);
+    const snapshot = { index: first, term: firstTerm, configuration: configurationOf([nodeId]), chain };
     const hardState = { currentTerm: firstTerm, votedFor: undefined, commitIndex: snapshot.index, rejoining: 0 };
     let chunk = 0;
     let data: Uint8Array | undefined;

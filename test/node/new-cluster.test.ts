@@ -25,4 +25,16 @@ describe('node: a new cluster from a saved state', () => {
       .to.be.above(log.state.seats.get('g')?.fence ?? Infinity)
       .and.below(fenceOf(index + 1, 0));
   });
+
+  it('begins above a cluster that an earlier recovery made of a later state', async () => {
+    const log = new WorkLog();
+    const firstIndex = async (earlierRecoveries: number): Promise<number> => {
+      const { dataDir, genesis } = await soleNode(1, () => {});
+      const place = { dataDir, genesis, nodeId: defined(genesis.members[0], 'it has a member').nodeId };
+      await foundStore(place, { state: ClusterState.restore(log.state.snapshot()), index: log.state.index }, earlierRecoveries);
+      return (await readStoredLog(place).finally(() => rmSync(dataDir, { recursive: true }))).index;
+    };
+
+    expect((await firstIndex(1)) - (await firstIndex(0))).to.equal(1e12);
+  });
 });

@@ -5,6 +5,7 @@ import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { writeNewFile } from '../../cli/files.ts';
 import type { Printer } from '../../cli/output.ts';
+import { earlierRecoveriesOption } from '../../cli/recovery-keys.ts';
 import { printerOf } from '../../cli/session.ts';
 import { wayBack } from '../../node/moved-aside.ts';
 import type { LogEnd, Recovery } from '../../node/promote.ts';
@@ -17,6 +18,7 @@ interface PromoteFlags {
   readonly validFor?: number;
   readonly signed?: readonly string[];
   readonly force?: boolean;
+  readonly earlierRecoveries?: number;
   readonly iAcceptThatAcknowledgedWorkMayBeLost?: boolean;
 }
 
@@ -29,6 +31,7 @@ export function asPromote(promote: Command, context: Context): void {
     .option('--valid-for <duration>', 'time limit of the request (default 1h)', durationFrom('1s', '24h'))
     .option('--signed <files...>', 'the signed request, or several copies with different signatures')
     .option('--force', 'promote this node although the log of another ends later')
+    .addOption(earlierRecoveriesOption())
     .option('--i-accept-that-acknowledged-work-may-be-lost', 'without signatures: skip the question')
     .action(async (flags: PromoteFlags, command: Command) => {
       const printer = printerOf(command, context);
@@ -37,7 +40,12 @@ export function asPromote(promote: Command, context: Context): void {
       const { readSigned, requestText } = await import('../../node/recovery-keys.ts');
       const { readNode } = await import('../../node/new-cluster.ts');
       const { genesis, asksTokens } = await readNode(flags.dataDir);
-      const plan = { dataDir: flags.dataDir, force: flags.force === true, signal: context.interrupt };
+      const plan = {
+        dataDir: flags.dataDir,
+        force: flags.force === true,
+        earlierRecoveries: flags.earlierRecoveries,
+        signal: context.interrupt,
+      };
       if (flags.dryRun === true) {
         const end = await endOfLog(plan);
         const others = (end.others ?? []).map(
@@ -50,7 +58,8 @@ export function asPromote(promote: Command, context: Context): void {
         await writeNewFile(flags.request, requestText(request));
         printer.value(request, () => `wrote ${flags.request}: ${endText(end)}\n${missingText(lastWriteMs)}`);
         const steps = `\`quorate dr sign ${flags.request} --key KEY\`, with ${genesis.recovery?.quorum} of the keys; leave this node stopped`;
-        return printer.note(`Next: ${steps}\nThen: quorate dr promote --data-dir ${flags.dataDir} --signed ${flags.request}`);
+        const again = `${plan.force ? ' --force' : ''}${plan.earlierRecoveries ? ` --earlier-recoveries ${plan.earlierRecoveries}` : ''}`;
+        return printer.note(`Next: ${steps}\nThen: quorate dr promote --data-dir ${flags.dataDir} --signed ${flags.request}${again}`);
       }
       const signed = flags.signed && (await readSigned(flags.signed));
       if (signed === undefined && flags.iAcceptThatAcknowledgedWorkMayBeLost !== true) {
