@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import { failure, type Failure } from '../core/errors.ts';
+import { checkJsonText } from '../core/json-text.ts';
 import type { Command, CommandOf } from '../state/commands.ts';
 import { maxNameLength } from '../state/bounds.ts';
 import { changeRule, isOneChange } from '../state/commands/transact-keys.ts';
@@ -7,20 +8,6 @@ import { subjectOf } from '../state/rights.ts';
 import { submissionOf } from '../state/submission.ts';
 import type { Caller } from './callers.ts';
 import { writeNeeds } from './needs.ts';
-
-/**
- * Maximum nesting of JSON; every parser supports this much. Deeper values overflow the stack of programs that serialize
- * them, including this one.
- */
-const maxDepth = 128;
-
-/**
- * An escaped surrogate. Half of a surrogate pair can't be encoded in UTF-8, so nodes and clients would see different
- * text.
- */
-const escapedSurrogate = /\\u[dD][89a-fA-F]/;
-/** Every valid escape: complete surrogate pairs, and characters that aren't surrogates. */
-const wholeEscapes = /\\(?:[^u]|u(?![dD][89a-fA-F])|u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2})/g;
 
 /** Parses JSON from a client. @throws SyntaxError that says what is wrong */
 export function parseJson(text: string): unknown {
@@ -31,12 +18,8 @@ export function parseJson(text: string): unknown {
 }
 
 function readJson(text: string): unknown {
-  if (depthOf(text) > maxDepth) throw new SyntaxError(`it is nested deeper than ${maxDepth} levels`);
-  const value: unknown = JSON.parse(text);
-  // Search the text, because checking each parsed value takes ten times as long.
-  if (escapedSurrogate.test(text) && text.replaceAll(wholeEscapes, ' ').includes('\\'))
-    throw new SyntaxError('a string in it has half of a surrogate pair');
-  return value;
+  checkJsonText(text);
+  return JSON.parse(text);
 }
 
 /** Parses JSON from the log. Invalid JSON, which older versions accepted, is returned as text. */
@@ -71,18 +54,6 @@ function survives(digits: string): boolean {
   const value = Number(digits);
   if (!Number.isFinite(value)) return false;
   return !/^\d{16,}$/.test(digits) || String(value) === digits || BigInt(value) === BigInt(digits);
-}
-
-function depthOf(text: string): number {
-  let [depth, deepest, isText] = [0, 0, false];
-  for (let at = 0; at < text.length; at++) {
-    const code = text.charCodeAt(at);
-    if (code === 0x22) isText = !isText;
-    else if (isText) at += code === 0x5c ? 1 : 0;
-    else if (code === 0x5b || code === 0x7b) deepest = Math.max(deepest, ++depth);
-    else if (code === 0x5d || code === 0x7d) depth--;
-  }
-  return deepest;
 }
 
 /**

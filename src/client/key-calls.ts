@@ -1,4 +1,5 @@
 import { failure, QuorateError } from '../core/errors.ts';
+import { checkJsonText } from '../core/json-text.ts';
 import { sessionPrefix } from '../core/session-keys.ts';
 import { maxValueLength } from '../state/bounds.ts';
 import type { Command } from '../state/commands.ts';
@@ -116,6 +117,17 @@ function keyOf(id: string): string {
   return sessionPrefix + id;
 }
 
+/** A node takes any text for a key. If it can't read that as JSON, a read of the session returns the text. */
+function textOf(id: string, data: unknown): string {
+  const text = jsonOf(`data of ${id}`, data, maxValueLength);
+  try {
+    checkJsonText(text);
+  } catch (error) {
+    throw new QuorateError(failure('invalid_argument', `the data of ${id} is not JSON: ${String(error)}`), { cause: error });
+  }
+  return text;
+}
+
 const pathOf = (id: string): string => `/v1/sessions/${encodeURIComponent(id)}`;
 
 export function sessionCalls(ports: KeyPorts) {
@@ -125,7 +137,7 @@ export function sessionCalls(ports: KeyPorts) {
     put: async (id: string, data: unknown, options: PutOptions & { readonly ttlMs: number }): Promise<Lifetime> => {
       // Untyped programs may leave it out, and the session would never end.
       if (typeof options?.ttlMs !== 'number') throw new QuorateError(failure('invalid_argument', 'a session needs a ttlMs'));
-      const { version } = await keys.put(keyOf(id), jsonOf(`data of ${id}`, data, maxValueLength), options);
+      const { version } = await keys.put(keyOf(id), textOf(id, data), options);
       return { version, expiresInMs: options.ttlMs };
     },
     /** Undefined if it has ended. A read doesn't renew it. */

@@ -47,7 +47,7 @@ export const countValues = (bytes: Uint8Array, start: number): number => valuesI
 /** False for bytes that `unpack` refuses at any node. */
 export const isReadable = (bytes: Uint8Array): boolean => valuesIn(bytes, 0, bytes.length) > 0;
 
-/** Maximum nesting, as in JSON (`src/api/text.ts`). Deeper values overflow the stack of functions that walk them. */
+/** Maximum nesting, as in `src/core/json-text.ts`. Deeper values overflow the stack of functions that walk them. */
 const maxDepth = 128;
 /** A map counts as this many values: it may take a shape of its own, which costs that much time and memory. */
 const mapValues = 8;

@@ -57,6 +57,16 @@ describe('api: sessions, and reads with maxAge', () => {
     expect([(await ask('GET', 'kv/short'))['status'], (await ask('GET', 'kv/saved'))['value']]).to.deep.equal([404, 'for ever']);
   });
 
+  it('the library refuses data that a read would return as text', async () => {
+    const deep: unknown = JSON.parse('['.repeat(129) + ']'.repeat(129));
+
+    for (const data of [{ name: '👍'.slice(0, 1) }, deep])
+      expect(await client.sessions.put('d', data, { ttlMs: 60_000 }).catch((error: unknown) => error)).to.include({
+        code: 'invalid_argument',
+      });
+    expect(await client.sessions.get('d')).to.equal(undefined);
+  });
+
   it('wrong requests are refused with the name of the field', async () => {
     const refused = await Promise.all([
       ask('PUT', 'sessions/c', { data: 1 }),
