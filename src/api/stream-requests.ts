@@ -122,7 +122,7 @@ export async function touchFor(caller: Caller, node: Pick<NodeService, 'timeToLi
   const key = r.text(maxKeyLength, 1);
   checkRequest('touch', r, caller, { keys: [key], isWrite: true });
   checkCell(key, node.cells);
-  const { version, expiresInMs } = await node.timeToLive(key, true);
+  const { version, expiresInMs } = await node.timeToLive(key, true, { by: caller.id });
   return { version, expiresInMs };
 }
 

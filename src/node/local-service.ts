@@ -277,8 +277,8 @@ export class LocalService implements NodeService {
     this.#replica.requests.read(consistency, undefined, this.steps.vitals.read(done));
   }
 
-  timeToLive(key: string, renews: boolean, { timeoutMs, signal }: RequestBounds = {}): Promise<KeyLife> {
-    return settle((done) => this.#replica.requests.timeToLive(key, renews, timeoutMs, done), signal, false);
+  timeToLive(key: string, renews: boolean, { timeoutMs, signal, by }: Omit<SubmitOptions, 'idempotencyKey'> = {}): Promise<KeyLife> {
+    return settle((done) => this.#replica.requests.timeToLive(key, renews, timeoutMs, done, by), signal, false);
   }
 
   onConnectionLost(agent: AgentId, generation: number): void {

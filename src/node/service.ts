@@ -318,7 +318,7 @@ export interface NodeService {
    * Asks the leader how long a key has left to live, and `renews` it first. Rejects with `not_found`, or with
    * `wrong_state` if it has no time to live.
    */
-  timeToLive(key: string, renews: boolean, options?: RequestBounds): Promise<KeyLife>;
+  timeToLive(key: string, renews: boolean, options?: Omit<SubmitOptions, 'idempotencyKey'>): Promise<KeyLife>;
   agent(id: AgentId): AgentView | undefined;
   agents(query: AgentFilter, limit: number, cursor: string | undefined): Page<AgentView>;
 

@@ -90,7 +90,7 @@ export const sessionRoutes = (node: NodeService): Route[] => [
     params,
     query: keyQuery,
     answers: { 200: sessionAnswer },
-    handle: async ({ params: { id }, query: { consistency, index: seen, wait }, read, check, signal }) => {
+    handle: async ({ params: { id }, query: { consistency, index: seen, wait }, read, check, signal, by }) => {
       const key = sessionPrefix + id;
       check({ keys: [key] });
       await read(consistency);
@@ -101,7 +101,7 @@ export const sessionRoutes = (node: NodeService): Route[] => [
       const entry = node.state().keys.get(key);
       if (entry === undefined) throw missing(id);
       const isAsked = consistency !== 'local' && entry.ttlMs !== undefined;
-      return { body: { ...viewOf(entry), expiresInMs: isAsked ? await leftMs(node, key, signal) : undefined } };
+      return { body: { ...viewOf(entry), expiresInMs: isAsked ? await leftMs(node, key, signal, by) : undefined } };
     },
   }),
   route({
@@ -112,9 +112,9 @@ export const sessionRoutes = (node: NodeService): Route[] => [
     params,
     query: noQuery,
     answers: { 200: lifeAnswer },
-    handle: async ({ params: { id }, check, signal }) => {
+    handle: async ({ params: { id }, check, signal, by }) => {
       check({ keys: [sessionPrefix + id] });
-      const life = await node.timeToLive(sessionPrefix + id, true, { signal }).catch((error: unknown) => {
+      const life = await node.timeToLive(sessionPrefix + id, true, { signal, by }).catch((error: unknown) => {
         throw error instanceof QuorateError && error.code === 'not_found' ? missing(id) : error;
       });
       return { body: { id, version: life.version, expiresInMs: life.expiresInMs } };
@@ -138,9 +138,9 @@ export const sessionRoutes = (node: NodeService): Route[] => [
 ];
 
 /** The time that a key has left. Since the read, it may have ended or been written without a time to live. */
-async function leftMs(node: NodeService, key: string, signal: Interruption): Promise<number> {
+async function leftMs(node: NodeService, key: string, signal: Interruption, by: string | undefined): Promise<number> {
   try {
-    return (await node.timeToLive(key, false, { signal })).expiresInMs;
+    return (await node.timeToLive(key, false, { signal, by })).expiresInMs;
   } catch (error) {
     if (error instanceof QuorateError && (error.code === 'not_found' || error.code === 'wrong_state')) return 0;
     throw error;

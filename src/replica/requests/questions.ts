@@ -12,7 +12,7 @@ import { Budgets, prices } from '../../intake/budgets.ts';
 import { FairQueue } from '../../intake/fair-queue.ts';
 import { Room } from '../../intake/room.ts';
 
-/** The agent that a question is about, or its kind if it is about none that is known. */
+/** The agent that a question is about, or else its kind, with the token that asks if that is known. */
 type Sender = string;
 
 interface Open {
@@ -72,10 +72,10 @@ export class Questions {
     this.#nextId = firstId;
   }
 
-  ask(question: Question, done: (reply: Reply) => void, timeoutMs = this.#context.requestTimeoutMs): void {
+  ask(question: Question, done: (reply: Reply) => void, timeoutMs = this.#context.requestTimeoutMs, by = ''): void {
     const { clock, electionTimeoutMs, turns } = this.#context;
     const agent = this.hear(question);
-    const from = agent === undefined ? question.kind : `agent ${agent}`;
+    const from = agent === undefined ? `${question.kind} ${by}` : `agent ${agent}`;
     const bytes = { length: bytesOf(question) };
     if (!this.#room.take(from, bytes.length)) {
       done({ kind: 'failure', failure: failure('overloaded', 'too many requests are waiting at this node; try again later') });

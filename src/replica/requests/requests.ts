@@ -108,10 +108,10 @@ export class Requests {
     return done({ ok: true, value: { ...this.#readPoint('local'), ageMs: Math.ceil(ageMs) } });
   }
 
-  /** Asks the leader how long a key has left to live, and `renews` it first. */
-  timeToLive(key: string, renews: boolean, timeoutMs: number | undefined, done: Done<ReplyTo<QuestionOf<'ttl'>>>): void {
+  /** Asks the leader how long a key has left to live, and `renews` it first. `by`: the token that asks. */
+  timeToLive(key: string, renews: boolean, timeoutMs: number | undefined, done: Done<ReplyTo<QuestionOf<'ttl'>>>, by?: string): void {
     const { applier } = this.#context;
-    const ask = (): void => this.ask({ kind: 'ttl', key, renews }, timeoutMs, done);
+    const ask = (): void => this.ask({ kind: 'ttl', key, renews }, timeoutMs, done, by);
     if (applier.state.version >= 5) return ask();
     // A leader of an earlier release can't read the question. But this node may only be behind.
     return this.read('linearizable', timeoutMs, (read) => {
@@ -122,12 +122,12 @@ export class Requests {
   }
 
   /** Asks the leader for something that only its memory holds, or that only a leader does. */
-  ask<Q extends Question>(question: Q, timeoutMs: number | undefined, done: Done<ReplyTo<Q>>): void {
+  ask<Q extends Question>(question: Q, timeoutMs: number | undefined, done: Done<ReplyTo<Q>>, by?: string): void {
     const refused = this.#refusal();
     if (refused === undefined) {
       const known = question.kind === 'beat' ? this.#queues.pulse.answer(question) : undefined;
       if (known !== undefined) return done(answerTo(question, known));
-      return this.#queues.questions.ask(question, (reply) => done(answerTo(question, reply)), timeoutMs);
+      return this.#queues.questions.ask(question, (reply) => done(answerTo(question, reply)), timeoutMs, by);
     }
     this.#queues.questions.hear(question);
     return done({ ok: false, failure: refused });

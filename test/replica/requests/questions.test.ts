@@ -66,6 +66,21 @@ describe('node: questions to the leader', () => {
     expect(asked.size).to.equal(16_001);
   });
 
+  it('a token that floods a node with renewals neither shuts out nor delays those of another', () => {
+    const frames: Uint8Array[] = [];
+    const questions = new Questions(contextOf({ send: (_to, frame) => frames.push(frame) }), 1);
+    const renewal: Question = { kind: 'ttl', key: 'k'.repeat(1000), renews: true };
+    let [taken, isRefused] = [12_000, false];
+
+    for (let i = 0; i < 12_000; i++) questions.ask(renewal, () => void taken--, undefined, 'flood');
+    questions.ask(renewal, () => void (isRefused = true), undefined, 'shop');
+    questions.flush(n2, 0);
+
+    expect(taken).to.be.below(12_000);
+    expect(isRefused).to.equal(false);
+    expect(frames.flatMap(idsIn).slice(0, 20)).to.include(taken + 1);
+  });
+
   it('says that a change may still be made if a leader was asked for it, and that there was no leader otherwise', () => {
     const questions = new Questions(contextOf({}), 1);
     const codes: (string | undefined)[] = [];
