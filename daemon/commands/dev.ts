@@ -149,7 +149,7 @@ async function up(cluster: DevCluster, flags: UpFlags, command: Command, context
   const printer = printerOf(command, context);
   const { nodes, httpPort, peerPort, heartbeat, electionTimeout, guardMembership, detach = false } = flags;
   // Regions come with spares, and are made to watch the cluster heal.
-  const { votesAutoApprove = flags.regions === undefined ? undefined : 'autopilot' } = flags;
+  const { votesAutoApprove = flags.regions === undefined ? undefined : 'autopilot,spare:*' } = flags;
   const startFlags = [
     ...(heartbeat === undefined ? [] : ['--heartbeat', String(heartbeat)]),
     ...(electionTimeout === undefined ? [] : ['--election-timeout', String(electionTimeout)]),

@@ -328,6 +328,7 @@ export class Assembly {
         replica: this.replica,
         guard: this.#options.replica.guard,
         autoApprove: this.#options.autoApprove,
+        founders: this.#options.genesis.members.map(({ nodeId }) => nodeId),
         send: (to, frame) => this.#send(to, frame),
         budgets: this.#budgets,
         store,

@@ -1,3 +1,4 @@
+import type { NodeId } from '../core/ids.ts';
 import { isCertainLoss } from '../raft/rejoin.ts';
 import type { Guard } from '../replica/certificates/guard.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -9,17 +10,29 @@ interface ReplicaVotesParts extends Omit<VotePorts, 'isReachable' | 'onNews'> {
   readonly replica: Replica;
   readonly guard: Guard;
   readonly autoApprove: readonly string[];
+  /** The members of the genesis, also those that don't vote. */
+  readonly founders: readonly NodeId[];
 }
 
+/**
+ * True if this node may vote the spare in by itself. A single voter can add spares to the log, and a layout that asks
+ * for them. So the log's word is not enough: the genesis, a certificate or this node's operator must name the spare.
+ */
+export const isKnownSpare = (
+  { guard, autoApprove, founders }: Pick<ReplicaVotesParts, 'autoApprove' | 'founders'> & { readonly guard: Pick<Guard, 'hasVoted'> },
+  node: NodeId,
+): boolean => founders.includes(node) || guard.hasVoted(node) || autoApprove.includes(`spare:${node}`) || autoApprove.includes('spare:*');
+
 /** Makes the votes of a node, which follow the epochs in its log. */
-export function votesBeside({ replica, guard, autoApprove, ...ports }: ReplicaVotesParts, records: readonly VoteRecord[]): VoteEpochs {
+export function votesBeside(parts: ReplicaVotesParts, records: readonly VoteRecord[]): VoteEpochs {
+  const { replica, guard, autoApprove, founders: _founders, ...ports } = parts;
   const { clock } = ports;
   return new VoteEpochs(
     {
       self: replica.id,
       autoApprove,
       mayBecomeVoter: (node) => replica.raft.configuration.learners.includes(node) && replica.divergence.agrees(node),
-      approvesExchange: (exchange) => replica.leadership.autopilot.approves(exchange),
+      approvesExchange: (exchange) => isKnownSpare(parts, exchange.new) && replica.leadership.autopilot.approves(exchange),
       learners: () => replica.raft.configuration.learners,
       lostIn: (epoch) => (replica.state.epochs.current === epoch ? replica.state.epochs.lost : []),
       current: () => ({ configuration: guard.current, from: guard.currentFrom }),

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { AutopilotStatus } from '../../src/node/autopilot-status.ts';
 import { DevCluster, json, quorate, until } from './dev-cluster.ts';
 
-const flags = ['--heartbeat-ms', '50', '--election-timeout-ms', '1000', '--votes-auto-approve', 'autopilot'];
+const flags = ['--heartbeat-ms', '50', '--election-timeout-ms', '1000', '--votes-auto-approve', 'autopilot,spare:*'];
 
 describe('end to end: autopilot', function () {
   this.timeout(180_000);
