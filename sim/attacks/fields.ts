@@ -1,5 +1,6 @@
 import type { Random } from '../../src/core/random.ts';
 import { splitClasses } from '../../src/partition/classify.ts';
+import { reasons } from '../../src/placement/finding.ts';
 
 /** One field of a decoded message. */
 export interface Field {
@@ -56,6 +57,7 @@ const choices: readonly (readonly string[])[] = [
   ['owner', 'observer'],
   ['probe', 'replicate', 'snapshot'],
   splitClasses,
+  reasons,
 ];
 
 /** Values at the edges of what a field may hold. `names`: those of the members. */

@@ -10,6 +10,8 @@ describe('api: sessions, and reads with maxAge', () => {
 
   before(async () => {
     node = await localNode();
+    // The leader's own first write would otherwise come between those of a test.
+    await until('the handle key', () => node.node.service.state().handleKey);
     client = createClient({ endpoints: [node.base] });
   });
 

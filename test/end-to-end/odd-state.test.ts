@@ -17,8 +17,8 @@ describe('end to end: a node that applies a command differently', function () {
     const release = new ReleaseCopy(join(directory, 'release'));
     release.edit('dist/src/replica/audit/state-audit.js', ['dayMs = 24 * 3_600_000', 'dayMs = 3_000']);
     release.edit('dist/src/state/commands/put-key.js', [
-      'keys.put(key, value, index);',
-      "keys.put(key, value === 'right' && process.argv.join().includes('node-2') ? 'wrong' : value, index);",
+      'keys.put(key, value,',
+      "keys.put(key, value === 'right' && process.argv.join().includes('node-2') ? 'wrong' : value,",
     ]);
     run = (...args) => void execFileSync(process.execPath, [release.executable, 'dev', ...args, '--dir', dir], { stdio: 'ignore' });
     const first = await freePorts(6);

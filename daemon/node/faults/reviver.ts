@@ -10,8 +10,11 @@ import type { Revival } from './process-faults.ts';
 
 const { args, address, graceMs, forMs }: Revival & { readonly forMs: number } = JSON.parse(process.argv[2] ?? '');
 
+const node = process.ppid;
 process.send?.('ready');
 await once(process, 'disconnect');
+// A dying process closes its files one by one. Its port is free only once it has gone.
+while (process.ppid === node) await pause(5);
 const connection = new Socket({ fd: 3, readable: true });
 const closed = new Promise((resolve) => connection.once('data', resolve).once('close', resolve).on('error', resolve));
 await Promise.all([pause(graceMs), Promise.race([closed, pause(forMs, undefined, { ref: false })])]);
