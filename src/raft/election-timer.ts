@@ -3,8 +3,11 @@ import type { RaftOptions } from './config.ts';
 /** Election timeouts without a message for which parts of frames show that a node is alive. */
 export const patience = 5;
 
-/** Candidates that stand in order do so within this many turns, which make an election timeout. */
-const turns = 10;
+/**
+ * Candidates that stand in order do so within this many turns, which make an election timeout. A turn must outlast the
+ * way between two voters and a heartbeat interval, because one of them may have missed the leader's last heartbeat.
+ */
+const turns = 6;
 
 /** Counts the ticks that a node waits to hear from its leader before it campaigns (§5.2). Not used on a leader. */
 export class ElectionTimer {
