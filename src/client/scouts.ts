@@ -3,6 +3,8 @@ import type { StreamConnection } from './stream-connection.ts';
 
 /** The pause between two connections, as in Happy Eyeballs (RFC 8305, section 5). */
 export const scoutMs = 250;
+/** How long a node that is far away may take to accept a connection. */
+export const farMs = 1000;
 
 /**
  * Further connections, begun one after the other while the first one is still opening. Silent nodes are often
@@ -19,12 +21,18 @@ export class Scouts {
     this.#open = open;
   }
 
-  /** Connects to the first endpoint after `delayMs`, and to each other one `scoutMs` later. */
-  start([endpoint, ...others]: readonly string[], delayMs: number): void {
-    if (endpoint === undefined) return;
+  /**
+   * Connects to the first endpoint after `delayMs`, and to each other one `scoutMs` later. The `shunned` ones follow
+   * after `farMs`: a near node that can't serve would otherwise overtake the far ones each time.
+   */
+  start([endpoint, ...others]: readonly string[], delayMs: number, shunned: readonly string[] = []): void {
+    if (endpoint === undefined) {
+      if (shunned.length > 0) this.start(shunned, farMs);
+      return;
+    }
     this.#cancel = this.#timers.after(delayMs, () => {
       this.#begun.push(this.#open(endpoint));
-      this.start(others, scoutMs);
+      this.start(others, scoutMs, shunned);
     });
   }
 

@@ -2,7 +2,7 @@ import { failure, QuorateError, type Failure } from '../core/errors.ts';
 import { TransientMap } from '../core/transient-map.ts';
 import type { Command } from '../state/commands.ts';
 import { encodeStreamRequest, type StreamReply, type StreamRequest } from '../wire/stream.ts';
-import { scoutMs, Scouts } from './scouts.ts';
+import { farMs, scoutMs, Scouts } from './scouts.ts';
 import { ClientSession, encoded, mayPass, type PendingWrite, type SessionReply, type WriteDone } from './session.ts';
 import { replyOf, StreamConnection } from './stream-connection.ts';
 import type { Surroundings } from './surroundings.ts';
@@ -63,8 +63,6 @@ const maxQuietLooks = 6;
 const maxClaimingLooks = 11;
 /** How long a node that was left or lost is not preferred, even if others still call it the leader. */
 const shunMs = 5000;
-/** How long the leader may take to accept a connection before other nodes are tried too. It may be far away. */
-const leaderMs = 1000;
 /** How long a node's failure counts. If all nodes failed within this time, the callers get the error. */
 const refusedMs = 1000;
 /** Requests that may wait at the node for as long as the caller wants. */
@@ -267,7 +265,14 @@ export class ClientStream {
     if (this.#connection !== undefined || this.#isClosed || this.#cancelConnect !== undefined) return;
     const at = this.#next % this.#endpoints.length;
     this.#use(this.#open(this.#endpoints[at] ?? ''));
-    this.#scouts.start([...this.#endpoints.slice(at + 1), ...this.#endpoints.slice(0, at)], aloneMs);
+    const others = [...this.#endpoints.slice(at + 1), ...this.#endpoints.slice(0, at)];
+    const shunned = others.filter((endpoint) => this.#isShunned(endpoint));
+    const fresh = others.filter((endpoint) => !shunned.includes(endpoint));
+    this.#scouts.start(fresh, aloneMs, shunned);
+  }
+
+  #isShunned(endpoint: string): boolean {
+    return this.#surroundings.now() < (this.#leftMs.get(endpoint) ?? -Infinity) + shunMs;
   }
 
   #open(endpoint: string): StreamConnection {
@@ -364,11 +369,12 @@ export class ClientStream {
     }
   }
 
-  /** Takes a scout that has opened first. The nodes that it has overtaken count as left, even if one is the leader. */
+  /** Takes a scout that has opened first. Those that it has overtaken count as left, unless they may just be far. */
   #adopt(scout: StreamConnection): void {
     const [first, earlier] = [this.#connection, this.#scouts.before(scout)];
     if (first === undefined || earlier === undefined) return;
-    for (const { endpoint } of [first, ...earlier]) this.#leftMs.set(endpoint, this.#surroundings.now());
+    const nowMs = this.#surroundings.now();
+    if (nowMs >= this.#openedMs + farMs) for (const { endpoint } of [first, ...earlier]) this.#leftMs.set(endpoint, nowMs);
     this.#use(scout);
     first.drop();
   }
@@ -447,13 +453,12 @@ export class ClientStream {
   #follow(connection: StreamConnection, leader: unknown): void {
     this.#isLeaderless = leader === null;
     const at = this.#endpoints.findIndex((endpoint) => endpoint === leader);
-    const leftMs = this.#leftMs.get(String(leader)) ?? -Infinity;
-    if (at < 0 || leader === connection.endpoint || this.#surroundings.now() < leftMs + shunMs) return;
+    if (at < 0 || leader === connection.endpoint || this.#isShunned(String(leader))) return;
     this.#next = at;
     this.#connection = undefined;
     this.#onDisconnected();
     connection.close();
-    this.#connect(leaderMs);
+    this.#connect(farMs);
   }
 }
 

@@ -69,3 +69,37 @@ describe('client: a silent region', () => {
     expect([cluster.attempts.length, cluster.unclosed]).to.deep.equal([3, 0]);
   });
 });
+
+/** All nodes but the last take 0.6 s to accept a connection. */
+class FarNodes extends MemoryCluster {
+  override connect(url: string): VirtualSocket {
+    if (!url.includes('n3')) this.travelMs = 600;
+    const socket = super.connect(url);
+    this.travelMs = 1;
+    return socket;
+  }
+}
+
+describe('client: far nodes', () => {
+  it('serve when the near one, which overtakes them, has no majority or hangs', async () => {
+    for (const trouble of [{ refusal: 'no_quorum' }, { isSilent: true }]) {
+      const cluster = new FarNodes();
+      for (const node of cluster.nodes.slice(2)) Object.assign(node, trouble);
+      const client = cluster.client();
+
+      expect(await cluster.outcome(client.kv.put('k', 'v'))).to.have.property('version');
+      client.close();
+    }
+  });
+
+  it('get the writes if one is the leader, although it was overtaken', async () => {
+    const cluster = new FarNodes();
+    cluster.leader = cluster.nodes[0]?.url;
+    const client = cluster.client();
+
+    await cluster.outcome(client.kv.put('k', 'v'));
+
+    expect(cluster.nodes[0]?.asked).to.include('PutKey');
+    client.close();
+  });
+});
