@@ -147,7 +147,7 @@ export class Http {
         const mayLeave = method === 'GET' && (!isLast || (worst?.status ?? 0) > 0);
         return await this.#once(endpoint, method, path, { ...init, isRepeatable, waitMs, mayLeave });
       } catch (error) {
-        if (!(error instanceof HttpError) || !mayGoOn(error, isRepeatable)) throw error;
+        if (!(error instanceof HttpError) || !mayGoOn(error, isRepeatable)) throw lastWord(worst, error);
         worst = worse(worst, error);
         hasLeft ||= error.code === 'timeout' && error.status === 0;
         // Other requests that failed at the same node may have moved on already.
@@ -358,6 +358,13 @@ function worse(before: HttpError | undefined, after: HttpError): HttpError {
   if (weight(after) < weight(before)) return before;
   if (weight(after) > 0) return after;
   return new HttpError(failure(after.code, `${before.failure.detail}; ${after.failure.detail}`), 0, { cause: after.cause });
+}
+
+/** A refusal doesn't prove that a write had no effect, if another node may have executed it before. */
+function lastWord(before: HttpError | undefined, error: unknown): unknown {
+  if (before?.code !== 'outcome_unknown' || !(error instanceof HttpError) || !error.isDefinite) return error;
+  const detail = `${error.failure.detail}; the write was sent before and may have taken effect`;
+  return new HttpError(failure('outcome_unknown', detail), before.status, { cause: error });
 }
 
 function problemOf(endpoint: string, status: number, problem: unknown, isRead: boolean): HttpError {

@@ -272,6 +272,12 @@ describe('client: HTTP', () => {
     expect(await codeOf(http().request('POST', '/v1/tasks', { isRepeatable: true }))).to.equal('outcome_unknown');
   });
 
+  it('does not call a write refused that another node may have executed', async () => {
+    serve(dying, () => problem(429, 'overloaded'));
+    expect(await codeOf(http().request('POST', '/v1/tasks', { isRepeatable: true }))).to.equal('outcome_unknown');
+    expect(await codeOf(http().request('GET', '/v1/tasks'))).to.equal('overloaded');
+  });
+
   it('downloads from the next node when one takes the connection and says nothing', async () => {
     serve(hang, absent, () => ({
       ...answer(''),
