@@ -85,6 +85,8 @@ const eventSilenceMs = 35_000;
 const eventPauseMs = 250;
 /** The most time that a node has to show that it runs, if others remain. A long timeout is meant for the work. */
 const maxLookMs = 5000;
+/** A timeout is divided among so many endpoints at most: a smaller share would be too short for any far node. */
+const maxShares = 10;
 /** Failures in a row that end a reader of events. For a minute, all nodes may be restarting. */
 const absences = 60_000 / eventPauseMs;
 /** Before a download begins, the node may have to write a snapshot of a large state. */
@@ -127,12 +129,14 @@ export class Http {
   }
 
   async #request(method: Method, path: string, init: RequestOptions): Promise<unknown> {
-    const { endpoints, surroundings } = this.#options;
+    const { endpoints, surroundings, timeoutMs } = this.#options;
     const isRepeatable = method === 'GET' || init.isRepeatable === true;
     const waitEndsMs = surroundings.now() + (init.waitMs ?? 0);
     let worst: HttpError | undefined;
     const first = this.#current;
     let hasLeft = false;
+    // Its shares would add up to more than the timeout. The next request begins where this one has ended.
+    const endMs = endpoints.length > maxShares ? waitEndsMs + (init.patienceMs ?? 0) + (init.timeoutMs ?? timeoutMs) : Infinity;
     // A wait that the watch has ended goes on for the rest of its time: all nodes may lack a majority for a moment.
     for (let at = first; at < first + endpoints.length || (hasLeft && surroundings.now() < waitEndsMs); at++) {
       if (at >= first + endpoints.length) await pause(surroundings, eventPauseMs, init.signal, this.#options.signal);
@@ -152,6 +156,7 @@ export class Http {
         hasLeft ||= error.code === 'timeout' && error.status === 0;
         // Other requests that failed at the same node may have moved on already.
         this.#current = Math.max(this.#current, at + 1);
+        if (surroundings.now() >= endMs) break;
       }
     }
     throw worst ?? new HttpError(failure('unavailable', 'no endpoint is known'), 0);
@@ -183,7 +188,7 @@ export class Http {
    */
   async *events(path: string, query: Query): AsyncGenerator<ServerEvent> {
     const { endpoints, signal, surroundings, timeoutMs } = this.#options;
-    const answerMs = endpoints.length === 1 ? timeoutMs : this.#lookMs / endpoints.length;
+    const answerMs = endpoints.length === 1 ? timeoutMs : this.#lookMs / this.#shares;
     const read = { path, query, accept: 'text/event-stream', answerMs, silenceMs: eventSilenceMs };
     let lastId: string | undefined;
     let failures = 0;
@@ -230,8 +235,11 @@ export class Http {
 
   /** The timeout of a look at a node, of which each endpoint gets its share. */
   get #lookMs(): number {
-    const { timeoutMs, endpoints } = this.#options;
-    return Math.min(timeoutMs, maxLookMs * endpoints.length);
+    return Math.min(this.#options.timeoutMs, maxLookMs * this.#shares);
+  }
+
+  get #shares(): number {
+    return Math.min(this.#options.endpoints.length, maxShares);
   }
 
   get #endpoint(): string {
@@ -241,7 +249,7 @@ export class Http {
   async #once(endpoint: string, method: Method, path: string, init: Attempt): Promise<unknown> {
     const { surroundings, endpoints, signal } = this.#options;
     // A repeatable request leaves time for the other endpoints: a paused node accepts connections but never answers.
-    const share = (init.timeoutMs ?? this.#options.timeoutMs) / (init.isRepeatable ? endpoints.length : 1);
+    const share = (init.timeoutMs ?? this.#options.timeoutMs) / (init.isRepeatable ? this.#shares : 1);
     const { waitMs } = init;
     const patienceMs = waitMs ?? init.patienceMs ?? 0;
     const timeoutMs = patienceMs + Math.ceil(share);

@@ -278,6 +278,20 @@ describe('client: HTTP', () => {
     expect(await codeOf(http().request('GET', '/v1/tasks'))).to.equal('overloaded');
   });
 
+  it('gives a far node its time however many endpoints there are, and still keeps its timeout', async () => {
+    cluster = new MemoryCluster(40);
+    serve((url, init) =>
+      Promise.race([hang(url, init), new Promise<HttpAnswer>((resolve) => cluster.after(400, () => resolve(answer(1))))]),
+    );
+    expect(await codeOf(http().request('GET', '/v1/status'))).to.equal('ok');
+    expect(await codeOf(http().request('POST', '/v1/upgrade'))).to.equal('ok');
+
+    serve();
+    const beganMs = cluster.now();
+    expect(await codeOf(http().request('GET', '/v1/status'))).to.equal('timeout');
+    expect(cluster.now() - beganMs).to.equal(9000);
+  });
+
   it('downloads from the next node when one takes the connection and says nothing', async () => {
     serve(hang, absent, () => ({
       ...answer(''),
