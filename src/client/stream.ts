@@ -251,9 +251,10 @@ export class ClientStream {
     this.#send([this.#nextId++, 'cancel', id]);
   }
 
-  /** A timeout without any connection is a failure to reach the cluster. */
+  /** A timeout without any connection is a failure to reach the cluster, unless a node has refused the token. */
   #unreached(why: Failure): Failure {
-    return this.#connection?.isOpen === true || this.#trouble === '' ? why : failure('unavailable', `${why.detail}: ${this.#trouble}`);
+    if (this.#connection?.isOpen === true) return why;
+    return this.#refusal ?? (this.#trouble === '' ? why : failure('unavailable', `${why.detail}: ${this.#trouble}`));
   }
 
   get #isNeeded(): boolean {
@@ -325,6 +326,11 @@ export class ClientStream {
   }
 
   #onLost(connection: StreamConnection, why: string): void {
+    const status = /^Unexpected server response: (401|403)$/.exec(why)?.[1];
+    if (status !== undefined) {
+      const detail = `${connection.endpoint} accepts no stream with this token, or without one`;
+      this.#refusal = failure(status === '401' ? 'unauthorized' : 'forbidden', detail);
+    }
     if (this.#connection !== connection) return;
     this.#connection = undefined;
     this.#endWatch();
@@ -333,11 +339,6 @@ export class ClientStream {
     this.#leftMs.set(connection.endpoint, this.#surroundings.now());
     this.#next = this.#endpoints.indexOf(connection.endpoint) + 1;
     this.#onDisconnected();
-    const status = /^Unexpected server response: (401|403)$/.exec(why)?.[1];
-    if (status !== undefined) {
-      const detail = `${connection.endpoint} accepts no stream with this token, or without one`;
-      this.#refusal = failure(status === '401' ? 'unauthorized' : 'forbidden', detail);
-    }
     if (this.#refusal !== undefined && (this.#failures + 1) % this.#endpoints.length === 0) this.#refuseAll(this.#refusal);
     if (!this.#isNeeded) return;
     // Try each node once, then pause for a random time. Otherwise all clients of a cluster that is down would reconnect

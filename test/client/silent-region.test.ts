@@ -56,6 +56,21 @@ describe('client: a silent region', () => {
     }
   });
 
+  it('does not hide that the other nodes refuse the token', async () => {
+    const cluster = new Regions(9);
+    cluster.silence(4);
+    for (const node of cluster.nodes) node.isDown = true;
+    const connect = cluster.connect.bind(cluster);
+    cluster.connect = (url) =>
+      connect(url).on('error', (error: Error) => {
+        error.message = 'Unexpected server response: 401';
+      });
+    const client = cluster.client();
+
+    expect(await cluster.outcome(client.kv.put('k', 'v').catch((error: unknown) => error))).to.include({ code: 'unauthorized' });
+    client.close();
+  });
+
   it('keeps no connection of a client that was closed while it tried them', async () => {
     const cluster = new Regions(8);
     cluster.silence(8);
