@@ -49,7 +49,7 @@ describe('end to end: bench session', () => {
   it('loses no session and ends none early while a leader is killed, and sees abandoned ones expire', async () => {
     const short = ['--seconds', '1', '--outstanding', '2', '--rate', '100', '--sessions', '20', '--ttl', '600ms', '--kills', '1'];
 
-    const { code, stdout, stderr } = await quorate('bench', 'session', ...short, '-o', 'json');
+    const { code, stdout, stderr } = await quorate('bench', 'session', '--warm-up', '0', ...short, '-o', 'json');
 
     const rows = stdout.split(/\n(?=.)/).map((line): Record<string, unknown> => JSON.parse(line));
     expect(code, stderr).to.equal(0);

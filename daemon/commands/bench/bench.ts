@@ -233,6 +233,7 @@ function addSessionBench(bench: Command, context: Context): void {
     .option('--sessions <n>', 'sessions that are kept alive', wholeNumber(1, 100_000), 500)
     .option('--ttl <duration>', 'their time to live in milliseconds, or with a unit', durationFrom('100ms', '1m'), 2000)
     .option('--kills <n>', 'leaders to kill at that rate, each restarted before the next', wholeNumber(0, 1000), 3)
+    .option('--warm-up <n>', 'seconds of load on the new cluster before it is measured', wholeNumber(0, 3600), 4)
     .action(async ({ ttl: ttlMs, ...flags }: Omit<Flags<SessionBench>, 'ttlMs'> & { readonly ttl: number }, command: Command) => {
       if (flags.kills > 0 && flags.nodes < 3) throw usageError('fewer than 3 nodes stop without their leader', 'set --kills 0');
       const { benchSession, sessionText } = await import('./session.ts');

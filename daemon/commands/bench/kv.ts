@@ -3,7 +3,7 @@ import { interrupted } from '../../cli/errors.ts';
 import type { Context } from '../../cli/context.ts';
 import { checkEtcd, withEtcd } from './etcd.ts';
 import { type Call, type LoadName, loads, type Target } from './loads.ts';
-import { type ClusterBench, type ClusterFigures, Latencies, median, withOwnCluster } from './measuring.ts';
+import { type ClusterBench, type ClusterFigures, Latencies, median, warmUpCalls, withOwnCluster } from './measuring.ts';
 import { quorateTarget } from './quorate-target.ts';
 
 export interface KvBench extends ClusterBench {
@@ -24,9 +24,6 @@ export interface KvFigures extends ClusterFigures {
   readonly system: 'quorate' | 'etcd';
   readonly load: LoadName;
 }
-
-/** Calls in flight while a new cluster warms up. */
-const warmUpCalls = 64;
 
 /**
  * Measures calls of clients, from the call to its answer. Each load and round has a new cluster, which has the machine

@@ -10,6 +10,9 @@ import { interrupted } from '../../cli/errors.ts';
 
 const execute = promisify(execFile);
 
+/** Calls in flight while a new cluster warms up. */
+export const warmUpCalls = 64;
+
 /** Options that all measurements of a cluster have. */
 export interface ClusterBench {
   /** Path of the script that starts daemons. */

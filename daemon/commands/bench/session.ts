@@ -4,7 +4,7 @@ import { CliError, exitCodes, interrupted } from '../../cli/errors.ts';
 import { pause } from '../../cli/http.ts';
 import { DevCluster } from '../../dev/dev-cluster.ts';
 import { ChaosChecks } from './chaos-checks.ts';
-import { type ClusterBench, type ClusterFigures, Latencies, type LatencyFigures, withOwnCluster } from './measuring.ts';
+import { type ClusterBench, type ClusterFigures, Latencies, type LatencyFigures, warmUpCalls, withOwnCluster } from './measuring.ts';
 import { type SessionCall, SessionLoad } from './session-load.ts';
 
 export interface SessionBench extends ClusterBench {
@@ -13,6 +13,8 @@ export interface SessionBench extends ClusterBench {
   readonly sessions: number;
   readonly ttlMs: number;
   readonly kills: number;
+  /** Seconds for which the new cluster works before it is measured. Node.js compiles what runs often meanwhile. */
+  readonly warmUp: number;
 }
 
 /** The latencies are those of writes. `outstanding` is the most calls that were in flight. */
@@ -48,7 +50,9 @@ export async function benchSession(options: SessionBench, report: (figures: Sess
     const close = (): void => client.close();
     interrupt.addEventListener('abort', close);
     let runs = 0;
-    const newRun = (): Run => new Run(client, `run-${runs++}-`, options);
+    const newRun = (ttlMs = options.ttlMs): Run => new Run(client, `run-${runs++}-`, { ...options, ttlMs });
+    // No session may end before its next turn, however slow the writes are: that write would be refused, and yet timed.
+    const closed = (outstanding: number, forMs: number) => newRun(options.ttlMs + forMs).closed(outstanding, forMs);
     const checks = new ChaosChecks(endpoints, interrupt);
     const cluster = new DevCluster(directory, executable, interrupt);
     const killLeaders = async (): Promise<void> => {
@@ -61,9 +65,12 @@ export async function benchSession(options: SessionBench, report: (figures: Sess
       }
     };
     try {
-      // The first calls warm the daemons up.
-      await newRun().closed(Math.max(...options.outstanding), 1000);
-      for (const outstanding of options.outstanding) report(await newRun().closed(outstanding, 1000 * seconds));
+      // The same warm-up as in `bench kv`, so that their figures can be compared.
+      await closed(warmUpCalls, 1000 * options.warmUp);
+      for (const outstanding of options.outstanding) {
+        await closed(outstanding, 1000);
+        report(await closed(outstanding, 1000 * seconds));
+      }
       report(await newRun().open('steady', pause(1000 * seconds, interrupt)));
       if (kills > 0) report({ ...(await newRun().open('kills', killLeaders())), kills });
     } catch (error) {
