@@ -5,7 +5,7 @@ const eventBytes = 64;
 
 /** Holds back the events of one link for a while, as a long way would. They keep their order. */
 export class DelayLine {
-  readonly #waiting: { readonly dueMs: number; readonly bytes: number; readonly job: () => void }[] = [];
+  readonly #waiting: { dueMs: number; readonly bytes: number; readonly job: () => void }[] = [];
   #bytes = 0;
   #timer: NodeJS.Timeout | undefined;
 
@@ -22,6 +22,15 @@ export class DelayLine {
     this.#waiting.push({ dueMs: performance.now() + ms, bytes: bytes + eventBytes, job });
     this.#bytes += bytes + eventBytes;
     this.#timer ??= setTimeout(() => this.#run(), ms);
+  }
+
+  /** Lets no job wait for more than `ms` from now. */
+  hasten(ms: number): void {
+    if (this.#timer === undefined) return;
+    const latestMs = performance.now() + ms;
+    for (const each of this.#waiting) each.dueMs = Math.min(each.dueMs, latestMs);
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.#run(), 0);
   }
 
   /** Drops the jobs that wait. */

@@ -261,6 +261,8 @@ export class PeerTransport {
   /** For tests and demonstrations: impairs exactly these links, until the next call. */
   impair({ deafTo, muteTo, delayMs }: LinkFaults): void {
     this.#delayMs = delayMs;
+    // Otherwise a delay would outlast its end, also for the frames that come after it.
+    for (const [peer, line] of this.#lines) line.hasten(this.#delayOf(peer));
     this.#deafTo = new Set(deafTo);
     this.#muteTo = new Set(muteTo);
     for (const [peer, link] of this.#links) this.#tellTopic(peer, link.up);
@@ -303,12 +305,16 @@ export class PeerTransport {
     });
   }
 
+  #delayOf(peer: NodeId): number {
+    return (this.#init.distanceMs?.(peer) ?? 0) + (this.#delayMs?.get(peer) ?? 0);
+  }
+
   /** The owner's handlers behind the link's faults and delay. */
   #handlersOf(peer: NodeId): TransportHandlers {
-    const { handlers, distanceMs } = this.#init;
+    const { handlers } = this.#init;
     const line = this.#lines.get(peer) ?? new DelayLine();
     this.#lines.set(peer, line);
-    const delayMs = (): number => (distanceMs?.(peer) ?? 0) + (this.#delayMs?.get(peer) ?? 0);
+    const delayMs = (): number => this.#delayOf(peer);
     const isDirect = (): boolean => line.isEmpty && delayMs() === 0;
     return {
       onFrame: (from, frame) => {

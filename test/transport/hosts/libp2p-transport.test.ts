@@ -191,20 +191,20 @@ describe('transport: links of libp2p', () => {
     expect(a.recorder.frames).to.deep.equal([]);
   });
 
-  it('can be delayed, and keep their order when the delay ends', async () => {
+  it('can be delayed, and arrive at once and in order when the delay ends', async () => {
     const [a, b] = await cluster.startLinked(2);
     if (a === undefined || b === undefined) throw new Error('two nodes');
     const received = a.transport.stats.framesReceived;
-    const sentMs = performance.now();
 
-    a.transport.impair({ deafTo: [], muteTo: [], delayMs: new Map([[b.id, 150]]) });
+    a.transport.impair({ deafTo: [], muteTo: [], delayMs: new Map([[b.id, 600_000]]) });
     b.transport.send(a.id, Uint8Array.of(1));
     await eventually(() => a.transport.stats.framesReceived > received, 'the frame is held back');
+    const early = a.recorder.frames.length;
     a.transport.impair({ deafTo: [], muteTo: [] });
     b.transport.send(a.id, Uint8Array.of(2));
     await eventually(() => a.recorder.frames.length === 2, 'both arrive');
 
-    expect(performance.now() - sentMs).to.be.at.least(150);
+    expect(early).to.equal(0);
     expect(a.recorder.frames.map(({ frame }) => frame[0])).to.deep.equal([1, 2]);
   });
 
