@@ -116,7 +116,8 @@ function memory(spans: readonly Span[], latest: Span | undefined): Estimate {
 
 /** A node flushes once at a time, and its batches grow. So it needs at most one flush for each duration of one. */
 function flushes(busiest: Span | undefined, load: number, { flushesPerSecond: limit }: Assumptions): Estimate {
-  if (busiest === undefined || !(busiest.flushes > 0)) return { resource: 'flushes', factor: undefined, detail: 'no metrics' };
+  if (busiest === undefined || !(busiest.flushes > 0 && busiest.load > 0))
+    return { resource: 'flushes', factor: undefined, detail: 'no metrics of a node at work' };
   const [rate, most] = [busiest.flushes / busiest.seconds, busiest.flushes / busiest.flushSeconds];
   const factor = most < limit ? Infinity : (limit / rate) * (busiest.load / load);
   return { resource: 'flushes', factor, detail: `${rounded(rate)} of ${limit} a second; a node can't make more than ${rounded(most)}` };

@@ -52,6 +52,13 @@ describe('daemon: plan', () => {
     JSON.parse((await run('plan', '--from', fileOf(text), '-o', 'json', ...flags)).out) as Plan;
   const busy = [100, 2000, 5000, 10_000];
 
+  it('takes no end from the flushes of an idle cluster', async () => {
+    const idle = textOf(history([0, 0], { storage_fsync_duration_seconds_sum: 0 }));
+
+    expect((await planOf(idle)).first).to.equal(null);
+    expect((await planOf(idle, '--load', '100')).first).to.equal(null);
+  });
+
   it('finds a and c, and when the event loop is full', async () => {
     const { model, first, advice } = await planOf(textOf(history(busy)), '--growth', '10%/week');
 
