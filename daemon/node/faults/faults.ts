@@ -59,11 +59,12 @@ export class Faults implements Chaos {
     const descriptor = kind === 'kill' || kind === 'pause' ? descriptorOf(socket) : -1;
     const ending = new AbortController();
     const ended = once(ending.signal, 'abort');
-    const timer = setTimeout(() => ending.abort('its time is over'), forMs);
+    let timer: NodeJS.Timeout | undefined;
     signal.addEventListener('abort', () => ending.abort(requestEnded));
     this.#running.set(kind, { fault, endMs: performance.now() + forMs, ending });
     try {
-      if (kind === 'kill') await startReviver({ ...revival, forMs }, descriptor);
+      if (kind === 'kill') await startReviver({ ...revival, forMs }, descriptor, ending.signal);
+      timer = setTimeout(() => ending.abort('its time is over'), forMs);
       logger.warn({ ...fault, by }, `chaos: ${detailOf(fault)}`);
       this.#apply();
       await Promise.race([announce(detailOf(fault)), ended]);

@@ -45,14 +45,21 @@ export interface Revival {
   readonly graceMs: number;
 }
 
-/** Starts the process that outlives a kill (`reviver.ts`), and gives it the connection. Resolves once it is ready. */
-export async function startReviver(order: Revival & { readonly forMs: number }, descriptor: number): Promise<void> {
+/**
+ * Starts the process that outlives a kill (`reviver.ts`), and gives it the connection. Resolves once it is ready.
+ *
+ * @throws QuorateError if the fault has ended by then. A node that was told to stop must not come back.
+ */
+export async function startReviver(order: Revival & { readonly forMs: number }, descriptor: number, ended: AbortSignal): Promise<void> {
   const child = fork(new URL('./reviver.js', import.meta.url), [JSON.stringify(order)], {
     execArgv: [],
     stdio: ['ignore', 'inherit', 'inherit', descriptor, 'ipc'],
   });
   const isReady = await Promise.race([once(child, 'message').then(() => true), once(child, 'exit').then(() => false)]).catch(() => false);
   if (!isReady) throw new QuorateError(failure('wrong_state', 'the node is not killed: the process that would restart it does not start'));
+  if (!ended.aborted) return;
+  child.kill('SIGKILL');
+  throw new QuorateError(failure('unavailable', 'the node is not killed: it is stopping, or the fault was taken back'));
 }
 
 export function die(): void {
