@@ -10,6 +10,8 @@ import type { Revival } from './process-faults.ts';
 
 const { args, address, graceMs, forMs }: Revival & { readonly forMs: number } = JSON.parse(process.argv[2] ?? '');
 
+// A node that is the command of `ssh -t` or of a tmux window hangs up its terminal when it dies.
+process.on('SIGHUP', () => {});
 const node = process.ppid;
 process.send?.('ready');
 await once(process, 'disconnect');

@@ -30,6 +30,12 @@ async function outputOf(script: string): Promise<string> {
 describe('the process that starts a killed node again', function () {
   this.timeout(30_000);
 
+  it('outlives the hangup of its terminal', async () => {
+    const hangUp = "process.on('SIGHUP', () => {}); process.kill(0, 'SIGHUP');";
+
+    expect(await outputOf(`await startReviver(order, 3, new AbortController().signal); ${hangUp} die();`)).to.equal('revived\n');
+  });
+
   it('ends, and the node is not killed, if the fault has ended meanwhile', async () => {
     const output = await outputOf('await startReviver(order, 3, AbortSignal.abort()).then(die, (error) => console.log(error.message));');
 
