@@ -58,6 +58,8 @@ export interface LeaderMove {
 
 /** Time between two tries of a node that leads last. One that fails holds up writes for an election timeout. */
 const shortPauseMs = 5000;
+/** Moves to one voter within this time. It may have written the labels, the layout and `calmMs` to draw the lead. */
+const [maxMoves, movesMs] = [3, 180_000];
 /** Half of the highest score: its timers were late four times more often than it recovered. */
 const slowScore = 4;
 
@@ -78,6 +80,7 @@ export class LeaderChoice {
   #leader: NodeId | undefined;
   #movedMs = -Infinity;
   #triedMs = -Infinity;
+  #moves: readonly { readonly to: NodeId; readonly atMs: number }[] = [];
   /** Time for which each voter was slow, less that for which it wasn't. It is slow from `calmMs` on, until 0. */
   #slowness: ReadonlyMap<NodeId, { readonly ms: number; readonly isSlow: boolean }> = new Map();
 
@@ -96,7 +99,9 @@ export class LeaderChoice {
     const byMerit = (a: SeenVoter, b: SeenVoter): number =>
       Number(leadsLast(a)) - Number(leadsLast(b)) || Number(isSlow(a)) - Number(isSlow(b)) || rankOf(layout, a) - rankOf(layout, b);
     const due = this.#commits[0]?.index ?? Infinity;
+    const moves = this.#moves.filter(({ atMs }) => nowMs - atMs < movesMs);
     const [best] = voters
+      .filter(({ nodeId }) => moves.filter(({ to }) => to === nodeId).length < maxMoves)
       .filter((voter) => voter.isHeard && voter.reach >= own.reach && !leadsLast(voter) && byMerit(voter, own) < 0)
       .filter(({ match }) => match !== undefined && match >= due)
       .toSorted((a, b) => byMerit(a, b) || (b.match ?? 0) - (a.match ?? 0) || byText(a.nodeId, b.nodeId));
@@ -104,6 +109,7 @@ export class LeaderChoice {
     const reason = leadsLast(own) ? 'leads-last' : isSlow(own) && !isSlow(best) ? 'slow' : 'preferred-region';
     if (!this.#mayMove(reason, outlook.calmMs, nowMs)) return undefined;
     this.#triedMs = nowMs;
+    this.#moves = [...moves, { to: best.nodeId, atMs: nowMs }];
     return { to: best.nodeId, reason };
   }
 

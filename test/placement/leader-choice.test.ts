@@ -41,6 +41,11 @@ describe('placement: the choice of the leader', () => {
     expect(movesOf(() => ({}))).to.deep.equal(['30 a1 preferred-region', '90 a1 preferred-region']);
   });
 
+  it('hands over to one voter three times in three minutes, whatever labels and settings it has written', () => {
+    expect(movesOf(() => ({ calmMs: 1000 }))).to.have.length(3);
+    expect(movesOf(() => ({ voters: [voter('a1'), last('b1'), last('c1')] }))).to.have.length(3);
+  });
+
   it('begins to wait again after trouble, and when a voter comes or goes', () => {
     expect(movesOf((second) => ({ isCalm: second !== 20 }))).to.deep.equal(['50 a1 preferred-region']);
     expect(movesOf((second) => withA({ isHeard: second >= 25 }))).to.deep.equal(['55 a1 preferred-region']);
