@@ -20,7 +20,7 @@ import { LocalService } from './local-service.ts';
 import { NodePlacement } from './node-placement.ts';
 import { NodePartition } from './partition/node-partition.ts';
 import { MemberWatch, Peers } from './peers.ts';
-import { votesBeside } from './replica-votes.ts';
+import { needsPeople, votesBeside } from './replica-votes.ts';
 import { StartCount } from './start-count.ts';
 import { StoreCheck } from './store-check.ts';
 
@@ -206,6 +206,7 @@ export class Assembly {
         approvalOf: (action, mayAsk) => promotions?.approvalOf(action, mayAsk),
         placing: {
           infoOf: (node) => this.peers.infoOf(node),
+          needsPeople: (spare) => needsPeople(this.#options, this.replica.guard, spare),
           layout: () => layoutOf(this.replica.state, this.#options.genesis),
           split: () => splitOf(this.partition.protocol.view),
         },

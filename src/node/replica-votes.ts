@@ -5,6 +5,7 @@ import type { Replica } from '../replica/replica.ts';
 import type { VoteRecord } from '../storage/store.ts';
 import type { VotePorts } from '../voting/context.ts';
 import { VoteEpochs } from '../voting/vote-epochs.ts';
+import type { Genesis } from './genesis.ts';
 
 interface ReplicaVotesParts extends Omit<VotePorts, 'isReachable' | 'onNews'> {
   readonly replica: Replica;
@@ -22,6 +23,16 @@ export const isKnownSpare = (
   { guard, autoApprove, founders }: Pick<ReplicaVotesParts, 'autoApprove' | 'founders'> & { readonly guard: Pick<Guard, 'hasVoted'> },
   node: NodeId,
 ): boolean => founders.includes(node) || guard.hasVoted(node) || autoApprove.includes(`spare:${node}`) || autoApprove.includes('spare:*');
+
+/** True if this node approves exchanges by itself, but none for this spare. */
+export function needsPeople(
+  { autoApprove, genesis }: { readonly autoApprove: readonly string[]; readonly genesis: Genesis },
+  guard: Guard | undefined,
+  spare: NodeId,
+): boolean {
+  if (guard?.isGuarded !== true || !autoApprove.includes('autopilot')) return false;
+  return !isKnownSpare({ guard, autoApprove, founders: genesis.members.map(({ nodeId }) => nodeId) }, spare);
+}
 
 /** Makes the votes of a node, which follow the epochs in its log. */
 export function votesBeside(parts: ReplicaVotesParts, records: readonly VoteRecord[]): VoteEpochs {

@@ -20,6 +20,8 @@ export interface Observed extends Located {
   readonly isCaughtUp: boolean;
   /** How often autopilot has changed its role in the last hour. */
   readonly changes: number;
+  /** The members approve other spares by themselves, but not this one. It may have chosen its own labels. */
+  readonly needsPeople?: boolean;
 }
 
 /** The facts that every member has. */
@@ -149,7 +151,7 @@ function replacement(view: LeaderView, voters: readonly Observed[]): Finding {
   const spares = withRole(view, 'spare').filter(({ missedMs }) => missedMs === 0);
   const ready = spares.filter(({ isCaughtUp, healthyMs }) => isCaughtUp && healthyMs >= Math.min(stableForMs, replaceAfterMs));
   const distance = ({ voter, spare }: Pair): number => (regionOf(voter) === regionOf(spare) ? Number(zoneOf(voter) !== zoneOf(spare)) : 2);
-  const pairs = pairsOf(voters, ready).toSorted((a, b) => distance(a) - distance(b) || byLayout(view, a, b));
+  const pairs = pairsOf(voters, ready).toSorted((a, b) => byApproval(a, b) || distance(a) - distance(b) || byLayout(view, a, b));
   const chosen = choose(view, pairs, ({ voter }) => missing(voter));
   if (chosen !== undefined) return chosen;
   const said = voters.slice(0, 1).map(missing).join();
@@ -170,7 +172,7 @@ function mendingOf(view: LeaderView): Finding {
   const cost = ({ voter }: Pair): number => (isLost(view, voter) ? 0 : voter.id === view.leader ? 2 : 1);
   const pairs = pairsOf(withRole(view, 'voter'), spares)
     .filter((pair) => pair.spare.isCaughtUp && mendsLayout(view, pair))
-    .toSorted((a, b) => byLayout(view, a, b) || cost(a) - cost(b));
+    .toSorted((a, b) => byApproval(a, b) || byLayout(view, a, b) || cost(a) - cost(b));
   const waiting = `${problem}, and no spare that fits has been healthy for ${seconds(view.policy.stableForMs)}`;
   const why = ({ spare }: Pair): string => problems.find((each) => each.startsWith(`region ${regionOf(spare)} `)) ?? problem;
   return choose(view, pairs, why) ?? { reason: 'layout_broken', detail: waiting };
@@ -221,6 +223,8 @@ function mendsLayout(view: MemberView, pair: Pair): boolean {
   const isStable = pair.spare.missedMs === 0 && pair.spare.healthyMs >= view.policy.stableForMs;
   return isStable && disorder(view, votersAfter(view, pair)) < disorder(view, withRole(view, 'voter')) && problemsOf(view).length > 0;
 }
+
+const byApproval = (a: Pair, b: Pair): number => Number(a.spare.needsPeople === true) - Number(b.spare.needsPeople === true);
 
 const byLayout = (view: MemberView, a: Pair, b: Pair): number =>
   disorder(view, votersAfter(view, a)) - disorder(view, votersAfter(view, b));

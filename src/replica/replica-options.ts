@@ -84,6 +84,8 @@ export interface ReplicaOptions extends QueueLimits {
 
 /** The facts about the members' places that the log alone doesn't have. */
 interface Placing {
+  /** True if this node approves exchanges by itself, but none for this spare. */
+  needsPeople(spare: NodeId): boolean;
   infoOf(node: NodeId): MemberInfo | undefined;
   layout(): Layout | undefined;
   split(): SplitClass;

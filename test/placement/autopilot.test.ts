@@ -44,6 +44,7 @@ describe('placement: autopilot', () => {
   const cases: readonly (readonly [string, string, ...Parameters<typeof viewOf>])[] = [
     ['leaves a healthy cluster alone', 'healthy', `${six} | a3`, {}, { layout }],
     ['takes a spare of the same zone', 'exchange a3 a3x', 'a1 a2 a3 | b3 a4 a3x', { a3: lost }],
+    ['but first one that needs no person', 'exchange a3 a4', 'a1 a2 a3 | a4 a3x', { a3: lost, a3x: { needsPeople: true } }],
     ['else one of the same region', 'exchange a3 a4', 'a1 a2 a3 | b3 a4', { a3: lost }],
     ['else one that keeps the layout', 'exchange a3 c2', 'a1 a2 a3 b1 b2 c1 | b3 c2', { a3: lost }, { layout }],
     ['else one that the limits allow', 'exchange c1 a3', `${six} | c3 a3`, { c1: lost, c3: { changes: 2 } }, { layout }],

@@ -169,7 +169,8 @@ export class Autopilot {
       const { missedMs, healthyMs } = this.#health.of(id);
       const isCaughtUp = role === 'spare' && !odd.includes(id) && membership.isCaughtUp(id);
       const changes = recent.filter((each) => each.old === id || each.new === id).length;
-      return { id, name, labels, role, missedMs, healthyMs, isCaughtUp, changes };
+      const needsPeople = role === 'spare' && placing?.needsPeople(id) === true;
+      return { id, name, labels, role, missedMs, healthyMs, isCaughtUp, changes, needsPeople };
     });
     return { policy: autopilot, layout: placing?.layout(), isGuarded: guard?.isGuarded === true, members: observed };
   }
