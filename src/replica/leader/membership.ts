@@ -10,6 +10,7 @@ import type { QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
 import type { Pipeline } from '../requests/pipeline.ts';
+import { ApprovedExchange } from './approved-exchange.ts';
 import { afterLeaving, flawOfExchange, isInForce, promotionOf } from './changes.ts';
 
 type Respond = (reply: Reply) => void;
@@ -65,6 +66,7 @@ export class Membership {
   readonly #context: Context;
   readonly #divergence: Divergence;
   readonly #pipeline: Pipeline;
+  readonly #exchange: ApprovedExchange;
   #change: PendingChange | undefined;
   #beganMs = 0;
   /** Requests for the next patrol: they wait for the voters' answers, or for the end of a transfer. */
@@ -87,6 +89,7 @@ export class Membership {
     this.#context = context;
     this.#divergence = divergence;
     this.#pipeline = pipeline;
+    this.#exchange = new ApprovedExchange(context);
     this.#members = members(context.raft.configuration);
   }
 
@@ -138,6 +141,7 @@ export class Membership {
   onApplied(index: LogIndex): void {
     const { raft, leader } = this.#context;
     const { configuration } = raft;
+    this.#exchange.onConfiguration();
     for (const node of this.#members) this.#departed.add(node);
     this.#members = members(configuration);
     for (const node of this.#members) this.#departed.delete(node);
@@ -209,6 +213,8 @@ export class Membership {
       if (member?.promote === true) this.#pipeline.proposeNow({ op: 'PutMember', member: { ...member, promote: false } });
     }
     this.#renew(nowMs);
+    const exchange = this.#exchange.ofLeft(nowMs);
+    if (exchange !== undefined) this.#postpone({ change: exchange, respond: () => {} });
     for (const node of raft.configuration.learners) {
       const promotion = promotionOf(node);
       if (table.get(node)?.promote !== true) continue;
@@ -330,9 +336,11 @@ export class Membership {
     const next = changeConfiguration(configuration, change);
     if (!next.ok) return failure('invalid_argument', next.reason);
     const { voters } = next.configuration;
-    const approved = configuration.learners.find(
-      (node) => !members(next.configuration).includes(node) && this.#approved(node) !== undefined,
-    );
+    const leaving = configuration.learners.filter((node) => !members(next.configuration).includes(node));
+    const [exchange] = leaving.flatMap((node) => this.#exchange.of(node) ?? []);
+    if (exchange !== undefined)
+      return failure('change_pending', `the members have approved ${exchange.new} in place of ${exchange.old}; exchange them first`);
+    const approved = leaving.find((node) => this.#approved(node) !== undefined);
     // The leader may open no vote on it, so the refusals say what to vote on.
     const renewal = { ...this.#context.guard?.renewal };
     // The members void only the approval of a learner.

@@ -10,6 +10,7 @@ import { defined } from '../../../src/core/assert.ts';
 import { type LogIndex, nodeId, type NodeId } from '../../../src/core/ids.ts';
 import { nodeHashes, signingKey, verifySignature } from '../../../src/crypto/node.ts';
 import { Guard, type Judged } from '../../../src/replica/certificates/guard.ts';
+import { exchangeOf } from '../../../src/replica/leader/changes.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import type { Answer } from '../../../src/core/errors.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
@@ -450,6 +451,23 @@ describe('node: certified epochs', () => {
     expect(codeOf(kept)).to.equal('change_pending');
     expect(kept?.ok === false && kept.failure.data).to.deep.equal(guard?.renewal);
   });
+
+  for (const isEarly of [false, true])
+    it(`the spare of an exchange can't block the epoch by leaving ${isEarly ? 'before' : 'after'} the approval`, () => {
+      const cluster = new Cluster(5, 4);
+      const { guard, raft } = cluster.replica(cluster.leader);
+      const [old, spare] = [cluster.id((cluster.leader + 1) % 4), cluster.id(4)];
+      cluster.change(0, '', { type: 'add-learner', node: spare });
+      cluster.wanted.add(defined(guard?.requirementOf(exchangeOf(old, spare)), 'it is guarded').payload);
+      cluster.approves = !isEarly;
+
+      const left = cluster.change(4, '', { type: 'remove', node: spare });
+      cluster.approves = true;
+      cluster.pass(2);
+
+      if (isEarly) expect(raft.configuration.voters).to.include(spare).and.not.include(old);
+      else expect(codeOf(left)).to.equal('change_pending');
+    });
 
   it('the same members begin a new epoch after one lost its disk, once they have approved it', () => {
     const cluster = new Cluster(4, 4);
