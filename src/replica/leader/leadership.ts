@@ -1,5 +1,6 @@
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { nonceOf } from '../../core/random.ts';
+import { prices } from '../../intake/budgets.ts';
 import { members } from '../../raft/configuration.ts';
 import { type Command, notYetKnown } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
@@ -144,6 +145,8 @@ export class Leader {
     const { outbox, turns, applier } = this.#context;
     const { questions, snapshots } = this.#parts;
     const respond = (reply: Reply): void => (from === this.#context.id ? questions.onReply(id, reply) : outbox.reply(from, id, reply));
+    // One frame may have thousands of questions, and these answers name all members. An honest node asks again.
+    if (question.kind === 'upgrade' && this.#context.budgets.isOverdrawn) return;
     const refusal = refusalOfSender(this.#context, from, question);
     if (refusal !== undefined) respond({ kind: 'failure', failure: refusal });
     else if (question.kind === 'members' || question.kind === 'transfer') this.#membership.answer(from, question, nowMs, respond);
@@ -162,8 +165,9 @@ export class Leader {
   }
 
   #withReplication({ knows }: QuestionOf<'upgrade'>, reply: Reply): Reply {
-    const { knownVersion = newestVersion } = this.#context;
+    const { knownVersion = newestVersion, budgets } = this.#context;
     if (reply.kind !== 'upgrade' || Math.min(knows, knownVersion) < 5) return reply;
+    budgets.charge(prices.item * reply.known.length);
     return { ...reply, replication: this.replication() };
   }
 

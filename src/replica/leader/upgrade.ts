@@ -39,6 +39,8 @@ const answerMs = 4000;
 const auditMs = 10 * 60_000;
 /** A learner that was away for longer doesn't block an upgrade. When it returns, it stops until it is upgraded. */
 const learnerMs = 3_600_000;
+/** Audits that one member causes in an hour: there, back and there again. Each has all nodes hash their whole state. */
+const [maxHastened, hourMs] = [3, 3_600_000];
 
 /**
  * The leader's part in an upgrade. Members report the newest state version that they know, and repeat it after their
@@ -50,6 +52,8 @@ export class Upgrade {
   readonly #divergence: Divergence;
   readonly #pipeline: Pick<Pipeline, 'proposeNow'>;
   readonly #words = new Map<NodeId, Word>();
+  /** When members last named another release. */
+  readonly #steps = new Map<NodeId, readonly number[]>();
   /** Since when all members have known a newer version. */
   #possibleMs: number | undefined;
   #rise: Rise | undefined;
@@ -66,7 +70,7 @@ export class Upgrade {
   answer(question: QuestionOf<'upgrade'>, from: NodeId, nowMs: number, respond: (reply: Reply) => void): void {
     const { knows, holds, finish, without } = question;
     // The member has another release now: a step of an upgrade, or of the way back.
-    if (knows !== (this.#words.get(from)?.knows ?? this.#context.knownVersion ?? newestVersion)) this.#divergence.audit.hasten();
+    if (knows !== (this.#words.get(from)?.knows ?? this.#context.knownVersion ?? newestVersion)) this.#onStep(from, nowMs);
     this.#words.set(from, { knows, holds, heardMs: nowMs, isOld: false });
     if (!finish) return respond(this.#status());
     const refusal = this.#refusal(without, nowMs);
@@ -75,6 +79,13 @@ export class Upgrade {
     this.#waiting.push(respond);
     this.#rise = { without, sinceMs: nowMs, auditIndex: this.#rise?.auditIndex };
     return this.#raise(nowMs);
+  }
+
+  #onStep(from: NodeId, nowMs: number): void {
+    const recent = (this.#steps.get(from) ?? []).filter((atMs) => nowMs - atMs < hourMs);
+    if (recent.length >= maxHastened) return;
+    this.#steps.set(from, [...recent, nowMs]);
+    this.#divergence.audit.hasten();
   }
 
   /** Whether the next commands follow the rules of a version that this leader has not reached yet. */
@@ -153,6 +164,7 @@ export class Upgrade {
   /** Leadership is over. Clients retry with the next leader, and members report their versions to it. */
   end(): void {
     this.#words.clear();
+    this.#steps.clear();
     this.#possibleMs = undefined;
     this.#rise = undefined;
     this.#isRaising = false;
