@@ -1,5 +1,6 @@
 import { isDistrust, isUnconnected } from '../core/connect-errors.ts';
 import { failure, QuorateError } from '../core/errors.ts';
+import { upgradeKeys } from '../core/permit.ts';
 import { tokenIdIn } from '../node/client-token.ts';
 import type { NodeService } from '../node/service.ts';
 import { bearerOf } from './callers.ts';
@@ -37,6 +38,16 @@ export const byVoter = (node: NodeService, given: Route, votes = () => !isLearne
     return isLearner(node) ? Promise.reject(new QuorateError(passedOnTwice)) : given.handle(parts, rest);
   },
 });
+
+/** Wraps a route of keys. Only voters write those of an upgrade. */
+export function upgradeKeysByVoter(node: NodeService, given: Route): Route {
+  if (given.method === 'GET') return given;
+  const passing = byVoter(node, given);
+  return { ...given, handle: (parts, rest) => (namesUpgradeKey(parts.params) ? passing : given).handle(parts, rest) };
+}
+
+const namesUpgradeKey = (params: unknown): boolean =>
+  typeof params === 'object' && params !== null && '*' in params && typeof params['*'] === 'string' && params['*'].startsWith(upgradeKeys);
 
 function isLearner(node: NodeService): boolean {
   const { members, nodeId } = node.status();

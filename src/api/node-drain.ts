@@ -66,11 +66,13 @@ export class NodeDrain {
     const node = this.#node;
     if (this.hasBegun) return;
     await node.readPoint('linearizable');
-    const [{ keys }, { name }, unixMs] = [node.state(), node.status(), node.logTs()];
+    const [{ keys }, { name, members, nodeId }, unixMs] = [node.state(), node.status(), node.logTs()];
     const out = permitOf(keys, unixMs);
     if (out?.node === name) return;
     const taken = (by: string): QuorateError => new QuorateError(failure('change_pending', `${by} has the permit to restart`));
     if (out !== undefined) throw taken(out.node);
+    // No majority needs a learner, and it could hold up autopilot for good.
+    if (members.some((member) => member.nodeId === nodeId && !member.voter)) return;
     this.#checkQuorum();
     const value = JSON.stringify({ node: name, untilMs: unixMs + permitMs });
     const result = await node.submit({ op: 'PutKey', key: permitKey, value, ifVersion: keys.get(permitKey)?.version ?? 0 });

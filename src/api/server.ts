@@ -10,7 +10,7 @@ import { A2aError } from './a2a/rpc-error.ts';
 import { anyAnswer } from './answers.ts';
 import { type BrowserGuard, browserGuard, type BrowserRules } from './access.ts';
 import { Access, type AccessRules, anyone, bearerOf, type Caller, rightsOf } from './callers.ts';
-import { byVoter } from './by-voter.ts';
+import { byVoter, upgradeKeysByVoter } from './by-voter.ts';
 import { backlog, clientServer, closeServer, refuseBroken, renewTls, sourceOf, type Tls } from './client-port.ts';
 import { serveDashboard } from './dashboard.ts';
 import { FirstAnswers } from './first-answers.ts';
@@ -120,7 +120,7 @@ async function routesOf(
     ...layoutRoutes(node).map(administered),
     ...autopilotRoutes(node).map(administered),
     ...upgradeStepRoutes(node, crashes),
-    ...kvRoutes(node),
+    ...kvRoutes(node).map((each) => upgradeKeysByVoter(node, each)),
     ...sessionRoutes(node),
     ...agentRoutes(node),
     ...messageRoutes(node),
@@ -137,7 +137,7 @@ async function routesOf(
     ...secretRoutes(node),
     ...eventRoutes(node),
     ...auditRoutes(node),
-    ...copyRoutes(node),
+    ...copyRoutes(node).map(administered),
     ...promotionRoutes(node, onPromotion),
     ...a2aRoutes(node, access.asksFor('token')),
     ...tokenRoutes(node).map(administered),

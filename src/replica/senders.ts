@@ -1,5 +1,6 @@
 import { type Failure, failure } from '../core/errors.ts';
 import type { NodeId } from '../core/ids.ts';
+import { fieldsIn, permitKey, upgradeKeys } from '../core/permit.ts';
 import { isVoter } from '../raft/configuration.ts';
 import { type Command, notYetKnown, type SessionCommand } from '../state/commands.ts';
 import { fieldCountOf } from '../wire/commands.ts';
@@ -12,6 +13,7 @@ import type { Context } from './context.ts';
 interface View {
   readonly raft: Pick<Context['raft'], 'configuration'>;
   readonly applier: Pick<Context['applier'], 'state'>;
+  readonly placing?: Context['placing'];
 }
 
 const ofAdministrators: ReadonlySet<Command['op']> = new Set([
@@ -23,6 +25,7 @@ const ofAdministrators: ReadonlySet<Command['op']> = new Set([
   'PutLayout',
   'AskChange',
   'PutAutopilot',
+  'ReportCopy',
 ]);
 
 /** Learners of release 0.1.0 pass nothing on to voters. */
@@ -34,7 +37,27 @@ export function mayForward(view: View, from: NodeId, { session, command }: Sessi
   if (session === 0) return op === 'OpenSession';
   // Its signature stays valid, and each repeat ends the new shares that members have made from it.
   if (op === 'SplitShare') return command.node === from;
-  return !ofAdministrators.has(op) || mayAdminister(view, from);
+  return ofAdministrators.has(op) ? mayAdminister(view, from) : refusalOfWriter(view, from, command) === undefined;
+}
+
+const noVoter = failure('unavailable', 'this node is not a voter; use another node');
+
+/** The keys of an upgrade stop autopilot and the repair of states, and let nodes restart. So only voters write them. */
+export function refusalOfWriter(view: View, from: NodeId, command: Command): Failure | undefined {
+  if (!writesUpgrade(command) || view.applier.state.version < 5) return undefined;
+  return mayAdminister(view, from) || endsOwnPermit(view, from, command) ? undefined : noVoter;
+}
+
+function writesUpgrade(command: Command): boolean {
+  if (command.op === 'TransactKeys') return command.changes.some(({ key }) => key.startsWith(upgradeKeys));
+  return (command.op === 'PutKey' || command.op === 'DeleteKey') && command.key.startsWith(upgradeKeys);
+}
+
+function endsOwnPermit({ applier: { state }, placing }: View, from: NodeId, command: Command): boolean {
+  if (command.op !== 'DeleteKey' || command.key !== permitKey || (command.ifVersion ?? Infinity) > state.index) return false;
+  const permit = state.keys.get(permitKey);
+  // A repeat names a version that never returns.
+  return permit?.version !== command.ifVersion || fieldsIn(permit?.value)['node'] === (placing?.infoOf(from)?.name ?? from);
 }
 
 /**
@@ -45,8 +68,7 @@ export const isTooEarly = (command: Command, bytes: Uint8Array, version: number)
   notYetKnown(command, version, fieldCountOf(bytes)) !== undefined;
 
 export function refusalOfSender(view: View, from: NodeId, question: Question): Failure | undefined {
-  if (!administers(from, question) || mayAdminister(view, from)) return undefined;
-  return failure('unavailable', 'this node is not a voter; use another node');
+  return !administers(from, question) || mayAdminister(view, from) ? undefined : noVoter;
 }
 
 function administers(from: NodeId, question: Question): boolean {

@@ -7,6 +7,7 @@ import { fieldCountOf } from '../../wire/commands.ts';
 import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Context } from '../context.ts';
 import type { Pulse } from '../pulse.ts';
+import { refusalOfWriter } from '../senders.ts';
 import type { ClaimRequest, Claims, HandedTask } from './claims.ts';
 import type { Deliveries } from './deliveries.ts';
 import type { Pipeline } from './pipeline.ts';
@@ -287,7 +288,9 @@ export class Requests {
 
   /** Reason to reject a command. Members of the previous release would stop at one above the state version. */
   #refusalOf(command: Command, size?: number): Failure | undefined {
-    return this.#refusal() ?? this.#refusalBehind() ?? notYetKnown(command, this.#context.applier.state.version, size);
+    const { id, applier } = this.#context;
+    const refused = this.#refusal() ?? this.#refusalBehind() ?? refusalOfWriter(this.#context, id, command);
+    return refused ?? notYetKnown(command, applier.state.version, size);
   }
 
   /** Reason to reject what waits for this node to apply the log. */
