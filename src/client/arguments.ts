@@ -134,3 +134,7 @@ function named<T>(make: () => T): T {
     throw new QuorateError(failure('invalid_argument', error instanceof Error ? error.message : String(error)), { cause: error });
   }
 }
+
+/** True for an agent that decides votes for its node. */
+export const isJudge = ({ capabilities }: { readonly capabilities: readonly string[] }): boolean =>
+  capabilities.some((name) => name.startsWith('opinion:'));

@@ -2,7 +2,7 @@ import { type Cell, type CellMap, cellOf, cellOfKey, cellOfSubmission, cellsFrom
 import { failure, QuorateError } from '../core/errors.ts';
 import { cellOfCommand } from '../state/cells.ts';
 import type { Command, CommandOf } from '../state/commands.ts';
-import { taskNamed } from './arguments.ts';
+import { isJudge, taskNamed } from './arguments.ts';
 import { eventsOf } from './events.ts';
 import type { Http } from './http.ts';
 import { merged } from './merge.ts';
@@ -45,6 +45,7 @@ export class ClientCells {
   readonly #http: Http;
   #isGreeted = false;
   #isAsking = false;
+  #hasJudge = false;
   /** The cell of the node that greeted first. Undefined with one cell. */
   #home: Cell | undefined;
   #ways: readonly CellWay[] = [];
@@ -88,6 +89,7 @@ export class ClientCells {
     else if (made.op === 'RegisterAgent') this.#groups.delete(made.agent);
     const home = this.#home;
     if (home !== undefined) {
+      if (made.op === 'RegisterAgent' && isJudge(made)) this.#keepToGiven(home);
       const stream = this.#streamOf(cellOfCommand(made, home) ?? limits.cell ?? this.#cellOfAgent('agent' in made ? made.agent : '', home));
       if (made.op === 'DeregisterAgent') this.#groups.delete(made.agent);
       return stream.write(made, idempotencyKey, limits, done);
@@ -158,6 +160,14 @@ export class ClientCells {
     for (const { stream } of this.#ways) stream.close();
   }
 
+  /** A node asks a judge only about the votes that lack its own ballot, so no other voter can take its place. */
+  #keepToGiven({ number }: Cell): void {
+    if (this.#hasJudge) return;
+    this.#hasJudge = true;
+    this.#streamOf(number).useEndpoints(this.#parts.endpoints);
+    this.#streamOf(number).reconnect();
+  }
+
   #cellOfAgent(agent: unknown, home: Cell): number {
     const group = this.#groups.get(agent);
     return group === undefined ? home.number : cellOf(group, home.of);
@@ -211,7 +221,7 @@ export class ClientCells {
       const endpoints = this.#endpointsOf(cell, map);
       if (endpoints.join() === way.endpoints.join()) continue;
       [way.endpoints, way.http] = [endpoints, this.#parts.httpTo(endpoints)];
-      way.stream.useEndpoints(endpoints);
+      if (!this.#hasJudge || cell !== this.#home.number) way.stream.useEndpoints(endpoints);
     }
   }
 

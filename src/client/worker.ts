@@ -3,6 +3,7 @@ import { failure, QuorateError } from '../core/errors.ts';
 import { maxAhead, maxTags } from '../state/bounds.ts';
 import { maxClaimWaitMs } from '../wire/limits.ts';
 import { failedWith, isTemporary } from './answers.ts';
+import { isJudge } from './arguments.ts';
 import { ClaimTurns, turnMs } from './claim-turns.ts';
 import type { QuorateClient } from './client.ts';
 import type { Surroundings } from './surroundings.ts';
@@ -195,9 +196,9 @@ export class Worker {
   async #startTwins(): Promise<void> {
     const { of = 1 } = this.#client.home ?? {};
     const turns = (this.#turns = new ClaimTurns(of, this.#surroundings, () => this.#wake()));
-    // Every cell has each broadcast.
+    // Every cell has each broadcast, and a judge has no ballot in another cell.
     const onCommands = (commands: readonly AgentCommand[]): void => {
-      const own = commands.filter(({ type }) => type !== 'message');
+      const own = commands.filter(({ type }) => type !== 'message' && type !== 'vote');
       if (own.length > 0) this.#onCommands(own);
     };
     const options = { client: this.#client, agent: this.#agent, onCommands, onError: this.#onError, onHeard: this.#onHeard };
@@ -390,8 +391,7 @@ export class Worker {
    * claim is a sign of life too. A judge and the member of a group never rest, because they need the answers.
    */
   #beatIfDue(): void {
-    const isJudge = this.#agent.capabilities.some((name) => name.startsWith('opinion:'));
-    const mayRest = !isJudge && this.#agent.group === undefined;
+    const mayRest = !isJudge(this.#agent) && this.#agent.group === undefined;
     const maySkip = this.#isResting && this.#isClaiming && mayRest && this.#runner.size === 0 && this.#heartbeatMs >= minRestMs;
     this.#isResting = false;
     if (!maySkip) void this.#beat(this.#hasSkipped);
