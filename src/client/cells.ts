@@ -68,6 +68,12 @@ export class ClientCells {
     return this.#first.isCrowded || this.#ways.some(({ stream }) => stream.isCrowded);
   }
 
+  /** True if the cluster has cells, and no node of this task's cell answers. */
+  isCutOffFrom(task: string): boolean {
+    const home = this.#home;
+    return home !== undefined && this.#ways.some(({ stream }, cell) => stream.isCutOff && cell === cellOf(task, home.of));
+  }
+
   /** The same as `home`, once a node has answered. */
   async discover(limits: Limits): Promise<Cell | undefined> {
     if (!this.#isGreeted) await this.request('status', [], limits);

@@ -303,6 +303,11 @@ export class QuorateClient {
     return this.#cells.home;
   }
 
+  /** @internal True if the cluster has cells, and no node of this task's cell answers. */
+  isCutOffFrom(task: string): boolean {
+    return this.#cells.isCutOffFrom(task);
+  }
+
   /** @internal Aborts when the client is closed, which ends its workers. */
   get closed(): AbortSignal {
     return this.#closed.signal;

@@ -151,6 +151,11 @@ export class ClientStream {
     return this.#session.isCrowded;
   }
 
+  /** True from the loss of a node until one answers again. */
+  get isCutOff(): boolean {
+    return this.#connection?.isOpen !== true || this.#failures > 0;
+  }
+
   /** Sends a request that is safe to repeat. */
   request(kind: string, args: readonly unknown[], limits: Limits): Promise<unknown> {
     return new Promise((resolve, reject) => {

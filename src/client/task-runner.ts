@@ -47,10 +47,13 @@ interface Held {
   givenUp: 'lost' | 'cancelled' | 'released' | undefined;
   /** When to report that its handler ignores the signal. */
   stuckMs: number;
+  isBegun: boolean;
+  /** Its share of `maxUntakenText`. */
+  untaken: number;
 }
 
 type Outcome =
-  | { readonly ok: true; readonly result: unknown; readonly length: number }
+  | { readonly ok: true; readonly result: unknown }
   | { readonly ok: false; readonly error: string; readonly isRetryable: boolean };
 
 /** The worker holds as many tasks ahead as its handlers will begin within this time. */
@@ -215,6 +218,8 @@ export class TaskRunner {
       usage: undefined,
       givenUp: undefined,
       stuckMs: Infinity,
+      isBegun: false,
+      untaken: 0,
     };
   }
 
@@ -248,7 +253,7 @@ export class TaskRunner {
       // If no handler has begun, nothing is lost: the cluster has taken the task back, or will.
       if (outcome !== nothing) this.#parts.onError(reportError(held, error));
     } finally {
-      if (outcome.ok) this.#untakenText -= outcome.length;
+      this.#untakenText -= held.untaken;
       this.#held.delete(this.#keyOf(held.task));
       this.#parts.onChange();
     }
@@ -298,6 +303,7 @@ export class TaskRunner {
 
   async #call(held: Held): Promise<Outcome> {
     const { task, abort } = held;
+    held.isBegun = true;
     try {
       const handler = this.#parts.handlerOf(task.type);
       if (handler === undefined) throw new Error(`this worker has no handler for tasks of type ${task.type}`);
@@ -314,10 +320,9 @@ export class TaskRunner {
         output: (text) => held.news.write(text),
       };
       const result = await handler(workerTask(held), context);
-      const length = lengthOf(result);
-      this.#resultLength = length;
-      this.#untakenText += length;
-      return { ok: true, result, length };
+      this.#resultLength = held.untaken = lengthOf(result);
+      this.#untakenText += held.untaken;
+      return { ok: true, result };
     } catch (error) {
       return { ok: false, error: messageOf(error), isRetryable: !(error instanceof FatalTaskError) };
     }
@@ -379,6 +384,7 @@ export class TaskRunner {
       const nowMs = this.#surroundings.now();
       for (const held of this.#held.values()) {
         if (nowMs >= held.leaseEndsMs) this.#giveUp(held, 'lost');
+        if (this.#parts.client.isCutOffFrom(held.task.taskId)) this.#setAside(held);
         if (held.news.isFresh && held.renewMs < Infinity) held.renewMs = Math.min(held.renewMs, nowMs + progressMs);
         if (nowMs >= held.renewMs && held.givenUp === undefined) void this.#renew(held);
       }
@@ -386,8 +392,16 @@ export class TaskRunner {
       this.giveBack(maxWaitMs);
       // Each task that came now would be returned. If dozens of workers return it one after the other, it is dead.
       if (this.#waiting.size < size || this.room <= 0) this.#parts.onBehind();
-      if ([...this.#held.values()].some(({ givenUp }) => givenUp === undefined)) this.#watch();
+      if ([...this.#held.values()].some(({ givenUp, untaken }) => givenUp === undefined || untaken > 0)) this.#watch();
     });
+  }
+
+  /** Its cell doesn't answer. It must not take up a slot, or the room for results, that the other cells could use. */
+  #setAside(held: Held): void {
+    if (!held.isBegun) this.#giveUp(held, 'released');
+    this.#untakenText -= held.untaken;
+    held.untaken = 0;
+    this.#parts.onChange();
   }
 
   /** False if the renewal has to be retried. */
@@ -451,7 +465,7 @@ function workerTask(held: Held): WorkerTask {
   };
 }
 
-const nothing: Outcome = { ok: true, result: undefined, length: 0 };
+const nothing: Outcome = { ok: true, result: undefined };
 
 /** Length of a result as JSON; 0 for one that the client rejects. */
 function lengthOf(result: unknown): number {
