@@ -3,6 +3,8 @@ import type { Surroundings } from './surroundings.ts';
 
 /** How long the others wait for the answer of the cell whose turn it is. */
 export const turnMs = 250;
+/** The same at most for a cell whose tasks come late. */
+const maxTurnMs = 4000;
 
 /**
  * Says when a worker claims in which cell. One that has got tasks asks the cells in turn without waiting, beginning
@@ -18,6 +20,8 @@ export class ClaimTurns {
   /** Since when the worker has room, and waits for the first of them. */
   #sinceMs: number | undefined;
   readonly #away = new Set<number>();
+  /** Longer turns. If a cell's tasks always came when the worker is full, they would be returned until they are dead. */
+  readonly #turnMs = new Map<number, number>();
 
   constructor(cells: number, surroundings: Pick<Surroundings, 'now' | 'random'>, onChange: () => void) {
     this.#cells = cells;
@@ -30,13 +34,15 @@ export class ClaimTurns {
   next(cell: number): 'ask' | 'open' | 'hold' {
     const nowMs = this.#surroundings.now();
     const [late] = this.#round;
-    if (late !== undefined && nowMs >= (this.#sinceMs ??= nowMs) + turnMs) this.onFailure(late);
+    if (late !== undefined && nowMs >= (this.#sinceMs ??= nowMs) + (this.#turnMs.get(late) ?? turnMs)) this.onFailure(late);
     if (this.#round.length === 0 || this.#away.has(cell)) return 'open';
     return this.#round[0] === cell ? 'ask' : 'hold';
   }
 
   onAnswer(cell: number, tasks: number): void {
-    this.#away.delete(cell);
+    const isLate = this.#away.delete(cell);
+    if (tasks === 0) this.#turnMs.delete(cell);
+    else if (isLate) this.#turnMs.set(cell, Math.min(2 * (this.#turnMs.get(cell) ?? turnMs), maxTurnMs));
     if (tasks > 0) this.#begin();
     else if (this.#round[0] === cell) this.#pass(cell);
   }

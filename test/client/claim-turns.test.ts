@@ -24,6 +24,23 @@ describe('client: claims in several cells', () => {
     expect(seen.map((each) => each.join(' '))).to.deep.equal(['hold ask', 'ask hold', 'open open', 'hold ask']);
   });
 
+  it('waits longer for a cell whose tasks have come late, until that is empty', () => {
+    const { clock, turns, next } = turnsOf();
+    const afterTurn = (): string => {
+      next();
+      clock.ms += turnMs;
+      return next().join(' ');
+    };
+    afterTurn();
+
+    turns.onAnswer(1, 1);
+    const patient = afterTurn();
+    turns.onAnswer(1, 0);
+    turns.onAnswer(0, 1);
+
+    expect([patient, afterTurn()]).to.deep.equal(['hold ask', 'ask open']);
+  });
+
   it('waits for a silent cell once, and gives it no turn until it answers', () => {
     const { clock, turns, next } = turnsOf();
     next();
