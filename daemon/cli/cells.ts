@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from 'commander';
 import * as z from 'zod';
 import { merged } from '../../src/client/merge.ts';
-import { cellsFrom, maxCells } from '../../src/core/cell.ts';
+import { type Cell, cellsFrom, maxCells } from '../../src/core/cell.ts';
 import { usageError } from './errors.ts';
 import type { Session } from './session.ts';
 
@@ -15,6 +15,10 @@ export const cellsOption = [
 ] as const;
 
 const placeSchema = z.object({ appliedIndex: z.number(), cell: z.object({ number: z.number(), of: z.number() }).optional() });
+
+/** The cell of the node that answers; undefined with one cell. If none answers, the next request will say why. */
+export const askedCell = async ({ http }: Pick<Session, 'http'>): Promise<Cell | undefined> =>
+  placeSchema.safeParse(await http.request('GET', '/v1/status').catch(() => undefined)).data?.cell;
 
 /** Follows the events of some kinds. With cells, each event has its `cell`. */
 export type Follow = (kinds: string | undefined) => AsyncIterable<{ readonly data: unknown }>;
@@ -32,8 +36,7 @@ export async function eventsFromNow({ http }: Pick<Session, 'http'>): Promise<Fo
 
 /** The events after an index, or from now on. @throws CliError if it isn't clear whose log the index counts. */
 export async function eventsAfter({ http }: Pick<Session, 'http'>, from: number | undefined): Promise<Follow> {
-  // If this fails, so will the events, and they say why.
-  const { cell } = placeSchema.safeParse(await http.request('GET', '/v1/status').catch(() => undefined)).data ?? {};
+  const cell = await askedCell({ http });
   if (cell === undefined) return (kinds) => http.events('/v1/events', { from, kinds });
   if (http.cell === undefined && (from ?? 0) > 0)
     throw usageError(`each of the ${cell.of} cells counts its own log`, 'say with --cell whose index --from is');

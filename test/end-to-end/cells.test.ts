@@ -219,6 +219,12 @@ describe('end to end: two cells that ask for tokens', function () {
     expect(answers.map(({ status }) => status)).to.deep.equal([400, 400]);
   });
 
+  it('give a successor that the command line submits the part of its predecessor', async () => {
+    await ask(0, 'POST /v1/tasks', { id: 'earlier', type: 'tied' });
+
+    expect((await command('task', 'submit', 'tied', '--after', 'earlier')).stdout).to.contain('{earlier}');
+  });
+
   it('revoke a token while cell 0 hangs, long before that request times out', async () => {
     await ask(1, 'POST /v1/tokens', { id: 'stolen', scopes: ['read'] });
     let isAnswered = false;

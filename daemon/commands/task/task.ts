@@ -1,7 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { type Command, Option } from 'commander';
+import { drawnId } from '../../../src/core/cell.ts';
 import { pageOf, submittedSchema, type TaskAnswer, taskSchema } from '../../cli/answers.ts';
 import { durationFrom, formerly, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
+import { askedCell } from '../../cli/cells.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
 import { factLines, gateLines, pairsText } from '../../cli/facts.ts';
@@ -20,6 +22,7 @@ export const taskPath = (id: string): string => `/v1/tasks/${encodeURIComponent(
 interface SubmitFlags extends TaskFlags {
   readonly from?: string;
   readonly id?: string;
+  readonly after?: readonly string[];
   readonly wait?: boolean;
   readonly waitForRoom?: number;
 }
@@ -103,7 +106,7 @@ function addSubmit(task: Command, context: Context): void {
   formerly(submit, { 'lease-ms': 'lease', 'deadline-ms': 'deadline', 'delay-ms': 'delay' }).action(
     async (type: string | undefined, flags: SubmitFlags, command: Command) => {
       const session = openSession(command, context);
-      const { id = randomUUID().replaceAll('-', '') } = flags;
+      const id = flags.id ?? (await idAfter(flags.after, session));
       if (flags.from !== undefined) {
         if (type !== undefined || Object.keys(flags).some((flag) => flag !== 'from' && flag !== 'id'))
           throw usageError('--from goes with no type and no other flag of a task', "write each task's fields in its line of the file");
@@ -128,6 +131,13 @@ function addSubmit(task: Command, context: Context): void {
       else session.printer.value(answer, () => (isDeleted ? `${outcome}: ${next}` : `task ${id} ${state}`));
     },
   );
+}
+
+/** Draws the id of a task. With cells, it needs the part of its predecessors. */
+async function idAfter(after: readonly string[] | undefined, session: Session): Promise<string> {
+  const drawn = randomUUID().replaceAll('-', '');
+  const cell = after === undefined ? undefined : await askedCell(session);
+  return cell === undefined ? drawn : drawnId(drawn, cell, after);
 }
 
 function addReads(task: Command, context: Context): void {
