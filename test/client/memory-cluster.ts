@@ -7,6 +7,7 @@ import type { Timers } from '../../src/core/clock.ts';
 import { failure, type FailureCode, QuorateError } from '../../src/core/errors.ts';
 import { type AgentId, nodeId } from '../../src/core/ids.ts';
 import { silentLogger } from '../../src/core/logger.ts';
+import { CellBook } from '../../src/node/cell-book.ts';
 import type { Interruption, NodeStatus } from '../../src/node/service.ts';
 import type { Agent } from '../../src/registry/agent.ts';
 import { claimed, type HandedTask, type ClaimRequest } from '../../src/replica/requests/claims.ts';
@@ -63,6 +64,8 @@ export class MemoryCluster implements Surroundings {
   readonly progress: number[] = [];
   /** URL of the node that the others name as leader. */
   leader: string | undefined;
+  /** URLs of the nodes that clients are told for each cell. All still share one state. */
+  cells: readonly (readonly string[])[] = [];
   /** How long every message travels. */
   travelMs = 1;
   /** How many bytes of writes the log takes in a millisecond. */
@@ -113,7 +116,7 @@ export class MemoryCluster implements Surroundings {
   // The surroundings of the client.
 
   connect(url: string): VirtualSocket {
-    const node = this.nodes.find((each) => url === `${each.url.replace('http', 'ws')}/v1/stream`);
+    const node = this.nodes.find((each) => url.replace(/\?.*/, '') === `${each.url.replace('http', 'ws')}/v1/stream`);
     const accept = (socket: VirtualSocket): void => {
       node?.sockets.push(socket);
       socket.on('message', () => this.messages++);
@@ -190,7 +193,9 @@ export class MemoryCluster implements Surroundings {
       while (node.isSilent) await new Promise<void>((resolve) => this.after(100, resolve));
       if (node.refusal !== undefined) throw new QuorateError(failure(node.refusal, `${node.url} said so`));
     };
+    const cell = { number: this.cells.findIndex((urls) => urls.includes(node.url)), of: this.cells.length };
     return {
+      ...(cell.of > 0 && { cells: Object.assign(new CellBook(cell, () => []), { map: () => ({ ...cell, endpoints: this.cells }) }) }),
       get leader() {
         return node.isCutOff ? undefined : nodeId('n1');
       },

@@ -1,0 +1,62 @@
+import { expect } from 'chai';
+import type { QuorateClient } from '../../src/client/client.ts';
+import type { TaskHandler } from '../../src/client/handler.ts';
+import { TaskRunner } from '../../src/client/task-runner.ts';
+import { drawnId } from '../../src/core/cell.ts';
+import { MemoryCluster } from './memory-cluster.ts';
+
+const nothing = (): void => {};
+
+describe('client: cells', () => {
+  let cluster: MemoryCluster;
+  let client: QuorateClient;
+
+  beforeEach(() => {
+    cluster = new MemoryCluster();
+    const urls = cluster.nodes.map(({ url }) => url);
+    cluster.cells = [urls.slice(0, 2), urls.slice(2)];
+    client = cluster.client({ endpoints: urls.slice(1, 2) });
+  });
+
+  afterEach(() => client.close());
+
+  /** A runner that has just been given tasks of cell 1, one for each of its slots. */
+  async function runnerWith(concurrency: number, handler: TaskHandler): Promise<TaskRunner> {
+    const ids = Array.from({ length: concurrency }, (_, at) => drawnId(`t${at}`, { number: 1, of: 2 }));
+    await cluster.outcome(client.tasks.submitAll(ids.map((id) => ({ id, type: 't', leaseMs: 600_000 }))));
+    const { generation } = await cluster.outcome(client.agents.register({ id: 'w', capabilities: [], concurrency }));
+    const tasks = await cluster.outcome(client.agents.claim('w', generation, { max: concurrency }, { cell: 1 }));
+    const hooks = { onChange: nothing, onBehind: nothing, onTrouble: nothing, onError: nothing };
+    const runner = new TaskRunner({ client, concurrency, handlerOf: () => handler, ...hooks });
+    runner.take(tasks);
+    return runner;
+  }
+
+  it('frees the slot of a task whose cell is lost before it has begun', async () => {
+    const runner = await runnerWith(1, () => Promise.resolve());
+
+    cluster.nodes[2]?.crash();
+    await cluster.run(500);
+
+    expect(runner.room).to.equal(1);
+  });
+
+  it('has room for other cells while a lost one takes no results', async () => {
+    const runner = await runnerWith(5, () => new Promise((resolve) => cluster.after(300, () => resolve('x'.repeat(250_000)))));
+    await cluster.run(200);
+
+    cluster.nodes[2]?.crash();
+    await cluster.run(500);
+
+    expect(runner.room).to.equal(5);
+  });
+
+  it('keeps a judge at its node, although another one leads', async () => {
+    cluster.leader = cluster.nodes[0]?.url;
+
+    const { generation } = await cluster.outcome(client.agents.register({ id: 'j', capabilities: ['opinion:deploy'] }));
+    await cluster.outcome(client.agents.heartbeat('j', generation));
+
+    expect(cluster.nodes.map(({ asked }) => asked.includes('beat'))).to.deep.equal([false, true, false]);
+  });
+});
