@@ -20,7 +20,7 @@ export class ClaimTurns {
   /** Since when the worker has room, and waits for the first of them. */
   #sinceMs: number | undefined;
   readonly #away = new Set<number>();
-  /** Longer turns. If a cell's tasks always came when the worker is full, they would be returned until they are dead. */
+  /** Longer turns. Tasks that always came when the worker is full would be returned until they are dead. */
   readonly #turnMs = new Map<number, number>();
 
   constructor(cells: number, surroundings: Pick<Surroundings, 'now' | 'random'>, onChange: () => void) {
