@@ -2,7 +2,7 @@ import { type Cell, type CellMap, cellOf, cellOfKey, cellOfSubmission, cellsFrom
 import { failure, QuorateError } from '../core/errors.ts';
 import { cellOfCommand } from '../state/cells.ts';
 import type { Command, CommandOf } from '../state/commands.ts';
-import { isJudge, taskNamed } from './arguments.ts';
+import { taskNamed } from './arguments.ts';
 import { eventsOf } from './events.ts';
 import type { Http } from './http.ts';
 import { merged } from './merge.ts';
@@ -74,6 +74,15 @@ export class ClientCells {
     return home !== undefined && this.#ways.some(({ stream }, cell) => stream.isCutOff && cell === cellOf(task, home.of));
   }
 
+  /** From now on the home cell is reached at the given endpoints only: a judge is asked where it has registered. */
+  keepToGiven(): void {
+    if (this.#hasJudge) return;
+    this.#hasJudge = true;
+    const stream = this.#home && this.#streamOf(this.#home.number);
+    stream?.useEndpoints(this.#parts.endpoints);
+    stream?.reconnect();
+  }
+
   /** The same as `home`, once a node has answered. */
   async discover(limits: Limits): Promise<Cell | undefined> {
     if (!this.#isGreeted) await this.request('status', [], limits);
@@ -95,7 +104,6 @@ export class ClientCells {
     else if (made.op === 'RegisterAgent') this.#groups.delete(made.agent);
     const home = this.#home;
     if (home !== undefined) {
-      if (made.op === 'RegisterAgent' && isJudge(made)) this.#keepToGiven(home);
       const stream = this.#streamOf(cellOfCommand(made, home) ?? limits.cell ?? this.#cellOfAgent('agent' in made ? made.agent : '', home));
       if (made.op === 'DeregisterAgent') this.#groups.delete(made.agent);
       return stream.write(made, idempotencyKey, limits, done);
@@ -166,14 +174,6 @@ export class ClientCells {
     for (const { stream } of this.#ways) stream.close();
   }
 
-  /** A node asks a judge only about the votes that lack its own ballot, so no other voter can take its place. */
-  #keepToGiven({ number }: Cell): void {
-    if (this.#hasJudge) return;
-    this.#hasJudge = true;
-    this.#streamOf(number).useEndpoints(this.#parts.endpoints);
-    this.#streamOf(number).reconnect();
-  }
-
   #cellOfAgent(agent: unknown, home: Cell): number {
     const group = this.#groups.get(agent);
     return group === undefined ? home.number : cellOf(group, home.of);
@@ -205,7 +205,8 @@ export class ClientCells {
   #wayTo(cell: number, endpoints: readonly string[]): CellWay {
     const { surroundings, token, httpTo } = this.#parts;
     const hooks = { cell, onHello: (hello: object) => this.#onHello(hello), onUnreached: () => void this.#askAround() };
-    const stream = new ClientStream(endpoints, surroundings, token, hooks);
+    const isKept = this.#hasJudge && cell === this.#home?.number;
+    const stream = new ClientStream(isKept ? this.#parts.endpoints : endpoints, surroundings, token, hooks);
     stream.onCall.add((agent) => {
       for (const listener of this.onCall) listener(agent);
     });

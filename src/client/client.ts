@@ -8,7 +8,7 @@ import { keyConflict } from '../state/submission.ts';
 import { isTerminal } from '../tasks/task.ts';
 import { maxErrorLength, maxResultLength } from '../state/bounds.ts';
 import { isOfEarlierRelease, ofKind, orNone } from './answers.ts';
-import { agentNamed, checkAgent, checkGeneration, checkUsage, freshnessOf, jsonOf, submission, taskNamed } from './arguments.ts';
+import { agentNamed, checkAgent, checkGeneration, checkUsage, freshnessOf, isJudge, jsonOf, submission, taskNamed } from './arguments.ts';
 import { Beats } from './beats.ts';
 import { submitInBulk, untilRoom } from './bulk.ts';
 import { ClientCells } from './cells.ts';
@@ -219,6 +219,7 @@ export class QuorateClient {
      */
     register: async (agent: AgentRegistration, options: WriteOptions = {}): Promise<{ generation: number; heartbeatMs: number }> => {
       checkAgent(agent);
+      if (isJudge(agent)) this.#cells.keepToGiven();
       const ttlMs = agent.ttlMs ?? 10_000;
       const { name } = await this.#request<ClusterStatus>('status', [], options);
       const { value } = await this.#write(

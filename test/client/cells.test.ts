@@ -3,6 +3,7 @@ import type { QuorateClient } from '../../src/client/client.ts';
 import type { TaskHandler } from '../../src/client/handler.ts';
 import { TaskRunner } from '../../src/client/task-runner.ts';
 import { drawnId } from '../../src/core/cell.ts';
+import { agentId } from '../../src/core/ids.ts';
 import { MemoryCluster } from './memory-cluster.ts';
 
 const nothing = (): void => {};
@@ -58,5 +59,6 @@ describe('client: cells', () => {
     await cluster.outcome(client.agents.heartbeat('j', generation));
 
     expect(cluster.nodes.map(({ asked }) => asked.includes('beat'))).to.deep.equal([false, true, false]);
+    expect(cluster.state.registry.get(agentId('j'))?.node).to.equal(cluster.nodes[1]?.url);
   });
 });
