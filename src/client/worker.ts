@@ -172,6 +172,10 @@ export class Worker {
     this.#isStarted = true;
     await this.#register(signal === undefined ? stopping : AbortSignal.any([signal, stopping])).catch((error: unknown) => {
       this.#isStarted = false;
+      const { home } = this.#client;
+      const isFree = this.#all.length === 1 && this.#agent.group === undefined && !isJudge(this.#agent);
+      // A node without a majority still greets. The next try begins in another cell, and a twin waits for this one.
+      if (home !== undefined && isFree && isTemporary(error)) this.#cell = ((this.#cell ?? home.number) + 1) % home.of;
       throw error;
     });
     const stops = [

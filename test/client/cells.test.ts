@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { TaskHandler } from '../../src/client/handler.ts';
 import { TaskRunner } from '../../src/client/task-runner.ts';
+import { createWorker } from '../../src/client/worker.ts';
 import { drawnId } from '../../src/core/cell.ts';
 import { agentId } from '../../src/core/ids.ts';
 import { MemoryCluster } from './memory-cluster.ts';
@@ -50,6 +51,15 @@ describe('client: cells', () => {
     await cluster.run(500);
 
     expect(runner.room).to.equal(5);
+  });
+
+  it('starts a worker in another cell after the one that greeted has failed', async () => {
+    for (const node of cluster.nodes.slice(0, 2)) node.refusal = 'no_quorum';
+    const worker = createWorker({ client, agent: { id: 'w', capabilities: [] }, onError: nothing });
+
+    await cluster.outcome(worker.start().catch(() => worker.start()));
+
+    expect(worker.generation).to.be.above(0);
   });
 
   it('keeps a judge at its node, although another one leads', async () => {
