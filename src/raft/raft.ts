@@ -204,7 +204,7 @@ export class Raft {
     // The candidate's own vote counts once it is durable, like any other.
     this.#outbox.sendAfterSave(this.id, { type: 'RequestVoteResponse', term, preVote, voteGranted: true, ...known });
     for (const id of members(this.#configuration)) {
-      if (id === this.id || !isVoter(this.#configuration, id)) continue;
+      if (id === this.id || !(isVoter(this.#configuration, id) || this.#loss.awaitsFounders)) continue;
       this.#outbox.sendAfterSave(id, { type: 'RequestVote', term, preVote, lastLogIndex, lastLogTerm, transfer, ...known });
     }
   }

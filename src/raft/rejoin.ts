@@ -48,7 +48,7 @@ export function decodeRejoin(data: Uint8Array): { readonly node: string; readonl
 }
 
 /** True if only a node without a log, and in term 0, sends this. A granted pre-vote has the term that was asked for. */
-function saysEmpty(message: RequestVote | RequestVoteResponse): boolean {
+export function saysEmpty(message: RequestVote | RequestVoteResponse): boolean {
   if (!message.preVote || message.commitIndex > 0) return false;
   if (message.type === 'RequestVote') return message.term === 1 && message.lastLogIndex === 0;
   return message.term === (message.voteGranted ? 1 : 0);
@@ -61,7 +61,7 @@ export class OwnLoss {
   #endedAt: LogIndex | undefined;
   /** Voters that know of committed entries, while this node may be new. */
   readonly #witnesses = new Set<NodeId>();
-  /** Voters that have said that they have no log and no term. */
+  /** Founders that have said that they have no log and no term. */
   readonly #empty = new Set<NodeId>();
 
   constructor({ rejoining, held }: HardState) {
@@ -94,12 +94,13 @@ export class OwnLoss {
   }
 
   /**
-   * Notes a voter without log and term. Once all others are such, no one can have counted on an earlier volume of
-   * this node. A majority is not enough: it may have lost its volumes, while the rest has acknowledged writes.
+   * Notes a founder without log and term. Once all others are such, no one can have counted on an earlier volume of
+   * this node. A majority is not enough: it may have lost its volumes, while the rest has acknowledged writes. Nor are
+   * all voters, which may be in one region, with spares in another.
    */
-  #hearEmpty(from: NodeId, id: NodeId, voters: readonly NodeId[]): void {
+  #hearEmpty(from: NodeId, id: NodeId, founders: readonly NodeId[]): void {
     this.#empty.add(from);
-    if (voters.every((voter) => voter === id || this.#empty.has(voter))) this.#number = 0;
+    if (founders.every((founder) => founder === id || this.#empty.has(founder))) this.#number = 0;
   }
 
   /** True if a node whose own log ends at `last` may campaign. */
@@ -121,8 +122,8 @@ export class OwnLoss {
    * One of the `voters` says up to where its log is committed. If more than a third of the others have a log, not all
    * of them lie: the cluster isn't new, so this node has lost its disk. Then returns true: it may not win any more.
    */
-  hear(from: NodeId, message: RequestVote | RequestVoteResponse, id: NodeId, { voters }: Configuration): boolean {
-    if (this.awaitsFounders && saysEmpty(message)) this.#hearEmpty(from, id, voters);
+  hear(from: NodeId, message: RequestVote | RequestVoteResponse, id: NodeId, { voters, learners }: Configuration): boolean {
+    if (this.awaitsFounders && saysEmpty(message)) this.#hearEmpty(from, id, [...voters, ...learners]);
     if (!this.#mayBeNew || message.commitIndex === 0) return false;
     this.#witnesses.add(from);
     if (3 * this.#witnesses.size <= voters.length - 1) return false;

@@ -38,7 +38,12 @@ export const requestVote = (fields: Partial<RequestVote> = {}): RequestVote => (
   ...fields,
 });
 
-export function makeRaft(id: NodeId, voters: readonly NodeId[], disk: Partial<Disk> = {}, options: Partial<RaftOptions> = {}): Raft {
+export function makeRaft(
+  id: NodeId,
+  voters: readonly NodeId[],
+  disk: Partial<Disk> & { readonly learners?: readonly NodeId[] } = {},
+  options: Partial<RaftOptions> = {},
+): Raft {
   return new Raft(
     {
       id,
@@ -56,7 +61,7 @@ export function makeRaft(id: NodeId, voters: readonly NodeId[], disk: Partial<Di
     },
     {
       hardState: disk.hardState ?? { currentTerm: disk.entries?.at(-1)?.term ?? 0, votedFor: undefined, commitIndex: 0, rejoining: 0 },
-      configuration: configurationOf(voters),
+      configuration: configurationOf(voters, disk.learners),
       snapshot: { index: 0, term: 0 },
       compacted: { index: 0, term: 0 },
       entries: disk.entries ?? [],

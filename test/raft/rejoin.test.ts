@@ -348,6 +348,21 @@ describe('raft: a founder with an empty volume', () => {
     expect(three.map((id) => network.at(id).status().rejoining)).to.deep.equal([0, 0, 0]);
   });
 
+  for (const [spare, entries, leaders] of [
+    ['has the log', [entry(1, 1)], 0],
+    ['is empty too', [], 1],
+  ] as const)
+    it(`founds ${leaders} clusters with all voters like it, if a spare ${spare}`, () => {
+      const [network, voters, learners] = [new Network(three, product), [n1, n2], [n3]];
+      const hardState = { ...emptyDisk.hardState, rejoining: emptyVolume(1) };
+      for (const id of voters) network.nodes.set(id, makeRaft(id, voters, { hardState, learners }, product));
+      network.nodes.set(n3, makeRaft(n3, voters, { entries: [...entries], learners }, product));
+
+      network.tick(8 * electionTicks);
+
+      expect(voters.filter((id) => network.at(id).role === 'leader')).to.have.length(leaders);
+    });
+
   it('founds no second cluster with a majority like it, while the node with the log is away', () => {
     const network = new Network(three, product);
     network.elect(n1).propose(new Uint8Array([1]));

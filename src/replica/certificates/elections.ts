@@ -5,6 +5,7 @@ import type { NodeId, Term } from '../../core/ids.ts';
 import { isVoter as isVoterOf } from '../../raft/configuration.ts';
 import { decodeConfigurationChange } from '../../raft/configuration-change.ts';
 import { isFromLeader, type RaftMessage, type RequestVote } from '../../raft/messages.ts';
+import { saysEmpty } from '../../raft/rejoin.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Election } from '../../wire/frames.ts';
 import type { NodeKeys } from '../audit/log-head.ts';
@@ -139,8 +140,8 @@ export class Elections {
     if (message.term > Math.max(this.#parts.clock.unixMs(), clockFloor)) return false;
     if (guard === undefined) return true;
     if (message.type === 'RequestVote' && !this.#mayStand(from, guard)) return false;
-    // Only voters are asked. An answer also says what is committed.
-    if (message.type === 'RequestVoteResponse' && !this.#knowsVoter(from)) return false;
+    // An answer also says what is committed. A spare is only asked whether it is empty, by a founder that is.
+    if (message.type === 'RequestVoteResponse' && !this.#knowsVoter(from) && !saysEmpty(message)) return false;
     // A vote that proves nothing could make a candidate win that no one follows.
     if (isVote(message)) return this.#own.term === message.term && this.#own.signatures.has(from);
     if (!isFromLeader(message)) return message.term <= raft.term || this.#mayRaise(from, message, guard);
