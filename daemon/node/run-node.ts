@@ -5,6 +5,7 @@ import { dirname, join, resolve } from 'node:path';
 import type { ApiOptions } from '../../src/api/server.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import { type Genesis, loadIdentity, type Logger, type Node, type NodeId, startApi, startNode, version } from '../../src/index.ts';
+import type { Promotion } from '../../src/verify/promotion.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { isThere } from '../cli/files.ts';
@@ -42,6 +43,9 @@ export interface RunOptions {
   readonly starting: Server;
 }
 
+/** Unless a daemon has stopped, it starts again. After a promotion it only sends clients on. */
+export type RunEnd = 'stopped' | { readonly promotion: Promotion | undefined };
+
 /**
  * Runs a daemon until it is told to stop, or until its store is found damaged: starts the node, then its API, and stops
  * them in reverse.
@@ -51,7 +55,7 @@ export interface RunOptions {
 export async function runNode(
   { dataDir, keys, starting, stopOnStdinEnd, devFaults, rttMs, join: joining }: RunOptions,
   context: Context,
-): Promise<'stopped' | 'again'> {
+): Promise<RunEnd> {
   const settings = settingsOf(keys);
   if (devFaults) checkLocal(settings);
   const isNew = joining !== undefined && (await joinCluster(dataDir, joining, keys, context));
@@ -116,7 +120,7 @@ export async function runNode(
   }
   await crashes.noteStop();
   logger.info({}, 'stopped');
-  return reason === damagedStore || reason === superseded ? 'again' : 'stopped';
+  return reason === damagedStore || reason === superseded ? { promotion: succession.promotion } : 'stopped';
 }
 
 function checkLocal({ peerHost }: NodeSettings): void {

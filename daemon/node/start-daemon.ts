@@ -4,6 +4,7 @@ import { basename, join, resolve } from 'node:path';
 import type { Tls } from '../../src/api/client-port.ts';
 import { answerStarting } from '../../src/api/starting.ts';
 import { codeOf } from '../../src/core/errors.ts';
+import type { Promotion } from '../../src/verify/promotion.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { isThere, namingFullDisk } from '../cli/files.ts';
@@ -11,7 +12,7 @@ import { cannotListen, isLoopback } from './addresses.ts';
 import { mergedKeys, type NodeConfigSources, type NodeSettings, settingsOf } from './config.ts';
 import type { NodeKeys } from './keys.ts';
 import { supersededFile } from './moved-aside.ts';
-import type { RunOptions } from './run-node.ts';
+import type { RunEnd, RunOptions } from './run-node.ts';
 import { readTls } from './tls.ts';
 
 export interface StartOptions extends Omit<RunOptions, 'keys' | 'starting'> {
@@ -29,14 +30,14 @@ export async function startDaemon(options: StartOptions, context: Context): Prom
   // would end the process, and a service manager would take that for a normal end.
   const stay = (): void => {};
   if (!context.stdinIsTerminal) process.on('SIGHUP', stay);
-  const run = async (): Promise<'stopped' | 'again'> => {
+  const run = async (promotion?: Promotion): Promise<RunEnd> => {
     // Read again for the next start, because a node that joins writes its settings.
     const keys = await keysOf(options, context);
     const settings = settingsOf(keys);
     checkClosed(settings);
-    if (await isThere(join(options.dataDir, supersededFile))) {
+    if (promotion !== undefined || (await isThere(join(options.dataDir, supersededFile)))) {
       const { runSignpost } = await import('./succession.ts');
-      await runSignpost(options.dataDir, settings, options.stopOnStdinEnd, context);
+      await runSignpost(options, settings, promotion, context);
       return 'stopped';
     }
     const starting = await openPort(settings, await readTls(options.dataDir, settings));
@@ -45,7 +46,7 @@ export async function startDaemon(options: StartOptions, context: Context): Prom
   };
   try {
     // The next start repairs a damaged store, or sends clients to a promoted cluster.
-    while ((await run()) === 'again');
+    for (let end = await run(); end !== 'stopped'; ) end = await run(end.promotion);
   } finally {
     process.off('SIGHUP', stay);
   }

@@ -10,6 +10,7 @@ import { type Logger, type Node, writeDurably } from '../../src/index.ts';
 import { flawOfPromotion, type Promotion } from '../../src/verify/promotion.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
+import { isThere } from '../cli/files.ts';
 import { ApiError, type Http, pause } from '../cli/http.ts';
 import { cannotListen } from './addresses.ts';
 import type { NodeSettings } from './config.ts';
@@ -67,6 +68,7 @@ export class Succession {
   readonly #logger: Logger;
   readonly #stop: () => void;
   #kept: Promise<void> | undefined;
+  #promotion: Promotion | undefined;
 
   constructor(node: Pick<Node, 'service' | 'peers'>, dataDir: string, logger: Logger, stop: () => void) {
     this.#node = node;
@@ -75,10 +77,17 @@ export class Succession {
     this.#stop = stop;
   }
 
+  /** The promotion that has ended this cluster. It holds also if the disk didn't take it. */
+  get promotion(): Promotion | undefined {
+    return this.#promotion;
+  }
+
   /** Keeps a verified promotion, and stops the node. It passes the promotion on to the members that it knows itself. */
   readonly take = (promotion: Promotion): Promise<void> => {
-    const text = JSON.stringify({ ...promotion, oldMembers: this.#others }, undefined, 2);
-    this.#kept ??= writeDurably(join(this.#dataDir, supersededFile), `${text}\n`, 0o644).finally(this.#stop);
+    this.#promotion ??= { ...promotion, oldMembers: this.#others };
+    this.#kept ??= writeSuperseded(this.#dataDir, this.#promotion)
+      .catch((error: unknown) => this.#logger.error({ err: error }, `cannot write ${supersededFile}; until then, don't restart this node`))
+      .finally(this.#stop);
     return this.#kept;
   };
 
@@ -90,7 +99,7 @@ export class Succession {
       const standing = await askStanding(url, reach);
       const found = typeof standing === 'string' ? undefined : standing.promotions.find(({ oldCluster }) => oldCluster === clusterId);
       if (found === undefined || flawOfPromotion(found, clusterId, recovery) !== undefined) return;
-      await this.take(found).catch((error: unknown) => this.#logger.error({ err: error }, `cannot write ${supersededFile}`));
+      await this.take(found);
     };
     const isOwn = (url: string): boolean => peers.members().some(({ http }) => http === url);
     await Promise.all([show(promotions, reach, signal, isOwn), ...(recovery === undefined ? [] : this.#others.map(ask))]);
@@ -101,6 +110,15 @@ export class Succession {
     const { nodeId } = service.status();
     return addressesIn(peers.known().flatMap((member) => (member.nodeId === nodeId ? [] : member.http)));
   }
+}
+
+const writeSuperseded = (dataDir: string, promotion: Promotion): Promise<void> =>
+  writeDurably(join(dataDir, supersededFile), `${JSON.stringify(promotion, undefined, 2)}\n`, 0o644);
+
+/** Repeats a write that has failed, until it succeeds or the signal aborts. */
+async function keepSuperseded(dataDir: string, promotion: Promotion, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted && !(await isThere(join(dataDir, supersededFile))))
+    await writeSuperseded(dataDir, promotion).catch(() => pause(showEveryMs, signal));
 }
 
 /** @throws CliError if the file is damaged: the node must not take that for a cluster that goes on. */
@@ -134,8 +152,13 @@ const signpost = (promotion: Promotion): RequestListener => {
  * Runs in place of a node whose cluster has ended. It opens neither store nor links, and tells clients where to go. It
  * doesn't exit, because a service manager would start it again.
  */
-export async function runSignpost(dataDir: string, settings: NodeSettings, stopOnStdinEnd: boolean, context: Context): Promise<void> {
-  const promotion = await readSuperseded(dataDir);
+export async function runSignpost(
+  { dataDir, stopOnStdinEnd }: { readonly dataDir: string; readonly stopOnStdinEnd: boolean },
+  settings: NodeSettings,
+  shown: Promotion | undefined,
+  context: Context,
+): Promise<void> {
+  const promotion = shown ?? (await readSuperseded(dataDir));
   const server = clientServer(signpost(promotion), {}, await readTls(dataDir, settings));
   await new Promise<void>((resolve, reject) => {
     server.once('error', (error) => reject(cannotListen(error, settings)));
@@ -149,6 +172,6 @@ export async function runSignpost(dataDir: string, settings: NodeSettings, stopO
   const stdinEnd = new AbortController();
   if (stopOnStdinEnd) context.onStdinEnd(() => stdinEnd.abort());
   const signal = AbortSignal.any([context.interrupt, stdinEnd.signal]);
-  await show([promotion], reachOf(dataDir, settings, signal), signal);
+  await Promise.all([show([promotion], reachOf(dataDir, settings, signal), signal), keepSuperseded(dataDir, promotion, signal)]);
   await closeServer(server, 1000);
 }

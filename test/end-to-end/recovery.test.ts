@@ -140,6 +140,9 @@ describe('end to end: disaster recovery', function () {
   });
 
   it('an old majority that is shown the signatures takes no more writes and sends its clients on, also after a restart', async () => {
+    // Node 4 can't write its record, as on a full disk.
+    const obstacle = join(dataDir(4), 'superseded.json.new');
+    mkdirSync(obstacle);
     start(3, 4);
     await until('the old majority', async () => (await put(3, 'lost'))?.['version']);
 
@@ -147,6 +150,8 @@ describe('end to end: disaster recovery', function () {
 
     const sentOn = (node: number) => until(`node ${node} to end`, async () => (await put(node, 'late'))?.['supersededBy']);
     await Promise.all([sentOn(3), sentOn(4), ready(1)]);
+    rmSync(obstacle, { recursive: true });
+    await until('the record of node 4', async () => existsSync(join(dataDir(4), 'superseded.json')) || undefined);
     const client = createClient({ endpoints: [url(3), url(1)] });
     expect((await client.kv.put('new', 'v').finally(() => client.close())).version).to.be.greaterThan(1e12);
     expect(await json(`${url(1)}/v1/kv/kept`)).to.include({ value: 'v' });
