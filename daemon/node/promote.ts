@@ -122,6 +122,12 @@ export const promoteNode = (plan: Plan, signed: PromotionRequest | undefined): P
     const present = (await readNode(dataDir)).genesis;
     const kept = await finishRecovery(dataDir, present);
     if (kept !== undefined) return { genesis: present, kept };
+    if (signed?.newCluster === present.clusterId)
+      throw new CliError(
+        exitCodes.conflict,
+        `this request was carried out already: the node is in cluster ${present.clusterId}; nothing was changed`,
+        `run \`quorate start --data-dir ${dataDir}\``,
+      );
     const { genesis, state, end, facts, oldMembers, founder } = await prepare(plan);
     const { recovery, cell, promotions = [] } = genesis;
     const atMs = Date.now();

@@ -135,6 +135,7 @@ describe('end to end: disaster recovery', function () {
 
     expect(early.code, early.err).to.equal(7);
     expect(promoted.out, promoted.err).to.match(/up to \d+ seconds of writes may be missing/);
+    expect((await promote('--signed', request)).err).to.contain('carried out already');
     const genesis = readdirSync(dataDir(1)).find((name) => name.startsWith('genesis.')) ?? '';
     await ok('dr', 'verify', join(dataDir(1), genesis), '--genesis', path('cluster', 'genesis.json'));
   });
