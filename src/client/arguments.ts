@@ -137,4 +137,5 @@ function named<T>(make: () => T): T {
 
 /** True for an agent that decides votes for its node. */
 export const isJudge = ({ capabilities }: { readonly capabilities: readonly string[] }): boolean =>
-  capabilities.some((name) => name.startsWith('opinion:'));
+  // A program without types may pass anything, which is refused when it is sent.
+  Array.isArray(capabilities) && capabilities.some((name) => typeof name === 'string' && name.startsWith('opinion:'));

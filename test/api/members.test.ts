@@ -87,7 +87,7 @@ describe('api: members', function () {
     const second = await post('/v1/members/exchange', { old: 'node-3', new: 'node-2', role: 'learner' });
     await post('/v1/members', { nodeId: third, role: 'voter' });
 
-    expect(rolesOf(first)).to.deep.equal(['true undefined', 'false true', 'true undefined']);
+    expect(rolesOf(first), JSON.stringify(first)).to.deep.equal(['true undefined', 'false true', 'true undefined']);
     expect(voters).to.include({ status: 409, detail: 'node node-3 is a voter already; name a spare or a learner' });
     expect(rolesOf(second)).to.deep.equal(['true undefined', 'true undefined', 'false undefined']);
   });

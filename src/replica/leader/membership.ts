@@ -273,7 +273,9 @@ export class Membership {
       return undefined;
     }
     const wrong = flawOfExchange(configuration, change) ?? this.#refusal(change, nowMs, asked.probe?.index ?? Infinity);
-    if (wrong?.code === 'would_lose_quorum' && asked.probe?.patrols !== 0) {
+    // The exchange of a leader comes to its successor, which doesn't know yet how far the spare is.
+    const mayPass = wrong?.code === 'would_lose_quorum' || (wrong?.code === 'not_caught_up' && change.changes.length > 1);
+    if (mayPass && asked.probe?.patrols !== 0) {
       const { index, patrols } = asked.probe ?? this.#probe();
       return this.#postpone({ ...asked, probe: { index, patrols: patrols - 1 } });
     }
