@@ -67,16 +67,23 @@ function isInBackground(): boolean {
   return foreground !== '-1' && group !== foreground;
 }
 
+const betweenJobsMs = 50;
+let listening: NodeJS.Timeout | undefined;
+
 const context: Context = {
   env: process.env,
   executable: process.argv[1] ?? '',
   interrupt: interrupt.signal,
   blocking: (job) => {
+    clearTimeout(listening);
     for (const signal of signals) process.off(signal, onSignal);
     try {
       return job();
     } finally {
-      for (const signal of signals) process.on(signal, onSignal);
+      // Not between two jobs: a signal that is caught there is lost when the next one removes the listener.
+      listening = setTimeout(() => {
+        for (const signal of signals) process.on(signal, onSignal);
+      }, betweenJobsMs).unref();
     }
   },
   stdinIsTerminal: isatty(0),
