@@ -5,7 +5,8 @@ import { CliError, exitCodes } from '../../cli/errors.ts';
 import { factLines } from '../../cli/facts.ts';
 import { tableText } from '../../cli/output.ts';
 import { openSession } from '../../cli/session.ts';
-import { type Member, membersOf, type Survey, surveySchema, weaknessOf } from './members.ts';
+import { layoutAnswerSchema } from '../layout.ts';
+import { type Member, membersOf, type Survey, weaknessOf } from './members.ts';
 import { type Recovery, recoverySchema, spanText } from './reports.ts';
 
 interface Limits {
@@ -22,7 +23,7 @@ export function addCheck(dr: Command, context: Context): void {
     .action(async ({ maxLag = 10_000, maxCopyAge = 7_200_000 }: Partial<Limits>, command: Command) => {
       const { http, printer } = openSession(command, context);
       const recovery = recoverySchema.parse(await http.request('GET', '/v1/dr'));
-      const survey = surveySchema.parse(await http.request('GET', '/v1/layout'));
+      const survey = layoutAnswerSchema.parse(await http.request('GET', '/v1/layout'));
       const members = await membersOf(http);
       const regions = survey.regions.map((region) => {
         const own = members.filter((member) => member.region === region.name);

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { regionOf, zoneOf } from '../../../src/placement/layout.ts';
 import { membersSchema } from '../../cli/answers.ts';
 import type { Http } from '../../cli/http.ts';
+import type { layoutAnswerSchema } from '../layout.ts';
 
 const replicationSchema = z.object({
   leader: z.string(),
@@ -37,22 +38,4 @@ export function weaknessOf({ name, lagMs, lastContactMs }: Member, limitMs: numb
   return lagMs > limitMs ? `${name} is ${Math.round(lagMs / 1000)} s behind` : undefined;
 }
 
-/** The answer to `GET /v1/layout`. */
-export const surveySchema = z.object({
-  layout: z
-    .object({ survive: z.enum(['zone', 'region']), voters: z.record(z.string(), z.number()), leaders: z.array(z.string()) })
-    .nullable(),
-  version: z.number(),
-  regions: z.array(
-    z.object({
-      name: z.string(),
-      voters: z.number(),
-      spares: z.number(),
-      learners: z.number(),
-      without: z.object({ voters: z.number(), majority: z.boolean(), certificateQuorum: z.boolean() }),
-    }),
-  ),
-  problems: z.array(z.string()),
-});
-
-export type Survey = z.infer<typeof surveySchema>;
+export type Survey = z.infer<typeof layoutAnswerSchema>;

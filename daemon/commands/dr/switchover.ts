@@ -7,7 +7,8 @@ import { ApiError, pause } from '../../cli/http.ts';
 import { textOfLayout } from '../../cli/regions.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { readCertificate } from '../decision.ts';
-import { type Member, membersOf, surveySchema, weaknessOf } from './members.ts';
+import { layoutAnswerSchema } from '../layout.ts';
+import { type Member, membersOf, weaknessOf } from './members.ts';
 
 interface SwitchoverFlags {
   readonly to: string;
@@ -26,7 +27,7 @@ export function addSwitchover(dr: Command, context: Context): void {
       const session = openSession(command, context);
       const { http, printer } = session;
       const certificate = cert === undefined ? undefined : await readCertificate(cert);
-      const { layout: before, version } = surveySchema.parse(await http.request('GET', '/v1/layout'));
+      const { layout: before, version } = layoutAnswerSchema.parse(await http.request('GET', '/v1/layout'));
       const layout = layoutTo(to, before, await membersOf(http));
       // First, or autopilot and the leader would undo the rest.
       await http.request('PUT', '/v1/layout', { body: { ...layout, ifVersion: version } });
