@@ -24,14 +24,19 @@ export async function submitInBulk(
 ): Promise<readonly SubmittedTask[]> {
   const answers: SubmittedTask[] = [];
   const failures: QuorateError[] = [];
-  const rest = [...tasks].entries();
+  const all = [...tasks];
+  const rest = all.entries();
   const isAborted = (): boolean => signal?.aborted === true;
   /** Tasks with an id that are in flight. Their successors wait for them. */
   const inFlight = new Map<string | undefined, Promise<unknown>>();
+  /** The same for the last task of each key that has an order. One that is refused for a moment would be overtaken. */
+  const lastOfKey = new Map<string | undefined, Promise<unknown>>();
+  const orderedKeys = new Set(all.flatMap((task) => (task?.inOrder === true ? (task.key ?? []) : [])));
   let acceptedMs = 0;
 
   /** Retries while the cluster is overloaded, as long as it takes some of the tasks. */
   const submitPatiently = async (task: TaskSubmission, at: number): Promise<SubmittedTask | undefined> => {
+    if (lastOfKey.has(task.key)) await lastOfKey.get(task.key);
     if (Array.isArray(task.after)) await Promise.all(task.after.flatMap((id) => inFlight.get(id) ?? []));
     while (isCrowded() && failures.length === 0 && !isAborted()) await pause(surroundings, crowdedMs);
     if (failures.length > 0) return undefined;
@@ -53,6 +58,7 @@ export async function submitInBulk(
     for (const [at, task] of rest) {
       const submitted = submitPatiently(task, at);
       if (task?.id !== undefined) inFlight.set(task.id, submitted);
+      if (task?.key !== undefined && orderedKeys.has(task.key)) lastOfKey.set(task.key, submitted);
       try {
         const answer = await submitted;
         if (answer === undefined) return;
