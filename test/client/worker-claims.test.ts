@@ -37,6 +37,32 @@ describe('client: claims of a worker', () => {
     await cluster.outcome(running.drain());
   });
 
+  for (const how of ['closed', 'drained'])
+    it(`leaves no timer behind if it is ${how} while it first asks for the seat of its group`, async () => {
+      const { heartbeat } = client.agents;
+      client.agents.heartbeat = (...args) => {
+        for (const node of cluster.nodes) node.isSilent = true;
+        return heartbeat(...args);
+      };
+      const member = worker({ group: 'g', role: 'primary' }).onTask('t', timed);
+      const started = member.start().catch(String);
+      await cluster.run(100);
+
+      if (how === 'closed') client.close();
+      else await cluster.outcome(member.drain());
+      for (const node of cluster.nodes) node.isSilent = false;
+      const outcome = await cluster.outcome(started);
+      client.close();
+      await cluster.run(60_000);
+
+      const after = cluster.after.bind(cluster);
+      let timers = 0;
+      cluster.after = (ms, job) => (timers++, after(ms, job));
+      await cluster.run(10_000);
+      expect(timers).to.equal(0);
+      expect(outcome).to.include('aborted');
+    });
+
   it('leaves a frozen node within seconds while it waits for a task, however rare its heartbeats are', async () => {
     const sockets: ReturnType<typeof cluster.connect>[] = [];
     const connect = cluster.connect.bind(cluster);
