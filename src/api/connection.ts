@@ -56,6 +56,10 @@ const beatBytes = 4096;
 const agentBytes = 512;
 /** Cost of a subscription: it takes little memory, but time for every event. */
 const subscriptionBytes = 65_536;
+/** Approximate memory of a message that waits for its turn, besides its bytes. Those may be only 7. */
+const waitingBytes = 512;
+/** Size of the largest ping or pong of a client (RFC 6455 §5.5). */
+const maxControlBytes = 131;
 const tooMuch = failure('overloaded', 'the streams of this node use too much memory; read the replies, or use another node');
 
 /** The methods of the node that a stream uses. */
@@ -92,8 +96,9 @@ export class ClientConnection {
   #writes = 0;
   /** Chunks of the message that is arriving. */
   #arrived: Arrived = { items: 0, bytes: 0 };
-  /** Messages that have arrived, oldest first. */
-  readonly #inbox: Message[] = [];
+  /** The ends of the chain of messages that have arrived. A long array would be slow to shift. */
+  #oldest: Message | undefined;
+  #newest: Message | undefined;
   /** Sessions opened on this connection: no client can write in another's session. */
   readonly #sessions = new Set<number>();
   #opens = 0;
@@ -122,7 +127,9 @@ export class ClientConnection {
     socket.on('message', (data) => this.#onMessage(data));
     socket.on('pong', () => {
       this.#isHeard = true;
+      this.#onControl();
     });
+    socket.on('ping', () => this.#onControl());
     socket.on('error', (error) => logger.debug({ error: error.message }, 'client stream failed'));
     socket.on('close', (code) => this.#onClose(code));
     this.#sayHello();
@@ -132,7 +139,7 @@ export class ClientConnection {
   #onClose(code: number): void {
     this.#endPings();
     this.#replies.close();
-    this.#inbox.length = 0;
+    this.#oldest = this.#newest = undefined;
     for (const wait of this.#requests.values()) wait?.abort();
     for (const unsubscribe of this.#subscriptions.values()) unsubscribe();
     for (const { end } of this.#agents.values()) end();
@@ -186,24 +193,42 @@ export class ClientConnection {
     return true;
   }
 
+  /** Frees the bytes of a ping or pong. A client that only watches sends no message with which they would be freed. */
+  #onControl(): void {
+    const { items, bytes } = this.#arrived;
+    // More may be the beginning of a message.
+    if (bytes > maxControlBytes) return;
+    this.#room.messages.free(bytes, items);
+    this.#arrived = { items: 0, bytes: 0 };
+  }
+
   #onMessage(data: unknown): void {
     this.#isHeard = true;
-    this.#inbox.push({ data, arrived: this.#arrived, next: 0 });
+    const [before, message] = [this.#newest, { data, arrived: this.#arrived, next: 0 }];
     this.#arrived = { items: 0, bytes: 0 };
-    if (this.#inbox.length === 1) this.#work();
+    this.#newest = message;
+    if (before === undefined) {
+      this.#oldest = message;
+      this.#work();
+    } else {
+      before.following = message;
+      this.onBytes(waitingBytes, message.arrived);
+    }
   }
 
   /** Handles what has arrived. A write never waits for the other requests of other streams. */
   readonly #work = (): void => {
     const { messages, turns, values } = this.#room;
-    for (let message = this.#inbox[0]; message !== undefined; message = this.#inbox[0]) {
+    for (let message = this.#oldest; message !== undefined; message = this.#oldest) {
       if (message.requests === undefined && !values.take(this.#work)) return;
       const requests = (message.requests ??= this.#decode(message.data, message.arrived));
       for (let request = requests[message.next]; request !== undefined; request = requests[++message.next]) {
         if (!(request[1] === 'w' ? values : turns).take(this.#work)) return;
         this.#onRequest(request);
       }
-      this.#inbox.shift();
+      // The socket may have closed meanwhile.
+      this.#oldest = this.#oldest?.following;
+      if (this.#oldest === undefined) this.#newest = undefined;
       messages.free(message.arrived.bytes, message.arrived.items);
     }
   };

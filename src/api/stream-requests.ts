@@ -43,6 +43,8 @@ export interface Message {
   readonly arrived: Arrived;
   requests?: readonly StreamRequest[];
   next: number;
+  /** The message that arrived after it. */
+  following?: Message;
 }
 
 /** Decodes a message, and charges the turn for it. Undefined if it isn't valid or `admits` refuses its memory. */

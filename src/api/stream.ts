@@ -15,6 +15,9 @@ import type { NodeDrain } from './node-drain.ts';
 import { pathOf, problem, problemOf, rawProblem, type Problem } from './problem.ts';
 import { streamRoom } from './stream-room.ts';
 
+/** Enough for the largest message in fragments of 4 KiB. Each takes some 100 bytes of memory that no limit counts. */
+const maxFragments = maxStreamMessageBytes / 4096 + 1;
+
 /**
  * Serves the WebSocket `/v1/stream`, the fast interface for the client library, workers and the benchmark. One message
  * carries many requests or many replies. Returns a function that closes every connection.
@@ -28,6 +31,7 @@ export function attachStream(
   const sockets = new WebSocketServer({
     noServer: true,
     maxPayload: maxStreamMessageBytes,
+    maxFragments,
     perMessageDeflate: false,
     // Browsers need one of the subprotocols that they offered. The token is not repeated if there is another.
     handleProtocols: (offered) => [...offered].toSorted((a, b) => Number(isToken(a)) - Number(isToken(b)))[0] ?? false,

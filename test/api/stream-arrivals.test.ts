@@ -1,0 +1,73 @@
+import { EventEmitter, once } from 'node:events';
+import { expect } from 'chai';
+import { WebSocket } from 'ws';
+import { ClientConnection } from '../../src/api/connection.ts';
+import { streamRoom } from '../../src/api/stream-room.ts';
+import { silentLogger } from '../../src/core/logger.ts';
+import type { NodeService } from '../../src/node/service.ts';
+import { encodeStreamMessage } from '../../src/wire/stream.ts';
+import { type LocalNode, localNode } from './local-node.ts';
+
+class QuietSocket extends EventEmitter {
+  readonly OPEN = 1;
+  readonly bufferedAmount = 0;
+  readyState = 1;
+
+  send(): void {}
+  ping(): void {}
+  close(): void {}
+
+  terminate(): void {
+    this.readyState = 3;
+  }
+}
+
+describe('api: what arrives on a stream', () => {
+  let local: LocalNode;
+  let service: NodeService;
+
+  before(async () => {
+    local = await localNode({}, (own) => (service = own));
+  });
+
+  after(() => local.stop());
+
+  /** A stream with a room of 1 MiB, in a turn that never ends. */
+  function stream() {
+    const timers = { after: () => () => {}, defer() {} };
+    const [socket, room] = [new QuietSocket(), streamRoom(timers, 2 ** 20)];
+    const connection = new ClientConnection(socket, service, silentLogger, timers, room);
+    const arrive = (bytes: number, event: string, data?: Buffer): void => {
+      connection.onBytes(bytes);
+      socket.emit(event, data);
+    };
+    return { socket, room, arrive };
+  }
+
+  it('counts with its memory, also if it is thousands of tiny messages that wait', () => {
+    const { socket, arrive } = stream();
+    const message = Buffer.from(encodeStreamMessage([[1, 'x']]));
+
+    for (let i = 0; i < 5000; i++) arrive(6 + message.length, 'message', message);
+
+    expect(socket.readyState).to.equal(3);
+  });
+
+  it('takes no room for good if it is only pings and pongs, as from a client that watches', () => {
+    const { room, arrive } = stream();
+
+    for (let i = 0; i < 100; i++) arrive(6, i % 2 === 0 ? 'pong' : 'ping');
+
+    expect(room.messages.items).to.equal(0);
+  });
+
+  it('may not be a message in thousands of fragments, which take far more memory than their bytes', async () => {
+    const socket = new WebSocket(`${local.base.replace('http', 'ws')}/v1/stream`);
+    await once(socket, 'open');
+
+    for (let i = 0; i < 2000; i++) socket.send(Buffer.from([0]), { fin: false });
+    socket.send(Buffer.from([0]));
+
+    expect((await once(socket, 'close'))[0]).to.equal(1008);
+  });
+});
