@@ -146,7 +146,8 @@ function* intactSnapshot(engine: StorageEngine, head: Head): Routine<SnapshotHea
   if (head.snapshot === undefined) return undefined;
   try {
     const snapshot = readSnapshot(head, yield* get(engine, snapshotKey(head.snapshot.id)));
-    if (snapshot?.lengths === undefined) throw new Damage('its snapshot has the format of release 0.1.0');
+    // Release 0.1.0 keeps the chunks in the database.
+    if (snapshot?.lengths === undefined) return snapshot && (yield* moveSnapshot(engine, head.snapshot.id, snapshot));
     yield* checkSnapshot(engine, head.snapshot.id, snapshot.lengths, snapshot.digest);
     return snapshot;
   } catch (error) {

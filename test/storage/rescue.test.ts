@@ -139,4 +139,13 @@ describe('storage: the rescue of a damaged store', function () {
 
     expect(await read()).to.deep.equal({ snapshot: undefined, last: 5 });
   });
+
+  it('finds the snapshot and the log of a damaged store of release 0.1.0, which stays as it is', async () => {
+    await cp(join('test', 'fixtures', 'stores', 'format-3'), directory, { recursive: true });
+    for (const name of ['guard-0', 'guard-1']) await rm(join(directory, name));
+    const before = await hashes();
+
+    expect(await read()).to.deep.equal({ snapshot: 30, last: 45 });
+    expect(await hashes()).to.deep.equal(before);
+  });
 });
