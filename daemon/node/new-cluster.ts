@@ -19,6 +19,7 @@ import { type NodeSettings, nodeSettings } from './config.ts';
 import { createKey, privateMode, readGenesis } from './genesis.ts';
 import { nodeToml, withGenesis } from './keys.ts';
 import { supersededFile } from './moved-aside.ts';
+import { readKey } from './node-key.ts';
 import { rosterFile } from './roster.ts';
 import { loadFile } from './snapshot-file.ts';
 
@@ -131,7 +132,7 @@ export async function readNode(dataDir: string) {
   });
   const settings = nodeSettings({ file: { text, path: tomlPath }, env: {}, flags: {} });
   const genesis = await readGenesis(resolve(dataDir, settings.genesis));
-  const { nodeId } = loadIdentity(Buffer.from(await readFile(join(dataDir, 'key'), 'utf8'), 'base64'));
+  const { nodeId } = loadIdentity(await readKey(join(dataDir, 'key')));
   return { text, tomlPath, genesis, nodeId, settings, asksTokens: settings.asksTokens };
 }
 

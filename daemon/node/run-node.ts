@@ -1,4 +1,4 @@
-import { readFile, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import type { Server } from 'node:http';
 import { availableParallelism, totalmem } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
@@ -23,6 +23,7 @@ import { type NodeKeys, shownKeys } from './keys.ts';
 import { createLogger, logLines } from './logger.ts';
 import { unusedFile } from './moved-aside.ts';
 import { checkRecovered } from './new-cluster.ts';
+import { asOwner, deniedCodes, readKey } from './node-key.ts';
 import { reachOf, Succession } from './succession.ts';
 import { readTelemetry } from './telemetry.ts';
 import { readTls, renewOnHangup } from './tls.ts';
@@ -292,23 +293,6 @@ class Ending {
 
   fail(error: Error): void {
     this.#fail(error);
-  }
-}
-
-const deniedCodes: ReadonlySet<string> = new Set(['EACCES', 'EPERM']);
-const asOwner = 'run this as the user that owns the data directory and all files in it';
-
-/** Reads the private key of a node. @throws CliError if it can't be read or is damaged. */
-export async function readKey(path: string): Promise<Uint8Array> {
-  try {
-    const key = Buffer.from(await readFile(path, 'utf8'), 'base64');
-    loadIdentity(key);
-    return key;
-  } catch (error) {
-    const next = deniedCodes.has(codeOf(error))
-      ? asOwner
-      : 'restore the key from a copy (docs/backup.md); without it, the node can only join again, with an empty directory';
-    throw new CliError(exitCodes.error, `the node's key ${path} can't be read: ${messageOf(error)}`, next, { cause: error });
   }
 }
 

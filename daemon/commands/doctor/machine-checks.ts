@@ -8,7 +8,7 @@ import { type NodeSettings, nodeSettings } from '../../node/config.ts';
 import { readGenesis } from '../../node/genesis.ts';
 import { checkRecovered } from '../../node/new-cluster.ts';
 import { readRoster, rosterFile } from '../../node/roster.ts';
-import { readKey } from '../../node/run-node.ts';
+import { readKey } from '../../node/node-key.ts';
 import { readNodeToml } from '../../node/start-daemon.ts';
 import type { Check } from './cluster-checks.ts';
 import type { Session } from '../../cli/session.ts';

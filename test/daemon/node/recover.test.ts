@@ -289,6 +289,17 @@ describe('daemon: recover', () => {
       expect((await node.recovered()).state.tasks.get(t1)?.state).to.equal('pending');
     });
 
+  it('names the file of a damaged key, and what to do', async () => {
+    const node = await StoppedNode.in(directory, 1);
+    await writeFile(join(node.dataDir, 'key'), 'CAES');
+
+    const { code, err } = await run('recover', '--data-dir', node.dataDir, accepted);
+
+    expect(code).to.equal(1);
+    expect(err).to.contain(`${join(node.dataDir, 'key')} can't be read`);
+    expect(err).to.contain('restore the key from a copy');
+  });
+
   it('says what is left to do if nothing of a store can be used', async () => {
     const node = await StoppedNode.in(directory, 1);
     await node.write([commandAt(1, submission()), commandAt(2, { op: 'Tick' })]);
