@@ -33,6 +33,8 @@ export class Demands {
    * So reported slots count only if their node had applied that assignment before it reported them.
    */
   readonly #assignedAt = new Map<AgentId, LogIndex>();
+  /** Claims that have ended without a task since the last patrol, which never meets one that does not wait. */
+  #unserved = new Map<AgentId, DemandEntry>();
 
   constructor(links: Pick<Links, 'isReachable'>) {
     this.#links = links;
@@ -43,12 +45,12 @@ export class Demands {
   }
 
   clear(): void {
-    for (const map of [this.#open, this.#types, this.#reports, this.#assignedAt]) map.clear();
+    for (const map of [this.#open, this.#types, this.#reports, this.#assignedAt, this.#unserved]) map.clear();
   }
 
   /** The agent has a new registration, or none. Nodes report its claims again. */
   forget(agent: AgentId): void {
-    for (const map of [this.#open, this.#types, this.#reports, this.#assignedAt]) map.delete(agent);
+    for (const map of [this.#open, this.#types, this.#reports, this.#assignedAt, this.#unserved]) map.delete(agent);
   }
 
   assignedAt(agent: AgentId): LogIndex | undefined {
@@ -57,6 +59,7 @@ export class Demands {
 
   onProposed(agent: AgentId, index: LogIndex): void {
     this.#assignedAt.set(agent, index);
+    this.#unserved.delete(agent);
   }
 
   /** An assignment was applied. The nodes report the claims that are left; an agent that got no task still has all. */
@@ -68,7 +71,23 @@ export class Demands {
 
   /** Ends these slots, unless the node has reported a new claim since. */
   end(agent: AgentId, node: NodeId, slots: OpenSlots): void {
-    if (this.#open.get(agent)?.get(node) === slots) this.#forgetOpen(agent, node);
+    if (this.#open.get(agent)?.get(node) !== slots) return;
+    this.#forgetOpen(agent, node);
+    if (slots.applied >= (this.#assignedAt.get(agent) ?? 0)) this.#unserved.set(agent, slots);
+  }
+
+  /** The open claims, and those that have ended without a task since the last call. */
+  takeAsked(nowMs: number): Demand {
+    const [open, unserved] = [this.at(nowMs), this.#unserved];
+    if (unserved.size === 0) return open;
+    this.#unserved = new Map();
+    const others = [...unserved.keys()].filter((agent) => !open.has(agent));
+    return {
+      size: open.size + others.length,
+      has: (agent) => open.has(agent) || unserved.has(agent),
+      keys: () => new Set([...others, ...open.keys()]).keys(),
+      get: (agent) => (open.has(agent) ? open.get(agent) : unserved.get(agent)),
+    };
   }
 
   /** False for a report that a newer one has overtaken. */

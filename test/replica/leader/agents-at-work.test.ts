@@ -35,6 +35,11 @@ function leading(log: WorkLog) {
     },
     beat: (id: string, seq?: number) => ask({ kind: 'beat', ...named(id), report: {}, seq }),
     claim: (id: string, slots: number) => ask({ kind: 'claim', ...named(id), slots, types: undefined, waitMs: 60_000, applied: log.index }),
+    /** A claim that doesn't wait. */
+    poll(id: string): void {
+      ask({ kind: 'claim', ...named(id), slots: 1, types: undefined, waitMs: 0, applied: log.index });
+      duties.schedule(log.state, log.ts, nowMs, apply);
+    },
     /** Lets time pass, in which these agents send heartbeats. */
     pass(ms: number, alive: readonly string[] = [], propose = apply): void {
       for (const endMs = nowMs + ms; nowMs < endMs; ) {
@@ -81,6 +86,25 @@ describe('replica: soft leases', () => {
     leader.pass(100);
 
     expect(states()).to.deep.equal(['running', 'pending']);
+  });
+
+  it("end for a claim that doesn't wait, once for each such claim", () => {
+    const { leader, states } = thinking();
+
+    leader.poll('a1');
+    leader.pass(500, ['a1']);
+
+    expect(states()).to.deep.equal(['running', 'pending']);
+  });
+
+  it("don't end for a claim that doesn't wait and got another task", () => {
+    const { log, leader, states } = thinking();
+    log.submit('other');
+
+    leader.poll('a1');
+    leader.pass(500, ['a1']);
+
+    expect([...states(), log.stateOf('other')]).to.deep.equal(['running', 'running', 'assigned']);
   });
 
   it("don't end for an agent whose token keeps it from their tasks", () => {
