@@ -155,6 +155,8 @@ export class Leader {
     else if (question.kind === 'ttl') this.#keyTimers.answer(question, nowMs, respond);
     else if (question.kind === 'autopilot') this.autopilot.answer(from, respond);
     else if (question.kind === 'enact') this.#enactments.answer(question, respond);
+    else if (question.kind === 'taskBeat')
+      this.#duties.answer(question, from, id, applier.state, nowMs, (reply) => this.#onceConfirmed(() => respond(reply)));
     else if (question.kind !== 'state') this.#duties.answer(question, from, id, applier.state, nowMs, respond);
     else {
       snapshots.give(from, question, (reply) => {
@@ -162,6 +164,20 @@ export class Leader {
         turns.ask();
       });
     }
+  }
+
+  /**
+   * Calls back once a majority has confirmed that this node still leads, or never: then the node asks again. A leader
+   * that was frozen or cut off would renew a lease that its successor has given to another agent.
+   */
+  #onceConfirmed(then: () => void): void {
+    const { raft, clock, turns, requestTimeoutMs } = this.#context;
+    const { term } = raft;
+    this.#parts.reads.add(clock.monotonicMs() + requestTimeoutMs, ({ ok }) => {
+      // The round may have gone on under another leader.
+      if (ok && raft.role === 'leader' && raft.term === term) then();
+    });
+    turns.ask();
   }
 
   #withReplication({ knows }: QuestionOf<'upgrade'>, reply: Reply): Reply {
