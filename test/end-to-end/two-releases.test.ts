@@ -230,13 +230,14 @@ describe('end to end: two releases in one cluster', function () {
   });
 
   it('each two nodes have spoken the newest version that both know', () => {
-    const versions = readFileSync(join(dir, `node-${upgraded[0]}.log`), 'utf8')
+    const links = readFileSync(join(dir, `node-${upgraded[0]}.log`), 'utf8')
       .split('\n')
       .filter((line) => line.includes('"link up"'))
-      .map((line) => (JSON.parse(line) as { version: number }).version);
+      .map((line) => JSON.parse(line) as { peer: string; version: number });
 
-    expect(new Set(versions)).to.deep.equal(new Set([2, 3]));
-    expect(versions.at(-1)).to.equal(3);
+    // Links come up in any order, also the one to the node that was exchanged.
+    const lastByPeer = new Map(links.map(({ peer, version }) => [peer, version]));
+    expect([...lastByPeer.values()]).to.have.members([2, 3, 3]);
   });
 
   it('a node of the earlier release stops when it comes back, and goes on with the later one in the same directory', async () => {
