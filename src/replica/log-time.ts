@@ -1,6 +1,7 @@
 import type { Clock } from '../core/clock.ts';
 import type { NodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
+import { majority } from '../core/quorum.ts';
 
 /**
  * While the log's time is ahead, it passes slower than the leader's monotonic clock by this fraction. So it makes up
@@ -8,7 +9,7 @@ import type { Logger } from '../core/logger.ts';
  */
 const slewing = 0.1;
 /**
- * How far the log's time may be ahead of the median of the voters' clocks. More than frames take, and more than
+ * How far the log's time may be from the median of the voters' clocks. More than frames take, and more than
  * synchronised clocks differ.
  */
 const toleranceMs = 5000;
@@ -32,8 +33,8 @@ const patience = 100;
  * the monotonic clock. If it stopped instead, no retry would become due and no deadline would pass.
  *
  * It stays within seconds of the median of the voters' clocks. Otherwise a leader whose clock shows 2099 for a second
- * would expire every deadline and session. TigerBeetle takes its time from a majority's clocks for the same reason
- * (`src/vsr/clock.zig`).
+ * would expire every deadline and session. So would the successor of a leader whose clock is behind, when it makes up
+ * for the lost time. TigerBeetle takes its time from a majority's clocks for the same reason (`src/vsr/clock.zig`).
  */
 export class LogTime {
   readonly #self: NodeId;
@@ -60,10 +61,10 @@ export class LogTime {
   /** @param stateTs time of the newest applied entry. @returns Unix milliseconds, whole. */
   now(stateTs: number, voters: readonly NodeId[]): number {
     const atMs = this.#clock.monotonicMs();
-    const unixMs = this.#clock.unixMs();
+    const clocks = this.#clocks(voters);
+    const unixMs = Math.max(this.#clock.unixMs(), reachedBy(majority(voters.length), clocks) - toleranceMs);
     const passedMs = Math.max(0, atMs - this.#atMs);
     const before = this.#ts ?? unixMs;
-    const clocks = this.#clocks(voters);
     const most = clocks.size > 1 ? medianOf(clocks) + toleranceMs : before + passedMs * catchingUp;
     this.#ts = Math.max(stateTs, this.#ts === undefined ? 0 : before + passedMs * (1 - slewing), Math.min(unixMs, most));
     this.#atMs = atMs;
@@ -107,3 +108,7 @@ export class LogTime {
 /** Of an even number, the lower middle one: of two clocks that differ, the one behind is trusted. */
 const medianOf = (clocks: ReadonlyMap<NodeId, number>): number =>
   [...clocks.values()].toSorted((a, b) => a - b)[Math.floor((clocks.size - 1) / 2)] ?? 0;
+
+/** The latest time that so many clocks have reached; 0 if there are fewer. */
+const reachedBy = (count: number, clocks: ReadonlyMap<NodeId, number>): number =>
+  [...clocks.values()].toSorted((a, b) => b - a)[count - 1] ?? 0;
