@@ -211,7 +211,7 @@ export class LocalService implements NodeService {
   }
 
   logTs(): number {
-    return Math.max(this.#replica.state.ts, this.#parts.clock.unixMs());
+    return this.#replica.requests.logTs;
   }
 
   progressOf(task: TaskId): Pick<TaskReport, 'progress' | 'note'> | undefined {

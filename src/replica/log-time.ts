@@ -46,6 +46,8 @@ export class LogTime {
   readonly #astray = new Map<NodeId, number>();
   #ts: number | undefined;
   #atMs = 0;
+  /** The time of the newest applied entry, and when this node first saw it. */
+  #applied = { ts: 0, atMs: 0 };
 
   constructor(self: NodeId, clock: Clock, logger: Logger) {
     this.#self = self;
@@ -69,6 +71,21 @@ export class LogTime {
     this.#ts = Math.max(stateTs, this.#ts === undefined ? 0 : before + passedMs * (1 - slewing), Math.min(unixMs, most));
     this.#atMs = atMs;
     return Math.floor(this.#ts);
+  }
+
+  /** Notes the time of the newest applied entry. Called once per heartbeat interval. */
+  note(stateTs: number): void {
+    if (stateTs !== this.#applied.ts) this.#applied = { ts: stateTs, atMs: this.#clock.monotonicMs() };
+  }
+
+  /**
+   * About the time that an entry would get now, on any node. A follower may hear no clock but its leader's, and can't
+   * tell which of the two is wrong. It takes the one behind, unless the log proves that it is later.
+   */
+  estimate(stateTs: number, voters: readonly NodeId[]): number {
+    this.note(stateTs);
+    const least = stateTs + (this.#clock.monotonicMs() - this.#applied.atMs) * (1 - slewing);
+    return Math.floor(Math.max(least, Math.min(this.#clock.unixMs(), medianOf(this.#clocks(voters)) + toleranceMs)));
   }
 
   /**

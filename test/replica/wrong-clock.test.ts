@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { startUnixMs } from '../../sim/world/machine-clock.ts';
 import { calmPlan } from '../../sim/plan/plan.ts';
 import { World } from '../../sim/world/world.ts';
 import { submission, t1 } from '../state/support.ts';
@@ -32,4 +33,15 @@ describe('replica: one wrong clock among three', () => {
 
     expect(replica(leader).state.tasks.get(t1)?.state).to.equal('pending');
   });
+
+  for (const who of ['leader', 'follower'] as const)
+    for (const aheadMs of [wrongMs, -wrongMs])
+      it(`of a ${who}, by ${aheadMs} ms, hardly changes the time by which nodes tell deadlines and begin schedules`, () => {
+        const { world, pass, [who]: wrong } = cluster();
+        world.machine(wrong).jumpClock(aheadMs);
+        pass(8000);
+
+        for (const node of [0, 1, 2])
+          expect(world.machine(node).door?.service.logTs()).to.be.closeTo(startUnixMs + world.queue.nowUs / 1000, 5100);
+      });
 });

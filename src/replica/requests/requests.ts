@@ -164,6 +164,12 @@ export class Requests {
     for (const { taskId, fence } of tasks) this.#queues.deliveries.release(taskId, fence, wasSent);
   }
 
+  /** The log's time at present, as far as this node can tell. */
+  get logTs(): number {
+    const { time, applier, raft } = this.#context;
+    return time.estimate(applier.state.ts, raft.configuration.voters);
+  }
+
   /** Number of commands without an outcome. */
   get pendingCommands(): number {
     return this.#queues.pipeline.size;
@@ -212,7 +218,8 @@ export class Requests {
    * heartbeat interval.
    */
   patrol(nowMs: number): void {
-    const { leader } = this.#context;
+    const { leader, time, applier } = this.#context;
+    time.note(applier.state.ts);
     this.#queues.pipeline.patrol(nowMs, !leader.isServing);
     this.#queues.questions.patrol(nowMs, !leader.isServing);
     if (leader.id === undefined) return;
