@@ -21,6 +21,7 @@ import { Enactments } from './enactments.ts';
 import { KeyTimers } from './key-timers.ts';
 import { type DutiesParts, LeaderDuties } from './leader-duties.ts';
 import { Membership } from './membership.ts';
+import { FirstReplies } from './first-replies.ts';
 import { CommitTimes, replicationOf } from './replication.ts';
 import { refusalOfSender } from '../senders.ts';
 import { Timetable } from './timetable.ts';
@@ -53,6 +54,7 @@ export class Leader {
   readonly autopilot: Autopilot;
   readonly #timetable = new Timetable();
   readonly #commitTimes = new CommitTimes();
+  readonly #firstReplies = new FirstReplies();
   readonly #context: Context;
   readonly #parts: LeaderParts;
   readonly #duties: LeaderDuties;
@@ -103,6 +105,7 @@ export class Leader {
     this.#timetable.end();
     this.#commitTimes.clear();
     this.#membership.end();
+    this.#firstReplies.clear();
     this.autopilot.end();
     this.#enactments.end();
     this.#upgrade.end();
@@ -146,10 +149,12 @@ export class Leader {
     const { questions, snapshots } = this.#parts;
     const respond = (reply: Reply): void => (from === this.#context.id ? questions.onReply(id, reply) : outbox.reply(from, id, reply));
     // One frame may have thousands of questions, and these answers name all members. An honest node asks again.
-    if (question.kind === 'upgrade' && this.#context.budgets.isOverdrawn) return;
+    if ((question.kind === 'upgrade' || question.kind === 'members') && this.#context.budgets.isOverdrawn) return;
     const refusal = refusalOfSender(this.#context, from, question);
     if (refusal !== undefined) respond({ kind: 'failure', failure: refusal });
-    else if (question.kind === 'members' || question.kind === 'transfer') this.#membership.answer(from, question, nowMs, respond);
+    else if (question.kind === 'members')
+      this.#firstReplies.once(from, id, respond, (first) => this.#membership.answer(from, question, nowMs, first));
+    else if (question.kind === 'transfer') this.#membership.answer(from, question, nowMs, respond);
     else if (question.kind === 'upgrade')
       this.#upgrade.answer(question, from, nowMs, (reply) => respond(this.#withReplication(question, reply)));
     else if (question.kind === 'ttl') this.#keyTimers.answer(question, nowMs, respond);

@@ -524,3 +524,27 @@ describe('node: changes of the members', () => {
     expect(cluster.replica(cluster.leader()).raft.configuration.voters).to.have.length(2);
   });
 });
+
+describe('node: a change of the members that a node asks its leader for twice', () => {
+  it('is not made after it was refused', () => {
+    const cluster = new Cluster(3, 3);
+    cluster.world.trouble(Infinity);
+    const [leader, asker] = [cluster.leader(), cluster.replica(cluster.follower())];
+    const lost = cluster.world.machine(3 - leader - cluster.follower());
+    lost.crash();
+    cluster.pass(1.5);
+    const codes: string[] = [];
+    asker.requests.ask({ kind: 'members', change: change({ type: 'add-learner', node: asker.id }) }, 5000, (answer) => {
+      codes.push(answer.ok ? 'made' : answer.failure.code);
+    });
+    cluster.pass(0.7);
+
+    asker.onLink(cluster.replica(leader).id, true);
+    cluster.passUntil(() => codes.length > 0);
+    lost.start();
+    cluster.pass(2);
+
+    expect(codes).to.deep.equal(['would_lose_quorum']);
+    expect(cluster.replica(leader).raft.configuration.voters).to.include(asker.id);
+  });
+});
