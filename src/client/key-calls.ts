@@ -55,6 +55,8 @@ async function* watched<T extends { readonly version: number }>(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<T | undefined> {
   checkKeyName(key);
+  // A URL with such a path leads elsewhere.
+  if (key === '.' || key === '..') throw new QuorateError(failure('invalid_argument', `"${key}" can't be a key`));
   yield* watch<T>(path, signal);
 }
 

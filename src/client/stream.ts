@@ -180,7 +180,7 @@ export class ClientStream {
    */
   subscribe(subscription: Subscription): () => void {
     if (this.#isClosed) {
-      subscription.onEnd(closed);
+      subscription.onEnd(undefined);
       return () => {};
     }
     const id = this.#nextId++;

@@ -30,6 +30,8 @@ const minRestMs = 5000;
 const graceMs = 2500;
 /** How long a stopping worker tries to have its drain logged. */
 const drainMs = 1000;
+/** How long it tries to deregister. The client's own timeout may be endless. */
+const deregisterMs = 10_000;
 
 /** Limit of the tasks in one claim. */
 const maxClaimed = 256;
@@ -263,7 +265,7 @@ export class Worker {
     // Requeues at once what is still running. If another process has taken over the name, it keeps its registration. If
     // no node accepts this now, the cluster marks the agent down after its ttl.
     if (this.#generation > 0)
-      await this.#client.agents.deregister(id, { generation: this.#generation, cell }).catch((error: unknown) => {
+      await this.#client.agents.deregister(id, { generation: this.#generation, cell, timeoutMs: deregisterMs }).catch((error: unknown) => {
         if (!isForgotten(error) && !isTemporary(error)) this.#onError(error);
       });
   }

@@ -23,16 +23,19 @@ const keyBytes = 32;
 /** Reads the node's seal key from its data directory. Creates one on the first start, and if the file was lost. */
 export async function openSealKey(dataDir: string, logger: Logger): Promise<SealKey> {
   const path = join(dataDir, 'seal.key');
-  const bytes = bytesOfText(await readFile(path, 'utf8').catch(onMissing));
+  const text = await readFile(path, 'utf8').catch(onMissing);
+  const bytes = bytesOfText(text);
+  const warn = (): void =>
+    logger.warn({ path }, 'the seal key is damaged; if this node has lost its shares of secrets, the others give it new ones');
   if (bytes.length === 2 * keyBytes) {
     const privateKey = bytes.slice(0, keyBytes);
     // With the stored half of a damaged file, the node would seem to hold shares that it can't open. If the private
     // half has changed, this is a new key, for which the node gets new shares.
     const publicKey = publicHalfOf(privateKey);
-    if (!equalBytes(publicKey, bytes.slice(keyBytes)))
-      logger.warn({ path }, 'the seal key is damaged; if this node has lost its shares of secrets, the others give it new ones');
+    if (!equalBytes(publicKey, bytes.slice(keyBytes))) warn();
     return { privateKey, publicKey };
   }
+  if (text !== '') warn();
   const key = await createSealKey();
   await writeDurably(path, `${textOfBytes(Buffer.concat([key.privateKey, key.publicKey]))}\n`);
   return key;

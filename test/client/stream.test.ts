@@ -293,6 +293,8 @@ describe('client: signals and time limits', () => {
     client.close();
     expect(codeOf(await failureOf(client.kv.put('k', 'v')))).to.equal('unavailable');
     expect(codeOf(await failureOf(client.kv.get('k')))).to.equal('unavailable');
+    expect(codeOf(await failureOf(client.kv.watch('..').next()))).to.equal('invalid_argument');
+    expect(await client.events().next()).to.include({ done: true });
   });
 
   it('wants endpoints that are addresses, however they are written', async () => {

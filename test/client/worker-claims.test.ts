@@ -143,6 +143,20 @@ describe('client: claims of a worker', () => {
     await cluster.outcome(Promise.all([old.drain(), next.drain()]));
   });
 
+  it('ends its drain when no node answers, also with a client that waits for ever', async () => {
+    client.close();
+    client = cluster.client({ timeoutMs: Infinity });
+    const running = worker({}).onTask('t', timed);
+    await cluster.outcome(running.start());
+    for (const node of cluster.nodes) node.refusal = 'no_leader';
+    let isDrained = false;
+
+    void running.drain({ deadlineMs: 100 }).then(() => (isDrained = true));
+    await cluster.run(20_000);
+
+    expect(isDrained).to.equal(true);
+  });
+
   it('stays drained if it was marked down before it heard of the drain', async () => {
     const running = worker({}).onTask('t', timed);
     await cluster.outcome(running.start());

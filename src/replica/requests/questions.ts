@@ -38,7 +38,8 @@ const maxOpenBytes = 64 * 1024 * 1024;
  */
 const askedPerSecond = 62_500;
 /** Questions by which a leader changes the cluster. It may have done so if its answer is lost. */
-const changing: ReadonlySet<Question['kind']> = new Set(['members', 'transfer', 'enact']);
+const isChanging = (question: Question): boolean =>
+  question.kind === 'upgrade' ? question.finish : ['members', 'transfer', 'enact'].includes(question.kind);
 /**
  * Signs of life. The time of an agent or a key passes while they wait for an election, so the client asks another node,
  * which may still have a leader.
@@ -154,7 +155,7 @@ export class Questions {
   }
 
   #fail(open: Open, code: 'no_quorum' | 'no_leader' | 'unavailable', detail: string): void {
-    const isUnknown = open.wasAsked && changing.has(open.question.kind);
+    const isUnknown = open.wasAsked && isChanging(open.question);
     const why = isUnknown ? failure('outcome_unknown', `${detail}; the change may still be made`) : failure(code, detail);
     this.#end(open, { kind: 'failure', failure: why });
   }
