@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
 import * as z from 'zod';
 import { durationFrom, durationText } from '../cli/arguments.ts';
@@ -57,7 +58,11 @@ export function addAutopilotCommands(program: Command, context: Context): void {
         throw usageError('no setting is given', 'add --mode, --replace-after or --stable-for');
       const session = openSession(command, context);
       const body = { mode, replaceAfterMs, stableForMs };
-      show(session, context, await session.http.request('PUT', '/v1/autopilot', { body, isRepeatable: true }));
+      show(
+        session,
+        context,
+        await session.http.request('PUT', '/v1/autopilot', { body, isRepeatable: true, idempotencyKey: randomUUID() }),
+      );
     });
 }
 

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { type Command, Option } from 'commander';
 import * as z from 'zod';
 import { pageOf } from '../cli/answers.ts';
@@ -90,7 +91,7 @@ function addSet(schedule: Command, context: Context): void {
   withTaskFlags(set).action(async (name: string, cron: string, { tz, overlap, missed, ...task }: SetFlags, command: Command) => {
     const { http, printer } = openSession(command, context);
     const body = { cron, tz, overlap, missed, task: await taskFieldsOf(task, context) };
-    const answer = await http.request('PUT', pathOf(name), { body, isRepeatable: true });
+    const answer = await http.request('PUT', pathOf(name), { body, isRepeatable: true, idempotencyKey: randomUUID() });
     printer.value(answer, () => `schedule ${name} set; its next date is ${scheduleSchema.parse(answer).nextAt}`);
   });
 }

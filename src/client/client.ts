@@ -384,9 +384,9 @@ export class QuorateClient {
     return { index };
   }
 
-  /** A request over HTTP. A PUT may be repeated, and so may a POST with its key. */
+  /** A request over HTTP. A PUT or POST may be repeated with its key: a late copy must not undo the next change. */
   async #send<T>(method: Method, path: string, body: unknown, { signal, timeoutMs, ...read }: ReadOptions): Promise<T> {
-    const idempotencyKey = method === 'POST' ? this.surroundings.id() : undefined;
+    const idempotencyKey = method === 'POST' || method === 'PUT' ? this.surroundings.id() : undefined;
     const init = { query: freshnessOf(read), body, signal, timeoutMs, idempotencyKey, isRepeatable: method !== 'DELETE' };
     return (await this.#cells.httpFor(path).request(method, path, init)) as T;
   }

@@ -228,7 +228,8 @@ export class ClusterState {
     if (refused !== undefined) return { ok: false, index, failure: refused };
     if (key === undefined) return this.#execute(command, by, events);
     if (idempotencyKey === '') return { ok: false, index, failure: failure('invalid_argument', 'the idempotency key is empty') };
-    const request = fingerprint(command);
+    // The first date of a schedule is not the client's: a node computes it again for each copy of the request.
+    const request = fingerprint(command.op === 'PutSchedule' && this.#version >= 5 ? { ...command, nextTs: 0 } : command);
     const first = this.idempotency.admit(key, request, index);
     if (first !== undefined) return first;
     const result = this.#execute(command, by, events);

@@ -240,6 +240,23 @@ describe('api: queues, gates and groups', () => {
     await client.schedules.delete('often');
   });
 
+  const dates = (cron: string) => ({ cron, task: { type: 'repeated' } });
+  for (const [path, first, second] of [
+    ['/v1/queues/repeated', { paused: true }, { paused: false }],
+    ['/v1/routes', { rules: [{ id: 'first', when: { once: 'yes' }, to: 'default' }] }, { rules: [] }],
+    ['/v1/schedules/repeated', dates('* * * * * *'), dates('0 0 1 1 *')],
+  ] as const)
+    it(`a late copy of a PUT to ${path} with an Idempotency-Key does not undo the next change`, async () => {
+      const put = () => fetch(local.base + path, { method: 'PUT', body: JSON.stringify(first), headers: { 'idempotency-key': path } });
+      const answer = Object(await (await put()).json());
+      const { body: changed } = await call('PUT', path, second);
+      // The node computes another first date for the copy.
+      if ('cron' in first) await new Promise((resolve) => setTimeout(resolve, Date.parse(answer.nextAt) + 100 - Date.now()));
+
+      expect((await put()).status).to.equal(200);
+      expect((await call('GET', path)).body).to.deep.equal(changed);
+    });
+
   it('a question is listed however many tasks are pending before it', async () => {
     const batch = Array.from({ length: 1000 }, () => ({ type: 'backlog' }));
     await Promise.all(Array.from({ length: 20 }, () => call('POST', '/v1/tasks', batch)));

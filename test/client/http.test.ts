@@ -472,6 +472,25 @@ describe('client: HTTP', () => {
       expect(asked).to.deep.equal(['n1 /v1/kv?prefix=p&limit=1000', 'n1 /v1/kv?prefix=p&limit=1000&cursor=a']);
     });
 
+    it('repeats a change of a queue with the same idempotency key, and gives the next change another', async () => {
+      const keys: (string | undefined)[] = [];
+      const noting =
+        (node: Handler): Handler =>
+        (url, init) => {
+          if (init.method === 'PUT') keys.push(init.headers['idempotency-key']);
+          return node(url, init);
+        };
+      serve(
+        noting(dying),
+        noting(() => answer({})),
+      );
+
+      await cluster.outcome(client.queues.set('q', { paused: true }));
+      await cluster.outcome(client.queues.set('q', { paused: false }));
+
+      expect(keys).to.deep.equal(['id-2', 'id-2', 'id-3']);
+    });
+
     it('watches a key: its value, its changes and its end', async () => {
       const answers = [
         answer({ key: 'k', value: 'a', version: 3 }),

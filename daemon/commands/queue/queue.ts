@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
 import { pageOf } from '../../cli/answers.ts';
 import { type PageFlags, withPages } from '../../cli/arguments.ts';
@@ -33,7 +34,9 @@ export function addQueueCommands(program: Command, context: Context): void {
   withSettings(queue.command('set').description('create a queue, or change the settings that are named').argument('<name>')).action(
     async (name: string, { per }: { readonly per?: number }, command: Command) => {
       const { http, printer } = openSession(command, context);
-      const answer = await http.request('PUT', pathOf(name), { body: changesOf(command), isRepeatable: true }).catch(namingFlags);
+      const answer = await http
+        .request('PUT', pathOf(name), { body: changesOf(command), isRepeatable: true, idempotencyKey: randomUUID() })
+        .catch(namingFlags);
       const changed = queueSchema.parse(answer);
       printer.value(answer, () => queueText(changed));
       if (per !== undefined && Object.keys(changed.spent ?? {}).length === 0)
@@ -79,5 +82,5 @@ function addPausing(queue: Command, context: Context): void {
 async function setPaused(name: string, paused: object | false, { http }: Session): Promise<unknown> {
   // With a misspelt name, the PUT would create a queue, and the intended one would go on.
   await http.request('GET', pathOf(name));
-  return await http.request('PUT', pathOf(name), { body: { paused }, isRepeatable: true });
+  return await http.request('PUT', pathOf(name), { body: { paused }, isRepeatable: true, idempotencyKey: randomUUID() });
 }

@@ -60,8 +60,8 @@ export const autopilotRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: z.strictObject(policy).partial(),
     answers: { 200: autopilotAnswer },
-    handle: async ({ body: { mode, replaceAfterMs, stableForMs }, submit, signal }) => {
-      const { index } = resultOf(await submit({ op: 'PutAutopilot', mode, replaceAfterMs, stableForMs }));
+    handle: async ({ body: { mode, replaceAfterMs, stableForMs }, idempotencyKey, submit, signal }) => {
+      const { index } = resultOf(await submit({ op: 'PutAutopilot', mode, replaceAfterMs, stableForMs }, idempotencyKey));
       return { headers: indexHeader(index), body: await node.autopilot({ signal }) };
     },
   }),

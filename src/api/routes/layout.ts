@@ -59,10 +59,10 @@ export const layoutRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: layoutSchema.extend({ ifVersion: index.optional() }),
     answers: { 200: layoutAnswer },
-    handle: async ({ body: { ifVersion, ...layout }, submit }) => {
+    handle: async ({ body: { ifVersion, ...layout }, idempotencyKey, submit }) => {
       const flaw = flawOfLayout(layout, guardsMembership(node.genesis()));
       if (flaw !== undefined) throw new QuorateError(failure('invalid_argument', flaw));
-      const result = resultOf(await submit({ op: 'PutLayout', layout, ifVersion }));
+      const result = resultOf(await submit({ op: 'PutLayout', layout, ifVersion }, idempotencyKey));
       return { headers: indexHeader(result.index), body: layoutView(node) };
     },
   }),

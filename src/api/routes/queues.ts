@@ -50,11 +50,11 @@ export const queueRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: queueBody,
     answers: { 200: queueAnswer },
-    handle: async ({ params: { name }, body: { paused, budget, ...settings }, submit }) => {
+    handle: async ({ params: { name }, body: { paused, budget, ...settings }, idempotencyKey, submit }) => {
       const { perMs, ...units } = budget ?? {};
       const patch = JSON.stringify({ ...settings, budget: budget && { perMs, units } });
       const { by: who, reason } = typeof paused === 'object' ? paused : {};
-      const { index } = resultOf(await submit({ op: 'PutQueue', queue: name, patch, paused: paused && true, who, reason }));
+      const { index } = resultOf(await submit({ op: 'PutQueue', queue: name, patch, paused: paused && true, who, reason }, idempotencyKey));
       return { headers: indexHeader(index), body: queueView(node, queueNamed(node, name)) };
     },
   }),
@@ -92,9 +92,9 @@ export const queueRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: routesBody,
     answers: { 200: routesAnswer },
-    handle: async ({ body, submit }) => {
+    handle: async ({ body, idempotencyKey, submit }) => {
       const rules = body.rules.map((rule) => ({ ...rule, by: rule.by }));
-      const { index } = resultOf(await submit({ op: 'PutRoutes', rules, ifVersion: body.ifVersion }));
+      const { index } = resultOf(await submit({ op: 'PutRoutes', rules, ifVersion: body.ifVersion }, idempotencyKey));
       return { headers: indexHeader(index), body: { rules, version: index } };
     },
   }),

@@ -51,9 +51,10 @@ export const scheduleRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: scheduleBody,
     answers: { 200: scheduleAnswer },
-    handle: async ({ params: { name }, body: { task, ...schedule }, submit }) => {
+    handle: async ({ params: { name }, body: { task, ...schedule }, idempotencyKey, submit }) => {
       const tasks = [submissionFor(node, { ...task, id: node.cells === undefined ? name : `{${name}}` }, undefined, 'task.payload')];
-      const { index } = resultOf(await submit({ op: 'PutSchedule', name, ...schedule, tasks, nextTs: firstDate(schedule, node.logTs()) }));
+      const nextTs = firstDate(schedule, node.logTs());
+      const { index } = resultOf(await submit({ op: 'PutSchedule', name, ...schedule, tasks, nextTs }, idempotencyKey));
       return { headers: indexHeader(index), body: scheduleView(scheduleNamed(node, name)) };
     },
   }),
