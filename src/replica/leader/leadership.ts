@@ -41,6 +41,10 @@ const lagMs = 5000;
 /** Limit of questions that wait; nodes repeat the rest. */
 const maxEarly = 16_384;
 
+/** True if the reply tells an agent whether its task is still its own, or that its seat is. */
+const isRenewal = (question: Question, reply: Reply): boolean =>
+  question.kind === 'beat' ? reply.kind === 'beat' && reply.seat?.holder === question.agent : question.kind === 'taskBeat';
+
 /**
  * Everything that a node does only while it leads. A leader serves once it has applied an entry of its own term, and so
  * everything committed before it. Each question waits until then, and until the leader has applied what was committed
@@ -160,9 +164,10 @@ export class Leader {
     else if (question.kind === 'ttl') this.#keyTimers.answer(question, nowMs, respond);
     else if (question.kind === 'autopilot') this.autopilot.answer(from, respond);
     else if (question.kind === 'enact') this.#enactments.answer(question, respond);
-    else if (question.kind === 'taskBeat')
-      this.#duties.answer(question, from, id, applier.state, nowMs, (reply) => this.#onceConfirmed(() => respond(reply)));
-    else if (question.kind !== 'state') this.#duties.answer(question, from, id, applier.state, nowMs, respond);
+    else if (question.kind !== 'state')
+      this.#duties.answer(question, from, id, applier.state, nowMs, (reply) =>
+        isRenewal(question, reply) ? this.#onceConfirmed(() => respond(reply)) : respond(reply),
+      );
     else {
       snapshots.give(from, question, (reply) => {
         respond(reply);
@@ -173,7 +178,7 @@ export class Leader {
 
   /**
    * Calls back once a majority has confirmed that this node still leads, or never: then the node asks again. A leader
-   * that was frozen or cut off would renew a lease that its successor has given to another agent.
+   * that was frozen or cut off would renew a lease or a seat that its successor has given to another agent.
    */
   #onceConfirmed(then: () => void): void {
     const { raft, clock, turns, requestTimeoutMs } = this.#context;

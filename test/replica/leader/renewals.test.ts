@@ -4,17 +4,22 @@ import { World } from '../../../sim/world/world.ts';
 import { defined } from '../../../src/core/assert.ts';
 import { a1, registration, submission, t1 } from '../../state/support.ts';
 
+function cluster() {
+  const world = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3 } });
+  const pass = (ms: number): void => world.runUntil(world.queue.nowUs + ms * 1000);
+  world.start();
+  pass(3000);
+  const replicas = [0, 1, 2].flatMap((i) => world.replica(i) ?? []);
+  const leader = defined(
+    replicas.find(({ isServing }) => isServing),
+    'one node leads',
+  );
+  return { world, pass, replicas, leader };
+}
+
 describe('replica: renewals of leases', () => {
   it('are not acknowledged by a leader that no majority confirms, because it may have a successor', () => {
-    const world = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3 } });
-    const pass = (ms: number): void => world.runUntil(world.queue.nowUs + ms * 1000);
-    world.start();
-    pass(3000);
-    const replicas = [0, 1, 2].flatMap((i) => world.replica(i) ?? []);
-    const leader = defined(
-      replicas.find(({ isServing }) => isServing),
-      'one node leads',
-    );
+    const { world, pass, leader } = cluster();
     for (const command of [registration(), submission()]) leader.requests.submit(command, undefined, 5000, () => {});
     pass(200);
     const generation = leader.state.registry.get(a1)?.generation ?? 0;
@@ -32,5 +37,32 @@ describe('replica: renewals of leases', () => {
     pass(1500);
 
     expect(answers).to.deep.equal([true, false]);
+  });
+});
+
+describe("replica: heartbeats of a seat's holder", () => {
+  it('get no answer that it holds the seat from a leader that was frozen while its successor took the seat away', () => {
+    const { world, pass, replicas, leader } = cluster();
+    world.trouble(Infinity);
+    leader.requests.submit(registration({ group: 'g', ttlMs: 2000 }), undefined, 5000, () => {});
+    pass(200);
+    const [frozen, generation] = [replicas.indexOf(leader), leader.state.registry.get(a1)?.generation ?? 0];
+    const holders: unknown[] = [];
+    const beat = (): void =>
+      leader.requests.ask({ kind: 'beat', agent: a1, generation, report: {} }, 1000, (answer) => {
+        holders.push(answer.ok ? answer.value.seat?.holder : undefined);
+      });
+
+    beat();
+    pass(200);
+    world.machine(frozen).pause();
+    for (const other of [0, 1, 2]) world.network.cut(other, frozen);
+    pass(8000);
+    expect(replicas.filter(({ state }) => state.seats.get('g')?.holder === a1)).to.have.length(1);
+    world.machine(frozen).resume();
+    beat();
+    pass(1500);
+
+    expect(holders).to.deep.equal([a1, undefined]);
   });
 });
