@@ -359,7 +359,7 @@ export class Replica {
         for (const { id, question } of frame.questions) this.leadership.onQuestion(from, id, question, nowMs);
         return;
       case 'reply':
-        for (const { id, reply } of frame.replies) this.#questions.onReply(id, reply);
+        for (const { id, reply } of frame.replies) this.#questions.onReply(from, id, reply);
         this.#claims.onTick();
         return;
       case 'heads':

@@ -151,7 +151,8 @@ export class Leader {
   #answer(from: NodeId, id: number, question: Question, nowMs: number): void {
     const { outbox, turns, applier } = this.#context;
     const { questions, snapshots } = this.#parts;
-    const respond = (reply: Reply): void => (from === this.#context.id ? questions.onReply(id, reply) : outbox.reply(from, id, reply));
+    const respond = (reply: Reply): void =>
+      from === this.#context.id ? questions.onReply(from, id, reply) : outbox.reply(from, id, reply);
     // One frame may have thousands of questions, and these answers name all members. An honest node asks again.
     if ((question.kind === 'upgrade' || question.kind === 'members') && this.#context.budgets.isOverdrawn) return;
     const refusal = refusalOfSender(this.#context, from, question);

@@ -132,9 +132,12 @@ export class Questions {
     this.#unsent.add(open);
   }
 
-  onReply(id: number, reply: Reply): void {
+  onReply(from: NodeId, id: number, reply: Reply): void {
     const open = this.#open.get(id);
-    if (open !== undefined) this.#end(open, reply);
+    if (open === undefined) return;
+    // A former leader's refusal proves nothing: its successor is asked too, and may make the change.
+    if (reply.kind === 'failure' && isChanging(open.question) && from !== this.#context.leader.id) return;
+    this.#end(open, reply);
   }
 
   /**

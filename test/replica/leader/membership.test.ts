@@ -548,3 +548,27 @@ describe('node: a change of the members that a node asks its leader for twice', 
     expect(cluster.replica(leader).raft.configuration.voters).to.include(asker.id);
   });
 });
+
+describe('node: a change of the members that a node asks two leaders for', () => {
+  it('is not answered with the late refusal of the first while the second makes it', () => {
+    const cluster = new Cluster(5, 3);
+    cluster.world.trouble(Infinity);
+    const [first, asking] = [cluster.leader(), cluster.follower()];
+    const [old, asker, next] = [cluster.replica(first), cluster.replica(asking), cluster.replica(3 - first - asking)];
+    const codes: string[] = [];
+    cluster.world.network.clog(first, asking);
+    for (const node of [n4, nodeId('n5')])
+      asker.requests.ask({ kind: 'members', change: change({ type: 'add-learner', node }) }, 5000, (answer) => {
+        codes.push(answer.ok ? 'made' : answer.failure.code);
+      });
+    cluster.pass(0.1);
+
+    old.requests.ask({ kind: 'transfer', from: old.id, to: next.id }, 5000, () => {});
+    cluster.passUntil(() => asker.raft.leader === next.id);
+    cluster.world.network.unclog(first, asking);
+    cluster.pass(2);
+
+    expect(next.raft.configuration.learners).to.have.length(2);
+    expect(codes).to.deep.equal(['made', 'made']);
+  });
+});
