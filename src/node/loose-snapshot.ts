@@ -1,6 +1,6 @@
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClusterState } from '../state/state.ts';
+import { readReadable } from '../storage/files.ts';
 import { snapshotsDirectory } from '../storage/level-engine.ts';
 import { chunkHeaderBytes, decodeChunk } from '../storage/records.ts';
 import { filesOf } from '../storage/store-copy.ts';
@@ -13,7 +13,7 @@ import { chunkLength, decodeSnapshot } from '../wire/snapshot.ts';
 export async function looseSnapshot(directory: string): Promise<ClusterState | undefined> {
   let latest: ClusterState | undefined;
   for (const name of await filesOf(directory, snapshotsDirectory)) {
-    const state = stateIn(await readFile(join(directory, name)));
+    const state = stateIn(await readReadable(join(directory, name)));
     if (state !== undefined && state.index > (latest?.index ?? 0)) latest = state;
   }
   return latest;

@@ -189,4 +189,28 @@ export async function patiently<T>(what: string, read: () => Promise<T>): Promis
   });
 }
 
+/**
+ * Reads a file of a store that may be damaged. Sectors that stay unreadable become zeros, which checksums reveal like
+ * any other damage. So a bad sector costs only its own records.
+ */
+export async function readReadable(path: string): Promise<Buffer> {
+  try {
+    return await patiently(path, () => readFile(path));
+  } catch (error) {
+    if (!(error instanceof Damage)) throw error;
+    return withFile(path, 'r', async (file) => readSectors((await file.stat()).size, (into, at) => file.read(into, 0, into.length, at)));
+  }
+}
+
+/** Reads `size` bytes sector by sector, and leaves zeros for each unreadable one. */
+export async function readSectors(size: number, read: (into: Uint8Array, offset: number) => Promise<unknown>): Promise<Buffer> {
+  const bytes = Buffer.alloc(size);
+  for (let at = 0; at < size; at += sectorBytes) {
+    await read(bytes.subarray(at, at + sectorBytes), at).catch((error: unknown) => {
+      if (!isUnreadable(error)) throw error;
+    });
+  }
+  return bytes;
+}
+
 export const isUnreadable = (error: unknown): boolean => codeOf(error) === 'EIO';

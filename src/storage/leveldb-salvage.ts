@@ -1,6 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { patiently } from './files.ts';
+import { patiently, readReadable } from './files.ts';
 import {
   type BlockHandle,
   blockTrailerBytes,
@@ -29,7 +29,7 @@ interface Change {
 export async function intactChanges(path: string): Promise<Iterable<Change>> {
   const latest = new Map<string, Change>();
   for (const name of (await readdir(path)).filter((each) => /\.(ldb|log)$/.test(each))) {
-    const bytes = await readFile(join(path, name));
+    const bytes = await readReadable(join(path, name));
     for (const change of name.endsWith('.ldb') ? tableChanges(bytes) : logChanges(bytes)) {
       const key = Buffer.from(change.key).toString('latin1');
       if (change.sequence > (latest.get(key)?.sequence ?? -1)) latest.set(key, change);

@@ -1,7 +1,7 @@
-import { cp, mkdir, readdir, realpath, rm, stat, statfs, symlink } from 'node:fs/promises';
+import { cp, mkdir, readdir, realpath, rm, stat, statfs, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { codeOf } from '../core/errors.ts';
-import { syncPath } from './files.ts';
+import { isUnreadable, readReadable, syncPath } from './files.ts';
 import { snapshotsDirectory } from './level-engine.ts';
 import { openLevel } from './level-store.ts';
 import { intactChanges } from './leveldb-salvage.ts';
@@ -33,7 +33,7 @@ export async function copyStore(directory: string, copy: string, { isRebuilt, is
   const guards = (await readdir(from)).filter((name) => name.startsWith('guard-'));
   const [database, snapshots] = [await filesOf(from, 'db'), await filesOf(from, snapshotsDirectory)];
   await checkRoomFor(directory, [...guards, ...database, ...(isForReading ? [] : snapshots)], dirname(copy));
-  const copyFile = (name: string): Promise<void> => cp(join(from, name), join(copy, name), { dereference: true });
+  const copyFile = (name: string): Promise<void> => copyReadable(join(from, name), join(copy, name));
   try {
     for (const name of ['db', snapshotsDirectory]) await mkdir(join(copy, name), { recursive: true, mode: 0o700 });
     for (const name of [...guards, ...(isRebuilt ? [] : database)]) await copyFile(name);
@@ -43,6 +43,15 @@ export async function copyStore(directory: string, copy: string, { isRebuilt, is
   } catch (error) {
     await rm(copy, { recursive: true, force: true });
     throw error;
+  }
+}
+
+async function copyReadable(from: string, to: string): Promise<void> {
+  try {
+    await cp(from, to, { dereference: true });
+  } catch (error) {
+    if (!isUnreadable(error)) throw error;
+    await writeFile(to, await readReadable(from), { mode: 0o600 });
   }
 }
 

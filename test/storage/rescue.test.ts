@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto';
-import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import { readSectors } from '../../src/storage/files.ts';
 import { openNodeStore, openToRead } from '../../src/storage/node-store.ts';
 import { entry, identity, meta, noise, save, saveSnapshot } from './support.ts';
 
@@ -138,6 +139,24 @@ describe('storage: the rescue of a damaged store', function () {
     await change('.log', () => new Uint8Array(0));
 
     expect(await read()).to.deep.equal({ snapshot: undefined, last: 5 });
+  });
+
+  it("reads past a table that the disk can't read", async function () {
+    if (process.platform !== 'linux') this.skip();
+    await fill();
+    await spoil(20);
+    // Each read of its first bytes fails with EIO.
+    await symlink('/proc/self/mem', join(directory, 'db', '000001.ldb'));
+
+    expect(await read()).to.deep.equal({ snapshot: 30, last: 40 });
+  });
+
+  it('keeps the sectors around an unreadable one', async () => {
+    const bad = Object.assign(new Error('i/o error'), { code: 'EIO' });
+
+    const bytes = await readSectors(9000, (into, at) => (at === 4096 ? Promise.reject(bad) : Promise.resolve(into.fill(1))));
+
+    expect(bytes).to.deep.equal(Buffer.alloc(9000, 1).fill(0, 4096, 8192));
   });
 
   it('finds the snapshot and the log of a damaged store of release 0.1.0, which stays as it is', async () => {
