@@ -1,11 +1,9 @@
 import { createPrivateKey, createPublicKey } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Sign } from '../byzantine/crypto.ts';
 import { faultTolerance } from '../byzantine/quorum.ts';
 import type { Timers } from '../core/clock.ts';
 import { equalBytes } from '../core/bytes.ts';
-import { codeOf } from '../core/errors.ts';
 import type { Logger } from '../core/logger.ts';
 import { commitOf } from '../crypto/sealed-records.ts';
 import { bytesOfText, handShare, textOfBytes } from '../crypto/sealed-value.ts';
@@ -15,7 +13,7 @@ import type { Replica } from '../replica/replica.ts';
 import type { Requests } from '../replica/requests/requests.ts';
 import type { Command } from '../state/commands.ts';
 import { handedText, haveSameHolders, isOwnKey, sealKeyText } from '../state/secrets.ts';
-import { writeDurably } from '../storage/files.ts';
+import { readIfThere, writeDurably } from '../storage/files.ts';
 import { nextMove } from './moving-share.ts';
 
 const keyBytes = 32;
@@ -23,7 +21,7 @@ const keyBytes = 32;
 /** Reads the node's seal key from its data directory. Creates one on the first start, and if the file was lost. */
 export async function openSealKey(dataDir: string, logger: Logger): Promise<SealKey> {
   const path = join(dataDir, 'seal.key');
-  const text = await readFile(path, 'utf8').catch(onMissing);
+  const text = (await readIfThere(path)) ?? '';
   const bytes = bytesOfText(text);
   const warn = (): void =>
     logger.warn({ path }, 'the seal key is damaged; if this node has lost its shares of secrets, the others give it new ones');
@@ -47,11 +45,6 @@ const pkcs8Front = Buffer.from('302e020100300506032b656e04220420', 'hex');
 function publicHalfOf(privateKey: Uint8Array): Uint8Array {
   const key = createPrivateKey({ key: Buffer.concat([pkcs8Front, privateKey]), format: 'der', type: 'pkcs8' });
   return new Uint8Array(createPublicKey(key).export({ format: 'der', type: 'spki' }).subarray(-keyBytes));
-}
-
-function onMissing(error: unknown): string {
-  if (codeOf(error) === 'ENOENT') return '';
-  throw error;
 }
 
 interface ShareHolderParts {

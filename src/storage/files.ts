@@ -7,7 +7,7 @@ import { emptyBytes } from '../core/bytes.ts';
 import { codeOf } from '../core/errors.ts';
 import type { AppendOptions } from './engine.ts';
 import type { SmallFiles } from './start-files.ts';
-import { Damage } from './storage-error.ts';
+import { Damage, StorageError } from './storage-error.ts';
 
 /**
  * Writes a small file atomically and replaces an older one. The file and its name are on stable storage when this
@@ -34,11 +34,12 @@ export async function writeDurably(path: string, data: string | Uint8Array, mode
   await syncPath(dirname(path));
 }
 
-/** The text of a file; undefined if there is none. */
+/** The text of a file; undefined if there is none. Names the file in an error of the disk, which Node doesn't. */
 export const readIfThere = (path: string): Promise<string | undefined> =>
   readFile(path, 'utf8').catch((error: unknown) => {
     if (codeOf(error) === 'ENOENT') return undefined;
-    throw error;
+    if (!isUnreadable(error)) throw error;
+    throw new StorageError('io', `the disk can't read ${path} (EIO): check the disk, then run the same command again.`, { cause: error });
   });
 
 /** The small files in a data directory. */

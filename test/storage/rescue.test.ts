@@ -151,6 +151,13 @@ describe('storage: the rescue of a damaged store', function () {
     expect(await read()).to.deep.equal({ snapshot: 30, last: 40 });
   });
 
+  it("names a file beside the store that the disk can't read", async function () {
+    if (process.platform !== 'linux') this.skip();
+    await symlink('/proc/self/mem', join(dataDir, 'started'));
+
+    expect(await open().catch(String)).to.contain(`can't read ${join(dataDir, 'started')}`);
+  });
+
   it('keeps the sectors around an unreadable one', async () => {
     const bad = Object.assign(new Error('i/o error'), { code: 'EIO' });
 
