@@ -77,6 +77,8 @@ async function keysOf({ dataDir, flags, join: joining }: StartOptions, { env }: 
   });
 }
 
+const restoreAgain = '; if a `snapshot restore` was interrupted, repeat it in an empty directory';
+
 /** @throws CliError if the data directory has no readable node.toml. */
 export async function readNodeToml(dataDir: string): Promise<NodeConfigSources['file']> {
   const path = join(dataDir, 'node.toml');
@@ -84,7 +86,10 @@ export async function readNodeToml(dataDir: string): Promise<NodeConfigSources['
     return { text: await readFile(path, 'utf8'), path };
   } catch (error) {
     if (codeOf(error) === 'ENOENT') await checkJoined(dataDir);
-    throw new CliError(exitCodes.error, `${path} can't be read: ${messageOf(error)}`, 'restore the file, or let this user read it');
+    // A restore writes this file last, and only a start writes the seal key.
+    const mayBeRestore = (await isThere(join(dataDir, 'store'))) && !(await isThere(join(dataDir, 'seal.key')));
+    const next = `restore the file, or let this user read it${mayBeRestore ? restoreAgain : ''}`;
+    throw new CliError(exitCodes.error, `${path} can't be read: ${messageOf(error)}`, next);
   }
 }
 
@@ -101,6 +106,6 @@ async function checkJoined(dataDir: string): Promise<void> {
   // With other advice, the owner of a damaged node might empty its directory.
   const traces = await Promise.all(['started', 'genesis.json', '../genesis.json'].map(has));
   if (traces.includes(true)) return;
-  const restoring = (await has('store')) ? '; if a `snapshot restore` was interrupted, repeat it in an empty directory' : '';
+  const restoring = (await has('store')) ? restoreAgain : '';
   throw new CliError(exitCodes.error, `the node in ${dataDir} has not joined a cluster yet`, `run ${joining}${restoring}`);
 }

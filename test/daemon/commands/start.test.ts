@@ -48,6 +48,9 @@ describe('daemon: start, with something wrong', () => {
     }
     mkdirSync(join(alone, 'store'));
     expect((await run('start', '--data-dir', alone)).err).to.include('if a `snapshot restore` was interrupted');
+    // The restore has this file before it writes the state.
+    writeFileSync(join(alone, 'started'), '1 1\n');
+    expect((await run('start', '--data-dir', alone)).err).to.include('if a `snapshot restore` was interrupted');
   });
 
   it('names the key that is damaged', async () => {
