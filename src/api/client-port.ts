@@ -4,6 +4,7 @@ import { createServer as createSecureServer, type Server as SecureServer } from 
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
+import { systemClock } from '../core/system-time.ts';
 import { problem, rawProblem, type Problem } from './problem.ts';
 
 /** Limits on what clients may cost a node. */
@@ -84,6 +85,32 @@ function cutOff(socket: Socket & { readonly parser?: { onIncoming: () => number 
   socket.destroy();
 }
 
+/**
+ * Limit on the tiny chunks of a connection's bodies in one second. Node would read 350,000 of each connection in one
+ * turn, also of bodies that no one wants.
+ */
+const [maxTinyChunks, tinyChunkBytes] = [4096, 64];
+const tinyChunks = new WeakMap<Duplex, { readonly second: number; count: number }>();
+
+/** Closes the connection if it exceeds that limit. */
+function boundChunks(request: IncomingMessage, response: ServerResponse): void {
+  const { socket } = request;
+  const push = request.push.bind(request);
+  // A listener for data would take the body from its handler.
+  request.push = (chunk: Buffer | null): boolean => {
+    if (chunk === null || chunk.length >= tinyChunkBytes) return push(chunk);
+    if (socket.destroyed) return false;
+    const second = Math.floor(systemClock.monotonicMs() / 1000);
+    let tiny = tinyChunks.get(socket);
+    if (tiny?.second !== second) tinyChunks.set(socket, (tiny = { second, count: 0 }));
+    if (++tiny.count > maxTinyChunks) cutOff(socket);
+    return push(chunk);
+  };
+  // Node would drop the chunks of an unread body where they can't be counted.
+  request.read(0);
+  response.once('finish', () => request.resume());
+}
+
 /** Whether a request of this connection is unanswered. */
 export const isAnswering = (socket: Duplex): boolean => newest.get(socket)?.closed === false;
 
@@ -103,6 +130,7 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
   };
   const listener: RequestListener = (request, response) => {
     const { socket } = request;
+    if (request.headers['transfer-encoding'] !== undefined) boundChunks(request, response);
     const serve = (): void => {
       answers.set(socket, response);
       if (request.headers.host === undefined && request.httpVersion === '1.1') refuseNameless(response);

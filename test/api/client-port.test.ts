@@ -65,6 +65,20 @@ describe('api: clients that misbehave', () => {
     });
   }
 
+  for (const [count, isServed] of [
+    [4000, true],
+    [40_000, false],
+  ] as const)
+    it(`${isServed ? 'goes on' : 'closes'} after an unwanted body in ${count} tiny chunks`, async () => {
+      server = clientServer((request, response) => response.end(`${request.url}.`));
+      await new Promise<void>((resolve) => server?.listen(0, '127.0.0.1', resolve));
+      const first = `GET /a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n${'1\r\na\r\n'.repeat(count)}0\r\n\r\n`;
+
+      const said = await say(`${first}GET /b HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`).catch(() => '');
+
+      expect(said.includes('/b.')).to.equal(isServed);
+    });
+
   it('serves a request that offers another protocol as if it had not', async () => {
     server = clientServer((request, response) => {
       void textOf(request).then((body) => response.end(`${request.method} ${request.url} ${body}.`));
