@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { WebSocketServer } from 'ws';
 import type { Logger } from '../core/logger.ts';
 import type { NodeService } from '../node/service.ts';
-import { backgroundTimers } from '../core/system-time.ts';
+import { backgroundTimers, systemClock } from '../core/system-time.ts';
 import { wrongCell } from '../state/cells.ts';
 import { maxStreamMessageBytes } from '../wire/stream.ts';
 import type { BrowserGuard } from './access.ts';
@@ -13,6 +13,7 @@ import { ClientConnection } from './connection.ts';
 import { failureOf } from './stream-requests.ts';
 import type { NodeDrain } from './node-drain.ts';
 import { pathOf, problem, problemOf, rawProblem, type Problem } from './problem.ts';
+import { StreamReads } from './stream-reads.ts';
 import { streamRoom } from './stream-room.ts';
 
 /** Enough for the largest message in fragments of 4 KiB. Each takes some 100 bytes of memory that no limit counts. */
@@ -37,6 +38,7 @@ export function attachStream(
     handleProtocols: (offered) => [...offered].toSorted((a, b) => Number(isToken(a)) - Number(isToken(b)))[0] ?? false,
   });
   const room = streamRoom(backgroundTimers);
+  const reads = new StreamReads(systemClock, backgroundTimers);
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     // Node would mix the answers, or never send the second one and never close it.
     if (isAnswering(socket)) return socket.destroy();
@@ -54,6 +56,8 @@ export function attachStream(
         const connection = new ClientConnection(client, node, logger, backgroundTimers, room, caller);
         drain.onStream(client);
         socket.prependListener('data', ({ length }: Buffer) => connection.onBytes(length));
+        socket.prependListener('data', () => reads.begin());
+        socket.on('data', () => reads.end(client));
       });
     if (!access.asksFor('token')) return accept(anyone);
     return access.admit('token', tokenOf(request)).then(accept, (error: unknown) => refuse(problemOf(failureOf(error))));
