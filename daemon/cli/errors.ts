@@ -135,6 +135,8 @@ export const usageError = (why: string, next?: string): CliError => new CliError
 
 export const interrupted = (): CliError => new CliError(exitCodes.interrupted, 'interrupted');
 
+export const isInterruption = (error: unknown): boolean => error instanceof CliError && error.exitCode === exitCodes.interrupted;
+
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** Gives the errors of the client library an exit code and the next step. */

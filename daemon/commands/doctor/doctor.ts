@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { Status } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
-import { exitCodes } from '../../cli/errors.ts';
+import { exitCodes, interrupted } from '../../cli/errors.ts';
 import type { Http } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { secretsSchema } from '../secret.ts';
@@ -26,6 +26,8 @@ export function addDoctorCommand(program: Command, context: Context): void {
         ...(dataDir === undefined ? [] : await nodeChecks(dataDir, context.env, session)),
         ...(await clusterChecks(session)),
       ];
+      // A check that gets no answer is left out or passes.
+      if (context.interrupt.aborted) throw interrupted();
       showChecks(session.printer, checks);
       failOn(checks, exitCodes.unhealthy);
     });

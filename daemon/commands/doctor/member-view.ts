@@ -1,5 +1,5 @@
 import { type Status, statusSchema } from '../../cli/answers.ts';
-import { exitCodes } from '../../cli/errors.ts';
+import { exitCodes, isInterruption } from '../../cli/errors.ts';
 import { ApiError } from '../../cli/http.ts';
 import { type Session, wayTo } from '../../cli/session.ts';
 
@@ -23,11 +23,12 @@ export interface MemberView {
 /** Time for an answer. On a busy machine, a healthy node may need more than a second. */
 const patienceMs = 2_000;
 
-/** Asks a node for its status; undefined if it doesn't answer in time. */
+/** Asks a node for its status; undefined if it doesn't answer in time. @throws CliError if it is interrupted. */
 export async function askStatus(endpoint: string, { at }: Pick<Session, 'at'>): Promise<Status | undefined> {
   try {
     return statusSchema.parse(await at(endpoint, patienceMs).request('GET', '/v1/status'));
-  } catch {
+  } catch (error) {
+    if (isInterruption(error)) throw error;
     return undefined;
   }
 }
@@ -38,6 +39,7 @@ export async function refusalOf(endpoint: string, { at }: Pick<Session, 'at'>): 
     await at(endpoint, 1_000).request('GET', '/v1/status');
     return undefined;
   } catch (error) {
+    if (isInterruption(error)) throw error;
     return error instanceof ApiError && (error.exitCode === exitCodes.denied || isStarting(error)) ? error : undefined;
   }
 }

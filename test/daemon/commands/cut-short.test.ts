@@ -1,0 +1,57 @@
+import { createServer } from 'node:http';
+import { expect } from 'chai';
+import { runWith } from '../run.ts';
+
+type Answer = readonly [status: number, body: unknown] | 'hang' | 'interrupt';
+
+const members = ['n1', 'n2'].map((name) => ({ nodeId: name, name, http: '', peer: '', voter: true }));
+const statusAt = (http: string): unknown => ({
+  nodeId: 'n1',
+  name: 'n1',
+  clusterId: 'c',
+  version: '1.0.0',
+  role: 'leader',
+  term: 1,
+  leader: { nodeId: 'n1', http },
+  commitIndex: 1,
+  appliedIndex: 1,
+  members: members.map((member) => ({ ...member, http })),
+  partition: { state: 'healthy', reachable: ['n1', 'n2'] },
+});
+
+/** Runs a command against one node. `answer` is given each request like `GET /v1/status`, and how often it came before. */
+async function against(answer: (asked: string, before: number, url: string) => Answer, ...args: string[]) {
+  const [stop, requests] = [new AbortController(), new Array<string>()];
+  const server = createServer(({ method = '', url = '', headers }, response) => {
+    const asked = `${method} ${url.split('?')[0]}`;
+    const given = answer(asked, requests.filter((each) => each === asked).length, `http://${headers.host}`);
+    requests.push(asked);
+    if (given === 'interrupt') stop.abort();
+    else if (given !== 'hang') response.writeHead(given[0]).end(JSON.stringify(given[1]));
+  });
+  await new Promise<void>((done) => {
+    server.listen(0, '127.0.0.1', done);
+  });
+  const address = server.address();
+  const url = `http://127.0.0.1:${typeof address === 'object' ? address?.port : ''}`;
+  const ended = await runWith({ interrupt: stop.signal }, ...args, '--endpoints', url);
+  server.closeAllConnections();
+  server.close();
+  return ended;
+}
+
+describe('Ctrl-C while the members are checked', () => {
+  for (const command of ['status', 'doctor'])
+    it(`ends ${command} with 130, and calls no member silent`, async () => {
+      const ended = await against((_asked, before, url) => (before === 0 ? [200, statusAt(url)] : 'interrupt'), command);
+
+      expect(ended).to.include({ code: 130, out: '' });
+    });
+
+  it('ends doctor with 130 during its last checks', async () => {
+    const answer = (asked: string, _before: number, url: string): Answer =>
+      asked === 'GET /v1/secrets' ? 'interrupt' : asked === 'GET /v1/status' ? [200, statusAt(url)] : [404, { code: 'not_found' }];
+
+    expect(await against(answer, 'doctor')).to.include({ code: 130, out: '' });
+  });
+});
