@@ -34,34 +34,44 @@ export function addStatusCommands(program: Command, context: Context): void {
     .option('--wait <duration>', 'wait up to this long for a healthy cluster, or for the probe; implies --check', duration)
     .action(async ({ check = false, wait }: StatusFlags, command: Command) => {
       const session = openSession(command, context);
-      if (typeof check === 'string') return await probe(session, check, performance.now() + (wait ?? 0));
-      if (wait !== undefined) await waitUntilHealthy(session, performance.now() + wait);
-      const checks = await showStatus(session);
+      const endMs = wait === undefined ? undefined : performance.now() + wait;
+      if (typeof check === 'string') return await probe(session, check, endMs);
+      if (endMs !== undefined) await waitUntilHealthy(session, endMs);
+      const checks = await showStatus(session, endMs);
       if (check || wait !== undefined) failOn(checks);
       return undefined;
     });
 }
 
 const lookMs = 500;
+/** The time that a node has for an answer when the wait is over. */
+const lastLookMs = 2000;
+
+/** The time limit of a request to so many nodes, so that one that hangs doesn't prolong the wait by `--timeout`. */
+const limitOf = ({ settings }: Session, endMs = Infinity, nodes = settings.endpoints.length): { readonly timeoutMs: number } => ({
+  timeoutMs: Math.min(settings.timeoutMs, Math.max(endMs - performance.now(), nodes * lastLookMs)),
+});
 
 /**
  * Asks a node about itself, which needs no token. With several endpoints, one that passes is enough.
  *
- * @throws CliError if none has passed by `endMs`.
+ * @throws CliError if none has passed by `endMs`, or without it at the first attempt.
  */
-async function probe({ at, printer, settings, context: { interrupt } }: Session, check: Probe, endMs: number): Promise<void> {
+async function probe(session: Session, check: Probe, endMs: number | undefined): Promise<void> {
+  const { at, printer, settings, context } = session;
   for (;;) {
     const failures: string[] = [];
     for (const url of settings.endpoints) {
       try {
-        return printer.value(await at(url).request('GET', `/${check}z`), () => `${url} is ${check}`);
+        return printer.value(await at(url).request('GET', `/${check}z`, limitOf(session, endMs, 1)), () => `${url} is ${check}`);
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
         failures.push(`${url} is not ${check}: ${error.message}`);
       }
     }
-    if (performance.now() >= endMs) throw new CliError(exitCodes.unavailable, failures.join('; '), 'run `quorate doctor`');
-    await pause(Math.min(lookMs, endMs - performance.now()), interrupt);
+    if (endMs === undefined || performance.now() >= endMs)
+      throw new CliError(exitCodes.unavailable, failures.join('; '), 'run `quorate doctor`');
+    await pause(Math.min(lookMs, endMs - performance.now()), context.interrupt);
   }
 }
 
@@ -71,7 +81,7 @@ async function waitUntilHealthy(session: Session, endMs: number): Promise<void> 
   const { interrupt } = context;
   while (!interrupt.aborted && performance.now() < endMs) {
     try {
-      const status = statusSchema.parse(await http.request('GET', '/v1/status'));
+      const status = statusSchema.parse(await http.request('GET', '/v1/status', limitOf(session, endMs)));
       if (healthChecks(status, await viewsOf(status, session)).every(({ ok }) => ok)) return;
     } catch (error) {
       // Otherwise no node answers yet.
@@ -90,9 +100,9 @@ function healthOf({ status, misplaced, voter, isStarting, wantsToken }: MemberVi
   return misplaced === undefined ? 'no answer' : 'no answer as member';
 }
 
-async function showStatus(session: Session): Promise<readonly Check[]> {
+async function showStatus(session: Session, endMs: number | undefined): Promise<readonly Check[]> {
   const { http, printer } = session;
-  const answer = await http.request('GET', '/v1/status');
+  const answer = await http.request('GET', '/v1/status', limitOf(session, endMs));
   const status = statusSchema.parse(answer);
   const views = await viewsOf(status, session);
   const checks = healthChecks(status, views);

@@ -55,3 +55,13 @@ describe('Ctrl-C while the members are checked', () => {
     expect(await against(answer, 'doctor')).to.include({ code: 130, out: '' });
   });
 });
+
+describe('status --wait at a node that hangs', () => {
+  it('ends soon after that time, however long a request may take', async () => {
+    const wait = (...more: string[]) => against(() => 'hang', 'status', '--wait', '1ms', '--timeout', '1h', ...more);
+
+    const [cluster, probe] = await Promise.all([wait(), wait('--check', 'live')]);
+
+    expect([cluster.code, probe.code]).to.deep.equal([6, 4]);
+  });
+});
