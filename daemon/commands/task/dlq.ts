@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { pageOf, taskSchema } from '../../cli/answers.ts';
 import { type PageFlags, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
-import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
+import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
 import { ApiError, everyItem } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { count } from '../explain/explanations.ts';
@@ -70,13 +70,26 @@ async function retryAll(filter: Filter, { http, printer }: Session): Promise<voi
   const ids: string[] = [];
   for await (const { id } of everyItem(() => http, '/v1/tasks', pageOf(taskSchema), { ...filter, state: 'dead' })) ids.push(id);
   const refusals: string[] = [];
-  const retry = (id: string): Promise<unknown> =>
-    http.request('POST', `${taskPath(id)}/retry`).catch((error: unknown) => {
-      if (!(error instanceof ApiError) || (error.status !== 404 && error.status !== 409)) throw error;
-      refusals.push(`${id}: ${error.message}`);
-    });
-  for (let at = 0; at < ids.length; at += retriedAtOnce) await Promise.all(ids.slice(at, at + retriedAtOnce).map(retry));
-  const [retried, refused] = [ids.length - refusals.length, refusals.length];
+  const failures: CliError[] = [];
+  let retried = 0;
+  const retry = async (id: string): Promise<void> => {
+    try {
+      await http.request('POST', `${taskPath(id)}/retry`);
+      retried++;
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error;
+      if (error instanceof ApiError && (error.status === 404 || error.status === 409)) refusals.push(`${id}: ${error.message}`);
+      else failures.push(error);
+    }
+  };
+  for (let at = 0; at < ids.length && failures.length === 0; at += retriedAtOnce)
+    await Promise.all(ids.slice(at, at + retriedAtOnce).map(retry));
+  const [failure] = failures;
+  if (failure !== undefined) {
+    const done = `at least ${retried} of ${ids.length} dead tasks were requeued`;
+    throw withStep(failure, 'run the same command again for those that are dead then', `${failure.message}; ${done}`);
+  }
+  const refused = refusals.length;
   printer.value({ retried, refused }, () => `requeued ${count(retried, 'dead task')}`);
   if (refused > 0) throw new CliError(exitCodes.error, `${refused} of ${ids.length} were rejected, such as ${refusals[0]}`);
 }

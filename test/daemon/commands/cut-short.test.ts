@@ -65,3 +65,18 @@ describe('status --wait at a node that hangs', () => {
     expect([cluster.code, probe.code]).to.deep.equal([6, 4]);
   });
 });
+
+const task = { type: 't', attempt: 1, maxAttempts: 1, priority: 0, requires: [], fence: 1 };
+
+describe('dlq retry of many tasks', () => {
+  it('says how many it has requeued when it fails on the way', async () => {
+    const items = ['a', 'b', 'c'].map((id) => ({ ...task, id, state: 'dead' }));
+    const answer = (asked: string): Answer =>
+      asked === 'GET /v1/tasks' ? [200, { items }] : asked === 'POST /v1/tasks/a/retry' ? [503, { code: 'no_quorum' }] : [200, {}];
+
+    const { code, err } = await against(answer, 'dlq', 'retry', '--type', 't');
+
+    expect(code).to.equal(4);
+    expect(err).to.contain('at least 2 of 3 dead tasks were requeued');
+  });
+});
