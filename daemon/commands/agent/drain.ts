@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { pageOf, type TaskAnswer, taskSchema } from '../../cli/answers.ts';
 import { durationFrom } from '../../cli/arguments.ts';
-import { CliError, exitCodes } from '../../cli/errors.ts';
+import { CliError, exitCodes, withStep } from '../../cli/errors.ts';
 import { tallyText } from '../../cli/facts.ts';
 import { everyItem } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
@@ -9,7 +9,7 @@ import { eventsFromNow, type Follow } from '../../cli/cells.ts';
 
 export const withinFlag = [
   '--within <duration>',
-  'after this long, tasks that still run move to other agents; waits, and prints for each task whether it finished or moved',
+  'after this long, tasks that still run move to other agents, at the latest when their leases end; waits, and prints for each task whether it finished or moved',
   durationFrom('0', '1d'),
 ] as const;
 
@@ -54,13 +54,19 @@ export async function drain({ path, body, agent, text }: Drain, session: Session
   // Tasks may arrive until the drain begins, and may leave right after it.
   const before = await heldTasks(agent, session);
   const { answer, agents } = await request();
-  const drained = new Set<unknown>(agents);
-  const held = [...before, ...(await heldTasks(agent, session))].filter((task) => drained.has(task.agent));
   if (printer.format === 'table') printer.line(text(agents));
+  const drained = new Set<unknown>(agents);
   const tasks: Report[] = [];
-  for await (const report of departures(held, follow)) {
-    tasks.push(report);
-    if (printer.format !== 'json') printer.event(report, () => `task ${report.task} of ${report.agent}: ${report.outcome}`);
+  try {
+    const held = [...before, ...(await heldTasks(agent, session))].filter((task) => drained.has(task.agent));
+    for await (const report of departures(held, follow)) {
+      tasks.push(report);
+      if (printer.format !== 'json') printer.event(report, () => `task ${report.task} of ${report.agent}: ${report.outcome}`);
+    }
+  } catch (error) {
+    throw error instanceof CliError
+      ? withStep(error, 'to follow it, run the same command again', `${error.message}; the drain goes on`)
+      : error;
   }
   if (printer.format !== 'ndjson')
     printer.value({ ...answer, tasks }, () => `drained: ${tallyText(tasks.map(({ outcome }) => outcome)) || 'no task was held'}`);
@@ -81,8 +87,7 @@ async function* departures(held: readonly TaskAnswer[], follow: Follow): AsyncGe
   if (left.size === 0) return;
   for await (const { data } of follow('task')) {
     const { kind, task: id = '', state, fence } = eventSchema.parse(data);
-    if (kind === 'gap')
-      throw new CliError(exitCodes.error, 'the drain goes on, but the node no longer has all its events', 'run the same command again');
+    if (kind === 'gap') throw new CliError(exitCodes.error, 'the node no longer has all its events');
     const task = left.get(id);
     if (task === undefined || task.fence !== fence || heldStates.includes(state)) continue;
     left.delete(id);

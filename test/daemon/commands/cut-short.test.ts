@@ -80,3 +80,18 @@ describe('dlq retry of many tasks', () => {
     expect(err).to.contain('at least 2 of 3 dead tasks were requeued');
   });
 });
+
+describe('agent drain --within', () => {
+  it('says at Ctrl-C that the drain goes on', async () => {
+    const answers: Readonly<Record<string, Answer>> = {
+      'GET /v1/status': [200, { appliedIndex: 1 }],
+      'GET /v1/tasks': [200, { items: [{ ...task, id: 'a', state: 'running', agent: 'w' }] }],
+      'POST /v1/agents/w/drain': [200, {}],
+    };
+
+    const { code, err } = await against((asked) => answers[asked] ?? 'interrupt', 'agent', 'drain', 'w', '--within', '1m');
+
+    expect(code).to.equal(130);
+    expect(err).to.contain('interrupted; the drain goes on');
+  });
+});
