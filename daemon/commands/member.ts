@@ -38,6 +38,12 @@ const withCertificate = (command: Command): Command =>
 const certificateOf = async ({ cert }: CertificateFlags): Promise<{ readonly certificate?: unknown }> =>
   cert === undefined ? {} : { certificate: await readCertificate(cert) };
 
+/** For `catch`: the usual advice for `id_conflict` is about tasks. */
+function withNameAdvice(error: unknown): never {
+  if (!(error instanceof ApiError) || error.code !== 'id_conflict') throw error;
+  throw new CliError(error.exitCode, error.message, 'choose another --name, or remove that member first');
+}
+
 /** `member …`: lists and changes the members, which are named by their name or id. */
 export function addMemberCommands(program: Command, context: Context): void {
   const member = program.command('member').description('list and change the members of the cluster');
@@ -64,7 +70,7 @@ export function addMemberCommands(program: Command, context: Context): void {
     .action(async (nodeId: string, { learner, spare, ...where }: AddFlags, command: Command) => {
       const session = openSession(command, context);
       const body = { nodeId, ...where, role: spare === true ? 'spare' : learner === true ? 'learner' : 'voter' };
-      show(session, await session.http.request('POST', '/v1/members', { body, isRepeatable: true }));
+      show(session, await session.http.request('POST', '/v1/members', { body, isRepeatable: true }).catch(withNameAdvice));
     });
 
   member

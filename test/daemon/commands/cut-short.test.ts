@@ -95,3 +95,14 @@ describe('agent drain --within', () => {
     expect(err).to.contain('interrupted; the drain goes on');
   });
 });
+
+describe('member add', () => {
+  it('speaks of members, not of tasks, if the name is taken', async () => {
+    const flags = ['--name', 'n1', '--http', 'http://h:1', '--peer', 'h:2'];
+
+    const { code, err } = await against(() => [409, { code: 'id_conflict', detail: 'the name is used' }], 'member', 'add', 'id', ...flags);
+
+    expect(code).to.equal(5);
+    expect(err).to.contain('choose another --name').and.not.contain('task');
+  });
+});
