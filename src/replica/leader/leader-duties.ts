@@ -99,7 +99,7 @@ export class LeaderDuties {
   readonly #looks = new Heap<Look>((a, b) => a.atMs < b.atMs);
   /** Agents whose timeout this leader has yet to restart. */
   #unseen: Agent[] = [];
-  /** Agents that this leader has proposed to mark down. */
+  /** Agents that this leader has proposed to mark down. Their leases can't be renewed any more. */
   readonly #accused = new Set<AgentId>();
   readonly #wantedFiles = new WantedFiles();
   /** Index that this leader had applied when it began. Its predecessor may have made assignments up to there. */
@@ -420,6 +420,7 @@ export class LeaderDuties {
       task.fence !== fence ||
       lease?.fence !== fence ||
       lease.isEnding ||
+      (task.agent !== undefined && this.#accused.has(task.agent)) ||
       isDrainOver({ registry: state.registry, ts: this.#pipeline.now() }, task)
     ) {
       const detail = `task ${id} is no longer held under fence ${fence}`;

@@ -174,6 +174,24 @@ describe('replica: the leader and its agents', () => {
     expect(log.state.seats.get('g')?.holder).to.equal('new');
   });
 
+  it('renews no lease of an agent that it has proposed to mark down, whose tasks others are about to get', () => {
+    const log = new WorkLog();
+    log.join('late', { ttlMs: 1000 });
+    log.submit('t');
+    log.starts('t', 'late');
+    log.begin('t');
+    const leader = leading(log);
+    const proposed: Command[] = [];
+
+    leader.pass(1500, ['a1'], (command) => proposed.push(command));
+
+    expect(proposed.map(({ op }) => op)).to.include('AgentsDown');
+    expect(leader.ask({ kind: 'taskBeat', ...log.holding('t'), progress: undefined })).to.have.nested.property(
+      'failure.code',
+      'stale_fence',
+    );
+  });
+
   it('logs the usage of a running task at most every 10 s', () => {
     const log = new WorkLog();
     log.submit('t');
