@@ -42,6 +42,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * `PutLayout` says where the voters should be.
  * A key may have a time to live: `ttlMs` of `PutKey`, and `ExpireKeys`.
  * `PutAutopilot` sets the policy of autopilot, and `RecordExchange` keeps what it has done.
+ * A node that could not send a task doesn't release it once its agent has begun.
  * The id of a task may have braces, and a schedule whose task has its name in braces makes such ids (docs/cells.md).
  */
 export const newestVersion = 5;

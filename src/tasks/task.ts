@@ -173,6 +173,10 @@ export type StoredTask = { -readonly [Field in keyof Task]: Task[Field] } & {
 /** True while an agent holds the task under a lease. */
 export const isHeld = (state: TaskState): boolean => state === 'assigned' || state === 'running' || state === 'cancelling';
 
+/** True for a held task whose start is in the log. */
+export const hasBegun = ({ state, history }: Pick<Task, 'state' | 'history'>): boolean =>
+  history.at(state === 'cancelling' ? -2 : -1)?.state === 'running';
+
 /** True for a task that may be one that crashes its agents. */
 export const isSuspect = ({ extras }: Pick<Task, 'extras'>): boolean => (extras?.losses ?? 0) >= 2;
 

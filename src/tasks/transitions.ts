@@ -10,6 +10,7 @@ import { emitQueue, type TaskMachine } from './task-machine.ts';
 import {
   byCreation,
   extended,
+  hasBegun,
   historyItem,
   isHeld,
   isWaiting,
@@ -80,12 +81,12 @@ function endAttempt(
 ): EndedAttempt | undefined {
   if (machine.version < 3 || task.agent === undefined) return undefined;
   const isAnswered = next === 'succeeded' || reason === 'failed' || reason === 'attempts_exhausted' || reason === 'not_retryable';
-  const hasBegun = isAnswered || task.history.at(task.state === 'cancelling' ? -2 : -1)?.state === 'running';
-  if (hasBegun) settleUsage(machine, task);
+  const isBegun = isAnswered || hasBegun(task);
+  if (isBegun) settleUsage(machine, task);
   const hasFailed = task.state !== 'cancelling' && failures.has(reason);
   if (hasFailed) countFailure(machine, task, changes.error ?? reason ?? '', !isAnswered);
   else if (next === 'succeeded') countSuccess(machine, task);
-  const outcome = next === 'succeeded' ? 'success' : hasFailed && hasBegun ? 'failure' : 'other';
+  const outcome = next === 'succeeded' ? 'success' : hasFailed && isBegun ? 'failure' : 'other';
   const ran = { agent: task.agent, ms: machine.ts - (task.assignedTs ?? machine.ts), outcome } as const;
   const amounts = task.extras?.usage?.amounts;
   if (amounts === undefined || amounts.size === 0) return ran;

@@ -356,6 +356,24 @@ describe('state: the gate agent', () => {
     expect(log.task(taskId('t'))).to.include({ state: 'pending', attempt: 0, releases: 0 });
   });
 
+  it('a node that could not send a task leaves it to an agent that has learned of it elsewhere, and has begun', () => {
+    const states = [true, false].flatMap((unsent) => {
+      const log = new WorkLog();
+      const ids = ['assigned', 'running', 'cancelling'];
+      log.join('a2', { concurrency: 3 });
+      for (const id of ids) {
+        log.submit(id);
+        log.starts(id, 'a2');
+        if (id !== 'assigned') log.begin(id);
+      }
+      log.must({ op: 'CancelTask', task: taskId('cancelling') });
+      for (const id of ids) log.must({ op: 'ReleaseTask', ...log.holding(id), unsent });
+      return ids.map((id) => log.stateOf(id)).join();
+    });
+
+    expect(states).to.deep.equal(['pending,running,cancelling', 'pending,running,cancelling']);
+  });
+
   it('a release passes a task on to a capability or to one agent, in place of what it was passed to before', () => {
     const log = new WorkLog();
     log.join('a2', { capabilities: ['review'] });

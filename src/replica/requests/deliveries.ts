@@ -101,10 +101,10 @@ export class Deliveries {
   /**
    * Returns a task whose answer was not sent, although the log may say that it has arrived. No one else would before
    * the end of its lease, so this is repeated until it takes effect. It costs the task nothing if `wasSent` is
-   * false: no byte of the answer has left this node.
+   * false: no byte of the answer has left this node. A task that its agent has begun meanwhile stays with it.
    */
   release(task: TaskId, fence: number, wasSent: boolean): void {
-    const unsent = wasSent || this.#context.applier.state.version < 3 ? {} : { unsent: true };
+    const unsent = this.#context.applier.state.version < 3 ? {} : { unsent: !wasSent };
     this.#unsent.set(fence, { task, wasSent, againMs: this.#context.clock.monotonicMs() + againMs });
     this.#submit({ op: 'ReleaseTask', task, fence, ...unsent }, (answer) => {
       if (answer.ok) this.#unsent.delete(fence);

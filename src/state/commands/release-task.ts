@@ -1,7 +1,7 @@
 import { isName } from '../../core/ids.ts';
 import { handOverMs, maxReleases, maxReturns, releaseCharge } from '../../tasks/limits.ts';
 import { agentNamedBy, passedOn, unnamed } from '../../tasks/passing.ts';
-import { isHeld } from '../../tasks/task.ts';
+import { hasBegun, isHeld } from '../../tasks/task.ts';
 import { endCancelling, giveBack, remembered } from '../../tasks/transitions.ts';
 import { recordUsage } from '../../tasks/usage.ts';
 import { maxNameLength } from '../bounds.ts';
@@ -22,7 +22,7 @@ export const releaseTask = command({
   fields: {
     ...holding,
     usage: since(3, usageField),
-    /** The task's node says that no byte of it went to the agent. */
+    /** Set by a node that could not send the task: true if no byte of it went to the agent. */
     unsent: since(3, flag),
     /** A capability that the next agent must have, or `agent:NAME` for one agent. */
     to: since(
@@ -35,6 +35,8 @@ export const releaseTask = command({
   apply(machine, release) {
     const task = heldTask(machine, release);
     if (isRefusal(task)) return task;
+    // The agent has learned of the task in another way, and relies on its lease.
+    if (machine.version >= 5 && release.unsent !== undefined && hasBegun(task)) return taskAccepted(task);
     const isUntouched = release.begun === false;
     if (isHeld(task.state)) recordUsage(machine, task, release.usage ?? (isUntouched ? {} : undefined), true);
     const isCounted = machine.version >= 2;
