@@ -51,6 +51,7 @@ export async function submitInBulk(
         if (!isBusy || surroundings.now() + pauseMs > endMs || isAborted()) throw error;
       }
       await pause(surroundings, pauseMs * (0.5 + surroundings.random()), signal);
+      if (failures.length > 0) return undefined;
     }
   };
 

@@ -19,6 +19,22 @@ async function takenOf(tasks: readonly TaskSubmission[], refusal: FailureCode): 
   return taken;
 }
 
+describe('client: a bulk submission', () => {
+  it('does not repeat a task for which there was no room once another has failed', async () => {
+    const cluster = new MemoryCluster();
+    const asked: string[] = [];
+    const submit = ({ type }: TaskSubmission): Promise<SubmittedTask> => {
+      asked.push(type);
+      return Promise.reject(new QuorateError(failure(type === 'late' ? 'overloaded' : 'id_conflict', 'no')));
+    };
+    const parts = { surroundings: cluster, isCrowded: () => false, submit };
+
+    await cluster.outcome(Promise.allSettled([submitInBulk([{ type: 'late' }, { type: 'wrong' }], { timeoutMs: 10_000 }, parts)]));
+
+    expect(asked).to.deep.equal(['late', 'wrong']);
+  });
+});
+
 describe('client: a bulk submission of tasks with a key', () => {
   const keyed = (id: string, inOrder = true): TaskSubmission => ({ id, type: 't', key: 'k', inOrder });
 
