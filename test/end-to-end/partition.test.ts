@@ -1,10 +1,17 @@
 import { expect } from 'chai';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DevCluster, json, quorate, until } from './dev-cluster.ts';
+import { run } from '../daemon/run.ts';
+import { DevCluster, json, until } from './dev-cluster.ts';
 
 const put = (endpoint: string, key: string, value: string): Promise<Record<string, unknown> | undefined> =>
   json(`${endpoint}/v1/kv/${key}`, { method: 'PUT', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ value }) });
+
+const body = (value: unknown, method: string): RequestInit => ({
+  method,
+  headers: { 'content-type': 'application/json' },
+  body: JSON.stringify(value),
+});
 
 const stateOf = async (endpoint: string): Promise<string | undefined> => {
   const status = await json(`${endpoint}/v1/status`);
@@ -14,9 +21,9 @@ const stateOf = async (endpoint: string): Promise<string | undefined> => {
 describe('end to end: partitions of real processes', function () {
   this.timeout(180_000);
   let cluster: DevCluster;
-  const partition = async (...args: string[]): Promise<void> => {
-    const { code, stderr } = await quorate('dev', ...args, '--dir', cluster.directory);
-    expect(code, stderr).to.equal(0);
+  const dev = async (...args: string[]): Promise<void> => {
+    const { code, err } = await run('dev', ...args, '--dir', cluster.directory);
+    expect(code, err).to.equal(0);
   };
 
   before(async () => {
@@ -25,7 +32,7 @@ describe('end to end: partitions of real processes', function () {
 
   after(() => cluster.down());
 
-  afterEach(() => partition('heal'));
+  afterEach(() => dev('heal'));
 
   it('lets the majority go on, has the minority say so, and loses nothing when the links are back', async () => {
     const leader = await cluster.leader();
@@ -34,7 +41,7 @@ describe('end to end: partitions of real processes', function () {
     const near = cluster.endpoints.filter((endpoint) => !far.includes(endpoint));
     const [first = ''] = near;
 
-    await partition('partition', `${leader},${other}`);
+    await dev('partition', `${leader},${other}`);
     for (const endpoint of far)
       await until('the minority to know', async () => ((await stateOf(endpoint)) === 'minority' ? true : undefined));
     // A node that has just lost its leader may first answer `no_leader`.
@@ -51,33 +58,33 @@ describe('end to end: partitions of real processes', function () {
       return answer?.['version'] === undefined ? undefined : answer;
     });
     const stale = await json(`${far[0] ?? ''}/v1/kv/near?consistency=local`);
-    const why = await quorate('explain', 'partition', '--endpoints', far[0] ?? '');
-    await partition('heal');
+    const why = await run('explain', 'partition', '--endpoints', far[0] ?? '');
+    await dev('heal');
     for (const endpoint of cluster.endpoints)
       await until('all to be healthy', async () => ((await stateOf(endpoint)) === 'healthy' ? true : undefined));
 
     expect(refused.map((answer) => answer?.['code'])).to.deep.equal(['no_quorum', 'no_quorum']);
     expect(stale?.['code'], 'it was not there before the split').to.equal('not_found');
-    expect(why.stdout, why.stderr)
+    expect(why.out, why.err)
       .to.match(new RegExp(`^node-${leader}: minority; it sees a split, complete`))
       .and.to.match(new RegExp(`node-${leader} does not hear node-\\d: silent for \\d+ ms`));
     const asked = ['--endpoints', first];
     const picture = join(cluster.directory, 'split.svg');
-    const status = await quorate('partition', 'status', ...asked);
-    const history = JSON.parse((await quorate('partition', 'history', '-o', 'json', ...asked)).stdout) as {
+    const status = await run('partition', 'status', ...asked);
+    const history = JSON.parse((await run('partition', 'history', '-o', 'json', ...asked)).out) as {
       items: Record<string, unknown>[];
     };
-    const timeline = await quorate('partition', 'timeline', '--svg', picture, ...asked);
+    const timeline = await run('partition', 'timeline', '--svg', picture, ...asked);
     const record = join(cluster.directory, 'incident.json');
-    await quorate('debug', 'bundle', record, ...asked);
-    const scenario = await quorate('sim', 'import', record);
+    await run('debug', 'bundle', record, ...asked);
+    const scenario = await run('sim', 'import', record);
 
-    expect(scenario.stdout, scenario.stderr).to.match(new RegExp(`^at .* (split|cut) .*node-${leader}`, 'm'));
+    expect(scenario.out, scenario.err).to.match(new RegExp(`^at .* (split|cut) .*node-${leader}`, 'm'));
     expect(readFileSync(record, 'utf8')).to.contain('"kind": "lost"');
-    expect(status.stdout).to.match(/^healthy .*\nHEARS → +node-1/);
+    expect(status.out).to.match(/^healthy .*\nHEARS → +node-1/);
     expect(history.items.at(-1)).to.include({ class: 'complete' });
     expect(history.items.at(-1)?.['report']).to.include({ class: 'complete' });
-    expect(timeline.code, timeline.stderr).to.equal(0);
+    expect(timeline.code, timeline.err).to.equal(0);
     expect(readFileSync(picture, 'utf8'))
       .to.match(/^<svg /)
       .and.to.include('minority')
@@ -96,7 +103,7 @@ describe('end to end: partitions of real processes', function () {
     const leader = await cluster.leader();
     const others = [1, 2, 3, 4, 5].filter((number) => number !== leader);
 
-    await partition('partition', `${others.join(',')}>${leader}`);
+    await dev('partition', `${others.join(',')}>${leader}`);
     const [first = 1] = others;
     await until('another leader', async () => {
       const status = await json(`${cluster.endpoints[first - 1] ?? ''}/v1/status`);
@@ -115,7 +122,7 @@ describe('end to end: partitions of real processes', function () {
     const endpoint = cluster.endpoints[mute - 1] ?? '';
     const others = [1, 2, 3, 4, 5].filter((number) => number !== mute);
 
-    await partition('partition', `${mute}>${others.join(',')}`);
+    await dev('partition', `${mute}>${others.join(',')}`);
     await until('it to know', async () => ((await stateOf(endpoint)) === 'minority' ? true : undefined));
     const startMs = performance.now();
     const answers = [await put(endpoint, 'simplex', 'no'), await json(`${endpoint}/v1/kv/simplex`)];
@@ -123,5 +130,34 @@ describe('end to end: partitions of real processes', function () {
     expect(answers.map((answer) => answer?.['code'])).to.deep.equal(['no_quorum', 'no_quorum']);
     // Far below the request timeout of five seconds.
     expect(performance.now() - startMs).to.be.lessThan(1000);
+  });
+
+  // Last, because it kills three nodes.
+  it('brings the status of an agent to other nodes by gossip, though nothing can be decided', async () => {
+    for (const endpoint of cluster.endpoints) {
+      await until('all to be healthy', async () => ((await stateOf(endpoint)) === 'healthy' ? true : undefined));
+      await until('a read', async () => (await json(`${endpoint}/v1/kv?limit=1`))?.['items']);
+    }
+    const leader = await cluster.leader();
+    const [here, there, ...also] = [1, 2, 3, 4, 5].filter((node) => node !== leader);
+    const [a, b] = [here, there].map((node) => cluster.endpoints[(node ?? 0) - 1] ?? '');
+    const registered = await json(`${a}/v1/agents/worker`, body({ capabilities: ['x'], ttlMs: 60_000 }, 'PUT'));
+    const generation = registered?.['generation'];
+    for (const node of [leader, ...also]) await dev('kill', String(node));
+    await until('a minority to be noticed', async () => ((await json(`${a}/readyz`))?.['status'] === 'ok' ? undefined : true));
+
+    const answer = await json(`${a}/v1/agents/worker/heartbeat`, body({ generation, status: 'busy', load: 3 }, 'POST'));
+
+    expect(JSON.stringify(answer)).to.match(/no_quorum|no_leader|unavailable|timeout/);
+    const seen = await until('the other node to know', async () => {
+      const agent = await json(`${b}/v1/agents/worker?consistency=local`);
+      return agent?.['status'] === 'busy' ? agent : undefined;
+    });
+    expect(seen).to.include({ heardBy: `node-${here}` });
+    for (const age of ['lastSeenMs', 'reportedMs']) expect(seen[age]).to.be.a('number');
+    const metrics = await (await fetch(`${b}/metrics`)).text();
+    expect(Number(/^quorate_gossip_updates_taken_total (\d+)/m.exec(metrics)?.[1])).to.be.above(0);
+    expect(Number(/^quorate_peer_frames_sent_total (\d+)/m.exec(metrics)?.[1])).to.be.above(0);
+    expect(metrics).to.match(/^quorate_gossip_refused_total\{why="forged"\} 0$/m);
   });
 });

@@ -1,125 +1,288 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
-import { DevCluster, json, quorate, until } from './dev-cluster.ts';
+import * as z from 'zod';
+import { createClient, createWorker, FatalTaskError, type QuorateClient } from '../../src/client/index.ts';
+import { QuorateError } from '../../src/core/errors.ts';
+import { run } from '../daemon/run.ts';
+import { DevCluster, executable, json, post, quorate, until } from './dev-cluster.ts';
 
-const executable = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));
+const codeOf = (error: unknown): string => (error instanceof QuorateError ? error.code : String(error));
+const healthy = z.object({ partition: z.object({ state: z.literal('healthy') }) });
 
-describe('end to end: agent run', function () {
+// The tests share one cluster. The last one stops a node for good.
+describe('end to end: clients and workers', function () {
   this.timeout(90_000);
   let cluster: DevCluster;
+  let client: QuorateClient;
   const children: ChildProcess[] = [];
 
   before(async () => {
-    cluster = await DevCluster.up(3, '--heartbeat-ms', '20', '--election-timeout-ms', '200');
+    cluster = await DevCluster.up(3, '--heartbeat-ms', '50', '--election-timeout-ms', '500');
+    client = createClient({ endpoints: cluster.endpoints });
+  });
+
+  afterEach(() => {
+    for (const child of children.splice(0)) child.kill('SIGKILL');
   });
 
   after(async () => {
-    for (const child of children) child.kill('SIGKILL');
+    client.close();
     await cluster.down();
   });
 
-  /** A worker whose capability is its name. */
-  function work(name: string, exec: string): ChildProcess {
-    const args = ['agent', 'run', '--id', name, '--capabilities', name, '--exec', exec, '--endpoints', cluster.endpoints.join(',')];
-    const child = spawn(process.execPath, [executable, ...args], { stdio: ['ignore', 'ignore', 'pipe'] });
-    children.push(child);
-    return child;
+  /** Waits until a node that was killed or frozen takes part again. */
+  async function whole(): Promise<void> {
+    for (const endpoint of cluster.endpoints) {
+      await until(`${endpoint} to hear all`, async () => healthy.safeParse(await json(`${endpoint}/v1/status`)).data);
+      await until(`${endpoint} to serve`, async () => (await json(`${endpoint}/v1/kv?limit=1`))?.['items']);
+    }
   }
 
-  const submit = (id: string, capability: string, more: object = {}) =>
-    json(`${cluster.endpoints[0]}/v1/tasks`, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ id, type: 'any', requires: [capability], ...more }),
+  describe('the client: stream, sessions and workers', () => {
+    it('writes and reads keys, and tells a definite failure', async () => {
+      const { version } = await client.kv.put('c/a', 'one');
+
+      expect(await client.kv.get('c/a')).to.deep.equal({ key: 'c/a', value: 'one', version });
+      expect(await client.kv.get('c/none')).to.equal(undefined);
+      const error = await client.kv.put('c/a', 'two', { ifVersion: 0 }).catch((failed: unknown) => failed);
+      expect(codeOf(error)).to.equal('version_mismatch');
+      expect(error instanceof QuorateError && error.isDefinite).to.equal(true);
     });
 
-  const inState = (id: string, state: string, at = cluster.endpoints[0]): Promise<Record<string, unknown>> =>
-    until(`${id} to be ${state}`, async () => {
-      const task = await json(`${at}/v1/tasks/${id}`, { signal: AbortSignal.timeout(1000) });
-      return task?.['state'] === state ? task : undefined;
+    it('carries out every write once when its connection breaks again and again', async () => {
+      const writes = Array.from({ length: 200 }, async (_, i) => {
+        if (i % 20 === 0) client.reconnect();
+        await client.tasks.submit({ id: `once-${i}`, type: 'never', requires: ['nobody'] });
+        return client.kv.put('c/count', String(i));
+      });
+      const versions = (await Promise.all(writes)).map(({ version }) => version);
+
+      expect(new Set(versions).size).to.equal(200);
+      const task = await json(`${cluster.endpoints[0]}/v1/tasks/once-7`);
+      expect(task?.['history']).to.have.length(1);
     });
 
-  it("completes with the command's output, and fails with the end of its stderr", async () => {
-    work(
-      'echo',
-      'read payload; if [ "$payload" = null ]; then echo "nothing to do" >&2; exit 3; fi; echo "{\\"was\\":$payload,\\"attempt\\":$QUORATE_ATTEMPT,\\"fence\\":$QUORATE_FENCE,\\"of\\":\\"$QUORATE_TASK_TYPE $QUORATE_TASK_ID\\"}"',
-    );
-    await submit('good', 'echo', { payload: [1] });
-    await submit('bad', 'echo', { maxAttempts: 1 });
+    it('goes on through another node when the one it uses is killed', async () => {
+      const leader = await cluster.leader();
+      await client.kv.put('c/failover', 'before');
 
-    const { fence, result } = await inState('good', 'succeeded');
-    expect(result).to.deep.equal({ was: [1], attempt: 1, fence, of: 'any good' });
-    expect((await inState('bad', 'dead'))['error']).to.equal('exit 3: nothing to do');
-  });
+      await cluster.dev('kill', leader);
+      const { version } = await client.kv.put('c/failover', 'after', { timeoutMs: 30_000 });
 
-  it('kills the command of a cancelled task before it says so', async () => {
-    work('sleep', `echo $$ > ${cluster.directory}/sleeping; sleep 1000`);
-    await submit('endless', 'sleep', { leaseMs: 6000 });
-    await inState('endless', 'running');
+      expect(await client.kv.get('c/failover', { timeoutMs: 30_000 })).to.deep.equal({ key: 'c/failover', value: 'after', version });
+      expect((await cluster.dev('restart', leader)).code).to.equal(0);
+    });
 
-    await json(`${cluster.endpoints[0]}/v1/tasks/endless`, { method: 'DELETE' });
+    it('hands tasks to a worker, and its results to the cluster', async () => {
+      const worker = createWorker({ client, agent: { id: 'w1', capabilities: ['double'], concurrency: 4 } })
+        .onTask('double', (task) => Promise.resolve(Number(task.payload) * 2))
+        .onTask('never', () => Promise.reject(new FatalTaskError('not possible')));
+      await worker.start();
+      await client.tasks.submitAll([1, 2, 3].map((n) => ({ id: `double-${n}`, type: 'double', payload: n, requires: ['double'] })));
+      await client.tasks.submit({ id: 'fatal', type: 'never', requires: ['double'] });
 
-    expect((await inState('endless', 'cancelled'))['error']).to.equal('cancelled');
-    const pid = Number(readFileSync(`${cluster.directory}/sleeping`, 'utf8'));
-    expect(() => process.kill(pid, 0)).to.throw('ESRCH');
-  });
+      const ended = await Promise.all(['double-1', 'double-2', 'double-3', 'fatal'].map((id) => client.tasks.result(id)));
 
-  it('leaves no command behind when it is killed, as another agent gets the task', async () => {
-    const worker = work('victim', `echo $$ > ${cluster.directory}/orphan; sleep 1000`);
-    await submit('twice', 'victim');
-    await inState('twice', 'running');
-    const pid = Number(readFileSync(`${cluster.directory}/orphan`, 'utf8'));
-
-    worker.kill('SIGKILL');
-
-    await until('the command to end', () => {
-      try {
-        process.kill(pid, 0);
-        return undefined;
-      } catch {
-        return true;
-      }
+      expect(ended.map(({ result }) => result)).to.deep.equal([2, 4, 6, undefined]);
+      expect(ended.at(-1)).to.include({ state: 'dead', error: 'not possible', attempt: 1 });
+      await worker.drain();
+      expect((await json(`${cluster.endpoints[0]}/v1/agents/w1`))?.['code']).to.equal('unknown_agent');
     });
   });
 
-  it('keeps its lease through another node when the one it uses is stopped', async () => {
-    work('slow', 'sleep 9; echo 1');
-    await submit('outlasting', 'slow', { leaseMs: 8000 });
-    await inState('outlasting', 'running');
-    const leader = await cluster.leader();
+  describe('agent run', () => {
+    before(whole);
 
-    process.kill(cluster.pid(leader), 'SIGSTOP');
-    const ended = await inState('outlasting', 'succeeded', cluster.endpoints[leader % 3]);
-    process.kill(cluster.pid(leader), 'SIGCONT');
+    /** A worker whose capability is its name. */
+    function work(name: string, exec: string): ChildProcess {
+      const args = ['agent', 'run', '--id', name, '--capabilities', name, '--exec', exec, '--endpoints', cluster.endpoints.join(',')];
+      const child = spawn(process.execPath, [executable, ...args], { stdio: ['ignore', 'ignore', 'pipe'] });
+      children.push(child);
+      return child;
+    }
 
-    expect(ended).to.include({ attempt: 1, result: 1 });
+    const submit = (id: string, capability: string, more: object = {}) =>
+      json(`${cluster.endpoints[0]}/v1/tasks`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify({ id, type: 'any', requires: [capability], ...more }),
+      });
+
+    const inState = (id: string, state: string, at = cluster.endpoints[0], slowMs = 0): Promise<Record<string, unknown>> =>
+      until(`${id} to be ${state}`, async () => {
+        const task = await json(`${at}/v1/tasks/${id}`, { signal: AbortSignal.timeout(1000) });
+        return task?.['state'] === state ? task : pause(slowMs, undefined);
+      });
+
+    it("completes with the command's output, and fails with the end of its stderr", async () => {
+      work(
+        'echo',
+        'read payload; if [ "$payload" = null ]; then echo "nothing to do" >&2; exit 3; fi; echo "{\\"was\\":$payload,\\"attempt\\":$QUORATE_ATTEMPT,\\"fence\\":$QUORATE_FENCE,\\"of\\":\\"$QUORATE_TASK_TYPE $QUORATE_TASK_ID\\"}"',
+      );
+      await submit('good', 'echo', { payload: [1] });
+      await submit('bad', 'echo', { maxAttempts: 1 });
+
+      const { fence, result } = await inState('good', 'succeeded');
+      expect(result).to.deep.equal({ was: [1], attempt: 1, fence, of: 'any good' });
+      expect((await inState('bad', 'dead'))['error']).to.equal('exit 3: nothing to do');
+    });
+
+    it('kills the command of a cancelled task before it says so', async () => {
+      work('sleep', `echo $$ > ${cluster.directory}/sleeping; sleep 1000`);
+      await submit('endless', 'sleep', { leaseMs: 6000 });
+      await inState('endless', 'running');
+
+      await json(`${cluster.endpoints[0]}/v1/tasks/endless`, { method: 'DELETE' });
+
+      expect((await inState('endless', 'cancelled'))['error']).to.equal('cancelled');
+      const pid = Number(readFileSync(`${cluster.directory}/sleeping`, 'utf8'));
+      expect(() => process.kill(pid, 0)).to.throw('ESRCH');
+    });
+
+    it('leaves no command behind when it is killed, as another agent gets the task', async () => {
+      const worker = work('victim', `echo $$ > ${cluster.directory}/orphan; sleep 1000`);
+      await submit('twice', 'victim');
+      await inState('twice', 'running');
+      const pid = Number(readFileSync(`${cluster.directory}/orphan`, 'utf8'));
+
+      worker.kill('SIGKILL');
+
+      await until('the command to end', () => {
+        try {
+          process.kill(pid, 0);
+          return undefined;
+        } catch {
+          return true;
+        }
+      });
+    });
+
+    it('keeps its lease through another node when the one it uses is stopped', async () => {
+      work('slow', 'sleep 9; echo 1');
+      await submit('outlasting', 'slow', { leaseMs: 8000 });
+      await inState('outlasting', 'running');
+      const leader = await cluster.leader();
+
+      process.kill(cluster.pid(leader), 'SIGSTOP');
+      const ended = await inState('outlasting', 'succeeded', cluster.endpoints[leader % 3], 250);
+      process.kill(cluster.pid(leader), 'SIGCONT');
+
+      expect(ended).to.include({ attempt: 1, result: 1 });
+    });
+
+    it("says which node noticed an agent's silence, and by which measure", async () => {
+      const [endpoint = ''] = cluster.endpoints;
+      const headers = { 'content-type': 'application/json' };
+      await json(`${endpoint}/v1/agents/mute`, { method: 'PUT', headers, body: JSON.stringify({ capabilities: ['none'], ttlMs: 1000 }) });
+      await until('it to be marked down', async () =>
+        (await json(`${endpoint}/v1/agents/mute`))?.['status'] === 'down' ? true : undefined,
+      );
+      const leader = await cluster.leader();
+
+      const { stdout, stderr } = await quorate('explain', 'agent', 'mute', '--endpoints', cluster.endpoints[leader % 3] ?? '');
+
+      expect(stdout, stderr).to.match(new RegExp(`^agent mute is down\\n  node-${leader} had not heard from it for \\d+ ms`));
+    });
+
+    it('finishes its running tasks and deregisters when it is stopped together with the reader of its log', async () => {
+      const child = work('last', 'sleep 1; echo 2');
+      await submit('last', 'last');
+      await inState('last', 'running');
+
+      const exit = new Promise<number | null>((resolve) => child.once('exit', resolve));
+      child.stderr?.destroy();
+      child.kill('SIGTERM');
+
+      expect(await exit).to.equal(0);
+      expect((await inState('last', 'succeeded'))['result']).to.equal(2);
+      expect((await json(`${cluster.endpoints[0]}/v1/agents/last`))?.['code']).to.equal('unknown_agent');
+    });
   });
 
-  it("says which node noticed an agent's silence, and by which measure", async () => {
-    const [endpoint = ''] = cluster.endpoints;
-    const headers = { 'content-type': 'application/json' };
-    await json(`${endpoint}/v1/agents/mute`, { method: 'PUT', headers, body: JSON.stringify({ capabilities: ['none'], ttlMs: 1000 }) });
-    await until('it to be marked down', async () => ((await json(`${endpoint}/v1/agents/mute`))?.['status'] === 'down' ? true : undefined));
-    const leader = await cluster.leader();
+  describe('numbers, output and the drain of a node', () => {
+    before(whole);
 
-    const { stdout, stderr } = await quorate('explain', 'agent', 'mute', '--endpoints', cluster.endpoints[leader % 3] ?? '');
+    const at = (node: number): string => cluster.endpoints[(node - 1) % 3] ?? '';
+    const cli = (node: number, ...args: string[]) => run('--endpoints', at(node), ...args);
 
-    expect(stdout, stderr).to.match(new RegExp(`^agent mute is down\\n  node-${leader} had not heard from it for \\d+ ms`));
-  });
+    it('follows the output of a command at another node than that of its agent, to its last words', async () => {
+      const go = join(cluster.directory, 'go');
+      const exec = `echo first >&2; until [ -e ${go} ]; do sleep 0.05; done; echo läst`;
+      const args = ['agent', 'run', '--id', 'sh', '--capabilities', 'sh', '--exec', exec, '--endpoints', at(1)];
+      children.push(spawn(process.execPath, [executable, ...args], { stdio: 'ignore' }));
+      await client.queues.set('shell');
+      await client.tasks.submit({ id: 'talk', type: 'any', requires: ['sh'], queue: 'shell' });
 
-  it('finishes its running tasks and deregisters when it is stopped together with the reader of its log', async () => {
-    const child = work('last', 'sleep 1; echo 2');
-    await submit('last', 'last');
-    await inState('last', 'running');
+      const followed = cli(2, 'task', 'output', 'talk', '--follow');
+      const first = await until('the first line', async () => {
+        const output = await client.tasks.output('talk');
+        return output.text === '' ? undefined : output;
+      });
+      const forged = await post(`${at(3)}/v1/tasks/talk/heartbeat`, { fence: first.fence + 1, output: { text: 'forged' } });
+      writeFileSync(go, '');
 
-    const exit = new Promise<number | null>((resolve) => child.once('exit', resolve));
-    child.stderr?.destroy();
-    child.kill('SIGTERM');
+      expect(first).to.include({ state: 'running', text: 'first\n' });
+      expect(forged).to.include({ code: 'stale_fence' });
+      expect(await followed).to.deep.equal({ code: 0, out: 'first\nläst\n', err: '' });
+      expect(await client.tasks.output('talk', { after: first })).to.include({ offset: 6, end: 12, text: 'läst\n' });
+      expect(await json(`${at(3)}/v1/tasks/talk/output?from=6&fence=1`), 'from of another attempt').to.include({ offset: 0 });
+    });
 
-    expect(await exit).to.equal(0);
-    expect((await inState('last', 'succeeded'))['result']).to.equal(2);
-    expect((await json(`${cluster.endpoints[0]}/v1/agents/last`))?.['code']).to.equal('unknown_agent');
+    it('has the numbers of that task at every node, and tells the client of a full queue when to come back', async () => {
+      await client.queues.set('narrow', { maxWaiting: 1 });
+      await client.tasks.submit({ type: 'any', queue: 'narrow', requires: ['nobody'] });
+
+      const refused = await fetch(`${at(2)}/v1/tasks`, { method: 'POST', body: JSON.stringify({ type: 'any', queue: 'narrow' }) });
+      const [csv, table] = [await cli(3, 'queue', 'stats', '-o', 'csv'), await cli(2, 'queue', 'stats', 'shell')];
+      const stats = await Promise.all([1, 2, 3].map((node) => json(`${at(node)}/v1/queues/shell/stats`)));
+
+      expect([refused.status, refused.headers.get('retry-after')]).to.deep.equal([429, '30']);
+      expect(csv.out).to.match(
+        /^queue,waiting,running,submitted,started,succeeded,.*\ndefault,.*\nnarrow,1,0,1,0,0,0,0,,,,,0,0,0,0\nshell,0,0,1,1,1,/,
+      );
+      expect(table.out).to.match(/^MINUTE .*\nsucceeded +- +1\n/s);
+      const { ran } = await client.queues.stats('shell');
+      expect(ran.count).to.equal(1);
+      for (const each of stats) expect(each).to.deep.include({ ran });
+      expect(await json(`${at(1)}/v1/queue-stats?limit=1`)).to.include({ cursor: 'default' });
+      expect(await (await fetch(`${at(3)}/metrics`)).text()).to.contain('\nquorate_queue_tasks{queue="narrow",state="pending"} 1\n');
+    });
+
+    it('drains the leader while a task runs and others come, and none loses an attempt', async () => {
+      const leader = await cluster.leader();
+      const drained = new AbortController();
+      const worker = createWorker({ client, agent: { id: 'w', capabilities: ['w'], concurrency: 4 } });
+      worker.onTask('quick', () => Promise.resolve(1));
+      worker.onTask('long', async (_task, context) => {
+        context.progress(0.5, 'half "way"');
+        await once(drained.signal, 'abort');
+      });
+      await worker.start();
+      const ids = [(await client.tasks.submit({ type: 'long', requires: ['w'], id: 'long' })).id];
+      await until('the note', async () =>
+        (await cli(leader + 1, 'task', 'get', 'long')).out.includes('"half \\"way\\""') ? true : undefined,
+      );
+      const { generation } = await client.agents.register({ id: 'idle', capabilities: [] });
+      const claim = post(`${at(leader)}/v1/agents/idle/claims`, { generation, waitMs: 30_000, types: ['none'] });
+
+      const elsewhere = await post(`${at(leader + 1)}/v1/members/node-${leader}/drain`, {});
+      const drain = cli(leader, 'member', 'drain');
+      void drain.finally(() => drained.abort());
+      const unready = until('readiness to fail', async () => (await json(`${at(leader)}/readyz`))?.['detail']);
+      while (!drained.signal.aborted) ids.push((await client.tasks.submit({ type: 'quick', requires: ['w'] })).id);
+
+      expect(elsewhere).to.include({ code: 'wrong_state' });
+      expect(await claim).to.include({ code: 'unavailable' });
+      expect(await unready).to.contain('draining');
+      expect(await drain).to.include({ code: 0, out: `node-${leader} is drained and stops\n` });
+      await until('the node to stop', () => (cluster.logEnd(leader).includes('"stopped"') ? true : undefined));
+      for (const id of ids) expect(await client.tasks.result(id), id).to.include({ state: 'succeeded', attempt: 1 });
+      await worker.drain();
+      expect((await cli(leader + 1, 'member', 'drain')).err).to.contain('1 of 3 voters would be reachable; 2 required');
+    });
   });
 });
