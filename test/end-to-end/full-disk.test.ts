@@ -3,12 +3,15 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import * as z from 'zod';
 import { createClient } from '../../src/client/client.ts';
 import { nodeId } from '../../src/core/ids.ts';
 import { uncertainLoss } from '../../src/raft/rejoin.ts';
 import { keepReserve, openNodeStore } from '../../src/storage/node-store.ts';
-import { executable, freePorts, json, post, quorate, until } from './dev-cluster.ts';
+import { run } from '../daemon/run.ts';
+import { executable, freePorts, json, post, until } from './dev-cluster.ts';
 
+const diskSchema = z.object({ disk: z.object({ freeBytes: z.number() }) });
 const mounts: string[] = [];
 
 function mount(path: string, megabytes: number): void {
@@ -26,20 +29,28 @@ class SmallDisks {
   readonly #children: ChildProcess[] = [];
   endpoints: readonly string[] = [];
 
-  async start(...megabytes: readonly [number, number, number]): Promise<void> {
+  async start(megabytes: number): Promise<void> {
     const port = await freePorts(6);
     const cluster = join(this.#directory, 'cluster');
     const ports = ['--http-port', String(port), '--peer-port', String(port + 3)];
-    const { code, stderr } = await quorate('cluster', 'init', '--dir', cluster, '--nodes', '3', ...ports);
-    if (code !== 0) throw new Error(stderr);
-    for (const [node, size] of megabytes.entries()) {
-      const name = `node-${node + 1}`;
+    const { code, err } = await run('cluster', 'init', '--dir', cluster, '--nodes', '3', ...ports);
+    if (code !== 0) throw new Error(err);
+    for (const name of ['node-1', 'node-2', 'node-3']) {
       const store = join(cluster, name, 'store');
       mkdirSync(store);
-      mount(store, size);
+      mount(store, megabytes);
       this.#children.push(spawn(process.execPath, [executable, 'start', '--data-dir', join(cluster, name)], { stdio: 'ignore' }));
     }
     this.endpoints = [0, 1, 2].map((node) => `http://127.0.0.1:${port + node}`);
+  }
+
+  /** Gives a node (from 1) a disk of 600 MB, and waits until it has seen the room. */
+  async enlarge(node: number): Promise<void> {
+    execFileSync('mount', ['-o', 'remount,size=600m', join(this.#directory, 'cluster', `node-${node}`, 'store')]);
+    await until(`node-${node} to have room`, async () => {
+      const status = diskSchema.safeParse(await json(`${this.endpoints[node - 1]}/v1/status`));
+      return status.success && status.data.disk.freeBytes > 256 * 2 ** 20 ? true : undefined;
+    });
   }
 
   /** Number of processes that have ended. */
@@ -69,18 +80,19 @@ async function fill(endpoint: string): Promise<{ readonly written: number; reado
   return { written: 1000, refusal: undefined };
 }
 
+// The tests share one cluster, whose disks are enlarged one after the other.
 describe('end to end: a full disk', function () {
   this.timeout(240_000);
   let disks: SmallDisks;
-  beforeEach(() => {
+  before(async function () {
     disks = new SmallDisks();
-  });
-  afterEach(() => disks.stop());
-
-  it('refuses new keys and says which node it is, reads and deletes, and takes keys again once there is room', async function () {
     // Only root can mount.
     if (process.getuid?.() !== 0) return this.skip();
-    await disks.start(256, 256, 256);
+    await disks.start(256);
+  });
+  after(() => disks.stop());
+
+  it('refuses new keys and says which node it is, reads and deletes, and takes keys again once there is room', async () => {
     const [base = ''] = disks.endpoints;
 
     const { written, refusal } = await fill(base);
@@ -99,9 +111,8 @@ describe('end to end: a full disk', function () {
     expect(disks.ended).to.equal(0);
   });
 
-  it('of most nodes is not filled by clients of the one that has room', async function () {
-    if (process.getuid?.() !== 0) return this.skip();
-    await disks.start(160, 160, 600);
+  it('of most nodes is not filled by clients of the one that has room', async () => {
+    await disks.enlarge(3);
     const [, , base = ''] = disks.endpoints;
 
     const { refusal } = await fill(base);
@@ -111,11 +122,13 @@ describe('end to end: a full disk', function () {
     expect(disks.ended).to.equal(0);
   });
 
-  it('of the leader ends no writes of clients that know the other nodes', async function () {
-    if (process.getuid?.() !== 0) return this.skip();
-    await disks.start(160, 600, 600);
+  it('of the leader ends no writes of clients that know the other nodes', async () => {
+    await disks.enlarge(2);
     const [base = ''] = disks.endpoints;
-    const { refusal } = await fill(base);
+    const { refusal } = await until('node-1 to hear of the room', async () => {
+      const filled = await fill(base);
+      return filled.refusal?.['code'] === 'overloaded' ? undefined : filled;
+    });
     expect(refusal).to.include({ status: 503, code: 'unavailable' });
     await until('node-1 to lead', async () => {
       const { leader } = (await post(`${base}/v1/leader/transfer`, { to: 'node-1' })) ?? {};
