@@ -2,6 +2,7 @@ import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
+import { build } from 'esbuild';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 
@@ -31,5 +32,21 @@ export class ReleaseCopy {
       source = source.replace(before, after);
     }
     this.write(path, source);
+  }
+
+  /** Bundles the copy like tools/bundle.sh, which halves the cost of each start. Returns that executable. */
+  async bundle(): Promise<string> {
+    const outdir = join(this.#directory, 'dist/bundle');
+    await build({
+      entryPoints: [this.executable],
+      outdir,
+      bundle: true,
+      splitting: true,
+      format: 'esm',
+      platform: 'node',
+      external: ['level', 'msgpackr'],
+      banner: { js: "const require=process.getBuiltinModule('module').createRequire(import.meta.url);" },
+    });
+    return join(outdir, 'main.js');
   }
 }

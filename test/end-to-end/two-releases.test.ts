@@ -2,14 +2,14 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../src/client/client.ts';
 import { inspectSnapshot } from '../../src/node/snapshot-file.ts';
 import { newestVersion } from '../../src/state/versions.ts';
+import { run } from '../daemon/run.ts';
 import { executable, freePorts, json, post, quorate, until } from './dev-cluster.ts';
 import { ReleaseCopy } from './release-copy.ts';
-
-const fast = ['--heartbeat-ms', '50', '--election-timeout-ms', '500'];
 
 const appendKey = `import { accepted } from '../machine.js';
 import { command } from '../command.js';
@@ -30,7 +30,7 @@ export const appendKey = command({
  * Makes a later release of this one: with one more command, the next state version, and one more field in the frames
  * between nodes. With PLANTED in its environment it has a bug in `apply`.
  */
-function makeLaterRelease(directory: string): string {
+function makeLaterRelease(directory: string): Promise<string> {
   const release = new ReleaseCopy(directory);
   release.write('dist/src/state/commands/append-key.js', appendKey);
   release.edit('dist/src/state/versions.js', [`newestVersion = ${newestVersion};`, `newestVersion = ${newestVersion + 1};`]);
@@ -53,7 +53,7 @@ function makeLaterRelease(directory: string): string {
     'keys.put(key, value,',
     "keys.put(key, key === 'planted' && process.env.PLANTED ? 'wrong' : value,",
   ]);
-  return release.executable;
+  return release.bundle();
 }
 
 /** Writes continuously, and records which writes were acknowledged. */
@@ -73,7 +73,7 @@ class Load {
       const [key, value] = [`load/${writer}/${i % 500}`, `${i}`];
       await this.#client.kv.put(key, value);
       this.acknowledged.set(key, value);
-      await new Promise((resolve) => setTimeout(resolve, 40));
+      await pause(160);
     }
   }
 
@@ -99,11 +99,11 @@ describe('end to end: two releases in one cluster', function () {
   const founders = (): readonly string[] => [1, 2, 3].map(urlOf);
 
   before(async () => {
-    later = makeLaterRelease(join(directory, 'later'));
+    later = await makeLaterRelease(join(directory, 'later'));
     first = await freePorts(8);
     const ports = ['--http-port', String(first), '--peer-port', String(first + 4)];
-    const made = await quorate('cluster', 'init', '--nodes', '3', '--dir', dir, ...ports);
-    expect(made.code, made.stderr).to.equal(0);
+    const made = await run('cluster', 'init', '--nodes', '3', '--dir', dir, ...ports);
+    expect(made.code, made.err).to.equal(0);
     await Promise.all([1, 2, 3].map((node) => start(node, executable)));
     load = new Load(founders());
   });
@@ -115,7 +115,7 @@ describe('end to end: two releases in one cluster', function () {
 
   async function start(node: number, release: string, env: Readonly<Record<string, string>> = {}, ...flags: string[]): Promise<void> {
     const log = openSync(join(dir, `node-${node}.log`), 'a');
-    const args = [release, 'start', '--data-dir', join(dir, `node-${node}`), ...fast, ...flags];
+    const args = [release, 'start', '--data-dir', join(dir, `node-${node}`), ...flags];
     nodes.set(node, spawn(process.execPath, args, { env: { ...process.env, ...env }, stdio: ['ignore', 'ignore', log] }));
     closeSync(log);
     await until(`node ${node} to be ready`, async () => ((await json(`${urlOf(node)}/readyz`))?.['status'] === 'ok' ? true : undefined));
@@ -133,13 +133,13 @@ describe('end to end: two releases in one cluster', function () {
     await start(node, release, env);
   }
 
-  const cli = (...args: string[]) => quorate('--endpoints', founders().join(','), ...args);
+  const cli = (...args: string[]) => run('--endpoints', founders().join(','), ...args);
 
   /** The number of the node that `upgrade next` names. */
   async function next(...flags: string[]): Promise<number> {
-    const { code, stdout, stderr } = await cli('upgrade', 'next', '--wait', '30s', ...flags);
-    expect(code, stderr).to.equal(0);
-    return Number(/^node-(\d)\n$/.exec(stdout)?.[1]);
+    const { code, out, err } = await cli('upgrade', 'next', '--wait', '30s', ...flags);
+    expect(code, err).to.equal(0);
+    return Number(/^node-(\d)\n$/.exec(out)?.[1]);
   }
 
   const put = (node: number, key: string, value: string): Promise<Record<string, unknown> | undefined> =>
@@ -164,12 +164,12 @@ describe('end to end: two releases in one cluster', function () {
     const after = await cli('upgrade', 'check', '--since', '5m', '-o', 'json');
 
     expect(second.code).to.equal(8);
-    expect(second.stderr).to.contain(`node-${canary} has the permit`);
+    expect(second.err).to.contain(`node-${canary} has the permit`);
     expect([judged.code, onward.code]).to.deep.equal([8, 8]);
-    for (const { stderr } of [judged, onward]) expect(stderr).to.contain(`the state of node-${canary} differs`);
+    for (const { err } of [judged, onward]) expect(err).to.contain(`the state of node-${canary} differs`);
     expect([wrong, back, mended]).to.deep.equal(['wrong', canary, 'right']);
     expect(await json(`${urlOf(canary)}/v1/upgrade/vitals`)).to.deep.include({ repairedIndex: 0, crashes: [] });
-    expect(JSON.parse(after.stdout), after.stdout).to.have.nested.property('checks[0].verdict', 'ok');
+    expect(JSON.parse(after.out), after.out).to.have.nested.property('checks[0].verdict', 'ok');
   });
 
   it('goes forward node by node, the leader last and after a hand-over', async () => {
@@ -186,7 +186,7 @@ describe('end to end: two releases in one cluster', function () {
 
     expect([...upgraded, last]).to.have.members([1, 2, 3]);
     expect(roles).to.deep.equal(['follower', 'follower', 'follower']);
-    expect(early.code, early.stderr).to.equal(5);
+    expect(early.code, early.err).to.equal(5);
     expect(await put(upgraded[0] ?? 0, 'append/new', 'a')).to.include({ status: 409, code: 'upgrade_unfinished' });
   });
 
@@ -197,10 +197,10 @@ describe('end to end: two releases in one cluster', function () {
     await start(4, later, {}, '--name', 'node-4', '--join', urlOf(1), '--token', token, '--spare', ...ports);
     upgraded.push(4);
     const succeeded = (...args: string[]) =>
-      until(args.join(' '), () => cli(...args, '-o', 'json').then((outcome) => (outcome.code === 0 ? outcome : undefined)));
+      until(args.join(' '), () => cli(...args, '-o', 'json').then((outcome) => (outcome.code === 0 ? outcome : pause(200, undefined))));
 
     await succeeded('member', 'exchange', `node-${old}`, 'node-4', '--learner');
-    const finished = JSON.parse((await succeeded('upgrade', 'finish')).stdout) as { version: number; members: { name: string }[] };
+    const finished = JSON.parse((await succeeded('upgrade', 'finish')).out) as { version: number; members: { name: string }[] };
 
     expect(finished.version).to.equal(newestVersion + 1);
     expect(finished.members.map(({ name }) => name)).to.have.members(upgraded.map((node) => `node-${node}`));
@@ -209,6 +209,7 @@ describe('end to end: two releases in one cluster', function () {
   });
 
   it('has lost nothing, and all nodes have the same state', async () => {
+    await until('enough writes', () => (load.acknowledged.size > 100 ? true : undefined));
     await load.end();
     const endpoints = upgraded.map(urlOf);
 
@@ -244,7 +245,7 @@ describe('end to end: two releases in one cluster', function () {
     const [node = 0] = upgraded;
     await stop(node, 'SIGKILL');
 
-    const earlier = await quorate('start', '--data-dir', join(dir, `node-${node}`), ...fast);
+    const earlier = await quorate('start', '--data-dir', join(dir, `node-${node}`));
     await start(node, later);
 
     expect(earlier.code).to.equal(1);
