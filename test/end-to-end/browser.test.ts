@@ -1,10 +1,8 @@
-import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
-import { join } from 'node:path';
 import { expect } from 'chai';
 import type { Browser, Page } from 'playwright-core';
 import { startBrowser } from '../../tools/browser.ts';
-import { DevCluster, json, post, until } from './dev-cluster.ts';
+import { DevCluster, json, post } from './dev-cluster.ts';
 
 describe('end to end: web pages in a browser', function () {
   this.timeout(120_000);
@@ -21,13 +19,8 @@ describe('end to end: web pages in a browser', function () {
     const address = pages.address();
     pagesPort = typeof address === 'object' && address !== null ? address.port : 0;
 
-    cluster = await DevCluster.up(1);
+    cluster = await DevCluster.withKeys({ 'http-allowed-origins': `http://friend.test:${pagesPort}` }, 1);
     node = cluster.endpoints[0] ?? '';
-    const settings = join(cluster.directory, 'node-1', 'node.toml');
-    const origin = `http-allowed-origins = "http://friend.test:${pagesPort}"`;
-    writeFileSync(settings, readFileSync(settings, 'utf8').replace(/^http-allowed-origins = .*$/m, origin));
-    expect((await cluster.dev('restart', 1)).code).to.equal(0);
-    await until('the node to lead', async () => ((await json(`${node}/v1/status`))?.['role'] === 'leader' ? true : undefined));
     await post(`${node}/v1/tasks`, { id: 'private', type: 'x' });
   });
 

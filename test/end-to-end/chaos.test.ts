@@ -15,7 +15,9 @@ describe('end to end: real daemons under drawn faults', function () {
   this.timeout(240_000);
 
   it('lose no acknowledged write, complete no task twice, and come to one state', async () => {
-    const bench = await quorate('bench', 'chaos', '--duration', '10s', '--seed', '3', '--rate', '100', '--tasks', '10', '-o', 'json');
+    const small = ['--nodes', '3', '--rate', '100', '--tasks', '10'];
+
+    const bench = await quorate('bench', 'chaos', '--duration', '10s', '--seed', '3', ...small, '-o', 'json');
 
     expect(bench.code, bench.stdout + bench.stderr).to.equal(0);
     const lines = bench.stdout

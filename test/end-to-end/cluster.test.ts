@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { createClient } from '../../src/client/client.ts';
 import { createWorker } from '../../src/client/worker.ts';
@@ -25,11 +26,16 @@ describe('end to end: a cluster of real processes', function () {
     const client = createClient({ endpoints: cluster.endpoints, timeoutMs: 30_000 });
     const acknowledged = new Map<string, string>();
     const stop = new AbortController();
+    // The load is full at each kill, and light while the node starts again.
+    let isLight = false;
+    let writes = 0;
     const load = Array.from({ length: 16 }, async (_, lane) => {
       for (let i = 0; !stop.signal.aborted; i++) {
         const value = `${lane}.${i}`;
         await client.kv.put(`lane-${lane}`, value);
         acknowledged.set(`lane-${lane}`, value);
+        writes++;
+        if (isLight) await pause(200);
       }
     });
     const ids = Array.from({ length: 40 }, (_, i) => `once-${i}`);
@@ -44,9 +50,13 @@ describe('end to end: a cluster of real processes', function () {
 
     for (let kill = 0; kill < kills; kill++) {
       const victim = kill % 2 === 0 ? await cluster.leader() : 1 + (kill % 3);
+      isLight = false;
+      const enough = writes + 200;
+      await until('the full load', () => (writes >= enough ? true : undefined));
       const before = acknowledged.size === 0 ? '' : (acknowledged.get('lane-0') ?? '');
       await cluster.dev('kill', victim);
       await until('writes to go on', () => (acknowledged.get('lane-0') !== before ? true : undefined));
+      isLight = true;
       const restarted = await cluster.dev('restart', victim);
       expect(restarted.code, `${restarted.stderr}\n${cluster.logEnd(victim)}`).to.equal(0);
       await until('the node to come back', async () =>
@@ -99,28 +109,6 @@ describe('end to end: a cluster of real processes', function () {
     expect(await until('the read to be served', async () => (await json(`${paused}/v1/kv/pause`))?.['value'])).to.equal('new');
   });
 
-  it('rejects requests that need a majority at once when there is none, and still answers local reads', async () => {
-    const leader = await cluster.leader();
-    const endpoint = cluster.endpoints[leader - 1] ?? '';
-    expect(await put(endpoint, 'quorum', 'yes')).to.have.property('version');
-    const others = [1, 2, 3].filter((node) => node !== leader);
-
-    for (const node of others) await cluster.dev('kill', node);
-    const refused = await until('the refusal', async () => {
-      const answer = await json(`${endpoint}/v1/kv/quorum`);
-      return answer?.['code'] === 'no_quorum' ? answer : undefined;
-    });
-
-    expect(refused['status']).to.equal(503);
-    expect(await put(endpoint, 'quorum', 'no')).to.include({ code: 'no_quorum', status: 503 });
-    expect(await json(`${endpoint}/v1/kv/quorum?consistency=local`)).to.include({ value: 'yes' });
-    expect(await json(`${endpoint}/livez`)).to.deep.equal({ status: 'ok' });
-    expect(await json(`${endpoint}/readyz`)).to.include({ status: 503 });
-
-    for (const node of others) expect((await cluster.dev('restart', node)).code).to.equal(0);
-    expect(await until('a write', async () => (await put(endpoint, 'quorum', 'again'))?.['version'])).to.be.a('number');
-  });
-
   it('collects a bug report of all nodes that answer, in one file', async () => {
     const file = join(cluster.directory, 'report.json');
     await cluster.dev('kill', 3);
@@ -135,5 +123,28 @@ describe('end to end: a cluster of real processes', function () {
     expect(JSON.stringify(first?.['/v1/debug']?.['log'])).to.include('"msg":"ready"');
     expect(first?.['/metrics']).to.include('# TYPE quorate_build_info gauge');
     expect(nodes[2]?.['error']).to.include('ECONNREFUSED');
+  });
+
+  it('rejects requests that need a majority at once when there is none, and still answers local reads', async () => {
+    // The test before has killed node 3.
+    const leader = await cluster.leader();
+    const endpoint = cluster.endpoints[leader - 1] ?? '';
+    expect(await put(endpoint, 'quorum', 'yes')).to.have.property('version');
+    const other = leader === 1 ? 2 : 1;
+
+    await cluster.dev('kill', other);
+    const refused = await until('the refusal', async () => {
+      const answer = await json(`${endpoint}/v1/kv/quorum`);
+      return answer?.['code'] === 'no_quorum' ? answer : undefined;
+    });
+
+    expect(refused['status']).to.equal(503);
+    expect(await put(endpoint, 'quorum', 'no')).to.include({ code: 'no_quorum', status: 503 });
+    expect(await json(`${endpoint}/v1/kv/quorum?consistency=local`)).to.include({ value: 'yes' });
+    expect(await json(`${endpoint}/livez`)).to.deep.equal({ status: 'ok' });
+    expect(await json(`${endpoint}/readyz`)).to.include({ status: 503 });
+
+    expect((await cluster.dev('restart', other)).code).to.equal(0);
+    expect(await until('a write', async () => (await put(endpoint, 'quorum', 'again'))?.['version'])).to.be.a('number');
   });
 });

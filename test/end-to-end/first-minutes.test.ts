@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
-import { freePorts, until } from './dev-cluster.ts';
+import { freePorts, json, until } from './dev-cluster.ts';
 
 const execute = promisify(execFile);
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -60,6 +60,8 @@ describe('end to end: the package, installed in an empty folder', function () {
     const done = await quorate('task', 'submit', 'count', '--requires', 'text', '--payload', '"to be or not to be"', '--wait');
     agent.kill();
     await quorate('dev', 'kill', '1');
+    const roleAt = async (port: number): Promise<unknown> => (await json(`http://127.0.0.1:${port}/v1/status`))?.['role'];
+    await until('an election', async () => ([await roleAt(first + 1), await roleAt(first + 2)].includes('leader') ? true : undefined));
     const status = await until('another leader', async () => {
       const text = await quorate('status');
       return /node-[23] .*leader/.test(text) ? text : undefined;
@@ -98,6 +100,8 @@ describe('end to end: the package, installed in an empty folder', function () {
     };
 
     before(async () => {
+      // These tests need no daemons.
+      await quorate('dev', 'down');
       await cp(join(root, 'examples/testing'), app, { recursive: true });
       for (const name of ['chai', 'vitest']) await symlink(tool(name), join(app, 'node_modules', name));
     });

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { setTimeout as pause } from 'node:timers/promises';
 import { Client } from '@modelcontextprotocol/client';
 import { TasksClientExtension } from '@modelcontextprotocol/client/ext/tasks';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
@@ -51,7 +52,7 @@ describe('end to end: MCP', function () {
       }
       return client.callTool(params);
     };
-    return { callTool: (params) => until('a node to answer', () => tryOnce(params).catch(() => (client = undefined))) };
+    return { callTool: (params) => until('a node to answer', () => tryOnce(params).catch(() => pause(100, (client = undefined)))) };
   }
 
   async function killLeader(): Promise<number> {
@@ -94,14 +95,17 @@ describe('end to end: MCP', function () {
       until(`${tool} to succeed`, async () => {
         const data = await use(tool, input);
         if (data.code !== undefined) expect(data.next, data.cause).to.contain('call again');
-        return data.code === undefined ? data : undefined;
+        return data.code === undefined ? data : pause(100, undefined);
       });
 
     await Promise.all(
       Object.entries(agents).map(async ([by, use]) => {
         while (done.length < ids.length) {
           const { work } = await insist(use, 'take_work', { waitSeconds: 0 });
-          if (work === undefined) continue;
+          if (work === undefined) {
+            await pause(100);
+            continue;
+          }
           // One agent is between `take_work` and `finish` at each kill, and the other one anywhere.
           if ([40, 100, 160].includes(done.push({ id: work.id, by }))) {
             const killed = faults.then(killLeader);
@@ -123,6 +127,7 @@ describe('end to end: MCP', function () {
     for (const name of ['new', 'old']) expect(done.filter(({ by }) => by === name).length, name).to.be.above(10);
   });
 
+  // Node 3 stays dead: the later tests don't need it.
   it('answers the poll of an MCP task at another node, after the one that made it was killed', async () => {
     const { me } = await joinAs(await modernAt(node(3)), 'poller', { capabilities: ['poll'] });
     const id = await taskOf(await tasksAt(node(3)), 'take_work', { me });
@@ -135,7 +140,6 @@ describe('end to end: MCP', function () {
     const { work } = await until('the task to complete', () => poll(second, id));
     expect(work?.id).to.equal('polled');
     expect((await poll(third, id))?.work).to.include({ id: 'polled', fence: work?.fence });
-    await cluster.dev('restart', 3);
   });
 
   it('keeps the lease of a model that never calls again, until its bridge is killed', async () => {

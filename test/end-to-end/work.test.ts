@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { createClient, createWorker, FatalTaskError } from '../../src/client/index.ts';
 import { runWith } from '../daemon/run.ts';
@@ -12,7 +13,7 @@ describe('end to end: queues, gates and graphs', function () {
 
   before(async () => {
     // Votes need four members.
-    cluster = await DevCluster.up(4, '--heartbeat-ms', '50', '--election-timeout-ms', '500', '--votes-auto-approve', 'task-approve');
+    cluster = await DevCluster.up(4, '--votes-auto-approve', 'task-approve');
     base = cluster.endpoints[(await cluster.leader()) % 4] ?? '';
     await until('state version 3', async () => (Number((await json(`${base}/v1/status`))?.['stateVersion']) >= 3 ? true : undefined));
   });
@@ -26,7 +27,7 @@ describe('end to end: queues, gates and graphs', function () {
     return out;
   }
   const fieldOf = async (line: string, field: string): Promise<unknown> => JSON.parse(await quorate(`${line} -o json`))[field];
-  const stateOf = (task: string): Promise<unknown> => fieldOf(`task get ${task}`, 'state');
+  const stateOf = async (task: string): Promise<unknown> => (await json(`${base}/v1/tasks/${task}`))?.['state'];
   const spent = (): Promise<unknown> => fieldOf('queue get research', 'spent');
   const gatesOf = async (task: string): Promise<string> =>
     (await quorate(`explain task ${task}`)).match(/(?<=^ +)(gate|next:) .*/gm)?.join('\n') ?? '';
@@ -119,7 +120,7 @@ describe('end to end: queues, gates and graphs', function () {
     await quorate('flow submit -', '- { type: call, queue: calls }\n'.repeat(100));
 
     await worker.start();
-    await until('the outage', async () => ((await quorate('queue get calls')).includes('gate outage') ? true : undefined));
+    await until('the outage', async () => ((await quorate('queue get calls')).includes('gate outage') ? true : pause(200, undefined)));
     await worker.drain();
     client.close();
 
@@ -154,7 +155,7 @@ describe('end to end: queues, gates and graphs', function () {
     const counts = (wanted: object) =>
       until(JSON.stringify(wanted), async () => {
         const { tasks } = JSON.parse(await quorate('queue get default -o json'));
-        return Object.entries(wanted).every(([state, count]) => tasks[state] === count) ? true : undefined;
+        return Object.entries(wanted).every(([state, count]) => tasks[state] === count) ? true : pause(200, undefined);
       });
 
     try {
