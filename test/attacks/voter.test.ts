@@ -122,7 +122,7 @@ describe('attacks: a voter that lies', function () {
       );
     await cluster.goOn();
 
-    for (const command of ['kill', 'restart']) for (const node of [1, 2, 3]) await cluster.nodes.dev(command, node);
+    for (const command of ['kill', 'restart']) await Promise.all([1, 2, 3].map((node) => cluster.nodes.dev(command, node)));
 
     expect(await cluster.goOn()).to.have.length(3);
   });

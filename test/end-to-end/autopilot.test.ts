@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { AutopilotStatus } from '../../src/node/autopilot-status.ts';
-import { DevCluster, json, quorate, until } from './dev-cluster.ts';
+import { DevCluster, inProcess, json, until } from './dev-cluster.ts';
 
 const flags = ['--heartbeat-ms', '50', '--election-timeout-ms', '1000', '--votes-auto-approve', 'autopilot,spare:*'];
 
@@ -11,7 +11,7 @@ describe('end to end: autopilot', function () {
   after(() => cluster?.down());
 
   it('alerts without a spare, advises, and then exchanges a dead voter by a certificate; the voter returns as a spare', async () => {
-    const up = await DevCluster.up(4, ...flags);
+    const up = await DevCluster.lean(4, ...flags);
     cluster = up;
     const leader = await up.leader();
     const [base = '', dead] = [up.endpoints[leader - 1], (leader % 4) + 1];
@@ -27,7 +27,7 @@ describe('end to end: autopilot', function () {
     const metrics = await (await fetch(`${base}/metrics`)).text();
     const spare = await up.join('node-5', base, ...flags, '--spare');
     const advised = await status('advise', spare);
-    const set = await quorate('--endpoints', spare, 'autopilot', 'set', '--mode', 'act');
+    const set = await inProcess('--endpoints', spare, 'autopilot', 'set', '--mode', 'act');
     await up.votes('node-5', base);
     await up.dev('restart', dead);
     const healed = await status('healthy', up.endpoints[dead - 1]);

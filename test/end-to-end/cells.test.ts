@@ -11,7 +11,7 @@ import { ClientStream } from '../../src/client/stream.ts';
 import { realSurroundings } from '../../src/client/surroundings.ts';
 import { cellOf, drawnId } from '../../src/core/cell.ts';
 import { permitKey } from '../../src/core/permit.ts';
-import { executable, freePorts, quorate, until } from './dev-cluster.ts';
+import { executable, freePorts, inProcess, until } from './dev-cluster.ts';
 
 const record = z.record(z.string(), z.unknown());
 const itemsOf = (body: unknown) => z.object({ items: z.array(record) }).parse(body).items;
@@ -44,12 +44,12 @@ describe('end to end: two cells that ask for tokens', function () {
     return items;
   }
 
-  const command = (...args: string[]) => quorate(...args, '--endpoints', urls[0] ?? '', '--token', admin);
+  const command = (...args: string[]) => inProcess(...args, '--endpoints', urls[0] ?? '', '--token', admin);
 
   before(async () => {
     const port = await freePorts(4);
     urls = [0, 1].map((cell) => `http://127.0.0.1:${port + cell}`);
-    await quorate(
+    await inProcess(
       'cluster',
       'init',
       '--nodes',

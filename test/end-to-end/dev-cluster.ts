@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { parse, stringify } from 'smol-toml';
 import { expectDescribed } from '../api/described.ts';
+import { runWith } from '../daemon/run.ts';
 import { freeRange } from '../../daemon/node/addresses.ts';
 
 const execute = promisify(execFile);
@@ -28,6 +29,12 @@ export async function quorate(...args: string[]): Promise<Outcome> {
   }
 }
 
+/** Runs a command line inside this process, which saves the start of the executable. Its daemons are real processes. */
+export async function inProcess(...args: string[]): Promise<Outcome> {
+  const { code, out, err } = await runWith({ executable }, ...args);
+  return { code, stdout: out, stderr: err };
+}
+
 /** Polls until the probe returns a value. Fails after a minute, far longer than any healthy run takes. */
 export async function until<T>(what: string, probe: () => Promise<T | undefined> | T | undefined): Promise<T> {
   const endMs = performance.now() + 60_000;
@@ -39,6 +46,10 @@ export async function until<T>(what: string, probe: () => Promise<T | undefined>
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }
+
+/** Like `until`, for a probe that costs more than a request. */
+export const untilSlowly = <T>(what: string, probe: () => Promise<T | undefined>): Promise<T> =>
+  until(what, async () => (await probe()) ?? new Promise<undefined>((resolve) => setTimeout(() => resolve(undefined), 300)));
 
 /** The first of `size` free ports. Test processes that run side by side get different ones. */
 export async function freePorts(size: number): Promise<number> {
@@ -66,9 +77,11 @@ export const post = (url: string, body: unknown): Promise<Record<string, unknown
 export class DevCluster {
   readonly directory: string;
   readonly endpoints: readonly string[];
+  readonly #run: typeof quorate;
   readonly #joined: ChildProcess[] = [];
 
-  private constructor(directory: string, endpoints: readonly string[]) {
+  private constructor(directory: string, endpoints: readonly string[], run: typeof quorate) {
+    this.#run = run;
     this.directory = directory;
     this.endpoints = endpoints;
   }
@@ -78,27 +91,37 @@ export class DevCluster {
   }
 
   /** A cluster with these keys in the node.toml of each node. */
-  static async withKeys(keys: Readonly<Record<string, string>>, nodes: number, ...flags: string[]): Promise<DevCluster> {
+  static withKeys(keys: Readonly<Record<string, string>>, nodes: number, ...flags: string[]): Promise<DevCluster> {
+    return DevCluster.#start(quorate, keys, nodes, flags);
+  }
+
+  /** A cluster whose `dev` commands run inside this process, for tests that are not about these commands. */
+  static lean(nodes: number, ...flags: string[]): Promise<DevCluster> {
+    return DevCluster.#start(inProcess, {}, nodes, flags);
+  }
+
+  static async #start(run: typeof quorate, keys: Readonly<Record<string, string>>, nodes: number, flags: string[]): Promise<DevCluster> {
     const directory = mkdtempSync(join(tmpdir(), 'quorate-e2e-'));
     const first = await freePorts(2 * nodes);
     const ports = ['--http-port', String(first), '--peer-port', String(first + nodes)];
     if (Object.keys(keys).length > 0) {
-      await quorate('cluster', 'init', '--nodes', String(nodes), '--dir', directory, ...ports);
+      await run('cluster', 'init', '--nodes', String(nodes), '--dir', directory, ...ports);
       for (let node = 1; node <= nodes; node++) {
         const path = join(directory, `node-${node}`, 'node.toml');
         writeFileSync(path, stringify({ ...parse(readFileSync(path, 'utf8')), ...keys }));
       }
     }
-    const up = await quorate('dev', 'up', '--nodes', String(nodes), '--dir', directory, ...ports, '--detach', ...flags);
+    const up = await run('dev', 'up', '--nodes', String(nodes), '--dir', directory, ...ports, '--detach', ...flags);
     if (up.code !== 0) throw new Error(`dev up failed: ${up.stderr}`);
     return new DevCluster(
       directory,
       Array.from({ length: nodes }, (_, i) => `http://127.0.0.1:${first + i}`),
+      run,
     );
   }
 
   dev(command: string, node: number): Promise<Outcome> {
-    return quorate('dev', command, String(node), '--dir', this.directory);
+    return this.#run('dev', command, String(node), '--dir', this.directory);
   }
 
   pid(node: number): number {
@@ -116,7 +139,7 @@ export class DevCluster {
 
   /** Starts a node that joins through this member. Returns its endpoint. */
   async join(name: string, base: string, ...flags: string[]): Promise<string> {
-    const token = await quorate('--endpoints', base, 'member', 'token');
+    const token = await this.#run('--endpoints', base, 'member', 'token');
     if (token.code !== 0) throw new Error(`no token: ${token.stderr}`);
     const port = await freeRange(2);
     const ports = ['--http-port', String(port), '--peer-port', String(port + 1)];
@@ -155,7 +178,7 @@ export class DevCluster {
 
   async down(): Promise<void> {
     this.killJoined();
-    await quorate('dev', 'down', '--dir', this.directory);
+    await this.#run('dev', 'down', '--dir', this.directory);
     rmSync(this.directory, { recursive: true, force: true });
     await expectDescribed();
   }

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Signable, signBatch } from '../../src/byzantine/certificates/attestation.ts';
 import { Authenticator } from '../../src/byzantine/channel/authenticator.ts';
@@ -20,6 +20,8 @@ import { loadIdentity } from '../../src/transport/identity.ts';
 // - Those with an even number get both ballots, as from a careless liar.
 // - For the first and the last member every other frame has a wrong MAC (one of them may be a liar too).
 // - The second member gets nothing at all.
+//
+// It doesn't lie as long as a file `DIR.honest` exists.
 
 const dataDir = process.argv[process.argv.indexOf('--data-dir') + 1] ?? '';
 const { nodeId, privateKey } = loadIdentity(Buffer.from(readFileSync(join(dataDir, 'key'), 'utf8'), 'base64'));
@@ -84,6 +86,7 @@ function told(to: MemberIndex, records: readonly FrameRecord[]): readonly FrameR
 const { seal } = Authenticator.prototype;
 let frames = 0;
 Authenticator.prototype.seal = function liarsSeal(this: Authenticator, to: MemberIndex, payload: Uint8Array): Uint8Array | undefined {
+  if (existsSync(`${dataDir}.honest`)) return seal.call(this, to, payload);
   if (to === silentTo) return undefined;
   const [lies = payload] = packRecords(told(to, unpackRecords(payload) ?? []).map((record) => encodeRecord(record)));
   const frame = seal.call(this, to, lies);

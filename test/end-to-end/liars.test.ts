@@ -1,9 +1,10 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import { DevCluster, json, post, quorate, until } from './dev-cluster.ts';
+import { parse, stringify } from 'smol-toml';
+import { Daemons } from './daemons.ts';
+import { freePorts, inProcess, json, post, until, untilSlowly } from './dev-cluster.ts';
 
 const liar = fileURLToPath(new URL('liar.js', import.meta.url));
 
@@ -15,54 +16,58 @@ async function refusedFrames(endpoint: string): Promise<number> {
 
 describe('end to end: Byzantine votes among seven real processes of which some lie', function () {
   this.timeout(180_000);
-  let cluster: DevCluster;
-  const liars: ChildProcess[] = [];
+  let daemons: Daemons;
+  let endpoints: readonly string[];
 
-  /** Replaces an honest process by one that lies. */
-  async function corrupt(node: number): Promise<void> {
-    await cluster.dev('kill', node);
-    const args = ['start', '--data-dir', join(cluster.directory, `node-${node}`), '--votes-auto-approve', '*'];
-    liars.push(spawn(process.execPath, [liar, ...args], { stdio: 'ignore' }));
-    await until(`liar ${node}`, () => json(`${cluster.endpoints[node - 1]}/livez`));
-  }
+  /** Node 5 is honest while this file exists. */
+  const honesty = (): string => join(daemons.directory, 'node-5.honest');
 
   const open = (node: number, body: Record<string, unknown>) =>
     until('a quorum to be reachable', async () => {
-      const answer = await post(`${cluster.endpoints[node]}/v1/votes`, body);
+      const answer = await post(`${endpoints[node]}/v1/votes`, body);
       return answer?.['id'] === undefined ? undefined : answer;
     });
 
   before(async () => {
-    cluster = await DevCluster.up(7, '--votes-auto-approve', 'deploy');
-    await corrupt(6);
-    await corrupt(7);
+    daemons = new Daemons();
+    const port = await freePorts(14);
+    endpoints = Array.from({ length: 7 }, (_, node) => `http://127.0.0.1:${port + node}`);
+    await inProcess('cluster', 'init', '--nodes', '7', '--dir', daemons.directory, '--http-port', `${port}`, '--peer-port', `${port + 7}`);
+    // Ballots need no token then, as after `dev up`.
+    for (let node = 1; node <= 7; node++) {
+      const settings = join(daemons.directory, `node-${node}`, 'node.toml');
+      writeFileSync(settings, stringify({ ...parse(readFileSync(settings, 'utf8')), toy: true }));
+    }
+    writeFileSync(honesty(), '');
+    for (const node of [1, 2, 3, 4]) daemons.start(`node-${node}`, ['--votes-auto-approve', 'deploy']);
+    daemons.start('node-5', ['--votes-auto-approve', 'deploy,release'], liar);
+    for (const node of [6, 7]) daemons.start(`node-${node}`, ['--votes-auto-approve', '*'], liar);
+    for (const endpoint of endpoints)
+      await untilSlowly(`${endpoint} to serve`, async () => (await json(`${endpoint}/readyz`))?.['status'] === 'ok' || undefined);
   });
 
-  after(async () => {
-    for (const process of liars) process.kill('SIGKILL');
-    await cluster.down();
-  });
+  after(() => daemons.down());
 
   it('decides with two liars, by certificates that the offline check accepts, at every honest node', async () => {
     for (const node of [0, 2, 4]) {
       const { id } = await open(node, { subject: `web@${node}`, kind: 'deploy', timeoutMs: 600_000 });
-      const certificate = join(cluster.directory, 'cert.json');
+      const certificate = join(daemons.directory, 'cert.json');
 
       const votes = await Promise.all(
         [0, 1, 2, 3, 4].map((each) =>
           until('the decision', async () => {
-            const vote = await json(`${cluster.endpoints[each]}/v1/votes/${String(id)}?wait=5s`);
+            const vote = await json(`${endpoints[each]}/v1/votes/${String(id)}?wait=5s`);
             return vote?.['state'] === 'decided' ? vote : undefined;
           }),
         ),
       );
       writeFileSync(certificate, JSON.stringify(votes[4]?.['certificate']));
-      const verified = await quorate(
+      const verified = await inProcess(
         'vote',
         'verify',
         certificate,
         '--genesis',
-        join(cluster.directory, 'genesis.json'),
+        join(daemons.directory, 'genesis.json'),
         '--option',
         'approve',
       );
@@ -73,12 +78,12 @@ describe('end to end: Byzantine votes among seven real processes of which some l
   });
 
   it('has evidence that convicts a liar by the genesis alone', async () => {
-    const file = join(cluster.directory, 'evidence.json');
+    const file = join(daemons.directory, 'evidence.json');
     // Only the liars vote at once, so nothing is decided before their messages arrive.
     await open(0, { subject: 'nobody knows', kind: 'unheard-of', timeoutMs: 600_000 });
-    const found = await until('evidence', async () => {
-      for (const endpoint of cluster.endpoints.slice(0, 5)) {
-        const { stdout } = await quorate('vote', 'evidence', '-o', 'ndjson', '--endpoints', endpoint);
+    const found = await untilSlowly('evidence', async () => {
+      for (const endpoint of endpoints.slice(0, 5)) {
+        const { stdout } = await inProcess('vote', 'evidence', '-o', 'ndjson', '--endpoints', endpoint);
         const line = stdout.split('\n').find((each) => each.includes('"isTransferable":true'));
         if (line !== undefined) return line;
       }
@@ -86,10 +91,10 @@ describe('end to end: Byzantine votes among seven real processes of which some l
     });
     writeFileSync(file, found);
 
-    const checked = await quorate('vote', 'evidence', '--check', file, '--genesis', join(cluster.directory, 'genesis.json'));
-    const status = await Promise.all([5, 6].map((node) => json(`${cluster.endpoints[node]}/v1/status`)));
+    const checked = await inProcess('vote', 'evidence', '--check', file, '--genesis', join(daemons.directory, 'genesis.json'));
+    const status = await Promise.all([5, 6].map((node) => json(`${endpoints[node]}/v1/status`)));
 
-    const refused = await Promise.all(cluster.endpoints.slice(0, 5).map(refusedFrames));
+    const refused = await Promise.all(endpoints.slice(0, 5).map(refusedFrames));
 
     expect(checked.code, checked.stdout).to.equal(0);
     expect(Math.max(...refused)).to.be.greaterThan(0);
@@ -97,21 +102,21 @@ describe('end to end: Byzantine votes among seven real processes of which some l
   });
 
   it('never says yes when three lie and the honest four say no', async () => {
-    await corrupt(5);
+    rmSync(honesty());
     const honest = [0, 1, 2, 3];
 
-    for (const round of [1, 2, 3]) {
+    const play = async (round: number): Promise<void> => {
       const { id } = await open(round % 4, { subject: `release ${round}`, kind: 'release', timeoutMs: 1000 });
       await Promise.all(
         honest.map((node) =>
           until('the ballot', async () => {
-            const answer = await post(`${cluster.endpoints[node]}/v1/votes/${String(id)}/ballots`, { choice: 'reject' });
+            const answer = await post(`${endpoints[node]}/v1/votes/${String(id)}/ballots`, { choice: 'reject' });
             return answer?.['id'] ?? (answer?.['code'] === 'wrong_state' ? id : undefined);
           }),
         ),
       );
 
-      const votes = await Promise.all(honest.map((node) => json(`${cluster.endpoints[node]}/v1/votes/${String(id)}?wait=3s`)));
+      const votes = await Promise.all(honest.map((node) => json(`${endpoints[node]}/v1/votes/${String(id)}?wait=3s`)));
 
       // With more than F liars a vote may stay open, but an option that the honest members reject is never approved.
       for (const vote of votes) {
@@ -125,6 +130,8 @@ describe('end to end: Byzantine votes among seven real processes of which some l
         const { ballots } = vote as { ballots: readonly { readonly choice: string }[] };
         expect(ballots.map(({ choice }) => choice)).to.include('reject');
       }
-    }
+    };
+
+    await Promise.all([1, 2, 3].map(play));
   });
 });

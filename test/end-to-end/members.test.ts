@@ -1,84 +1,134 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { DevCluster, executable, freePorts, json, quorate, until } from './dev-cluster.ts';
+import { Daemons } from './daemons.ts';
+import { DevCluster, freePorts, inProcess, json, until, untilSlowly } from './dev-cluster.ts';
 
 const fast = ['--heartbeat-ms', '50', '--election-timeout-ms', '500'];
 const benches = fileURLToPath(new URL('../../tools/main.js', import.meta.url));
 
-describe('end to end: members that come and go', function () {
+describe('end to end: members that come, move and go', function () {
   this.timeout(120_000);
-  let cluster: DevCluster;
-  let second: string;
-  let third: string;
+  const names = ['node-1', 'second', 'third'];
+  /** The address of each node. */
+  let hosts = names.map(() => '127.0.0.1');
+  let daemons: Daemons;
+  let port: number;
 
-  before(async () => {
-    cluster = await DevCluster.up(1, ...fast);
-    await cluster.leader();
-  });
+  const urlOf = (name: string): string => `http://${hosts[names.indexOf(name)]}:${port + names.indexOf(name)}`;
+  const peerOf = (name: string): string => `${hosts[names.indexOf(name)]}:${port + 3 + names.indexOf(name)}`;
+  const at = (name: string, ...args: string[]) => inProcess('--endpoints', urlOf(name), ...args);
+  const statusOf = (name: string) => json(`${urlOf(name)}/v1/status`);
+  const succeeds = (what: string, name: string, ...args: string[]) =>
+    untilSlowly(what, async () => {
+      const { code, stdout } = await at(name, ...args);
+      return code === 0 ? stdout : undefined;
+    });
+  const membersAt = (name: string) =>
+    until(`a leader of ${name}`, async () => {
+      const status = await statusOf(name);
+      return (status?.['leader'] ?? null) === null
+        ? undefined
+        : (status?.['members'] as { nodeId: string; name: string; voter: boolean }[]);
+    });
 
-  after(() => cluster.down());
-
-  async function joinNode(name: string, base: string): Promise<string> {
-    const url = await cluster.join(name, base, ...fast);
-    await cluster.votes(name, url);
-    return url;
+  function start(name: string, ...flags: string[]): void {
+    const node = names.indexOf(name);
+    const host = hosts[node] ?? '';
+    const ports = ['--http-port', `${port + node}`, '--peer-port', `${port + 3 + node}`];
+    daemons.start(name, ['--http-host', host, '--peer-host', host, ...ports, ...fast, ...flags]);
   }
 
-  it('a founder of one that has peers now and loses its store is repaired by them', async () => {
-    const [founder = ''] = cluster.endpoints;
-    second = await joinNode('second', founder);
-    third = await joinNode('third', second);
-    await quorate('--endpoints', founder, 'kv', 'put', 'before', '1');
-    await cluster.dev('kill', 1);
-    rmSync(join(cluster.directory, 'node-1', 'store'), { recursive: true });
+  async function joinNode(name: string, through: string): Promise<void> {
+    const token = await succeeds('a token', through, 'member', 'token');
+    start(name, '--join', urlOf(through), '--token', token.trim());
+    await until(`${name} to become a voter`, async () => (await membersAt(name)).find((member) => member.name === name && member.voter));
+  }
 
-    await cluster.dev('restart', 1);
-
-    const found = await until('the founder to serve', async () => {
-      const read = await quorate('--endpoints', founder, '-o', 'json', 'kv', 'get', 'before');
-      return read.code === 0 ? read.stdout : undefined;
-    });
-    expect(JSON.parse(found)).to.include({ key: 'before', value: '1' });
+  before(async () => {
+    daemons = new Daemons();
+    port = await freePorts(6);
+    await inProcess('cluster', 'init', '--nodes', '1', '--dir', daemons.directory, '--http-port', `${port}`, '--peer-port', `${port + 3}`);
+    start('node-1');
+    await membersAt('node-1');
   });
 
-  it('a leader that was removed says so, and answers nothing that it cannot know', async () => {
-    await until('the second to lead', async () => {
-      const moved = await quorate('--endpoints', third, 'member', 'transfer-leader', 'second');
-      return moved.code === 0 ? true : undefined;
+  after(() => daemons.down());
+
+  it('a founder of one that has peers now and loses its store is repaired by them', async () => {
+    await joinNode('second', 'node-1');
+    await joinNode('third', 'second');
+    await at('node-1', 'kv', 'put', 'before', '1');
+    await daemons.kill('node-1');
+    rmSync(join(daemons.directory, 'node-1', 'store'), { recursive: true });
+
+    start('node-1');
+
+    const found = await succeeds('the founder to serve', 'node-1', '-o', 'json', 'kv', 'get', 'before');
+    expect(JSON.parse(found)).to.include({ key: 'before', value: '1' });
+    await until('the founder to be whole', async () => (await statusOf('node-1'))?.['lost'] === null || undefined);
+  });
+
+  it('all nodes at new addresses find each other through one that --join names, and can be told to the cluster', async function () {
+    // Other systems have only one loopback address.
+    if (process.platform !== 'linux') this.skip();
+    await daemons.kill(...names);
+    hosts = names.map((_, node) => `127.0.1.${node + 1}`);
+
+    start('node-1');
+    await until('the first node', async () => (await statusOf('node-1'))?.['role']);
+    for (const name of ['second', 'third']) start(name, '--join', urlOf('node-1'));
+
+    for (const { nodeId, name } of await membersAt('node-1')) {
+      const told = await at('node-1', 'member', 'add', nodeId, '--name', name, '--http', urlOf(name), '--peer', peerOf(name));
+      expect(told.code, told.stderr).to.equal(0);
+    }
+    const status = await at('node-1', 'status', '--check', '--wait', '30s');
+    expect(status.code, status.stderr).to.equal(0);
+  });
+
+  it('a node that is asked to leave stays if the others could not go on without it', async () => {
+    await succeeds('the second to lead', 'third', 'member', 'transfer-leader', 'second');
+    await daemons.kill('node-1');
+    await until('the leader to notice', async () => {
+      const { reachable } = ((await statusOf('second'))?.['partition'] ?? {}) as { reachable?: string[] };
+      return reachable?.includes('node-1') === false || undefined;
     });
 
-    // Rejected as long as the founder, which lost its store, has no vote.
-    await until('the second to be removed', async () => {
-      const outcome = await quorate('--endpoints', third, 'member', 'remove', 'second');
-      return outcome.code === 0 ? true : undefined;
-    });
-    await until('the second to know', async () => ((await json(`${second}/v1/status`))?.['removed'] === true ? true : undefined));
-    expect(await json(`${second}/v1/kv/before`)).to.include({ status: 503, code: 'unavailable' });
-    expect(await json(`${second}/v1/kv/before?consistency=local`)).to.include({ value: '1' });
-    expect(await json(`${second}/readyz`)).to.include({ status: 503 });
-    expect((await json(`${third}/v1/status`))?.['removed']).to.equal(false);
+    const refused = await at('third', 'member', 'leave', '--data-dir', join(daemons.directory, 'third'));
+
+    expect(refused).to.include({ code: 5 });
+    expect(refused.stderr).to.match(/of the 2 voters there would be, 1 can't be reached or can't write: node-/);
+    expect(await statusOf('third')).to.include({ removed: false });
   });
 
   it('a node that was removed while it was down finds that out', async () => {
-    const fourth = await joinNode('fourth', third);
-    await cluster.dev('kill', 1);
-    await until('the founder to be removed', async () => {
-      const outcome = await quorate('--endpoints', fourth, 'member', 'remove', 'node-1');
-      return outcome.code === 0 ? true : undefined;
-    });
+    await succeeds('the founder to be removed', 'third', 'member', 'remove', 'node-1');
 
-    await cluster.dev('restart', 1);
+    start('node-1');
 
     const status = await until('the founder to know', async () => {
-      const told = await json(`${cluster.endpoints[0] ?? ''}/v1/status`);
+      const told = await statusOf('node-1');
       return told?.['removed'] === true ? told : undefined;
     });
-    expect((status['members'] as { name: string }[]).map(({ name }) => name)).to.have.members(['third', 'fourth']);
+    await daemons.kill('node-1');
+    expect((status['members'] as { name: string }[]).map(({ name }) => name)).to.have.members(['second', 'third']);
+  });
+
+  it('a leader that was removed says so, and answers nothing that it cannot know', async () => {
+    const second = urlOf('second');
+    await succeeds('the second to lead', 'third', 'member', 'transfer-leader', 'second');
+
+    await succeeds('the second to be removed', 'third', 'member', 'remove', 'second');
+
+    await until('the second to know', async () => (await statusOf('second'))?.['removed'] === true || undefined);
+    expect(await json(`${second}/v1/kv/before`)).to.include({ status: 503, code: 'unavailable' });
+    expect(await json(`${second}/v1/kv/before?consistency=local`)).to.include({ value: '1' });
+    expect(await json(`${second}/readyz`)).to.include({ status: 503 });
+    expect((await statusOf('third'))?.['removed']).to.equal(false);
   });
 });
 
@@ -88,12 +138,7 @@ describe('end to end: a node that leaves', function () {
   /** Numbers of the members. */
   let rest = [1, 2, 3];
   const urlOf = (node: number): string => cluster.endpoints[node - 1] ?? '';
-  const leave = (node: number, ...flags: string[]) => quorate('--endpoints', urlOf(node), 'member', 'leave', ...flags);
-  const reaches = (node: number, other: number, expected: boolean) =>
-    until(`node ${node} to notice`, async () => {
-      const { reachable } = ((await json(`${urlOf(node)}/v1/status`))?.['partition'] ?? {}) as { reachable?: string[] };
-      return reachable?.includes(`node-${other}`) === expected ? true : undefined;
-    });
+  const leave = (node: number, ...flags: string[]) => inProcess('--endpoints', urlOf(node), 'member', 'leave', ...flags);
   const ended = (pid: number) =>
     until('the process to end', () => {
       try {
@@ -105,26 +150,10 @@ describe('end to end: a node that leaves', function () {
     });
 
   before(async () => {
-    cluster = await DevCluster.up(3, ...fast);
+    cluster = await DevCluster.lean(3, ...fast);
   });
 
   after(() => cluster.down());
-
-  it('stays if the others could not go on without it', async () => {
-    const leader = await cluster.leader();
-    const [dead = 0, living = 0] = rest.filter((node) => node !== leader);
-    await cluster.dev('kill', dead);
-
-    await reaches(leader, dead, false);
-
-    const refused = await leave(living);
-
-    expect(refused).to.include({ code: 5 });
-    expect(refused.stderr).to.match(/of the 2 voters there would be, 1 can't be reached or can't write: node-/);
-    expect(await json(`${urlOf(living)}/v1/status`)).to.include({ removed: false });
-    await cluster.dev('restart', dead);
-    await reaches(leader, dead, true);
-  });
 
   it('hands over if it leads, is removed, and stops', async () => {
     const leader = await cluster.leader();
@@ -137,7 +166,7 @@ describe('end to end: a node that leaves', function () {
     expect(left.stdout, left.stderr).to.equal(`node-${leader} has left the cluster and stops\n`);
     await ended(pid);
     expect(cluster.logEnd(leader)).to.include('left the cluster').and.include('stopped');
-    const put = await quorate('--endpoints', urlOf(next), 'kv', 'put', 'still', 'writable');
+    const put = await inProcess('--endpoints', urlOf(next), 'kv', 'put', 'still', 'writable');
     expect(put.code, put.stderr).to.equal(0);
   });
 
@@ -156,9 +185,9 @@ describe('end to end: a node that leaves', function () {
   });
 
   it('does not keep `dev up` from starting the others again', async () => {
-    await quorate('dev', 'down', '--dir', cluster.directory);
+    await inProcess('dev', 'down', '--dir', cluster.directory);
 
-    const up = await quorate('dev', 'up', '--dir', cluster.directory, '--detach', ...fast);
+    const up = await inProcess('dev', 'up', '--dir', cluster.directory, '--detach', ...fast);
 
     expect(up.code, up.stderr).to.equal(0);
     expect(up.stdout.match(/^node-\d/gm)).to.deep.equal(rest.map((node) => `node-${node}`));
@@ -179,52 +208,5 @@ describe('end to end: a cluster that grows and shrinks under load', function () 
     expect(phases.map(({ phase }) => phase)).to.deep.equal(['1', '1 to 3', '3', '3 to 5', '5', '5 to 3', '3', '3 to 1', '1', 'all']);
     expect(phases.at(-1)).to.include({ lost: 0 });
     expect(phases.reduce((sum, { acknowledged }) => sum + acknowledged, 0)).to.be.above(100);
-  });
-});
-
-describe('end to end: all nodes at new addresses', function () {
-  this.timeout(120_000);
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-e2e-'));
-  const running: ChildProcess[] = [];
-
-  after(() => {
-    for (const node of running) node.kill('SIGKILL');
-    rmSync(directory, { recursive: true });
-  });
-
-  it('find each other through one that --join names, and can be told to the cluster', async function () {
-    // Other systems have only one loopback address.
-    if (process.platform !== 'linux') this.skip();
-    const first = await freePorts(6);
-    await quorate('cluster', 'init', '--nodes', '3', '--dir', directory, '--http-port', `${first}`, '--peer-port', `${first + 3}`);
-    const urls = [0, 1, 2].map((i) => `http://127.0.1.${i + 1}:${first + i}`);
-    const [named = ''] = urls;
-    const start = (node: number, ...flags: string[]): void => {
-      const args = [executable, 'start', '--data-dir', join(directory, `node-${node}`), ...flags];
-      running.push(spawn(process.execPath, args, { stdio: 'ignore' }));
-    };
-    const hosts = (node: number): string[] => ['--http-host', `127.0.1.${node}`, '--peer-host', `127.0.1.${node}`];
-    const membersAt = (url: string) =>
-      until('a leader', async () => {
-        const status = await json(`${url}/v1/status`);
-        return (status?.['leader'] ?? null) === null ? undefined : (status?.['members'] as { nodeId: string; name: string }[]);
-      });
-    for (const node of [1, 2, 3]) start(node);
-    for (const port of [first, first + 1, first + 2]) await membersAt(`http://127.0.0.1:${port}`);
-    const ended = running.splice(0).map((node) => new Promise((resolve) => node.once('exit', resolve).kill('SIGKILL')));
-    await Promise.all(ended);
-
-    start(1, ...hosts(1));
-    await until('the first node', async () => ((await json(`${named}/v1/status`))?.['role'] === undefined ? undefined : true));
-    for (const node of [2, 3]) start(node, ...hosts(node), '--join', named);
-
-    const members = await membersAt(named);
-    for (const [i, { nodeId, name }] of members.entries()) {
-      const where = ['--http', urls[i] ?? '', '--peer', `127.0.1.${i + 1}:${first + 3 + i}`];
-      const told = await quorate('--endpoints', named, 'member', 'add', nodeId, '--name', name, ...where);
-      expect(told.code, told.stderr).to.equal(0);
-    }
-    const status = await quorate('--endpoints', named, 'status', '--check', '--wait', '30s');
-    expect(status.code, status.stderr).to.equal(0);
   });
 });

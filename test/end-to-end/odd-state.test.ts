@@ -1,8 +1,8 @@
-import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import { runWith } from '../daemon/run.ts';
 import { freePorts, json, until } from './dev-cluster.ts';
 import { ReleaseCopy } from './release-copy.ts';
 
@@ -11,7 +11,7 @@ describe('end to end: a node that applies a command differently', function () {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-odd-'));
   const dir = join(directory, 'cluster');
   let endpoints: readonly string[] = [];
-  let run: (...args: string[]) => void;
+  let run: (...args: string[]) => Promise<void>;
 
   before(async () => {
     const release = new ReleaseCopy(join(directory, 'release'));
@@ -20,14 +20,17 @@ describe('end to end: a node that applies a command differently', function () {
       'keys.put(key, value,',
       "keys.put(key, value === 'right' && process.argv.join().includes('node-2') ? 'wrong' : value,",
     ]);
-    run = (...args) => void execFileSync(process.execPath, [release.executable, 'dev', ...args, '--dir', dir], { stdio: 'ignore' });
+    run = async (...args) => {
+      const { code, err } = await runWith({ executable: release.executable }, 'dev', ...args, '--dir', dir);
+      expect(code, err).to.equal(0);
+    };
     const first = await freePorts(6);
     endpoints = [0, 1, 2].map((i) => `http://127.0.0.1:${first + i}`);
-    run('up', '--nodes', '3', '--http-port', String(first), '--peer-port', String(first + 3), '--detach');
+    await run('up', '--nodes', '3', '--http-port', String(first), '--peer-port', String(first + 3), '--detach');
   });
 
-  after(() => {
-    run('down');
+  after(async () => {
+    await run('down');
     rmSync(directory, { recursive: true, force: true });
   });
 
@@ -40,8 +43,8 @@ describe('end to end: a node that applies a command differently', function () {
 
     await until('the wrong value', async () => ((await valueAt(2)) === 'wrong' ? true : undefined));
     await until('the right one', async () => ((await valueAt(2)) === 'right' ? true : undefined));
-    run('kill', '2');
-    run('restart', '2');
+    await run('kill', '2');
+    await run('restart', '2');
     await until('the right one after a restart', async () => ((await valueAt(2)) === 'right' ? true : undefined));
 
     expect(readFileSync(join(dir, 'node-2', 'log'), 'utf8'))

@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { DevCluster, json, post, quorate, until } from './dev-cluster.ts';
+import { createClient } from '../../src/client/index.ts';
+import { DevCluster, inProcess, json, type Outcome, post, until, untilSlowly } from './dev-cluster.ts';
 
 const fast = ['--heartbeat-ms', '50', '--election-timeout-ms', '500'];
 
@@ -12,41 +13,59 @@ interface Vote {
   readonly proposer: string;
 }
 
-describe('end to end: a node that joins a guarded cluster', function () {
+interface Wanted {
+  readonly kind: string;
+  readonly subject: string;
+  readonly payload: string;
+}
+
+/** `*` excludes the actions that the log applies. */
+const policy = ['--votes-auto-approve', 'deployment-approve,secret-unlock,force,evict,membership'];
+
+// The tests follow one cluster through its epochs.
+describe('end to end: nodes that join and leave a guarded cluster whose policies approve', function () {
   this.timeout(180_000);
-  let cluster: DevCluster | undefined;
+  let cluster: DevCluster;
+  let base: string;
+  let newcomer: string;
 
-  afterEach(() => cluster?.down());
-
-  it('becomes a voter by itself where the policies approve, and the members of the next epoch are proven by the chain', async () => {
-    cluster = await DevCluster.up(4, ...fast, '--votes-auto-approve', 'membership');
+  before(async () => {
+    cluster = await DevCluster.lean(4, ...fast, ...policy);
     await cluster.leader();
-    const [base = ''] = cluster.endpoints;
-
-    const newcomer = await cluster.join('node-5', base, ...fast, '--votes-auto-approve', 'membership');
-    await cluster.votes('node-5', newcomer);
-    const chain = join(cluster.directory, 'chain.json');
-    const epoch = await quorate('--endpoints', newcomer, 'vote', 'epoch', chain);
-    const certificates = (JSON.parse(readFileSync(chain, 'utf8')) as { links: { certificate: string | null }[] }).links;
-
-    expect(epoch.stdout).to.match(/^epoch 1, 5 members/);
-    expect(certificates.map(({ certificate }) => typeof certificate)).to.deep.equal(['string']);
-
-    const trusted = ['--genesis', join(cluster.directory, 'genesis.json'), '--chain', chain];
-    const { nodeId } = (await json(`${newcomer}/v1/status`)) ?? {};
-    await until("an audit that counts the newcomer's signature", async () => {
-      const log = `${chain}.${performance.now()}`;
-      await quorate('--endpoints', base, 'audit', 'export', log);
-      return (await quorate('audit', 'verify', log, ...trusted)).stdout.includes(String(nodeId)) || undefined;
-    });
+    base = cluster.endpoints[0] ?? '';
   });
 
-  it('ends an epoch; a client that waits for a vote gets the outcome of the one in which it goes on', async () => {
-    const up = await DevCluster.up(4, ...fast, '--votes-auto-approve', 'membership');
-    cluster = up;
-    await up.leader();
-    const [base = '', ...others] = up.endpoints;
-    const [genesis, cert, chain] = ['genesis.json', 'cert.json', 'chain.json'].map((name) => join(up.directory, name)) as [
+  after(() => cluster.down());
+
+  const run = (...args: string[]): Promise<Outcome> => inProcess('--endpoints', cluster.endpoints[1] ?? '', ...args);
+  const inDirectory = (name: string): string => join(cluster.directory, name);
+
+  /** Holds a vote of the members, and writes its certificate to a file. */
+  async function approve(name: string, { kind, subject, payload }: Wanted): Promise<string> {
+    const file = inDirectory(name);
+    await untilSlowly(`a vote on ${subject}`, async () => {
+      const vote = await run(
+        'vote',
+        'open',
+        subject,
+        '--kind',
+        kind,
+        '--payload',
+        payload,
+        '--wait',
+        '--cert',
+        file,
+        '--expect',
+        'approve',
+      );
+      return vote.code === 0 ? true : undefined;
+    });
+    return file;
+  }
+
+  it('a newcomer ends an epoch; a client that waits for a vote gets the outcome of the one in which it goes on', async () => {
+    const others = cluster.endpoints.slice(1);
+    const [genesis, cert, chain] = ['genesis.json', 'cert.json', 'chain.json'].map((name) => join(cluster.directory, name)) as [
       string,
       string,
       string,
@@ -55,9 +74,9 @@ describe('end to end: a node that joins a guarded cluster', function () {
       const opened = await post(`${base}/v1/votes`, { subject: 'deploy:web', timeoutMs: 600_000 });
       return typeof opened?.['id'] === 'string' ? opened['id'] : undefined;
     });
-    const waits = quorate('--endpoints', base, 'vote', 'get', first, '--wait', '-o', 'json');
+    const waits = inProcess('--endpoints', base, 'vote', 'get', first, '--wait', '-o', 'json');
 
-    const newcomer = await up.join('node-5', others[0] ?? '', ...fast, '--votes-auto-approve', 'membership');
+    newcomer = await cluster.join('node-5', others[0] ?? '', ...fast, ...policy);
     const second = await until('the vote to go on', async () => {
       const vote = await json(`${others[1]}/v1/votes/${first}`);
       return vote?.['n'] === 5 ? String(vote['id']) : undefined;
@@ -69,9 +88,9 @@ describe('end to end: a node that joins a guarded cluster', function () {
       });
     }
     const waited = await waits;
-    await quorate('--endpoints', newcomer, 'vote', 'epoch', chain);
-    await quorate('--endpoints', base, 'vote', 'cert', first, cert);
-    const verified = await quorate('vote', 'verify', cert, '--genesis', genesis, '--chain', chain, '--option', 'approve');
+    await inProcess('--endpoints', newcomer, 'vote', 'epoch', chain);
+    await inProcess('--endpoints', base, 'vote', 'cert', first, cert);
+    const verified = await inProcess('vote', 'verify', cert, '--genesis', genesis, '--chain', chain, '--option', 'approve');
 
     expect(second).to.not.equal(first);
     expect(waited.code, waited.stderr).to.equal(0);
@@ -79,55 +98,120 @@ describe('end to end: a node that joins a guarded cluster', function () {
     expect(verified.code, verified.stdout).to.equal(0);
   });
 
-  it('is approved and lost together with a voter; the others make the approval void, and can evict that voter', async () => {
-    const up = await DevCluster.up(4, ...fast, '--votes-auto-approve', 'membership,evict');
-    cluster = up;
-    const leader = await up.leader();
+  it('it has become a voter by itself, and the members of the next epoch are proven by the chain', async () => {
+    await cluster.votes('node-5', newcomer);
+    const chain = join(cluster.directory, 'first-chain.json');
+    const epoch = await inProcess('--endpoints', newcomer, 'vote', 'epoch', chain);
+    const certificates = (JSON.parse(readFileSync(chain, 'utf8')) as { links: { certificate: string | null }[] }).links;
+
+    expect(epoch.stdout).to.match(/^epoch 1, 5 members/);
+    expect(certificates.map(({ certificate }) => typeof certificate)).to.deep.equal(['string']);
+
+    const trusted = ['--genesis', join(cluster.directory, 'genesis.json'), '--chain', chain];
+    const { nodeId } = (await json(`${newcomer}/v1/status`)) ?? {};
+    await untilSlowly("an audit that counts the newcomer's signature", async () => {
+      const log = `${chain}.${performance.now()}`;
+      await inProcess('--endpoints', base, 'audit', 'export', log);
+      return (await inProcess('audit', 'verify', log, ...trusted)).stdout.includes(String(nodeId)) || undefined;
+    });
+  });
+
+  it('a voter goes only by a certificate; the others vote on, and their certificates are verified offline by the chain', async () => {
+    const last = String((await json(`${newcomer}/v1/status`))?.['nodeId']);
+    const refused = await run('member', 'remove', 'node-5');
+    const wanted = await json(`${base}/v1/members/${last}`, { method: 'DELETE' });
+    const evict = await approve('evict.json', wanted as unknown as Wanted);
+
+    const removed = await run('member', 'remove', 'node-5', '--certificate', evict);
+    const chain = inDirectory('longer-chain.json');
+    const shown = await run('vote', 'epoch', chain);
+    cluster.killJoined();
+    const later = await approve('later.json', { kind: 'deployment-approve', subject: 'deploy:web', payload: 'v2' });
+    const enacted = await run('vote', 'enact', later, '--payload', 'v2');
+    const genesis = inDirectory('genesis.json');
+
+    expect(refused).to.include({ code: 7 });
+    expect(wanted).to.include({ status: 409, code: 'certificate_required', kind: 'evict' });
+    expect(removed.code, removed.stderr).to.equal(0);
+    expect(shown.stdout).to.match(/^epoch 2, 4 members/);
+    expect(enacted.code, enacted.stderr).to.equal(0);
+    expect((await inProcess('vote', 'verify', later, '--genesis', genesis)).stdout).to.match(/wrong_epoch/);
+    expect(await inProcess('vote', 'verify', later, '--genesis', genesis, '--chain', chain)).to.include({ code: 0 });
+    expect((await run('vote', 'cert', (JSON.parse(readFileSync(evict, 'utf8')) as { id: string }).id)).code).to.equal(0);
+  });
+
+  it('rejects an invalid certificate, and says so', async () => {
+    const decide = (body: unknown) => post(`${base}/v1/decisions`, body);
+
+    expect(await decide({ certificate: 'AAAA' })).to.include({ status: 400, code: 'bad_certificate' });
+    expect(await decide({ certificate: '?' })).to.include({ status: 400, code: 'invalid_argument' });
+    expect(await decide({})).to.include({ status: 400, code: 'invalid_argument' });
+  });
+
+  it('keeps secrets that the members of the new epoch unlock', async () => {
+    const client = createClient({ endpoints: cluster.endpoints });
+    await client.secrets.put('db', 'hush');
+
+    const read = await client.secrets.read(await client.secrets.ask('db', { openForMs: 10_000 }), { waitMs: 30_000 });
+    client.close();
+
+    expect(read).to.equal('hush');
+  });
+
+  it('another is approved and lost together with a voter; the others make the approval void, and can evict that voter', async () => {
+    const leader = await cluster.leader();
     const lost = (leader % 4) + 1;
-    const [base = '', left] = [up.endpoints[leader - 1], up.endpoints.filter((_, node) => node !== lost - 1)];
-    const newcomer = await up.join('node-5', base, ...fast, '--role', 'learner');
-    const nodeId = await until('the learner', async () => (await json(`${newcomer}/v1/status`))?.['nodeId']);
-    const promote = (certificate?: unknown) => post(`${base}/v1/members`, { nodeId, role: 'voter', certificate });
+    const [leading = '', left] = [cluster.endpoints[leader - 1], cluster.endpoints.filter((_, node) => node !== lost - 1)];
+    const learner = await cluster.join('node-6', leading, ...fast, '--role', 'learner');
+    const nodeId = await until('the learner', async () => (await json(`${learner}/v1/status`))?.['nodeId']);
+    const promote = (certificate?: unknown) => post(`${leading}/v1/members`, { nodeId, role: 'voter', certificate });
     const certificateFor = async (epoch: number, ask: () => ReturnType<typeof json>): Promise<unknown> => {
       const { kind, subject, payload } = await until('what to vote on', async () => {
         const answer = await ask();
         return String(answer?.['payload']).includes(`"epoch":${epoch}`) ? answer : undefined;
       });
       const vote = await until('a quorum in this epoch', async () => {
-        const answer = await post(`${base}/v1/votes`, { kind, subject, payload, wait: 30_000 });
+        const answer = await post(`${leading}/v1/votes`, { kind, subject, payload, wait: 30_000 });
         return answer?.['code'] === 'no_quorum' ? undefined : answer;
       });
       expect(vote, JSON.stringify(vote)).to.include({ outcome: 'approve' });
       return vote['certificate'];
     };
-    const certificate = await certificateFor(1, promote);
-    up.killJoined();
-    await up.dev('kill', lost);
+    const certificate = await certificateFor(3, promote);
+    cluster.killJoined();
+    await cluster.dev('kill', lost);
     for (const endpoint of left)
       await until('both to be missed', async () => {
         const { partition } = ((await json(`${endpoint}/v1/status`)) ?? {}) as { partition?: { reachable: readonly string[] } };
-        return partition?.reachable.every((name) => name !== 'node-5' && name !== `node-${lost}`) || undefined;
+        return partition?.reachable.every((name) => name !== 'node-6' && name !== `node-${lost}`) || undefined;
       });
 
     const stuck = await promote(certificate);
-    const kept = await json(`${base}/v1/members/node-5`, { method: 'DELETE' });
+    const kept = await json(`${leading}/v1/members/node-6`, { method: 'DELETE' });
     expect(stuck?.['detail']).to.include('void the approval');
     expect(kept).to.include({ code: 'change_pending' });
     const { id } = await until('the vote on a renewal', async () => {
-      const { items = [] } = ((await json(`${base}/v1/votes`)) ?? {}) as { items?: Vote[] };
+      const { items = [] } = ((await json(`${leading}/v1/votes`)) ?? {}) as { items?: Vote[] };
       return items.find(({ state }) => state === 'open');
     });
     for (const endpoint of left)
       await until('the ballot', async () => (await post(`${endpoint}/v1/votes/${id}/ballots`, { choice: 'approve' }))?.['id']);
-    await until('the removal', async () => (await json(`${base}/v1/members/node-5`, { method: 'DELETE' }))?.['items']);
-    const eviction = await certificateFor(2, () => json(`${base}/v1/members/node-${lost}`, { method: 'DELETE' }));
-    const evicted = await json(`${base}/v1/members/node-${lost}`, { method: 'DELETE', body: JSON.stringify({ certificate: eviction }) });
+    await until('the removal', async () => (await json(`${leading}/v1/members/node-6`, { method: 'DELETE' }))?.['items']);
+    const eviction = await certificateFor(4, () => json(`${leading}/v1/members/node-${lost}`, { method: 'DELETE' }));
+    const evicted = await json(`${leading}/v1/members/node-${lost}`, { method: 'DELETE', body: JSON.stringify({ certificate: eviction }) });
 
     expect(evicted?.['items']).to.have.length(3);
   });
+});
+
+describe('end to end: a node that joins a guarded cluster without policies', function () {
+  this.timeout(180_000);
+  let cluster: DevCluster | undefined;
+
+  afterEach(() => cluster?.down());
 
   it("waits for people's ballots if no policy decides; the leader at that time makes the change", async () => {
-    const up = await DevCluster.up(4, ...fast);
+    const up = await DevCluster.lean(4, ...fast);
     cluster = up;
     const first = await up.leader();
     const others = up.endpoints.filter((_, node) => node !== first - 1);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DevCluster, json, quorate, until } from './dev-cluster.ts';
+import { DevCluster, inProcess, json, until } from './dev-cluster.ts';
 
 const put = (url: string, body: unknown) =>
   json(url, { method: 'PUT', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
@@ -14,7 +14,7 @@ describe('end to end: regions', function () {
     until(`node ${node} to lead`, async () => ((await json(`${at(node)}/v1/status`))?.['role'] === 'leader' ? true : undefined));
 
   before(async () => {
-    cluster = await DevCluster.up(3, '--regions', 'a=1,b=1,c=1', '--rtt', '80ms');
+    cluster = await DevCluster.lean(3, '--regions', 'a=1,b=1,c=1', '--rtt', '80ms');
     await put(`${at(1)}/v1/autopilot`, { stableForMs: 1000 });
   });
 
@@ -34,7 +34,7 @@ describe('end to end: regions', function () {
 
   it('refuses a layout that would not survive, and moves the leader by one that does', async () => {
     const refused = await put(`${at(3)}/v1/layout`, { survive: 'region', voters: { a: 2, b: 1 } });
-    const set = await quorate('layout', 'set', '--leaders', 'c,b', '--endpoints', at(2));
+    const set = await inProcess('layout', 'set', '--leaders', 'c,b', '--endpoints', at(2));
 
     expect(refused).to.include({ code: 'invalid_argument' });
     expect(set.stdout).to.contain('survive region, voters a=1,b=1,c=1, leaders c,b');
@@ -50,7 +50,7 @@ describe('end to end: regions', function () {
     await cluster.dev('restart', 3);
 
     await until('the labels', async () => ((await json(`${at(3)}/v1/status`))?.['zone'] === 'z' ? true : undefined));
-    const doctor = await quorate('doctor', '--endpoints', at(3));
+    const doctor = await inProcess('doctor', '--endpoints', at(3));
     expect(await json(`${at(1)}/v1/kv/k`)).to.include({ value: 'kept' });
     expect(doctor.code).to.equal(8);
     expect(doctor.stdout).to.contain('without region a, 1 of 3 voters are left, and a majority is 2');

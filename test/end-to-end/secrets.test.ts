@@ -7,8 +7,9 @@ import { askForSecret, putSecret, readSecret } from '../../src/client/secrets.ts
 import { Http } from '../../src/client/http.ts';
 import { realSurroundings } from '../../src/client/surroundings.ts';
 import { QuorateError } from '../../src/core/errors.ts';
-import { DevCluster, json, type Outcome, quorate, until } from './dev-cluster.ts';
+import { DevCluster, inProcess, json, type Outcome, until } from './dev-cluster.ts';
 
+const flags = ['--heartbeat-ms', '50', '--election-timeout-ms', '500', '--votes-auto-approve', 'secret-unlock'];
 const value = 'correct horse battery staple';
 
 /** Names of the files below a directory that contain the value, in clear text or in base64. */
@@ -34,8 +35,7 @@ describe('end to end: secrets that no node can read', function () {
   let genesis: string;
 
   before(async () => {
-    const flags = ['--heartbeat-ms', '50', '--election-timeout-ms', '500', '--votes-auto-approve', 'secret-unlock'];
-    cluster = await DevCluster.up(4, ...flags);
+    cluster = await DevCluster.lean(4, '--no-guard-membership', ...flags);
     home = mkdtempSync(join(tmpdir(), 'quorate-secrets-'));
     writeFileSync(join(home, 'value'), value);
     genesis = join(cluster.directory, 'genesis.json');
@@ -52,7 +52,7 @@ describe('end to end: secrets that no node can read', function () {
 
   const http = (node: number): Http =>
     new Http({ endpoints: [cluster.endpoints[node] ?? ''], timeoutMs: 10_000, surroundings: realSurroundings });
-  const run = (...args: string[]): Promise<Outcome> => quorate('--endpoints', cluster.endpoints[1] ?? '', ...args);
+  const run = (...args: string[]): Promise<Outcome> => inProcess('--endpoints', cluster.endpoints[1] ?? '', ...args);
 
   it('puts a value, asks for it, and reads it at another node; it is in no file and no answer of any node', async () => {
     const put = await run('secret', 'put', 'db', `@${join(home, 'value')}`, '--genesis', genesis);
@@ -82,6 +82,7 @@ describe('end to end: secrets that no node can read', function () {
     const read = await client.secrets.read(await client.secrets.ask('few', { openForMs: 5000 }), { waitMs: 30_000 });
     client.close();
     await cluster.dev('restart', 4);
+    await until('node-4 to serve', async () => (await json(`${cluster.endpoints[3]}/readyz`))?.['status'] === 'ok' || undefined);
 
     expect(read).to.equal(value);
   });
@@ -105,30 +106,14 @@ describe('end to end: secrets that no node can read', function () {
     expect(early.stderr).to.match(/quorate secret ask few/);
     expect(JSON.parse(listed.stdout)).to.have.nested.property('items[0].problem', null);
   });
-});
-
-describe('end to end: secrets of a cluster whose members change', function () {
-  this.timeout(240_000);
-  const flags = ['--heartbeat-ms', '50', '--election-timeout-ms', '500', '--votes-auto-approve', 'secret-unlock'];
-  let cluster: DevCluster;
-
-  before(async () => {
-    cluster = await DevCluster.up(4, '--no-guard-membership', ...flags);
-    await cluster.leader();
-  });
-
-  after(() => cluster.down());
 
   it('opens with two of four members replaced and a third one down', async () => {
     const [first = ''] = cluster.endpoints;
-    const problem = async (): Promise<unknown> =>
-      ((await json(`${first}/v1/secrets`))?.['items'] as [{ problem: unknown }] | undefined)?.[0].problem;
-    const isShared = (): Promise<true> => until('all members to have a share', async () => ((await problem()) === null ? true : undefined));
-    const client = createClient({ endpoints: [first] });
-    await until('the keys of all nodes', async () =>
-      ((await json(`${first}/v1/seal-keys`))?.['items'] as unknown[] | undefined)?.length === 4 ? true : undefined,
-    );
-    await client.secrets.put('db', value);
+    const isShared = (): Promise<true> =>
+      until('all members to have a share', async () => {
+        const items = (await json(`${first}/v1/secrets`))?.['items'] as { problem: unknown }[] | undefined;
+        return items?.every(({ problem }) => problem === null) || undefined;
+      });
 
     const joined: string[] = [];
     for (const [newcomer, former] of [
@@ -139,12 +124,11 @@ describe('end to end: secrets of a cluster whose members change', function () {
       joined.push(url);
       await cluster.votes(newcomer, url);
       await isShared();
-      const removed = await quorate('--endpoints', first, 'member', 'remove', `node-${former}`);
+      const removed = await inProcess('--endpoints', first, 'member', 'remove', `node-${former}`);
       expect(removed.code, removed.stderr).to.equal(0);
       await isShared();
       await cluster.dev('kill', former);
     }
-    client.close();
     await cluster.dev('kill', 2);
     const rest = createClient({ endpoints: [first, ...joined] });
     const read = await rest.secrets.read(await rest.secrets.ask('db', { openForMs: 10_000 }), { waitMs: 30_000 });

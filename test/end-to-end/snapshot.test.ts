@@ -2,12 +2,10 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { createClient } from '../../src/client/client.ts';
-import { DevCluster, freePorts, json, type Outcome, quorate, until } from './dev-cluster.ts';
+import { DevCluster, executable, freePorts, inProcess, json, type Outcome, until } from './dev-cluster.ts';
 
-const executable = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));
 const fast = ['--heartbeat-ms', '50', '--election-timeout-ms', '500'];
 const sentence = 'I accept that acknowledged work may be lost';
 
@@ -35,12 +33,12 @@ describe('end to end: snapshot files, and the way back after the loss of a major
 
   before(async () => {
     directory = mkdtempSync(join(tmpdir(), 'quorate-snapshot-'));
-    cluster = await DevCluster.up(3, ...fast);
+    cluster = await DevCluster.lean(3, ...fast);
     await cluster.leader();
     const client = createClient({ endpoints: cluster.endpoints, timeoutMs: 30_000 });
-    for (let i = 0; i < 200; i++) await client.kv.put(`key-${i}`, `value-${i}`);
+    await Promise.all(Array.from({ length: 200 }, (_, i) => client.kv.put(`key-${i}`, `value-${i}`)));
     client.close();
-    const task = await quorate('--endpoints', cluster.endpoints.join(','), 'task', 'submit', 'sum', '--id', 'kept', '--payload', '[1,2]');
+    const task = await inProcess('--endpoints', cluster.endpoints.join(','), 'task', 'submit', 'sum', '--id', 'kept', '--payload', '[1,2]');
     expect(task.code, task.stderr).to.equal(0);
   });
 
@@ -70,10 +68,10 @@ describe('end to end: snapshot files, and the way back after the loss of a major
     const dataDir = join(directory, 'restored');
     const port = await freePorts(2);
 
-    const saved = await quorate('--endpoints', cluster.endpoints.join(','), 'snapshot', 'save', file, '-o', 'json');
-    const inspected = await quorate('snapshot', 'inspect', file, '-o', 'json');
+    const saved = await inProcess('--endpoints', cluster.endpoints.join(','), 'snapshot', 'save', file, '-o', 'json');
+    const inspected = await inProcess('snapshot', 'inspect', file, '-o', 'json');
     const ports = ['--http-port', String(port), '--peer-port', String(port + 1)];
-    const restored = await quorate('snapshot', 'restore', file, '--data-dir', dataDir, ...ports, '-o', 'json');
+    const restored = await inProcess('snapshot', 'restore', file, '--data-dir', dataDir, ...ports, '-o', 'json');
 
     expect(saved.code, saved.stderr).to.equal(0);
     expect(JSON.parse(inspected.stdout)).to.deep.equal(JSON.parse(saved.stdout));
@@ -87,18 +85,19 @@ describe('end to end: snapshot files, and the way back after the loss of a major
     expect(description.voters).to.have.length(3);
     expect(restored.code, restored.stderr).to.equal(0);
     expect((JSON.parse(restored.stdout) as { clusterId: string }).clusterId).to.not.equal(description.clusterId);
-    await start(dataDir);
+    const node = await start(dataDir);
     const url = `http://127.0.0.1:${port}`;
     await expectState(url);
     const put = await json(`${url}/v1/kv/new`, { method: 'PUT', body: '{"value":"v"}' });
     expect(put?.['version']).to.be.greaterThan(description.index);
     const status = await json(`${url}/v1/status`);
+    node.kill('SIGKILL');
     expect(namesIn(status)).to.deep.equal(['node-1']);
   });
 
   it('a damaged file is refused, wherever the damage is', async () => {
     const file = join(directory, 'whole.snapshot');
-    await quorate('--endpoints', cluster.endpoints.join(','), 'snapshot', 'save', file);
+    await inProcess('--endpoints', cluster.endpoints.join(','), 'snapshot', 'save', file);
     const bytes = readFileSync(file);
     const damaged = {
       'a flipped bit in the middle': Buffer.from(bytes).fill(
@@ -115,8 +114,8 @@ describe('end to end: snapshot files, and the way back after the loss of a major
     for (const [what, content] of Object.entries(damaged)) {
       const path = join(directory, 'damaged.snapshot');
       writeFileSync(path, content);
-      const inspected = await quorate('snapshot', 'inspect', path);
-      const restored = await quorate('snapshot', 'restore', path, '--data-dir', join(directory, 'never'));
+      const inspected = await inProcess('snapshot', 'inspect', path);
+      const restored = await inProcess('snapshot', 'restore', path, '--data-dir', join(directory, 'never'));
       expect([inspected.code, restored.code], `${what}: ${inspected.stderr}`).to.deep.equal([1, 1]);
       expect(restored.stderr, what).to.contain("can't be used");
       expect(existsSync(join(directory, 'never', 'node.toml')), what).to.equal(false);
@@ -127,7 +126,7 @@ describe('end to end: snapshot files, and the way back after the loss of a major
     const file = join(directory, 'precious');
     writeFileSync(file, 'precious');
 
-    const saved = await quorate('--endpoints', cluster.endpoints.join(','), 'snapshot', 'save', file);
+    const saved = await inProcess('--endpoints', cluster.endpoints.join(','), 'snapshot', 'save', file);
 
     expect(saved.code).to.equal(1);
     expect(readFileSync(file, 'utf8')).to.equal('precious');
@@ -157,7 +156,7 @@ describe('end to end: snapshot files, and the way back after the loss of a major
     await start(join(cluster.directory, 'node-1'));
     const [old = ''] = cluster.endpoints;
     await until('the old node to be up', async () => ((await json(`${old}/v1/status`)) === undefined ? undefined : true));
-    const token = await quorate('--endpoints', url, 'member', 'token');
+    const token = await inProcess('--endpoints', url, 'member', 'token');
     const port = await freePorts(2);
     const ports = ['--http-port', String(port), '--peer-port', String(port + 1)];
     await start(join(directory, 'joined'), '--join', url, '--token', token.stdout.trim(), ...ports);
@@ -168,7 +167,7 @@ describe('end to end: snapshot files, and the way back after the loss of a major
   });
 
   it('recover does not touch a node that runs', async () => {
-    const running = await quorate(
+    const running = await inProcess(
       'recover',
       '--data-dir',
       join(cluster.directory, 'node-3'),

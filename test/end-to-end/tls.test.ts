@@ -6,7 +6,7 @@ import { connect } from 'node:tls';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { createClient } from '../../src/client/index.ts';
-import { executable, freePorts, quorate, until } from './dev-cluster.ts';
+import { executable, freePorts, inProcess, until, untilSlowly } from './dev-cluster.ts';
 
 describe('end to end: TLS at the client port', function () {
   this.timeout(60_000);
@@ -49,10 +49,10 @@ describe('end to end: TLS at the client port', function () {
     certify('first');
     port = await freePorts(2);
     const ports = ['--http-port', String(port), '--peer-port', String(port + 1)];
-    await quorate('cluster', 'init', '--nodes', '1', '--dir', join(directory, 'cluster'), ...ports);
+    await inProcess('cluster', 'init', '--nodes', '1', '--dir', join(directory, 'cluster'), ...ports);
     start();
     const args = ['kv', 'put', 'k', 'v', '--endpoints', `https://127.0.0.1:${port}`, '--ca', cert];
-    await until('a write over https', async () => ((await quorate(...args)).code === 0 ? true : undefined));
+    await untilSlowly('a write over https', async () => ((await inProcess(...args)).code === 0 ? true : undefined));
   });
 
   after(async () => {
@@ -66,8 +66,8 @@ describe('end to end: TLS at the client port', function () {
     const read = await client.kv.get('k');
     const listed = await client.tasks.list({}).next();
     client.close();
-    const stranger = await quorate('kv', 'get', 'k', '--endpoints', endpoints.join(','));
-    const plain = await quorate('kv', 'get', 'k', '--endpoints', `http://127.0.0.1:${port}`);
+    const stranger = await inProcess('kv', 'get', 'k', '--endpoints', endpoints.join(','));
+    const plain = await inProcess('kv', 'get', 'k', '--endpoints', `http://127.0.0.1:${port}`);
 
     expect(read).to.include({ value: 'v' });
     expect(listed).to.include({ done: true });
@@ -109,7 +109,7 @@ describe('end to end: TLS at the client port', function () {
 
     expect(await until('an answer to the worker', () => read('worker-of-ours'))).to.equal('v');
     expect([await read('worker-of-theirs'), await read()]).to.deep.equal([undefined, undefined]);
-    const { stderr } = await quorate('status', '--endpoints', `https://127.0.0.1:${port}`, '--ca', cert);
+    const { stderr } = await inProcess('status', '--endpoints', `https://127.0.0.1:${port}`, '--ca', cert);
     expect(stderr).to.include('certificate of this client');
   });
 

@@ -8,7 +8,7 @@ import { expect } from 'chai';
 import { createClient } from '../../src/client/index.ts';
 import { createIdentity, loadIdentity } from '../../src/transport/identity.ts';
 import { Electorate } from '../byzantine/electorate.ts';
-import { executable, freePorts, json, quorate, until } from './dev-cluster.ts';
+import { executable, freePorts, inProcess, json, quorate, until } from './dev-cluster.ts';
 
 describe('end to end: a cluster that asks for tokens', function () {
   this.timeout(60_000);
@@ -22,7 +22,7 @@ describe('end to end: a cluster that asks for tokens', function () {
     const port = await freePorts(2);
     url = `http://127.0.0.1:${port}`;
     const ports = ['--http-port', String(port), '--peer-port', String(port + 1)];
-    await quorate('cluster', 'init', '--nodes', '1', '--dir', directory, ...ports);
+    await inProcess('cluster', 'init', '--nodes', '1', '--dir', directory, ...ports);
     child = spawn(process.execPath, [executable, 'start', '--data-dir', dataDir, '--auth', 'token'], { stdio: 'ignore' });
     await until('the node to lead', async () => ((await fetch(`${url}/readyz`).catch(() => undefined))?.ok === true ? true : undefined));
   });
@@ -35,11 +35,11 @@ describe('end to end: a cluster that asks for tokens', function () {
   });
 
   it('has its first token beside the genesis, which only its owner can read and which makes others', async () => {
-    const without = await quorate('task', 'list', '--endpoints', url);
-    const created = await quorate('token', 'create', '--can', 'keys,read', '--id', 'ci', '--endpoints', url, '--token', admin());
-    const listed = await quorate('token', 'list', '--endpoints', url, '--token', admin());
-    const asCi = await quorate('kv', 'put', 'k', 'v', '--endpoints', url, '--token', created.stdout.trim());
-    const beyond = await quorate('token', 'list', '--endpoints', url, '--token', created.stdout.trim());
+    const without = await inProcess('task', 'list', '--endpoints', url);
+    const created = await inProcess('token', 'create', '--can', 'keys,read', '--id', 'ci', '--endpoints', url, '--token', admin());
+    const listed = await inProcess('token', 'list', '--endpoints', url, '--token', admin());
+    const asCi = await inProcess('kv', 'put', 'k', 'v', '--endpoints', url, '--token', created.stdout.trim());
+    const beyond = await inProcess('token', 'list', '--endpoints', url, '--token', created.stdout.trim());
 
     expect(statSync(join(directory, 'admin.token')).mode & 0o777).to.equal(0o600);
     expect(without).to.include({ code: 7 });
@@ -80,7 +80,7 @@ describe('end to end: a cluster that asks for tokens', function () {
   });
 
   it("is administered through a learner with an administrator's token, and not with that of the learner's operator", async () => {
-    const token = (await quorate('member', 'token', '--endpoints', url, '--token', admin())).stdout.trim();
+    const token = (await inProcess('member', 'token', '--endpoints', url, '--token', admin())).stdout.trim();
     const [port, own] = [await freePorts(2), join(directory, 'learner')];
     const flags = [
       '--name',
@@ -98,13 +98,13 @@ describe('end to end: a cluster that asks for tokens', function () {
       stdio: 'ignore',
     });
     const at = `http://127.0.0.1:${port}`;
-    const create = (as: string) => quorate('token', 'create', '--can', 'admin', '--endpoints', at, '--token', as);
+    const create = (as: string) => inProcess('token', 'create', '--can', 'admin', '--endpoints', at, '--token', as);
     try {
       await until('the learner to serve', async () =>
         (await fetch(`${at}/readyz`).catch(() => undefined))?.ok === true ? true : undefined,
       );
       const [byAdmin, byOperator] = [await create(admin()), await create(readFileSync(join(own, 'operator.token'), 'utf8').trim())];
-      const listed = await quorate('token', 'list', '--endpoints', at, '--token', byAdmin.stdout.trim());
+      const listed = await inProcess('token', 'list', '--endpoints', at, '--token', byAdmin.stdout.trim());
 
       expect(listed.code, byAdmin.stderr).to.equal(0);
       expect(byOperator).to.include({ code: 7 });
@@ -117,8 +117,8 @@ describe('end to end: a cluster that asks for tokens', function () {
   it('says in its audit which token removed a member, and which one wrote in a session', async () => {
     const as = ['--endpoints', url, '--token', admin()];
 
-    const removed = await quorate('member', 'remove', 'learner', ...as);
-    const { stdout } = await quorate('audit', 'tail', ...as);
+    const removed = await inProcess('member', 'remove', 'learner', ...as);
+    const { stdout } = await inProcess('audit', 'tail', ...as);
 
     expect(removed.code, removed.stderr).to.equal(0);
     expect(stdout).to.match(/RegisterAgent .* by=admin\n/);
@@ -130,7 +130,7 @@ describe('end to end: a cluster that asks for tokens', function () {
     const headers = { authorization: `Bearer ${admin()}`, 'content-type': 'application/json' };
 
     await json(`${url}/v1/decisions`, { method: 'POST', headers, body: JSON.stringify({ certificate }) });
-    const { stdout } = await quorate('audit', 'tail', '--endpoints', url, '--token', admin());
+    const { stdout } = await inProcess('audit', 'tail', '--endpoints', url, '--token', admin());
 
     expect(stdout).to.match(/AskDecision +subject=task:t1 +by=admin\n/);
   });
@@ -142,7 +142,7 @@ describe('end to end: a cluster that asks for tokens', function () {
       seen.add(headers.authorization);
       response.writeHead(401).end(JSON.stringify({ status: 401, code: 'unauthorized', title: '', detail: 'this needs a token' }));
     }).listen(port, '127.0.0.1');
-    const ask = (...command: string[]) => quorate(...command, '--endpoints', url, '--token', admin());
+    const ask = (...command: string[]) => inProcess(...command, '--endpoints', url, '--token', admin());
     const { nodeId } = loadIdentity((await createIdentity()).privateKeyBytes);
     await ask(
       'member',

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DevCluster, executable, json, post, quorate, until } from './dev-cluster.ts';
+import { DevCluster, executable, inProcess, json, post, quorate, until } from './dev-cluster.ts';
 
 /** Reads server-sent events until the text has occurred this many times. */
 async function eventsOf(url: string, text: string, times: number): Promise<string> {
@@ -32,7 +32,7 @@ describe('end to end: Byzantine votes among four real processes', function () {
     });
 
   before(async () => {
-    cluster = await DevCluster.up(4, '--votes-auto-approve', 'deploy');
+    cluster = await DevCluster.lean(4, '--votes-auto-approve', 'deploy');
     await decide(0, 'warm-up');
   });
 
@@ -74,7 +74,7 @@ describe('end to end: Byzantine votes among four real processes', function () {
       const [question] = (answer?.['commands'] ?? []) as Record<string, unknown>[];
       return question;
     };
-    const opened = await quorate(
+    const opened = await inProcess(
       'vote',
       'open',
       'patch 7',
@@ -93,7 +93,7 @@ describe('end to end: Byzantine votes among four real processes', function () {
     const elsewhere = await beat(1);
     await post(url(2, `/v1/votes/${id}/ballots`), { choice: 'reject' });
     const cast = await Promise.all(
-      [0, 1].map((node) => quorate('vote', 'cast', id, 'reject', '--endpoints', cluster.endpoints[node] ?? '')),
+      [0, 1].map((node) => inProcess('vote', 'cast', id, 'reject', '--endpoints', cluster.endpoints[node] ?? '')),
     );
     const vote = await ended(3, id);
 
@@ -116,7 +116,7 @@ describe('end to end: Byzantine votes among four real processes', function () {
     const [certificate, ...others] = (answer?.['certificates'] ?? []) as Record<string, unknown>[];
     writeFileSync(file, JSON.stringify(certificate));
     const verify = (subject: string) =>
-      quorate('vote', 'verify', file, '--genesis', join(cluster.directory, 'genesis.json'), '--subject', subject, '--option', 'approve');
+      inProcess('vote', 'verify', file, '--genesis', join(cluster.directory, 'genesis.json'), '--subject', subject, '--option', 'approve');
 
     expect(answer?.['items']).to.deep.equal(
       subjects.map((_, item) => ({
@@ -181,10 +181,10 @@ describe('end to end: Byzantine votes among four real processes', function () {
     const at = ['--endpoints', cluster.endpoints[0] ?? ''];
     const wait = ['vote', 'open', 'web', '--kind', 'deploy', '--wait', '--cert', join(cluster.directory, 'other.json')];
 
-    const expected = await quorate(...wait, '--expect', 'approve', ...at);
-    const other = await quorate(...wait, '--expect', 'reject', ...at);
-    const none = await quorate(...wait.with(4, 'unheard-of'), '--timeout-ms', '200ms', ...at);
-    const late = await quorate(...wait.with(4, 'unheard-of'), '--timeout-ms', '60s', ...at, '--timeout', '300ms');
+    const expected = await inProcess(...wait, '--expect', 'approve', ...at);
+    const other = await inProcess(...wait, '--expect', 'reject', ...at);
+    const none = await inProcess(...wait.with(4, 'unheard-of'), '--timeout-ms', '200ms', ...at);
+    const late = await inProcess(...wait.with(4, 'unheard-of'), '--timeout-ms', '60s', ...at, '--timeout', '300ms');
 
     expect(expected.code, expected.stderr).to.equal(0);
     expect(other).to.include({ code: 7 });
@@ -199,9 +199,9 @@ describe('end to end: Byzantine votes among four real processes', function () {
     const at = ['--endpoints', cluster.endpoints[0] ?? ''];
     const file = join(cluster.directory, 'again.json');
 
-    const list = await quorate('vote', 'list', '-o', 'ndjson', ...at);
-    const cert = await quorate('vote', 'cert', String(id), file, ...at);
-    const verified = await quorate(
+    const list = await inProcess('vote', 'list', '-o', 'ndjson', ...at);
+    const cert = await inProcess('vote', 'cert', String(id), file, ...at);
+    const verified = await inProcess(
       'vote',
       'verify',
       file,
@@ -219,53 +219,55 @@ describe('end to end: Byzantine votes among four real processes', function () {
     expect(events).to.contain('"state":"open"').and.contain('"outcome":"approve"');
   });
 
-  it('keeps ballots over kill -9, refuses a second one, and decides with one node gone', async () => {
-    const opened = await post(`${cluster.endpoints[0]}/v1/votes`, { subject: 'by hand', timeoutMs: 600_000 });
-    const id = String(opened?.['id']);
+  describe('when nodes are killed', () => {
+    let id: string;
+    let decidedMeanwhile: unknown;
     const ballots = (node: number, choice: string) => post(`${cluster.endpoints[node]}/v1/votes/${id}/ballots`, { choice });
-    const known = (node: number) =>
-      until('the vote to be known', async () =>
-        (await json(`${cluster.endpoints[node]}/v1/votes/${id}`))?.['state'] === 'open' ? true : undefined,
-      );
-    await known(1);
-    expect((await ballots(1, 'approve'))?.['state']).to.equal('open');
 
-    await cluster.dev('kill', 2);
-    const restarted = await cluster.dev('restart', 2);
-    expect(restarted.code, cluster.logEnd(2)).to.equal(0);
-    const again = await ballots(1, 'reject');
-    await cluster.dev('kill', 4);
-    await ballots(0, 'approve');
-    await ballots(2, 'approve');
-    const vote = await ended(2, id);
-    const other = await decide(0, 'web@2');
-
-    expect(again?.['code']).to.equal('already_voted');
-    expect(vote['outcome']).to.equal('approve');
-    expect(other['outcome']).to.equal('approve');
-  });
-
-  it('says no_quorum at once when two of four are gone', async () => {
-    await cluster.dev('kill', 3);
-
-    const refused = await until('the loss to be seen', async () => {
-      const answer = await post(`${cluster.endpoints[0]}/v1/votes`, { subject: 'web@3', kind: 'deploy' });
-      return answer?.['code'] === 'no_quorum' ? answer : undefined;
+    before(async () => {
+      id = String((await post(`${cluster.endpoints[0]}/v1/votes`, { subject: 'by hand', timeoutMs: 600_000 }))?.['id']);
+      for (const node of [1, 2])
+        await until('the vote to be known', async () =>
+          (await json(`${cluster.endpoints[node]}/v1/votes/${id}`))?.['state'] === 'open' ? true : undefined,
+        );
+      expect((await ballots(1, 'approve'))?.['state']).to.equal('open');
+      for (const node of [2, 4]) await cluster.dev('kill', node);
     });
 
-    expect(refused).to.include({ status: 503, reachable: 2, needed: 3 });
-  });
+    it('says no_quorum at once when two of four are gone', async () => {
+      const refused = await until('the loss to be seen', async () => {
+        const answer = await post(`${cluster.endpoints[0]}/v1/votes`, { subject: 'web@3', kind: 'deploy' });
+        return answer?.['code'] === 'no_quorum' ? answer : undefined;
+      });
 
-  it('tells a node that was away which votes were decided meanwhile', async () => {
-    await cluster.dev('restart', 3);
-    const { id } = await decide(0, 'web@4');
-    await cluster.dev('restart', 4);
-
-    const seen = await until('the decision at the node that was away', async () => {
-      const answer = await json(`${cluster.endpoints[3]}/v1/votes/${String(id)}`);
-      return answer?.['state'] === 'decided' ? answer : undefined;
+      expect(refused).to.include({ status: 503, reachable: 2, needed: 3 });
     });
 
-    expect(seen['outcome']).to.equal('approve');
+    it('keeps ballots over kill -9, refuses a second one, and decides with one node gone', async () => {
+      const restarted = await cluster.dev('restart', 2);
+      expect(restarted.code, cluster.logEnd(2)).to.equal(0);
+
+      const again = await ballots(1, 'reject');
+      await ballots(0, 'approve');
+      await ballots(2, 'approve');
+      const vote = await ended(2, id);
+      const other = await decide(0, 'web@2');
+      decidedMeanwhile = other['id'];
+
+      expect(again?.['code']).to.equal('already_voted');
+      expect(vote['outcome']).to.equal('approve');
+      expect(other['outcome']).to.equal('approve');
+    });
+
+    it('tells a node that was away which votes were decided meanwhile', async () => {
+      await cluster.dev('restart', 4);
+
+      const seen = await until('the decision at the node that was away', async () => {
+        const answer = await json(`${cluster.endpoints[3]}/v1/votes/${String(decidedMeanwhile)}`);
+        return answer?.['state'] === 'decided' ? answer : undefined;
+      });
+
+      expect(seen['outcome']).to.equal('approve');
+    });
   });
 });
