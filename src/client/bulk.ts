@@ -36,8 +36,11 @@ export async function submitInBulk(
 
   /** Retries while the cluster is overloaded, as long as it takes some of the tasks. */
   const submitPatiently = async (task: TaskSubmission, at: number): Promise<SubmittedTask | undefined> => {
-    if (lastOfKey.has(task.key)) await lastOfKey.get(task.key);
-    if (Array.isArray(task.after)) await Promise.all(task.after.flatMap((id) => inFlight.get(id) ?? []));
+    // Before any wait: then it would also find later tasks, which may be waiting for this one.
+    const earlier = Array.isArray(task.after) ? task.after.flatMap((id) => inFlight.get(id) ?? []) : [];
+    const last = lastOfKey.get(task.key);
+    if (last !== undefined) earlier.push(last);
+    if (earlier.length > 0) await Promise.all(earlier);
     while (isCrowded() && failures.length === 0 && !isAborted()) await pause(surroundings, crowdedMs);
     if (failures.length > 0) return undefined;
     const startMs = surroundings.now();

@@ -48,6 +48,11 @@ describe('client: a bulk submission of tasks with a key', () => {
     expect(await takenOf([keyed('a'), keyed('b'), keyed('c')], 'no_quorum')).to.deep.equal(['a']);
   });
 
+  it('leaves it to the cluster to judge a predecessor that comes later, or the task itself', async () => {
+    for (const after of [['d'], ['c']])
+      expect(await takenOf([keyed('a'), { ...keyed('c'), after }, keyed('d')], 'overloaded')).to.deep.equal(['a', 'c', 'd']);
+  });
+
   it('lets them pass each other if none has `inOrder`', async () => {
     expect(await takenOf([keyed('b', false), keyed('c', false)], 'overloaded')).to.deep.equal(['c', 'b']);
   });
