@@ -180,8 +180,9 @@ export class Worker {
       if (home !== undefined && isFree && isTemporary(error)) this.#cell = ((this.#cell ?? home.number) + 1) % home.of;
       throw error;
     });
+    if (this.#client.closed.aborted) this.#abandon();
     // The first heartbeat of a group's member may have outlasted the worker, and nothing would end its timers.
-    if (stopping.aborted || this.#client.closed.aborted) throw new QuorateError(failure('aborted', 'the worker ended while it started'));
+    if (stopping.aborted) throw new QuorateError(failure('aborted', 'the worker ended while it started'));
     const stops = [
       this.#client.beats.join(this.#heartbeatMs / 2, () => this.#beatIfDue()),
       this.#client.agents.onCalled(this.#agent.id, () => void this.#beat()),

@@ -63,6 +63,23 @@ describe('client: claims of a worker', () => {
       expect(outcome).to.include('aborted');
     });
 
+  it('stops claiming if it got a handler, and lost its client, during its first heartbeat', async () => {
+    const running = worker({ group: 'g' });
+    const { claim, heartbeat } = client.agents;
+    let claims = 0;
+    client.agents.claim = (...given) => (claims++, claim(...given));
+    client.agents.heartbeat = (...given) => {
+      running.onTask('t', timed);
+      client.close();
+      return heartbeat(...given);
+    };
+
+    await cluster.outcome(Promise.allSettled([running.start()]));
+    await cluster.run(10_000);
+
+    expect(claims).to.equal(1);
+  });
+
   it('leaves a frozen node within seconds while it waits for a task, however rare its heartbeats are', async () => {
     const sockets: ReturnType<typeof cluster.connect>[] = [];
     const connect = cluster.connect.bind(cluster);
