@@ -68,6 +68,12 @@ export function checkWrite(options: { readonly ifVersion?: number | undefined })
     throw new QuorateError(failure('invalid_argument', 'ifVersion is null; use 0 for a key that must not exist'));
 }
 
+/** An idempotency key for a header. @throws QuorateError if `fetch` would change it, or fail like a lost node. */
+export function headerKey(key: string): string {
+  if (/^[!-~]([ -~]*[!-~])?$/.test(key)) return key;
+  throw new QuorateError(failure('invalid_argument', 'the idempotencyKey of this call must be printable ASCII, with no space at its ends'));
+}
+
 /** The query of a read. @throws QuorateError if its options contradict each other. */
 export function freshnessOf({ consistency, maxAgeMs }: ReadOptions): {
   readonly consistency: Consistency | undefined;

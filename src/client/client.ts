@@ -8,7 +8,18 @@ import { keyConflict } from '../state/submission.ts';
 import { isTerminal } from '../tasks/task.ts';
 import { maxErrorLength, maxResultLength } from '../state/bounds.ts';
 import { isOfEarlierRelease, ofKind, orNone } from './answers.ts';
-import { agentNamed, checkAgent, checkGeneration, checkUsage, freshnessOf, isJudge, jsonOf, submission, taskNamed } from './arguments.ts';
+import {
+  agentNamed,
+  checkAgent,
+  checkGeneration,
+  checkUsage,
+  freshnessOf,
+  headerKey,
+  isJudge,
+  jsonOf,
+  submission,
+  taskNamed,
+} from './arguments.ts';
 import { Beats } from './beats.ts';
 import { submitInBulk, untilRoom } from './bulk.ts';
 import { ClientCells } from './cells.ts';
@@ -61,7 +72,7 @@ const crowdedWaitMs = 1000;
 const answerMs = 10_000;
 
 type Accepted = CommandResult & { readonly ok: true };
-type GateOptions = CallOptions & { readonly by?: string | undefined; readonly reason?: string | undefined };
+type GateOptions = WriteOptions & { readonly by?: string | undefined; readonly reason?: string | undefined };
 
 /** Creates a client, which connects on the first call. Close it when done: its connection keeps the process alive. */
 export const createClient = (options: ClientOptions): QuorateClient => new QuorateClient(options);
@@ -385,9 +396,10 @@ export class QuorateClient {
   }
 
   /** A request over HTTP. A PUT or POST may be repeated with its key: a late copy must not undo the next change. */
-  async #send<T>(method: Method, path: string, body: unknown, { signal, timeoutMs, ...read }: ReadOptions): Promise<T> {
-    const idempotencyKey = method === 'POST' || method === 'PUT' ? this.surroundings.id() : undefined;
-    const init = { query: freshnessOf(read), body, signal, timeoutMs, idempotencyKey, isRepeatable: method !== 'DELETE' };
+  async #send<T>(method: Method, path: string, body: unknown, options: ReadOptions & WriteOptions): Promise<T> {
+    const { signal, timeoutMs, idempotencyKey: given } = options;
+    const idempotencyKey = method === 'POST' || method === 'PUT' ? headerKey(given ?? this.surroundings.id()) : undefined;
+    const init = { query: freshnessOf(options), body, signal, timeoutMs, idempotencyKey, isRepeatable: method !== 'DELETE' };
     return (await this.#cells.httpFor(path).request(method, path, init)) as T;
   }
 

@@ -1,4 +1,4 @@
-import type { CallOptions, ReadOptions } from './types.ts';
+import type { CallOptions, ReadOptions, WriteOptions } from './types.ts';
 import type { HttpCalls } from './work-calls.ts';
 
 // The client's calls about messages and reservations. docs/work.md describes their fields.
@@ -65,7 +65,7 @@ const mailboxOf = (agent: string): string => `/v1/agents/${encodeURIComponent(ag
 
 export const messageCalls = ({ send, get }: HttpCalls) => ({
   /** The message waits in the log until each recipient has read it. */
-  send: ({ to, ...message }: NewMessage, options: CallOptions = {}) => {
+  send: ({ to, ...message }: NewMessage, options: WriteOptions = {}) => {
     const path = 'agent' in to ? mailboxOf(to.agent) : `/v1/swarms/${encodeURIComponent(to.swarm)}/messages`;
     return send<{ number: number; recipients: string[] }>('POST', path, message, options);
   },
@@ -73,13 +73,13 @@ export const messageCalls = ({ send, get }: HttpCalls) => ({
   list: (agent: string, { limit, ...options }: ReadOptions & { readonly limit?: number | undefined } = {}) =>
     get<MailboxRecord>(mailboxOf(agent), options, { limit }),
   /** Removes the messages up to this number. */
-  read: (agent: string, upTo: number, options: CallOptions = {}) =>
+  read: (agent: string, upTo: number, options: WriteOptions = {}) =>
     send<{ index: number }>('POST', `${mailboxOf(agent)}/read`, { upTo }, options),
 });
 
 export const reservationCalls = ({ send, list }: HttpCalls) => ({
   /** Reserves each pattern that no other agent holds, and renews those that this one has. */
-  take: (request: ReservationRequest, options: CallOptions = {}) => send<ReservationAnswer>('POST', '/v1/reservations', request, options),
+  take: (request: ReservationRequest, options: WriteOptions = {}) => send<ReservationAnswer>('POST', '/v1/reservations', request, options),
   list: ({ agent, ...options }: ReadOptions & { readonly agent?: string | undefined } = {}) =>
     list<ReservationRecord>('/v1/reservations', options, { agent }),
   release: (id: string, options: CallOptions = {}) =>

@@ -1,7 +1,7 @@
 import type { StrategyName } from '../tasks/strategies/all.ts';
 import type { Method, RequestOptions } from './http.ts';
 import type { QueueStatsRecord } from './queue-stats.ts';
-import type { CallOptions, GroupCheckpoint, ReadOptions, TaskSubmission, WaitReason } from './types.ts';
+import type { CallOptions, GroupCheckpoint, ReadOptions, TaskSubmission, WaitReason, WriteOptions } from './types.ts';
 
 // The client's calls about queues, rules, groups and schedules. docs/work.md describes their fields.
 
@@ -90,7 +90,7 @@ export interface ScheduleRecord extends Required<ScheduleSettings> {
 
 /** The client's requests over HTTP. */
 export interface HttpCalls {
-  readonly send: <T>(method: Method, path: string, body: unknown, options: ReadOptions) => Promise<T>;
+  readonly send: <T>(method: Method, path: string, body: unknown, options: ReadOptions & WriteOptions) => Promise<T>;
   readonly get: <T>(path: string, options: ReadOptions, query: RequestOptions['query']) => Promise<T>;
   readonly list: <T>(path: string, options: ReadOptions, query?: RequestOptions['query']) => AsyncGenerator<T>;
 }
@@ -103,7 +103,7 @@ export const queueCalls = ({ send, list }: HttpCalls) => ({
   /** The queue's work in the last hour. */
   stats: (name: string, options: ReadOptions = {}) => send<QueueStatsRecord>('GET', pathOf('queues', name, '/stats'), undefined, options),
   /** Creates the queue, or changes the settings that are named. */
-  set: (name: string, changes: QueueChanges = {}, options: CallOptions = {}) =>
+  set: (name: string, changes: QueueChanges = {}, options: WriteOptions = {}) =>
     send<QueueRecord>('PUT', pathOf('queues', name), changes, options),
   delete: (name: string, options: CallOptions = {}) => send<{ index: number }>('DELETE', pathOf('queues', name), undefined, options),
 });
@@ -111,7 +111,7 @@ export const queueCalls = ({ send, list }: HttpCalls) => ({
 export const routeCalls = ({ send }: HttpCalls) => ({
   get: (options: ReadOptions = {}) => send<RouteTable>('GET', '/v1/routes', undefined, options),
   /** Replaces all rules. With `ifVersion`, only if that is still their version. */
-  set: (rules: readonly RouteRule[], { ifVersion, ...options }: CallOptions & { readonly ifVersion?: number | undefined } = {}) =>
+  set: (rules: readonly RouteRule[], { ifVersion, ...options }: WriteOptions & { readonly ifVersion?: number | undefined } = {}) =>
     send<RouteTable>('PUT', '/v1/routes', { rules, ifVersion }, options),
   /** The queue that such a task would get. */
   test: (task: Partial<Pick<TaskSubmission, 'id' | 'type' | 'swarm' | 'key' | 'labels'>>, options: ReadOptions = {}) =>
@@ -122,10 +122,10 @@ export const groupCalls = ({ send, list }: HttpCalls) => ({
   list: (options: ReadOptions = {}) => list<GroupRecord>('/v1/groups', options),
   get: (name: string, options: ReadOptions = {}) => send<GroupRecord>('GET', pathOf('groups', name), undefined, options),
   /** Gives the seat to a member. With `fence`, only if the seat has not moved since. */
-  move: (name: string, to: string, { fence, ...options }: CallOptions & { readonly fence?: number | undefined } = {}) =>
+  move: (name: string, to: string, { fence, ...options }: WriteOptions & { readonly fence?: number | undefined } = {}) =>
     send<GroupRecord>('POST', pathOf('groups', name, '/move'), { to, fence }, options),
   /** For the holder: records where the state is saved. At most once a second. */
-  checkpoint: (name: string, fence: number, checkpoint: GroupCheckpoint, options: CallOptions = {}) =>
+  checkpoint: (name: string, fence: number, checkpoint: GroupCheckpoint, options: WriteOptions = {}) =>
     send<GroupRecord>('POST', pathOf('groups', name, '/checkpoint'), { ...checkpoint, fence }, options),
   /** For the holder: sends a change of the state to the other members. Best effort, up to 64 KiB of JSON. */
   sendState: (name: string, fence: number, seq: number, data: unknown, options: CallOptions = {}) =>
@@ -135,7 +135,7 @@ export const groupCalls = ({ send, list }: HttpCalls) => ({
 export const scheduleCalls = ({ send, list }: HttpCalls) => ({
   list: (options: ReadOptions = {}) => list<ScheduleRecord>('/v1/schedules', options),
   get: (name: string, options: ReadOptions = {}) => send<ScheduleRecord>('GET', pathOf('schedules', name), undefined, options),
-  set: (name: string, settings: ScheduleSettings, options: CallOptions = {}) =>
+  set: (name: string, settings: ScheduleSettings, options: WriteOptions = {}) =>
     send<ScheduleRecord>('PUT', pathOf('schedules', name), settings, options),
   delete: (name: string, options: CallOptions = {}) => send<{ index: number }>('DELETE', pathOf('schedules', name), undefined, options),
 });

@@ -64,6 +64,16 @@ describe('api: messages and reservations', () => {
     expect((await bob.messages.list('bob')).items.map(({ from }) => from)).to.deep.equal(['token/of-ann']);
   });
 
+  it('a call that is repeated with its idempotency key takes effect once', async () => {
+    await ann.agents.register({ id: 'cat', capabilities: [], soft: true, ttlMs: 900_000 });
+    const send = (text: string, idempotencyKey: string) => ann.messages.send({ to: { agent: 'cat' }, text }, { idempotencyKey });
+
+    expect(await send('once', 'k')).to.deep.equal(await send('once', 'k'));
+    expect(await codeOf(send('other', 'k'))).to.equal('idempotency_conflict');
+    expect(await codeOf(send('other', '鍵'))).to.equal('invalid_argument');
+    expect((await ann.messages.list('cat')).unread).to.equal(1);
+  });
+
   it('a repeat with the same key sends nothing', async () => {
     const send = () => call('POST', '/v1/agents/ann/messages', { text: 'once' }, { 'idempotency-key': 'once' });
 
