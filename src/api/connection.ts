@@ -123,7 +123,7 @@ export class ClientConnection {
     this.#room = placeIn(room, caller.id ?? this);
     this.#node = node;
     this.#timers = timers;
-    this.#replies = new Replies(socket, this.#room.replies, timers, () => this.#sayHello());
+    this.#replies = new Replies(socket, this.#room, timers, () => this.#sayHello());
     socket.on('message', (data) => this.#onMessage(data));
     socket.on('pong', () => {
       this.#isHeard = true;

@@ -22,6 +22,7 @@ const aborted = new QuorateError(failure('aborted', 'the request was aborted'));
 export class Replies {
   readonly #socket: StreamSocket;
   readonly #room: StreamPlace['replies'];
+  readonly #excess: StreamPlace['excess'];
   readonly #timers: Timers;
   readonly #onSent: () => void;
   #replies: (StreamReply | Uint8Array)[] = [];
@@ -37,9 +38,10 @@ export class Replies {
   #isStuck = false;
 
   /** @param onSent called after the replies of a turn were sent. */
-  constructor(socket: StreamSocket, room: StreamPlace['replies'], timers: Timers, onSent: () => void) {
+  constructor(socket: StreamSocket, { replies, excess }: StreamPlace, timers: Timers, onSent: () => void) {
     this.#socket = socket;
-    this.#room = room;
+    this.#room = replies;
+    this.#excess = excess;
     this.#timers = timers;
     this.#onSent = onSent;
   }
@@ -102,6 +104,7 @@ export class Replies {
     this.#replies = [];
     for (const id of this.#waiting.keys()) this.giveUp(id);
     this.#room.leave();
+    this.#excess.leave();
   }
 
   #fits(bytes: number): boolean {
@@ -136,17 +139,17 @@ export class Replies {
     this.#ahead = { items: 0, bytes: 0 };
     if (!this.isOpen) return;
     for (const message of streamMessages(replies)) {
+      const [room, maxBytes] = this.#room.fits(message.length) ? [this.#room, maxUnsentBytes] : [this.#excess, maxUnsentWhenFull];
       // Terminate instead of closing: a close frame would be queued behind everything that the client doesn't read.
-      if (this.#socket.bufferedAmount > (this.#room.fits(message.length) ? maxUnsentBytes : maxUnsentWhenFull)) {
+      if (this.#socket.bufferedAmount > maxBytes || !room.take(message.length)) {
         this.#socket.terminate();
         return;
       }
       this.#unsent++;
-      this.#room.add(message.length);
       this.#socket.send(message, () => {
         this.#unsent--;
         this.#isStuck = false;
-        this.#room.free(message.length);
+        room.free(message.length);
       });
     }
     this.#onSent();

@@ -33,6 +33,8 @@ export interface StreamRoom {
   readonly requests: Room<Sender>;
   /** Replies that clients have not read. */
   readonly replies: Room<Sender>;
+  /** Unread replies beyond a share of those. Events and answers to writes can't wait for room, nor take others'. */
+  readonly excess: Room<Sender>;
   /** Messages that have not arrived completely. */
   readonly messages: Room<Sender>;
   /** Sessions opened recently. */
@@ -51,6 +53,7 @@ export const eventTurns = (timers: Pick<Timers, 'defer'>): FairTurns => new Fair
 export const streamRoom = (timers: Timers, maxBytes = 128 * 1024 * 1024): StreamRoom => ({
   requests: new Room(Infinity, maxBytes),
   replies: new Room(Infinity, maxBytes),
+  excess: new Room(Infinity, maxBytes),
   messages: new Room(Infinity, maxBytes),
   sessions: new Room(maxNewSessions, Infinity),
   turns: new FairTurns(timers, maxPerTurn),
@@ -60,7 +63,7 @@ export const streamRoom = (timers: Timers, maxBytes = 128 * 1024 * 1024): Stream
 });
 
 /** The part of one stream in them. */
-export interface StreamPlace extends Record<'requests' | 'replies' | 'messages' | 'sessions', Share<Sender>> {
+export interface StreamPlace extends Record<'requests' | 'replies' | 'excess' | 'messages' | 'sessions', Share<Sender>> {
   readonly turns: FairTurns;
   readonly values: FairTurns;
   readonly pasts: FairTurns;
@@ -68,11 +71,12 @@ export interface StreamPlace extends Record<'requests' | 'replies' | 'messages' 
 }
 
 export const placeIn = (
-  { requests, replies, messages, sessions, turns, values, pasts, events }: StreamRoom,
+  { requests, replies, excess, messages, sessions, turns, values, pasts, events }: StreamRoom,
   sender: Sender,
 ): StreamPlace => ({
   requests: new Share(requests, sender, minStreamBytes),
   replies: new Share(replies, sender),
+  excess: new Share(excess, sender, minStreamBytes),
   messages: new Share(messages, sender, minStreamBytes),
   sessions: new Share(sessions, sender),
   turns,

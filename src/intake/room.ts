@@ -62,7 +62,10 @@ export class Room<Sender> {
   }
 }
 
-/** The part of a room that one of a sender's connections holds. It may always hold less than `minBytes`. */
+/**
+ * The part of a room that one of a sender's connections holds. It may always hold less than `minBytes`. Those are not
+ * taken from the room: thousands of connections of one sender would fill it, whatever its share.
+ */
 export class Share<Sender> {
   readonly #room: Room<Sender>;
   readonly #sender: Sender;
@@ -92,21 +95,26 @@ export class Share<Sender> {
   add(bytes: number): void {
     if (this.#hasLeft) return;
     this.#items++;
-    this.#bytes += bytes;
-    this.#room.add(this.#sender, bytes);
+    this.#room.add(this.#sender, this.#grow(bytes));
   }
 
   /** Frees the room of removed items, unless the connection has left. */
   free(bytes: number, items = 1): void {
     if (this.#hasLeft) return;
     this.#items -= items;
-    this.#bytes -= bytes;
-    this.#room.free(this.#sender, bytes, items);
+    this.#room.free(this.#sender, -this.#grow(-bytes), items);
   }
 
   /** Frees everything that the connection holds. From then on, nothing is counted for it. */
   leave(): void {
     this.free(this.#bytes, this.#items);
     this.#hasLeft = true;
+  }
+
+  /** Changes what the connection holds. Returns the change of what it takes from the room. */
+  #grow(bytes: number): number {
+    const before = Math.max(this.#bytes, this.#minBytes);
+    this.#bytes += bytes;
+    return Math.max(this.#bytes, this.#minBytes) - before;
   }
 }

@@ -18,13 +18,22 @@ describe('api: memory of streams', () => {
   it('has a little for each stream, and is free again when the stream has left', () => {
     const shared = room();
     const [first, second] = [placeIn(shared, 'token'), placeIn(shared, 'token')];
-    while (first.requests.take(mebibyte));
+    while (first.requests.take(1024));
 
     expect([second.requests.take(30_000), second.requests.take(30_000)]).to.deep.equal([true, false]);
     first.requests.leave();
     first.requests.free(mebibyte);
     expect(second.requests.take(7 * mebibyte)).to.equal(true);
     expect(shared.requests.items).to.equal(2);
+  });
+
+  it('stays free for other tokens, however many streams of one use their little', () => {
+    const shared = room();
+    const greedy = Array.from({ length: 1000 }, () => placeIn(shared, 'greedy'));
+
+    for (const { messages } of greedy) messages.take(32_000);
+
+    expect(placeIn(shared, 'other').messages.take(4 * mebibyte)).to.equal(true);
   });
 
   it('is not counted for what a stream still handles after it has left', () => {
