@@ -14,18 +14,19 @@ const maxKept = 1024;
 export class FirstReplies {
   #asked = new AgingMap<string, { reply: Reply | undefined }>();
 
-  /** Calls `answer` for the first copy only. */
-  once(from: NodeId, id: number, respond: Respond, answer: (respond: Respond) => void): void {
+  /** Calls `answer` for the first copy only. If it `mayDrop` a question, also for the others until one is answered. */
+  once(from: NodeId, id: number, mayDrop: boolean, respond: Respond, answer: (respond: Respond) => void): void {
     const key = `${id} ${from}`;
     const known = this.#asked.get(key);
-    if (known !== undefined) return known.reply === undefined ? undefined : respond(known.reply);
-    const first: { reply: Reply | undefined } = { reply: undefined };
+    if (known?.reply !== undefined) return respond(known.reply);
+    if (known !== undefined && !mayDrop) return undefined;
+    const first = known ?? { reply: undefined };
     this.#asked.set(key, first);
     const { oldest } = this.#asked;
     if (oldest !== undefined && this.#asked.size > maxKept) this.#asked.delete(oldest);
     return answer((reply) => {
-      first.reply = reply;
-      respond(reply);
+      first.reply ??= reply;
+      respond(first.reply);
     });
   }
 

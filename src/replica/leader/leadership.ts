@@ -12,7 +12,7 @@ import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
 import type { Pipeline, Proposed } from '../requests/pipeline.ts';
-import type { Questions } from '../requests/questions.ts';
+import { isChanging, type Questions } from '../requests/questions.ts';
 import type { Reads } from '../requests/reads.ts';
 import type { SnapshotKeeper } from '../snapshots/snapshots.ts';
 import type { TaskProgress } from '../task-progress.ts';
@@ -149,17 +149,24 @@ export class Leader {
   }
 
   #answer(from: NodeId, id: number, question: Question, nowMs: number): void {
-    const { outbox, turns, applier } = this.#context;
-    const { questions, snapshots } = this.#parts;
+    const { outbox } = this.#context;
+    const { questions } = this.#parts;
     const respond = (reply: Reply): void =>
       from === this.#context.id ? questions.onReply(from, id, reply) : outbox.reply(from, id, reply);
     // One frame may have thousands of questions, and these answers name all members. An honest node asks again.
     if ((question.kind === 'upgrade' || question.kind === 'members') && this.#context.budgets.isOverdrawn) return;
+    if (!isChanging(question)) return this.#judge(from, id, question, nowMs, respond);
+    // A transfer gets no answer while another one is under way, and relies on its repeat.
+    return this.#firstReplies.once(from, id, question.kind === 'transfer', respond, (first) =>
+      this.#judge(from, id, question, nowMs, first),
+    );
+  }
+
+  #judge(from: NodeId, id: number, question: Question, nowMs: number, respond: (reply: Reply) => void): void {
+    const { turns, applier } = this.#context;
     const refusal = refusalOfSender(this.#context, from, question);
     if (refusal !== undefined) respond({ kind: 'failure', failure: refusal });
-    else if (question.kind === 'members')
-      this.#firstReplies.once(from, id, respond, (first) => this.#membership.answer(from, question, nowMs, first));
-    else if (question.kind === 'transfer') this.#membership.answer(from, question, nowMs, respond);
+    else if (question.kind === 'members' || question.kind === 'transfer') this.#membership.answer(from, question, nowMs, respond);
     else if (question.kind === 'upgrade')
       this.#upgrade.answer(question, from, nowMs, (reply) => respond(this.#withReplication(question, reply)));
     else if (question.kind === 'ttl') this.#keyTimers.answer(question, nowMs, respond);
@@ -170,7 +177,7 @@ export class Leader {
         isRenewal(question, reply) ? this.#onceConfirmed(() => respond(reply)) : respond(reply),
       );
     else {
-      snapshots.give(from, question, (reply) => {
+      this.#parts.snapshots.give(from, question, (reply) => {
         respond(reply);
         turns.ask();
       });

@@ -38,7 +38,7 @@ const maxOpenBytes = 64 * 1024 * 1024;
  */
 const askedPerSecond = 62_500;
 /** Questions by which a leader changes the cluster. It may have done so if its answer is lost. */
-const isChanging = (question: Question): boolean =>
+export const isChanging = (question: Question): boolean =>
   question.kind === 'upgrade' ? question.finish : ['members', 'transfer', 'enact'].includes(question.kind);
 /**
  * Signs of life. The time of an agent or a key passes while they wait for an election, so the client asks another node,

@@ -231,6 +231,26 @@ describe('node: guarded commands', () => {
       expect([...cluster.replica(node).state.decisions.all()].map(({ subject }) => subject)).to.deep.equal(['deploy:web']);
   });
 
+  it('does not refuse the repeat of a question while it carries out the first copy', () => {
+    const cluster = new Cluster(4, 4);
+    const { leader: at, world } = cluster;
+    const [leader, asker] = [cluster.replica(at), cluster.replica((at + 1) % 4)];
+    const certificate = cluster.membersOf(cluster.founding).approval(deployment);
+    const codes: (string | undefined)[] = [];
+    for (const other of [2, 3]) world.network.clog(at, (at + other) % 4);
+    asker.requests.ask({ kind: 'enact', action: deployment, certificate }, 5000, (answer) => void codes.push(codeOf(answer)));
+    cluster.pass(0.1);
+
+    leader.requests.ask({ kind: 'transfer', from: leader.id, to: cluster.id((at + 2) % 4) }, 5000, () => {});
+    asker.onLink(leader.id, true);
+    cluster.pass(0.1);
+    for (const other of [2, 3]) world.network.unclog(at, (at + other) % 4);
+    cluster.pass(1);
+
+    expect([...asker.state.decisions.all()]).to.have.length(1);
+    expect(codes).to.deep.equal([undefined]);
+  });
+
   it('refuses at the leader what a certificate does not permit, and says why', () => {
     const cluster = new Cluster(4, 4);
     const certificate = cluster.membersOf(cluster.founding).approval(deployment);

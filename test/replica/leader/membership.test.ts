@@ -549,6 +549,30 @@ describe('node: a change of the members that a node asks its leader for twice', 
   });
 });
 
+describe('node: a transfer that a node asks its leader for twice', () => {
+  it('is not made after it has failed', () => {
+    const cluster = new Cluster(3, 3);
+    cluster.world.trouble(Infinity);
+    const [first, asking] = [cluster.leader(), cluster.follower()];
+    const [leader, asker, to] = [cluster.replica(first), cluster.replica(asking), cluster.replica(3 - first - asking)];
+    const { network } = cluster.world;
+    const send = network.send.bind(network);
+    const codes: (string | undefined)[] = [];
+    network.send = (from, receiver, bytes) => (receiver === 3 - first - asking ? undefined : send(from, receiver, bytes));
+    asker.requests.ask({ kind: 'transfer', from: leader.id, to: to.id }, 5000, (answer) => void codes.push(codeOf(answer)));
+    cluster.pass(0.9);
+
+    network.clog(asking, first);
+    asker.onLink(leader.id, true);
+    cluster.passUntil(() => codes.length > 0);
+    network.send = send;
+    network.unclog(asking, first);
+    cluster.pass(2);
+
+    expect([codes, cluster.leader()]).to.deep.equal([['timeout'], first]);
+  });
+});
+
 describe('node: a change of the members that a node asks two leaders for', () => {
   it('is not answered with the late refusal of the first while the second makes it', () => {
     const cluster = new Cluster(5, 3);

@@ -1,10 +1,13 @@
 import { expect } from 'chai';
+import { calmPlan } from '../../../sim/plan/plan.ts';
+import { World } from '../../../sim/world/world.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
 import { Divergence } from '../../../src/replica/audit/divergence.ts';
 import { Upgrade } from '../../../src/replica/leader/upgrade.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
+import { decodeFrame } from '../../../src/wire/frames.ts';
 import type { Reply } from '../../../src/wire/questions.ts';
 import { contextOf } from '../support.ts';
 
@@ -183,5 +186,26 @@ describe('replica: upgrades', () => {
 
     expect(early).to.deep.equal([]);
     expect(leader.proposed).to.deep.equal([{ op: 'AuditState' }, { op: 'SetStateVersion', version: 3 }]);
+  });
+});
+
+describe('replica: an upgrade that is finished through a follower', () => {
+  it('is answered in time while the states are compared, although the follower repeats its question', () => {
+    const world = new World({ seed: 7, plan: { ...calmPlan, nodes: 3, founders: 3, stateVersion: 4 } });
+    const send = world.network.send.bind(world.network);
+    const codes: string[] = [];
+    world.trouble(Infinity);
+    world.start();
+    world.runUntil(3_000_000);
+    world.network.send = (from, to, bytes) => {
+      const frame = decodeFrame(7, bytes);
+      if (typeof frame === 'string' || frame.kind !== 'heads') send(from, to, bytes);
+    };
+
+    const follower = world.replica(world.leader === 0 ? 1 : 0);
+    follower?.requests.upgrade({ without: [] }, 5000, (answer) => void codes.push(answer.ok ? 'ok' : answer.failure.code));
+    world.runUntil(9_000_000);
+
+    expect(codes).to.deep.equal(['upgrade_unfinished']);
   });
 });
