@@ -17,6 +17,7 @@ import type { Reads } from '../requests/reads.ts';
 import type { SnapshotKeeper } from '../snapshots/snapshots.ts';
 import type { TaskProgress } from '../task-progress.ts';
 import { Autopilot } from './autopilot.ts';
+import { isInForce } from './changes.ts';
 import { Enactments } from './enactments.ts';
 import { KeyTimers } from './key-timers.ts';
 import { type DutiesParts, LeaderDuties } from './leader-duties.ts';
@@ -41,9 +42,11 @@ const lagMs = 5000;
 /** Limit of questions that wait; nodes repeat the rest. */
 const maxEarly = 16_384;
 
-/** True if the reply tells an agent whether its task is still its own, or that its seat is. */
-const isRenewal = (question: Question, reply: Reply): boolean =>
-  question.kind === 'beat' ? reply.kind === 'beat' && reply.seat?.holder === question.agent : question.kind === 'taskBeat';
+/** True if the reply tells an agent whether its task is still its own, that its seat is, or that it has lost all. */
+const isVerdict = (question: Question, reply: Reply): boolean =>
+  question.kind === 'taskBeat' ||
+  reply.kind === 'failure' ||
+  (question.kind === 'beat' && reply.kind === 'beat' && reply.seat?.holder === question.agent);
 
 /**
  * Everything that a node does only while it leads. A leader serves once it has applied an entry of its own term, and so
@@ -163,10 +166,15 @@ export class Leader {
   }
 
   #judge(from: NodeId, id: number, question: Question, nowMs: number, respond: (reply: Reply) => void): void {
-    const { turns, applier } = this.#context;
+    const { raft, turns, applier } = this.#context;
+    const confirm = (reply: Reply): void => this.#onceConfirmed(() => respond(reply));
     const refusal = refusalOfSender(this.#context, from, question);
     if (refusal !== undefined) respond({ kind: 'failure', failure: refusal });
-    else if (question.kind === 'members' || question.kind === 'transfer') this.#membership.answer(from, question, nowMs, respond);
+    // A change that needs no entry has no commit to show that this node leads.
+    else if (question.kind === 'members')
+      this.#membership.answer(from, question, nowMs, isInForce(raft.configuration, question.change) ? confirm : respond);
+    else if (question.kind === 'transfer')
+      this.#membership.answer(from, question, nowMs, (reply) => (reply.kind === 'transfer' ? confirm(reply) : respond(reply)));
     else if (question.kind === 'upgrade')
       this.#upgrade.answer(question, from, nowMs, (reply) => respond(this.#withReplication(question, reply)));
     else if (question.kind === 'ttl') this.#keyTimers.answer(question, nowMs, respond);
@@ -174,7 +182,7 @@ export class Leader {
     else if (question.kind === 'enact') this.#enactments.answer(question, respond);
     else if (question.kind !== 'state')
       this.#duties.answer(question, from, id, applier.state, nowMs, (reply) =>
-        isRenewal(question, reply) ? this.#onceConfirmed(() => respond(reply)) : respond(reply),
+        isVerdict(question, reply) ? confirm(reply) : respond(reply),
       );
     else {
       this.#parts.snapshots.give(from, question, (reply) => {
@@ -186,7 +194,8 @@ export class Leader {
 
   /**
    * Calls back once a majority has confirmed that this node still leads, or never: then the node asks again. A leader
-   * that was frozen or cut off would renew a lease or a seat that its successor has given to another agent.
+   * that was frozen or cut off would renew a lease or a seat that its successor has given to another agent, and would
+   * know nothing of the agents and members that came since.
    */
   #onceConfirmed(then: () => void): void {
     const { raft, clock, turns, requestTimeoutMs } = this.#context;

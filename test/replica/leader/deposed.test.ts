@@ -1,0 +1,49 @@
+import { expect } from 'chai';
+import { calmPlan } from '../../../sim/plan/plan.ts';
+import { World } from '../../../sim/world/world.ts';
+import { defined } from '../../../src/core/assert.ts';
+import type { Answer } from '../../../src/core/errors.ts';
+import { nodeId } from '../../../src/core/ids.ts';
+import type { Question } from '../../../src/wire/questions.ts';
+import { a1, registration } from '../../state/support.ts';
+
+const changeOf = (type: 'add-learner' | 'remove'): Question => ({
+  kind: 'members',
+  change: { transition: 'auto', changes: [{ type, node: nodeId('n4') }], context: '' },
+});
+
+describe('replica: a leader that was frozen while its successor went on', () => {
+  it('tells no agent that it is unknown, and no operator that a change is made', () => {
+    const world = new World({ seed: 3, plan: { ...calmPlan, nodes: 4, founders: 3 } });
+    const pass = (ms: number): void => world.runUntil(world.queue.nowUs + ms * 1000);
+    const replicas = () => [0, 1, 2].flatMap((i) => world.replica(i) ?? []);
+    world.trouble(Infinity);
+    world.start();
+    pass(3000);
+    const frozen = defined(world.leader, 'one node leads');
+    const old = defined(world.replica(frozen), 'it is up');
+    world.machine(frozen).pause();
+    for (const other of [0, 1, 2, 3]) world.network.cut(other, frozen);
+    pass(4000);
+    const next = defined(
+      replicas().find((replica) => replica !== old && replica.isServing),
+      'another node leads',
+    );
+    next.requests.submit(registration(), undefined, 5000, () => {});
+    next.requests.ask(changeOf('add-learner'), 5000, () => {});
+    pass(200);
+    const { generation } = defined(next.state.registry.get(a1), 'the agent is registered');
+    const codes: string[] = [];
+    const note = (answer: Answer<unknown>): void => void codes.push(answer.ok ? 'ok' : answer.failure.code);
+
+    world.machine(frozen).resume();
+    old.requests.ask({ kind: 'beat', agent: a1, generation, report: {} }, 500, note);
+    old.requests.ask({ kind: 'claim', agent: a1, generation, slots: 1, types: undefined, waitMs: 0, applied: 0 }, 500, note);
+    old.requests.ask(changeOf('remove'), 500, note);
+    old.requests.ask({ kind: 'transfer', from: next.id, to: old.id }, 500, note);
+    pass(1000);
+
+    expect(next.raft.configuration.learners).to.deep.equal(['n4']);
+    expect(codes).to.deep.equal(['no_quorum', 'no_quorum', 'outcome_unknown', 'outcome_unknown']);
+  });
+});
