@@ -429,7 +429,7 @@ export class Worker {
       const replaced = this.#handlers.size === 0 ? this.#replacedBy(error) : undefined;
       if (isTemporary(error)) this.#onUnheard(error);
       else if (!isForgotten(error) || replaced !== undefined) this.#onError(replaced ?? error);
-      else if (this.#handlers.size === 0) await this.#register().catch(this.#onError);
+      else if (this.#handlers.size === 0 && !this.#stopping.signal.aborted) await this.#register().catch(this.#onError);
       // Others have its tasks, whose leases may be hours long. The next claim gets the same error and registers again.
       else if (generation === this.#generation) this.#loseTasks();
     }
