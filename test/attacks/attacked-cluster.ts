@@ -20,7 +20,7 @@ export class AttackedCluster {
   }
 
   static async up(honest: readonly number[], ...flags: string[]): Promise<AttackedCluster> {
-    const nodes = await DevCluster.lean(4, ...flags);
+    const nodes = await DevCluster.up(4, ...flags);
     await nodes.leader();
     return new AttackedCluster(nodes, honest);
   }

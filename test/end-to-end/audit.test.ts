@@ -14,7 +14,7 @@ describe('end to end: the hash chain of the log', function () {
   let cluster: DevCluster;
 
   before(async () => {
-    cluster = await DevCluster.lean(4);
+    cluster = await DevCluster.up(4);
     await cluster.leader();
   });
 

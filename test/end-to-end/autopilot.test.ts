@@ -11,7 +11,7 @@ describe('end to end: autopilot', function () {
   after(() => cluster?.down());
 
   it('alerts without a spare, advises, and then exchanges a dead voter by a certificate; the voter returns as a spare', async () => {
-    const up = await DevCluster.lean(4, ...flags);
+    const up = await DevCluster.up(4, ...flags);
     cluster = up;
     const leader = await up.leader();
     const [base = '', dead] = [up.endpoints[leader - 1], (leader % 4) + 1];

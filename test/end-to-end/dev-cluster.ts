@@ -73,15 +73,13 @@ export async function json(url: string, init?: RequestInit): Promise<Record<stri
 export const post = (url: string, body: unknown): Promise<Record<string, unknown> | undefined> =>
   json(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
 
-/** A cluster of real processes on loopback, started and stopped by the executable. */
+/** A cluster of real processes on loopback, started and stopped by the `dev` commands. */
 export class DevCluster {
   readonly directory: string;
   readonly endpoints: readonly string[];
-  readonly #run: typeof quorate;
   readonly #joined: ChildProcess[] = [];
 
-  private constructor(directory: string, endpoints: readonly string[], run: typeof quorate) {
-    this.#run = run;
+  private constructor(directory: string, endpoints: readonly string[]) {
     this.directory = directory;
     this.endpoints = endpoints;
   }
@@ -91,37 +89,27 @@ export class DevCluster {
   }
 
   /** A cluster with these keys in the node.toml of each node. */
-  static withKeys(keys: Readonly<Record<string, string>>, nodes: number, ...flags: string[]): Promise<DevCluster> {
-    return DevCluster.#start(quorate, keys, nodes, flags);
-  }
-
-  /** A cluster whose `dev` commands run inside this process, for tests that are not about these commands. */
-  static lean(nodes: number, ...flags: string[]): Promise<DevCluster> {
-    return DevCluster.#start(inProcess, {}, nodes, flags);
-  }
-
-  static async #start(run: typeof quorate, keys: Readonly<Record<string, string>>, nodes: number, flags: string[]): Promise<DevCluster> {
+  static async withKeys(keys: Readonly<Record<string, string>>, nodes: number, ...flags: string[]): Promise<DevCluster> {
     const directory = mkdtempSync(join(tmpdir(), 'quorate-e2e-'));
     const first = await freePorts(2 * nodes);
     const ports = ['--http-port', String(first), '--peer-port', String(first + nodes)];
     if (Object.keys(keys).length > 0) {
-      await run('cluster', 'init', '--nodes', String(nodes), '--dir', directory, ...ports);
+      await inProcess('cluster', 'init', '--nodes', String(nodes), '--dir', directory, ...ports);
       for (let node = 1; node <= nodes; node++) {
         const path = join(directory, `node-${node}`, 'node.toml');
         writeFileSync(path, stringify({ ...parse(readFileSync(path, 'utf8')), ...keys }));
       }
     }
-    const up = await run('dev', 'up', '--nodes', String(nodes), '--dir', directory, ...ports, '--detach', ...flags);
+    const up = await inProcess('dev', 'up', '--nodes', String(nodes), '--dir', directory, ...ports, '--detach', ...flags);
     if (up.code !== 0) throw new Error(`dev up failed: ${up.stderr}`);
     return new DevCluster(
       directory,
       Array.from({ length: nodes }, (_, i) => `http://127.0.0.1:${first + i}`),
-      run,
     );
   }
 
   dev(command: string, node: number): Promise<Outcome> {
-    return this.#run('dev', command, String(node), '--dir', this.directory);
+    return inProcess('dev', command, String(node), '--dir', this.directory);
   }
 
   pid(node: number): number {
@@ -139,7 +127,7 @@ export class DevCluster {
 
   /** Starts a node that joins through this member. Returns its endpoint. */
   async join(name: string, base: string, ...flags: string[]): Promise<string> {
-    const token = await this.#run('--endpoints', base, 'member', 'token');
+    const token = await inProcess('--endpoints', base, 'member', 'token');
     if (token.code !== 0) throw new Error(`no token: ${token.stderr}`);
     const port = await freeRange(2);
     const ports = ['--http-port', String(port), '--peer-port', String(port + 1)];
@@ -178,7 +166,7 @@ export class DevCluster {
 
   async down(): Promise<void> {
     this.killJoined();
-    await this.#run('dev', 'down', '--dir', this.directory);
+    await inProcess('dev', 'down', '--dir', this.directory);
     rmSync(this.directory, { recursive: true, force: true });
     await expectDescribed();
   }

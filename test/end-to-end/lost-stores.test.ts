@@ -15,7 +15,7 @@ describe('end to end: four voters that lose data', function () {
     });
 
   before(async () => {
-    cluster = await DevCluster.lean(4);
+    cluster = await DevCluster.up(4);
   });
   // Each test begins with four whole voters.
   beforeEach(async () => {

@@ -150,7 +150,7 @@ describe('end to end: a node that leaves', function () {
     });
 
   before(async () => {
-    cluster = await DevCluster.lean(3, ...fast);
+    cluster = await DevCluster.up(3, ...fast);
   });
 
   after(() => cluster.down());

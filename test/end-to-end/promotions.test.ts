@@ -30,7 +30,7 @@ describe('end to end: nodes that join and leave a guarded cluster whose policies
   let newcomer: string;
 
   before(async () => {
-    cluster = await DevCluster.lean(4, ...fast, ...policy);
+    cluster = await DevCluster.up(4, ...fast, ...policy);
     await cluster.leader();
     base = cluster.endpoints[0] ?? '';
   });
@@ -211,7 +211,7 @@ describe('end to end: a node that joins a guarded cluster without policies', fun
   afterEach(() => cluster?.down());
 
   it("waits for people's ballots if no policy decides; the leader at that time makes the change", async () => {
-    const up = await DevCluster.lean(4, ...fast);
+    const up = await DevCluster.up(4, ...fast);
     cluster = up;
     const first = await up.leader();
     const others = up.endpoints.filter((_, node) => node !== first - 1);

@@ -14,7 +14,7 @@ describe('end to end: regions', function () {
     until(`node ${node} to lead`, async () => ((await json(`${at(node)}/v1/status`))?.['role'] === 'leader' ? true : undefined));
 
   before(async () => {
-    cluster = await DevCluster.lean(3, '--regions', 'a=1,b=1,c=1', '--rtt', '80ms');
+    cluster = await DevCluster.up(3, '--regions', 'a=1,b=1,c=1', '--rtt', '80ms');
     await put(`${at(1)}/v1/autopilot`, { stableForMs: 1000 });
   });
 

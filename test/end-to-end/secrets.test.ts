@@ -35,7 +35,7 @@ describe('end to end: secrets that no node can read', function () {
   let genesis: string;
 
   before(async () => {
-    cluster = await DevCluster.lean(4, '--no-guard-membership', ...flags);
+    cluster = await DevCluster.up(4, '--no-guard-membership', ...flags);
     home = mkdtempSync(join(tmpdir(), 'quorate-secrets-'));
     writeFileSync(join(home, 'value'), value);
     genesis = join(cluster.directory, 'genesis.json');

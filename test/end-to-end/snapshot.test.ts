@@ -33,7 +33,7 @@ describe('end to end: snapshot files, and the way back after the loss of a major
 
   before(async () => {
     directory = mkdtempSync(join(tmpdir(), 'quorate-snapshot-'));
-    cluster = await DevCluster.lean(3, ...fast);
+    cluster = await DevCluster.up(3, ...fast);
     await cluster.leader();
     const client = createClient({ endpoints: cluster.endpoints, timeoutMs: 30_000 });
     await Promise.all(Array.from({ length: 200 }, (_, i) => client.kv.put(`key-${i}`, `value-${i}`)));

@@ -32,7 +32,7 @@ describe('end to end: Byzantine votes among four real processes', function () {
     });
 
   before(async () => {
-    cluster = await DevCluster.lean(4, '--votes-auto-approve', 'deploy');
+    cluster = await DevCluster.up(4, '--votes-auto-approve', 'deploy');
     await decide(0, 'warm-up');
   });
 
