@@ -43,6 +43,21 @@ describe('api: claims over HTTP', () => {
     expect(task).to.include({ attempt: 1, agent: 'silent' });
   });
 
+  it("a repeat of a task's heartbeat succeeds only if it renews the lease, and adds no output", async () => {
+    const { generation } = await call('PUT', '/v1/agents/repeater', { capabilities: ['repeat'] });
+    await call('POST', '/v1/tasks', { id: 'repeated', type: 'repeat', requires: ['repeat'] });
+    await call('POST', '/v1/agents/repeater/claims', { generation, waitMs: 5000 });
+    const { fence } = await call('GET', '/v1/tasks/repeated', undefined);
+    const init = { method: 'POST', headers: { 'idempotency-key': 'beat' }, body: JSON.stringify({ fence, output: { text: 'once' } }) };
+    const beat = async (): Promise<number> => (await fetch(`${local.base}/v1/tasks/repeated/heartbeat`, init)).status;
+
+    expect([await beat(), await beat()]).to.deep.equal([200, 200]);
+    expect(await call('GET', '/v1/tasks/repeated/output', undefined)).to.include({ text: 'once' });
+    await call('DELETE', '/v1/agents/repeater', undefined);
+
+    expect(await beat()).to.equal(409);
+  });
+
   it('a task that is released as not begun costs no reserve, and no attempt beyond the first few', async () => {
     await call('PUT', '/v1/queues/untouched', { budget: { usd: { limit: 2, reserve: 1 } } });
     const { generation } = await call('PUT', '/v1/agents/picky', { capabilities: ['picky'] });

@@ -1,5 +1,5 @@
 import { failure, QuorateError } from '../../core/errors.ts';
-import { agentId, taskId } from '../../core/ids.ts';
+import { agentId, taskId, type TaskId } from '../../core/ids.ts';
 import type { Interruption, NodeService } from '../../node/service.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { maxResultLength } from '../../state/bounds.ts';
@@ -157,7 +157,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
     handle: async ({ params: { id }, body: { fence, ...report }, by, check, signal }) => {
       if (by !== undefined && lacksAssignment(node, fence)) await node.readPoint('linearizable', { signal });
       check({ held: [{ task: taskId(id), fence }], fence });
-      return { body: await node.taskHeartbeat(taskId(id), fence, report, { signal }) };
+      return renewedAnswer(node, taskId(id), fence, await node.taskHeartbeat(taskId(id), fence, report, { signal }));
     },
   }),
   route({
@@ -176,6 +176,12 @@ export const taskRoutes = (node: NodeService): Route[] => [
   gateRoute('approval', 'approve', 'Approve a task that waits for a person, or reject it'),
   gateRoute('after', 'submit', 'Let a task go on without the predecessors that it waits for, or cancel it'),
 ];
+
+/** A repeat renews the lease too, because its agent counts from then. Its output was taken the first time. */
+function renewedAnswer(node: NodeService, task: TaskId, fence: number, body: unknown): RouteAnswer {
+  const answer: RouteAnswer = { body, again: () => node.taskHeartbeat(task, fence, {}).then(() => answer) };
+  return answer;
+}
 
 const gateRoute = (gate: 'approval' | 'after', needs: 'approve' | 'submit', summary: string): Route =>
   route({
