@@ -234,14 +234,19 @@ export class LeaderDuties {
     }
   }
 
-  /** Follows up on commands that were just proposed, and are not applied yet. */
-  onProposed(proposed: readonly Proposed[], state: ClusterState, nowMs: number, propose: (command: Command) => LogIndex | undefined): void {
+  /** Follows up on commands that were just proposed, and are not applied yet. Assigns only with `propose`. */
+  onProposed(
+    proposed: readonly Proposed[],
+    state: ClusterState,
+    nowMs: number,
+    propose?: (command: Command) => LogIndex | undefined,
+  ): void {
     for (const { commands } of proposed)
       for (const command of commands) {
         if (command.op === 'ReceiveTasks') this.#onReceived(command, state, nowMs);
         if (command.op === 'ReservePaths') this.#wantedFiles.onAsked(command, state.reservations);
       }
-    if (!this.#demands.isEmpty) this.#assignNew(proposed, state, nowMs, propose);
+    if (propose !== undefined && !this.#demands.isEmpty) this.#assignNew(proposed, state, nowMs, propose);
   }
 
   /**

@@ -230,8 +230,8 @@ export class Leader {
   onProposed(proposed: readonly Proposed[], nowMs: number): void {
     const { leader, applier } = this.#context;
     for (const { commands } of proposed) for (const command of commands) this.#onRecord(command);
-    if (leader.isServing && !this.#upgrade.isRaising && proposed.length > 0)
-      this.#duties.onProposed(proposed, applier.state, nowMs, this.#propose);
+    if (leader.isServing && proposed.length > 0)
+      this.#duties.onProposed(proposed, applier.state, nowMs, this.#upgrade.isRaising ? undefined : this.#propose);
   }
 
   /**

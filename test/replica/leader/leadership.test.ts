@@ -1,10 +1,12 @@
 import { expect } from 'chai';
 import { newestVersion } from '../../../src/state/versions.ts';
 import { agentId, nodeId, taskId } from '../../../src/core/ids.ts';
+import { Raft } from '../../../src/raft/raft.ts';
 import { Replica } from '../../../src/replica/replica.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import { emptyDisk, MemoryStore } from '../../../src/storage/memory-store.ts';
+import { decodeEntry } from '../../../src/wire/commands.ts';
 import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
 import type { Reply } from '../../../src/wire/questions.ts';
 import { registration, submission } from '../../state/support.ts';
@@ -66,6 +68,43 @@ describe('replica: the leader', () => {
     tick();
 
     expect([leader.state.version, given]).to.deep.equal([newestVersion, ['t1']]);
+  });
+
+  it('renews the lease of a task that arrives while the state version rises', () => {
+    const jobs: (() => void)[] = [];
+    let nowMs = 0;
+    const disk = new MemoryStore(emptyDisk, (job) => void jobs.push(job));
+    const clock = { monotonicMs: () => nowMs, unixMs: () => 1e12 + nowMs };
+    const { options, ports } = surroundingsOf({ store: disk, clock, defer: (job) => void jobs.push(job) });
+    const leader = new Replica(options, ports, disk.state, new ClusterState({}, newestVersion - 1));
+    const pass = (ms: number): void => {
+      for (const endMs = nowMs + ms; nowMs < endMs; nowMs += 25) {
+        leader.tick();
+        while (jobs.length > 0) jobs.shift()?.();
+      }
+    };
+    const submit = (command: Command): void => leader.requests.submit(command, undefined, undefined, () => {});
+    const task = () => leader.state.tasks.get(taskId('t1'));
+    pass(7500);
+    for (const command of [registration({ ttlMs: 60_000 }), submission({ leaseMs: 2000 })]) submit(command);
+    pass(100);
+    const agent = agentId('a1');
+    const { generation = 0 } = leader.state.registry.get(agent) ?? {};
+    leader.requests.claim({ agent, generation, max: 1, waitMs: 1000, types: undefined }, () => {});
+    pass(1500);
+    const { raft } = leader;
+    if (!(raft instanceof Raft)) expect.fail('the replica shows its own Raft');
+    const propose = raft.propose.bind(raft);
+    raft.propose = (data, count) => {
+      const isRaising = decodeEntry(data)?.commands.some((sent) => 'command' in sent && sent.command.op === 'SetStateVersion') === true;
+      if (isRaising) submit({ op: 'ReceiveTasks', tasks: [{ task: taskId('t1'), fence: task()?.fence ?? 0 }] });
+      return propose(data, count);
+    };
+
+    leader.requests.upgrade({ without: [] }, undefined, () => {});
+    pass(1700);
+
+    expect([leader.state.version, task()?.state, task()?.via]).to.deep.equal([newestVersion, 'assigned', undefined]);
   });
 
   it('answers a question once it has applied what the asking node may have applied', () => {
