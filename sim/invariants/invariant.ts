@@ -153,6 +153,8 @@ export interface Invariant {
   /** The process of this registration has ended, perhaps without a word. */
   onStopped?(agent: AgentId, generation: number): void;
   onClaimed?(agent: AgentId, task: TaskId, fence: number): void;
+  /** A node is asked to renew a lease. Returns what to call if it acknowledges that, and the agent may work on. */
+  onRenewing?(fence: number): (leaseMs: number) => void;
   onCompleted?(task: TaskId, result: string): void;
 
   /** Faults are over, and this is the state of a node that has applied all committed entries. */

@@ -6,6 +6,8 @@ import type { ReplicaPorts } from '../../src/replica/replica-options.ts';
 import type { Configuration } from '../../src/raft/messages.ts';
 import type { RaftStore, StoredState } from '../../src/storage/store.ts';
 import type { ClusterState } from '../../src/state/state.ts';
+import type { Requests } from '../../src/replica/requests/requests.ts';
+import type { Question, Reply } from '../../src/wire/questions.ts';
 import { AgreedLog, fingerprint } from './agreed-log.ts';
 import { allInvariants } from './all.ts';
 import { Coverage } from './coverage.ts';
@@ -292,6 +294,21 @@ export class Observer {
     for (const each of this.#tell.onClaimed) each.onClaimed?.(agent, task, fence);
   }
 
+  /** Reports the renewals of leases that a node is asked for, by any kind of client. */
+  watchRenewals(requests: Pick<Requests, 'ask'>): void {
+    const ask = requests.ask.bind(requests);
+    requests.ask = (question, timeoutMs, done, by) => {
+      const asked: Question = question;
+      const waiting = asked.kind === 'taskBeat' ? this.#tell.onRenewing.map((each) => each.onRenewing?.(asked.fence)) : [];
+      const answered: typeof done = (answer) => {
+        const reply: Reply | undefined = answer.ok ? answer.value : undefined;
+        if (reply?.kind === 'taskBeat' && !reply.cancelRequested) for (const renewed of waiting) renewed?.(reply.leaseMs);
+        done(answer);
+      };
+      ask(question, timeoutMs, answered, by);
+    };
+  }
+
   completed(task: TaskId, result: string): void {
     for (const each of this.#tell.onCompleted) each.onCompleted?.(task, result);
   }
@@ -347,6 +364,7 @@ function audiences(all: readonly Invariant[]) {
     onCutOff: of('onCutOff'),
     onStopped: of('onStopped'),
     onClaimed: of('onClaimed'),
+    onRenewing: of('onRenewing'),
     onCompleted: of('onCompleted'),
     onWhole: of('onWhole'),
     atEnd: of('atEnd'),

@@ -217,6 +217,7 @@ export class NodeProcess {
     this.node = node;
     this.door = { service: node.service, timers, http: new HttpDoor(node.service), logger };
     observer?.started(id, node.replica);
+    observer?.watchRenewals(node.replica.requests);
     this.connections = new VirtualConnections({
       send: (to, frame) => parts.send(to, frame),
       onLink: (peer, up) => node.onLink(peer, up),

@@ -13,6 +13,7 @@ import type { ClientPorts } from '../clients/clients.ts';
 import { EventQueue } from '../event-queue.ts';
 import { Canary } from '../invariants/all.ts';
 import type { Invariant } from '../invariants/invariant.ts';
+import { LeasesHold } from '../invariants/leases.ts';
 import { LogTimeIsSound } from '../invariants/log.ts';
 import { Observer } from '../invariants/observer.ts';
 import { majority } from '../../src/core/quorum.ts';
@@ -155,7 +156,7 @@ export class World implements MachineWorld {
     const sessionChecks = sessionChecksOf(() => this.queue.nowUs, options.plan);
     const more = [
       ...((options.plan.clients.sessions ?? 0) > 0 ? sessionChecks : []),
-      ...[retention, this.pilot].filter((each) => each !== undefined),
+      ...[retention, this.pilot, new LeasesHold(() => this.queue.nowUs)].filter((each) => each !== undefined),
       this.history,
       ...releaseInvariants(this.releases, options.plan, () => this.observer.attackers.size > 0),
       ...((options.plan.clients.tenants ?? 0) > 0 ? [this.work] : []),

@@ -25,6 +25,7 @@ import {
   TermsComeFromVoters,
   TransfersAreWanted,
 } from '../../../sim/invariants/elections.ts';
+import { LeasesHold } from '../../../sim/invariants/leases.ts';
 import { MembershipOverlap, OwnConfiguration } from '../../../sim/invariants/membership.ts';
 import { NoStaleRead, ReadsMatchLog } from '../../../sim/invariants/reads.ts';
 import { AuditsAgree, SameLogSameState, SnapshotMatchesLog, StateMachineSafety } from '../../../sim/invariants/state.ts';
@@ -379,6 +380,7 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
     { of: 'assignments on their way', good: () => stayAssigned(2_000_000), bad: () => stayAssigned(2_000_001) },
     { of: 'assignments without a leader', good: () => stayAssigned(2_000_001, false), bad: () => stayAssigned(2_000_001, true) },
   ],
+  'leases-hold': [{ of: 'an expiry', good: () => expireAfter(900), bad: () => expireAfter(899) }],
   'fences-rise': [
     {
       of: 'assignments',
@@ -659,6 +661,15 @@ function idle(forUs: number, isCalm: boolean): void {
   for (; nowUs <= forUs; nowUs += 250_000) invariant.afterTurn();
 }
 
+/** A lease of one second is renewed, and expires after this time. */
+function expireAfter(ms: number): void {
+  let nowUs = 0;
+  const invariant = new LeasesHold(() => nowUs);
+  invariant.onRenewing(1)(1000);
+  nowUs = ms * 1000;
+  carryOut(invariant, [deed(1, { op: 'ExpireLeases', leases: [] }, [taskEvent(1, 'pending', 1)])]);
+}
+
 const readAt = (index: number, after: number): void =>
   new NoStaleRead().onRead({ consistency: 'linearizable', key: 'k', found: undefined, index, after });
 
@@ -682,6 +693,7 @@ describe('invariants', () => {
   it('are all told here', () => {
     expect(Object.keys(stories)).to.have.members([
       ...allInvariants(factsOf([], [])).map(({ name }) => name),
+      'leases-hold',
       'log-time-is-sound',
       'attempts-are-tried',
       'starts-in-time',

@@ -1,0 +1,52 @@
+import type { AgentId } from '../../src/core/ids.ts';
+import type { Command } from '../../src/state/commands.ts';
+import { evaluated, hold } from '../violation.ts';
+import type { Deed, Invariant, NodeView } from './invariant.ts';
+
+/** True if the cluster takes tasks from their agents by this command, although no one has asked for that. */
+const isTaking = (command: Command): boolean =>
+  command.op === 'ReleaseTask' ? command.unsent !== undefined : ['ExpireLeases', 'AgentsDown', 'RequeueTasks'].includes(command.op);
+
+/**
+ * An acknowledged renewal keeps a task with its agent for its lease, or for the agent's time to live if that is shorter
+ * (docs/decisions/0006-leases.md). Both are shortened by as much as a leader's clock may be fast.
+ */
+export class LeasesHold implements Invariant {
+  readonly name = 'leases-hold';
+  readonly #nowUs: () => number;
+  readonly #ttlsMs = new Map<AgentId | undefined, number>();
+  /** By fence: the acknowledged renewal that was sent last. */
+  readonly #renewals = new Map<number, { readonly sentUs: number; readonly leaseMs: number }>();
+  readonly #losses = new Map<number, { readonly atUs: number; readonly ttlMs: number; readonly what: string }>();
+
+  constructor(nowUs: () => number) {
+    this.#nowUs = nowUs;
+  }
+
+  onRenewing(fence: number): (leaseMs: number) => void {
+    const sentUs = this.#nowUs();
+    return (leaseMs) => {
+      if (sentUs >= (this.#renewals.get(fence)?.sentUs ?? 0)) this.#renewals.set(fence, { sentUs, leaseMs });
+      this.#check(fence);
+    };
+  }
+
+  onCommand(_node: NodeView, { command: { command }, effects, isFirst }: Deed): void {
+    if (!isFirst) return;
+    for (const event of effects) {
+      if (event.kind === 'agent' && command.op === 'RegisterAgent' && event.state === 'up') this.#ttlsMs.set(event.agent, command.ttlMs);
+      if (event.kind !== 'task' || !isTaking(command)) continue;
+      const ttlMs = command.op === 'AgentsDown' ? (this.#ttlsMs.get(event.ran?.agent) ?? 0) : Infinity;
+      this.#losses.set(event.fence, { atUs: this.#nowUs(), ttlMs, what: `${command.op} took ${event.task}` });
+      this.#check(event.fence);
+    }
+  }
+
+  #check(fence: number): void {
+    const [renewal, loss] = [this.#renewals.get(fence), this.#losses.get(fence)];
+    if (renewal === undefined) return;
+    if (loss === undefined) return evaluated(this.name);
+    const [afterMs, safeMs] = [(loss.atUs - renewal.sentUs) / 1000, Math.min(0.9 * renewal.leaseMs, 0.8 * loss.ttlMs)];
+    return hold(afterMs >= safeMs, this.name, () => `${loss.what} ${afterMs} ms after a renewal that was good for ${safeMs} ms`);
+  }
+}
