@@ -1,9 +1,9 @@
-import { mkdir, open as openFile, readdir, rm } from 'node:fs/promises';
+import { mkdir, open as openFile, readdir, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Level } from 'level';
 import { assert } from '../core/assert.ts';
 import { codeOf } from '../core/errors.ts';
-import { syncPath } from './files.ts';
+import { isUnreadable, patiently, syncPath } from './files.ts';
 import { GuardFiles, readGuardFiles } from './guard-files.ts';
 import { decodeSlots } from './guard.ts';
 import { type Database, LevelEngine, snapshotsDirectory } from './level-engine.ts';
@@ -38,8 +38,36 @@ export async function openLevelStore(
   } catch (error) {
     await guard?.close();
     await db?.close();
-    throw openingError(options.directory, error);
+    const unreadable = isDiskError(error) ? await unreadableIn(join(directory, 'db')) : undefined;
+    throw openingError(options.directory, unreadable ?? error);
   }
+}
+
+/**
+ * The damage, if the disk can't read a file of a closed database. LevelDB's error doesn't say whether a read or a write
+ * has failed, and a store is intact after a failed write.
+ */
+async function unreadableIn(path: string): Promise<Damage | undefined> {
+  for (const name of await filesIn(path).catch(() => [])) {
+    if (!/^CURRENT$|^MANIFEST-|\.(log|ldb)$/.test(name)) continue;
+    const found = await patiently(`the file db/${name}`, () => readFile(join(path, name))).catch((error: unknown) => error);
+    if (found instanceof Damage) return found;
+  }
+  return undefined;
+}
+
+/** True if the disk has answered LevelDB with EIO. */
+function isDiskError(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  const { code, message } = reasonOf(error);
+  return code === 'LEVEL_IO_ERROR' && /Input\/output error|I\/O error/.test(message);
+}
+
+/** True if the disk has failed a write with EIO. That says nothing against what it has stored before. */
+export function isFailedWrite(error: unknown): boolean {
+  if (error instanceof StorageError) return error.code === 'io' && isFailedWrite(error.cause);
+  const call = error instanceof Error && 'syscall' in error ? String(error.syscall) : '';
+  return isDiskError(error) || (isUnreadable(error) && /write|sync|rename|mkdir/.test(call));
 }
 
 async function openDatabase(directory: string): Promise<Database> {
@@ -86,8 +114,7 @@ export function openingError(directory: string, error: unknown): unknown {
   if (error instanceof StorageError || !(error instanceof Error)) return error;
   if (error instanceof Damage) return damaged(directory, error.message, error);
   const { code, message } = reasonOf(error);
-  const isDamage =
-    code === 'LEVEL_IO_ERROR' ? /No such file|Input\/output error/.test(message) : code === 'LEVEL_CORRUPTION' || isComplaint.test(message);
+  const isDamage = code === 'LEVEL_IO_ERROR' ? message.includes('No such file') : code === 'LEVEL_CORRUPTION' || isComplaint.test(message);
   if (isDamage) return damaged(directory, message, error);
   return code === '' ? error : cannotOpen(directory, error);
 }

@@ -5,7 +5,7 @@ import type { Logger } from '../core/logger.ts';
 import { isCertainLoss } from '../raft/rejoin.ts';
 import { readIfThere, syncPath, writeDurably } from './files.ts';
 import { snapshotsDirectory } from './level-engine.ts';
-import { openingError, lockDirectory, openLevelStore } from './level-store.ts';
+import { isFailedWrite, openingError, lockDirectory, openLevelStore } from './level-store.ts';
 import { hasGapInLog, hasTwoLists } from './leveldb-salvage.ts';
 import { lossOf, openIntactPart, type OpenedStore, type Opening, type OpenOptions } from './opening.ts';
 import type { StoreIdentity } from './records.ts';
@@ -70,9 +70,9 @@ async function openLocked(
     await dropReserve(dataDir);
     const { copy, kept = keptOf(error) } = (await isMount(dataDir, directory))
       ? {}
-      : await repair({ directory, identity, logger, last: (await readMarker(marker)).last }).catch((full: unknown): Repaired => {
-          // The others can repair it without a copy.
-          if (isAlone) throw full;
+      : await repair({ directory, identity, logger, last: (await readMarker(marker)).last }).catch((why: unknown): Repaired => {
+          // Without space for a copy, the others repair it. A disk that fails writes would take no new store either.
+          if (isAlone || isFailedWrite(why)) throw openingError(directory, why);
           return {};
         });
     if (copy !== undefined) {
@@ -203,14 +203,14 @@ interface Repaired {
 /**
  * Rebuilds a copy of a damaged store. Returns it if every record is in it, otherwise the intact part.
  *
- * @throws StorageError `full` if there is no space for a copy.
+ * @throws StorageError `full` if there is no space for a copy; the error of a write that the disk has failed.
  */
 async function repair(options: OpenOptions): Promise<Repaired> {
   const copy = draftOf(options.directory);
   try {
     await copyStore(options.directory, copy, { isRebuilt: true, isForReading: false });
   } catch (error) {
-    if (error instanceof StorageError) throw error;
+    if (error instanceof StorageError || isFailedWrite(error)) throw error;
     return {};
   }
   try {
@@ -225,6 +225,7 @@ async function repair(options: OpenOptions): Promise<Repaired> {
     return {};
   } catch (error) {
     await rm(copy, { recursive: true });
+    if (isFailedWrite(error)) throw error;
     return { kept: keptOf(error) };
   }
 }

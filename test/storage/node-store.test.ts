@@ -67,6 +67,38 @@ describe('storage: the store of a node', function () {
     expect(alone.state.hardState.rejoining).to.equal(0);
   });
 
+  /** Lets each read and write of a file of the database fail with EIO. */
+  async function breakFile(name: string): Promise<void> {
+    await rm(join(dataDir, 'store', 'db', name), { force: true });
+    await symlink('/proc/self/mem', join(dataDir, 'store', 'db', name));
+  }
+
+  it('stays in its place if the disk fails a write of the start', async function () {
+    if (process.platform !== 'linux') this.skip();
+    await live();
+    // The table that LevelDB makes of its log.
+    await breakFile('000005.ldb');
+
+    const failure = await openOnce().then(({ store }) => store.close(), String);
+    const { store, state } = await openOnce();
+    await store.close();
+
+    expect(failure).to.contain('check that the disk works');
+    expect(state.entries).to.have.length(1);
+    expect(await readdir(dataDir)).not.to.include('store.damaged-1');
+  });
+
+  it("is rebuilt if the disk can't read the name of its list of files", async function () {
+    if (process.platform !== 'linux') this.skip();
+    await live();
+    await breakFile('CURRENT');
+
+    const { store, state } = await openOnce();
+    await store.close();
+
+    expect(state.entries).to.have.length(1);
+  });
+
   it('is whole once the node has voted, and when it is opened again', async () => {
     await live();
 
