@@ -34,7 +34,9 @@ export const statusSchema = z.object({
     .default({ allowed: false, faults: [] }),
   mayVote: z.boolean().optional(),
   logEnd: z.object({ index: z.number(), term: z.number() }).default({ index: 0, term: 0 }),
-  disk: z.object({ isShort: z.boolean(), damage: z.string().nullish(), damagedStores: z.number().optional() }).default({ isShort: false }),
+  disk: z
+    .object({ isShort: z.boolean(), isHung: z.boolean().optional(), damage: z.string().nullish(), damagedStores: z.number().optional() })
+    .default({ isShort: false }),
   audit: z
     .object({ index: z.number(), differing: z.array(z.string()) })
     .nullable()

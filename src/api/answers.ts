@@ -115,6 +115,7 @@ export const statusAnswer = named(
       freeBytes: z.number(),
       neededBytes: z.number(),
       isShort: z.boolean(),
+      isHung: z.boolean().optional().describe('present while a write takes longer than a request may'),
       damage: text.nullable().describe('damage that a check found in the store, until the node starts again'),
       damagedStores: z.int().describe('damaged stores that were replaced and are kept beside the store'),
     }),

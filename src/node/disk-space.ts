@@ -27,6 +27,8 @@ export interface DiskStatus {
   /** Below this much free space, writes that add data are rejected. */
   readonly neededBytes: number;
   readonly isShort: boolean;
+  /** Set in a node's status while a write takes longer than a request may. */
+  readonly isHung?: true;
   /** Damage in the store, until the node starts again. */
   readonly damage: string | null;
   /** Damaged stores that were replaced and are kept beside the store. */

@@ -55,7 +55,7 @@ export function statusOf(
     lost: lostOf(raft.status()),
     mayVote: votes()?.mayVote ?? false,
     logEnd,
-    disk: disk.status,
+    disk: replica.requests.isHung ? { ...disk.status, isHung: true } : disk.status,
     logChain: divergence.status(),
     stateVersion: replica.state.version,
     audit: divergence.audit.result() ?? null,

@@ -49,6 +49,24 @@ export function damageOf({ name, status }: MemberView): string | undefined {
     : `${name} has replaced ${damagedStores === 1 ? 'a damaged store' : `${damagedStores} damaged stores`}`;
 }
 
+function disksCheck(views: readonly MemberView[]): Check {
+  const hung = views.flatMap(({ name, status }) => (status?.disk.isHung === true ? name : []));
+  const short = views.flatMap(({ name, status }) => (status?.disk.isShort === true ? name : []));
+  if (hung.length > 0)
+    return {
+      name: 'disks',
+      ok: false,
+      detail: `the disk doesn't answer on ${hung.join(', ')}`,
+      next: 'see docs/operations.md, "SlowDisk"',
+    };
+  return {
+    name: 'disks',
+    ok: short.length === 0,
+    detail: short.length === 0 ? 'all members have free disk space' : `low disk space on ${short.join(', ')}`,
+    next: 'delete keys, or enlarge the disk; see docs/operations.md, "When a disk fills up"',
+  };
+}
+
 export const faultsOf = (faults: Status['chaos']['faults']): string =>
   faults.map(({ detail, leftMs }) => (leftMs === null ? detail : `${detail}, for up to ${Math.ceil(leftMs / 1000)} s more`)).join('; ');
 
@@ -130,7 +148,6 @@ function memberChecks(asked: Status, views: readonly MemberView[]): readonly Che
   const silent = views.filter((view) => view.status === undefined && view.misplaced === undefined && view.wantsToken !== true);
   const heard = silent.filter(({ name }) => asked.partition.reachable.includes(name)).map(({ name }) => name);
   const unsettled = views.filter(({ status }) => status !== undefined && status.partition.state !== 'healthy');
-  const short = views.filter(({ status }) => status?.disk.isShort === true);
   const diverged = views.flatMap(({ status }) => status?.logChain.divergence?.detail ?? []);
   const unequal = views.flatMap((view) => stateDivergence(view, asked) ?? []);
   return [
@@ -162,12 +179,7 @@ function memberChecks(asked: Status, views: readonly MemberView[]): readonly Che
           : unsettled.map(({ name, status }) => `${name}: ${status?.partition.state ?? ''}`).join(', '),
       next: 'see `quorate explain partition`',
     },
-    {
-      name: 'disks',
-      ok: short.length === 0,
-      detail: short.length === 0 ? 'all members have free disk space' : `low disk space on ${short.map(({ name }) => name).join(', ')}`,
-      next: 'delete keys, or enlarge the disk; see docs/operations.md, "When a disk fills up"',
-    },
+    disksCheck(views),
     {
       name: 'logs',
       ok: diverged.length === 0,

@@ -205,7 +205,7 @@ export class Requests {
 
   /** Reason why this node rejects all requests, if it does. */
   get suspended(): string | undefined {
-    return this.#suspended ?? (this.#isHung ? hungDetail : undefined);
+    return this.#suspended ?? (this.isHung ? hungDetail : undefined);
   }
 
   /** Fails all pending requests, because the node stops. */
@@ -242,10 +242,11 @@ export class Requests {
 
   /** Fails all pending requests if the disk hangs. No turn begins then, so no other patrol does. */
   failHung(): void {
-    if (this.#isHung) this.#failAll('unavailable', hungDetail);
+    if (this.isHung) this.#failAll('unavailable', hungDetail);
   }
 
-  get #isHung(): boolean {
+  /** True while a write takes longer than a request may. */
+  get isHung(): boolean {
     return this.#context.turns.savingMs >= this.#context.requestTimeoutMs;
   }
 

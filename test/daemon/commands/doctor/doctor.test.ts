@@ -246,6 +246,9 @@ describe('daemon: health of a cluster', () => {
     expect(exitCodeOf(healthChecks(statusOf('node-1'), views({ 'node-3': undefined })))).to.equal(8);
     expect(failed(healthChecks(statusOf('node-1'), views({ 'node-3': healing })))).to.deep.equal(['links']);
     expect(failed(healthChecks(statusOf('node-1'), views({ 'node-3': { disk: { isShort: true } } })))).to.deep.equal(['disks']);
+    expect(failed(healthChecks(statusOf('node-1'), views({ 'node-3': { disk: { isShort: false, isHung: true } } })))).to.deep.equal([
+      'disks',
+    ]);
   });
 
   it('reports that no leader can be elected when a majority has lost its stores', () => {
