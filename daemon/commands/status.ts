@@ -37,10 +37,16 @@ export function addStatusCommands(program: Command, context: Context): void {
       const endMs = wait === undefined ? undefined : performance.now() + wait;
       if (typeof check === 'string') return await probe(session, check, endMs);
       if (endMs !== undefined) await waitUntilHealthy(session, endMs);
-      const checks = await showStatus(session, endMs);
+      const checks = await showStatus(session, endMs).catch(failSilent);
       if (check || wait !== undefined) failOn(checks);
       return undefined;
     });
+}
+
+/** For `catch`: a node that hangs is as unavailable as one that is dead. */
+function failSilent(error: unknown): never {
+  if (!(error instanceof ApiError) || error.code !== 'timeout' || error.status !== 0) throw error;
+  throw new CliError(exitCodes.unavailable, error.message, 'run `quorate doctor`, or name other nodes with --endpoints', { cause: error });
 }
 
 const lookMs = 500;

@@ -62,7 +62,7 @@ describe('status --wait at a node that hangs', () => {
 
     const [cluster, probe] = await Promise.all([wait(), wait('--check', 'live')]);
 
-    expect([cluster.code, probe.code]).to.deep.equal([6, 4]);
+    expect([cluster.code, probe.code]).to.deep.equal([4, 4]);
   });
 });
 
