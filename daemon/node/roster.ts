@@ -1,9 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import * as z from 'zod';
 import type { Tls } from '../../src/api/client-port.ts';
 import { untilFirstFlaw } from '../../src/api/first-flaw.ts';
-import { codeOf } from '../../src/core/errors.ts';
 import {
   isAnswerTo,
   LatestFile,
@@ -15,6 +13,7 @@ import {
   type SignedRoster,
   writeDurably,
 } from '../../src/index.ts';
+import { readIfThere } from '../../src/storage/files.ts';
 import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
 import { Http, pause } from '../cli/http.ts';
 import { member } from './genesis.ts';
@@ -52,10 +51,7 @@ const notValid = (from: string, why: string): CliError =>
 
 /** @throws CliError if the file exists but can't be read or is invalid. */
 export async function readRoster(path: string): Promise<Roster | undefined> {
-  const text = await readFile(path, 'utf8').catch((error: unknown) => {
-    if (codeOf(error) === 'ENOENT') return undefined;
-    throw error;
-  });
+  const text = await readIfThere(path);
   if (text === undefined) return undefined;
   try {
     return parseRoster(JSON.parse(text), path);
