@@ -200,16 +200,9 @@ function addRoleCommands(member: Command, context: Context): void {
   withCertificate(replace.argument('<old>').argument('<new>')).action(
     async (old: string, name: string, flags: CertificateFlags, command: Command) => {
       const session = openSession(command, context);
-      const members = await membersOf(session);
-      const [leaving, coming] = [named(members, old), named(members, name)];
-      // The route removes the first in any case, and for good. With a certificate, the voters have approved just that.
-      if (flags.cert === undefined && (!leaving.voter || coming.voter))
-        throw new CliError(
-          exitCodes.conflict,
-          leaving.voter ? `${name} is a voter already` : `${old} is not a voter`,
-          'name a voter, then a learner; to remove a member and promote none, use `quorate member remove`',
-        );
-      const body = { nodeId: coming.nodeId, role: 'voter', replaces: leaving.nodeId, ...(await certificateOf(flags)) };
+      const { nodeId: replaces } = await find(session, old);
+      const { nodeId } = await find(session, name);
+      const body = { nodeId, role: 'voter', replaces, ...(await certificateOf(flags)) };
       show(session, await session.http.request('POST', '/v1/members', { body }));
     },
   );

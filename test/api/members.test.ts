@@ -92,6 +92,21 @@ describe('api: members', function () {
     expect(rolesOf(second)).to.deep.equal(['true undefined', 'true undefined', 'false undefined']);
   });
 
+  it('replaces only a voter, and only by a learner, so that a slip removes no member', async () => {
+    const { nodeId } = await createIdentity();
+    await post('/v1/members', { nodeId, name: 'node-9', http: 'http://127.0.0.1:18011', peer: '127.0.0.1:18012', role: 'learner' });
+
+    const same = await quorate('--endpoints', base, 'member', 'replace', 'node-1', 'node-1');
+    const swapped = await quorate('--endpoints', base, 'member', 'replace', 'node-9', 'node-1');
+    const asSpare = await post('/v1/members', { nodeId, role: 'spare', replaces: 'node-1' });
+    const removed = await quorate('--endpoints', base, 'member', 'remove', 'node-9');
+
+    expect([same.code, swapped.code, removed.code]).to.deep.equal([5, 5, 0]);
+    expect(same.stderr).to.contain('node-1 is a voter already');
+    expect(swapped.stderr).to.contain('node-9 is not a voter');
+    expect(asSpare).to.include({ status: 400 });
+  });
+
   it('a member that moves keeps its role and its labels', async () => {
     const { nodeId } = await createIdentity();
     const where = { nodeId, name: 'node-8', http: 'http://127.0.0.1:18007', peer: '127.0.0.1:18008', labels: { region: 'eu' } };
@@ -176,6 +191,17 @@ describe('api: members', function () {
     });
 
     expect(await post('/v1/members/join', { ...request, nodeId })).to.include({ status: 403, code: 'token_refused' });
+  });
+
+  it('replaces a voter by a learner in one step', async () => {
+    await quorate('--endpoints', base, 'member', 'demote', 'node-3');
+
+    const replaced = await quorate('--endpoints', base, 'member', 'replace', 'node-2', 'node-3', '-o', 'json');
+
+    expect(replaced.code, replaced.stderr).to.equal(0);
+    const { items } = JSON.parse(replaced.stdout) as { items: { name: string; voter: boolean }[] };
+    expect(items.filter(({ voter }) => voter).map(({ name }) => name)).to.deep.equal(['node-1', 'node-3']);
+    expect(names({ items })).not.to.include('node-2');
   });
 });
 

@@ -60,6 +60,8 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
     handle: async ({ body: { nodeId: text, role, replaces, certificate, ...where }, by, submit, signal }) => {
       const id = nodeId(text);
       const { name, http, peer, labels } = where;
+      if (replaces !== undefined && (role !== 'voter' || name !== undefined))
+        throw new QuorateError(failure('invalid_argument', 'body: only a member that becomes a voter replaces another; add it first'));
       if (name !== undefined && http !== undefined && peer !== undefined) {
         const known = node.status().members.find((member) => member.nodeId === id);
         // A member that moves keeps its labels and its role, unless others are given. The default role is `voter`.
@@ -71,6 +73,8 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
       }
       if (name !== undefined || http !== undefined || peer !== undefined)
         throw new QuorateError(failure('invalid_argument', 'body: a new node needs name, http and peer'));
+      // With a certificate, the voters have approved just this change.
+      if (replaces !== undefined && certificate === undefined) await checkReplacement(node, signal, replaces, id);
       idOf(node, id);
       const leaving: MemberChange[] = replaces === undefined ? [] : [{ type: 'remove', node: idOf(node, replaces) }];
       if (role === 'voter') {
@@ -263,6 +267,15 @@ function checkUnmoved(node: NodeService, { nodeId: id, http, peer }: MemberRecor
   const known = node.status().members.find((member) => member.nodeId === id);
   if (known !== undefined && (known.http !== http || known.peer !== peer))
     throw new QuorateError(failure('wrong_state', `node ${id} is a member at ${known.peer}; move it with quorate member add`));
+}
+
+/** Rejects swapped or equal names: the first is removed in any case, and for good. */
+async function checkReplacement(node: NodeService, signal: Interruption, old: string, next: NodeId): Promise<void> {
+  await node.readPoint('linearizable', { signal });
+  const [leaving, coming] = [memberOf(node, old), memberOf(node, next)];
+  if (leaving.voter && !coming.voter) return;
+  const wrong = leaving.voter ? `${coming.name} is a voter already` : `${leaving.name} is not a voter`;
+  throw new QuorateError(failure('wrong_state', `${wrong}; name a voter and a learner, or remove the member`));
 }
 
 /** The members after the change, whichever node answers. */

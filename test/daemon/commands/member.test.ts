@@ -51,17 +51,6 @@ describe('daemon: members', () => {
     expect([code, err.includes('node-1 is not a voter')]).to.deep.equal([5, true]);
   });
 
-  it('replaces only a voter, and only by a learner, so that a slip removes no member', async () => {
-    const items = [member, { ...member, nodeId: 'n2', name: 'node-2', voter: false }];
-    const two = await fakeNode({ ...answers, 'GET /v1/members': [200, { items }] });
-    const replace = async (old: string, next: string) => (await run('member', 'replace', old, next, ...two.at)).code;
-
-    const codes = [await replace('n2', 'n1'), await replace('n1', 'n1'), await replace('n2', 'n2'), await replace('n1', 'n2')];
-    two.stop();
-
-    expect(codes).to.deep.equal([5, 5, 5, 0]);
-  });
-
   it('names the new leader as people name it', async () => {
     expect(await run('member', 'transfer-leader', ...at)).to.include({ code: 0, out: 'node-1 leads\n' });
   });
