@@ -24,7 +24,7 @@ export type { NodeConfig } from './node/node-config.ts';
 export type { TelemetrySettings } from './node/telemetry/telemetry.ts';
 export { inspectSnapshot, loadSnapshot, readSnapshotHeader, type SnapshotContents, SnapshotFileError } from './node/snapshot-file.ts';
 export { isAsNew } from './raft/raft-log.ts';
-export { LatestFile, syncPath, writeDurably } from './storage/files.ts';
+export { LatestFile, readIfThere, syncPath, writeDurably } from './storage/files.ts';
 export { lockDirectory } from './storage/level-store.ts';
 export { isMount } from './storage/node-store.ts';
 export type { MemberInfo } from './state/members.ts';

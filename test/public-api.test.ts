@@ -36,6 +36,7 @@ describe('public API', () => {
       'newestStateVersion',
       'nodeId',
       'pinOf',
+      'readIfThere',
       'readJoinToken',
       'readSnapshotHeader',
       'readStoredLog',

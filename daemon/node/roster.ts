@@ -9,11 +9,11 @@ import {
   type MemberInfo,
   type Node,
   type NodeId,
+  readIfThere,
   type Roster,
   type SignedRoster,
   writeDurably,
 } from '../../src/index.ts';
-import { readIfThere } from '../../src/storage/files.ts';
 import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
 import { Http, pause } from '../cli/http.ts';
 import { member } from './genesis.ts';
