@@ -379,8 +379,7 @@ export class Leadership {
   // Linearizable reads (thesis §6.4).
 
   queueRead(request: ReadRequest): void {
-    if (this.#readRequests.length >= maxQueuedReads) this.#refuse([request]);
-    else this.#readRequests.push(request);
+    if (this.#readRequests.length < maxQueuedReads) this.#readRequests.push(request);
   }
 
   /**
@@ -389,13 +388,14 @@ export class Leadership {
    */
   #beginReads(): void {
     if (this.#readRequests.length === 0 || this.#log.termAt(this.#log.committed) !== this.#term) return;
-    const requests = this.#readRequests.splice(0);
     const alone = jointVote(this.#configuration, (id) => (id === this.#id ? true : undefined)) === 'won';
     if (alone || (this.#transferee === undefined && this.#lease.isHeld(this.#configuration, this.#id))) {
-      this.#answer(requests, this.#log.committed);
+      this.#answer(this.#readRequests.splice(0), this.#log.committed);
       return;
     }
-    this.#refuse(this.#rounds.begin(this.#log.committed, requests, this.#id));
+    if (this.#rounds.isFull) return;
+    const requests = this.#readRequests.splice(0);
+    this.#rounds.begin(this.#log.committed, requests, this.#id);
     this.#broadcastHeartbeat();
   }
 

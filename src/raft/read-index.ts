@@ -17,11 +17,14 @@ export interface ReadRound {
 
 /**
  * Limit of reads that wait for the leader's first commit of its term, for the next turn, or for the leader's answer.
- * Further ones are rejected.
+ * A leader drops further ones, and their callers ask again as for a lost message.
  */
 export const maxQueuedReads = 65_536;
 
-/** Limit of unanswered rounds. Beyond it the oldest is rejected, and its callers ask again. */
+/**
+ * Limit of unanswered rounds. Then reads wait until one is answered. None is rejected to make room: its caller would
+ * ask again at once and displace the next, without end.
+ */
 const maxRounds = 1024;
 
 /**
@@ -42,9 +45,12 @@ export class ReadIndexRounds {
     return ++this.#number;
   }
 
-  begin(index: LogIndex, requests: readonly ReadRequest[], self: NodeId): readonly ReadRequest[] {
+  get isFull(): boolean {
+    return this.#rounds.length >= maxRounds;
+  }
+
+  begin(index: LogIndex, requests: readonly ReadRequest[], self: NodeId): void {
     this.#rounds.push({ number: ++this.#number, index, requests, acks: new Set([self]) });
-    return this.#rounds.length > maxRounds ? (this.#rounds.shift()?.requests ?? []) : [];
   }
 
   /** An answer to round `number` counts for every earlier round too. */

@@ -1,4 +1,6 @@
 import { expect } from 'chai';
+import { calmPlan } from '../../../sim/plan/plan.ts';
+import { World } from '../../../sim/world/world.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import { Questions } from '../../../src/replica/requests/questions.ts';
 import { Reads } from '../../../src/replica/requests/reads.ts';
@@ -85,6 +87,27 @@ describe('node: linearizable reads', () => {
     reads.onApplied(10);
 
     expect(answers).to.deep.equal(['unavailable', 'ok']);
+  });
+
+  it('wait at a leader that has more rounds unanswered than it keeps, whose turns still end', () => {
+    const world = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3 } });
+    const pass = (ms: number): void => world.runUntil(world.queue.nowUs + ms * 1000);
+    const { network } = world;
+    const send = network.send.bind(network);
+    world.start();
+    pass(3000);
+    const { requests } = world.replica(world.leader ?? 0) ?? expect.fail('the leader runs');
+    let [lost, confirmed] = [0, 0];
+
+    network.send = () => void expect(++lost, 'frames').to.be.below(10_000);
+    for (let i = 0; i < 1200; i++) {
+      requests.read('linearizable', undefined, ({ ok }) => void (confirmed += Number(ok)));
+      pass(0.2);
+    }
+    network.send = send;
+    pass(300);
+
+    expect(confirmed).to.equal(1200);
   });
 });
 
