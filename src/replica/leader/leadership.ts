@@ -169,7 +169,10 @@ export class Leader {
     const { raft, turns, applier } = this.#context;
     const confirm = (reply: Reply): void => this.#onceConfirmed(() => respond(reply));
     const refusal = refusalOfSender(this.#context, from, question);
-    if (refusal !== undefined) respond({ kind: 'failure', failure: refusal });
+    // The repeat of a voter that asked for its own demotion comes from a learner.
+    if (refusal !== undefined && question.kind === 'members' && isInForce(raft.configuration, question.change))
+      confirm({ kind: 'members', configuration: raft.configuration });
+    else if (refusal !== undefined) respond({ kind: 'failure', failure: refusal });
     // A change that needs no entry has no commit to show that this node leads.
     else if (question.kind === 'members')
       this.#membership.answer(from, question, nowMs, isInForce(raft.configuration, question.change) ? confirm : respond);

@@ -4,6 +4,7 @@ import { World } from '../../../sim/world/world.ts';
 import { defined } from '../../../src/core/assert.ts';
 import type { Answer } from '../../../src/core/errors.ts';
 import { nodeId } from '../../../src/core/ids.ts';
+import { decodeFrame } from '../../../src/wire/frames.ts';
 import type { Question } from '../../../src/wire/questions.ts';
 import { a1, registration } from '../../state/support.ts';
 
@@ -45,5 +46,34 @@ describe('replica: a leader that was frozen while its successor went on', () => 
 
     expect(next.raft.configuration.learners).to.deep.equal(['n4']);
     expect(codes).to.deep.equal(['no_quorum', 'no_quorum', 'outcome_unknown', 'outcome_unknown']);
+  });
+});
+
+describe('replica: a leader that is lost before it has answered', () => {
+  it('leaves it to its successor to tell a voter that it is demoted as it asked', () => {
+    const world = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3 } });
+    const pass = (ms: number): void => world.runUntil(world.queue.nowUs + ms * 1000);
+    const { network } = world;
+    const send = network.send.bind(network);
+    world.trouble(Infinity);
+    world.start();
+    pass(3000);
+    const leader = defined(world.leader, 'one node leads');
+    const asker = defined(world.replica((leader + 1) % 3), 'it is up');
+    const change = { transition: 'auto', changes: [{ type: 'add-learner', node: asker.id }], context: '' } as const;
+    const codes: string[] = [];
+
+    network.send = (from, to, bytes) => {
+      const frame = decodeFrame(7, bytes);
+      if (typeof frame === 'string' || frame.kind !== 'reply') send(from, to, bytes);
+    };
+    asker.requests.ask({ kind: 'members', change }, 10_000, (answer) => codes.push(answer.ok ? 'ok' : answer.failure.code));
+    pass(300);
+    network.send = send;
+    world.replica(leader)?.resign();
+    pass(5000);
+
+    expect(asker.raft.configuration.learners).to.deep.equal([asker.id]);
+    expect(codes).to.deep.equal(['ok']);
   });
 });
