@@ -126,14 +126,14 @@ export class CliError extends Error {
 
 /** The same error with a further step for the user: how to go on without doing anything twice. */
 export function withStep({ exitCode, message, next }: CliError, step: string, why = message): CliError {
-  // After a timeout, this step is better than to retry or to look for oneself.
-  const before = next === undefined || exitCode === exitCodes.timeout ? '' : `${next}; then `;
+  // After a timeout or Ctrl-C, this step is better than to retry or to look for oneself.
+  const before = next === undefined || exitCode === exitCodes.timeout || exitCode === exitCodes.interrupted ? '' : `${next}; then `;
   return new CliError(exitCode, why, `${before}${step}`);
 }
 
 export const usageError = (why: string, next?: string): CliError => new CliError(exitCodes.usage, why, next);
 
-export const interrupted = (): CliError => new CliError(exitCodes.interrupted, 'interrupted');
+export const interrupted = (next?: string): CliError => new CliError(exitCodes.interrupted, 'interrupted', next);
 
 export const isInterruption = (error: unknown): boolean => error instanceof CliError && error.exitCode === exitCodes.interrupted;
 

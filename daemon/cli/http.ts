@@ -61,8 +61,12 @@ export class Http {
   /** Returns the JSON of the answer. @throws ApiError if the request fails; CliError if it is interrupted. */
   async request(method: Method, path: string, init: RequestOptions = {}): Promise<unknown> {
     const maxAge = init.query?.['consistency'] === 'local' ? this.#settings.maxAgeMs : undefined;
-    const { cell, onMissing } = this.#settings;
-    const answer = await this.#http.request(method, path, { ...init, query: { cell, ...init.query, maxAge } }).catch(fail);
+    const { cell, onMissing, signal } = this.#settings;
+    // Ctrl-C ends the wait, but takes back no write that a node has got.
+    const atInterrupt = method === 'GET' || signal.aborted ? undefined : adviceOf('outcome_unknown');
+    const answer = await this.#http
+      .request(method, path, { ...init, query: { cell, ...init.query, maxAge } })
+      .catch((error: unknown) => fail(error, atInterrupt));
     if (onMissing !== undefined && typeof answer === 'object' && answer !== null && 'missingCells' in answer)
       for (const each of missingSchema.parse(answer).missingCells) onMissing(each.cell, each.detail);
     return answer;
@@ -115,9 +119,9 @@ async function* pieces(body: AsyncIterable<Uint8Array>, failed: (error: unknown)
 const clientOf = ({ tls, ...settings }: HttpSettings): ClientHttp =>
   new ClientHttp({ ...settings, surroundings: { ...systemTimers, fetch: secureFetch(tls), now: () => performance.now() } });
 
-function fail(error: unknown): never {
+function fail(error: unknown, atInterrupt?: string): never {
   if (!(error instanceof HttpError)) throw error;
-  if (error.code === 'aborted' && error.status === 0) throw interrupted();
+  if (error.code === 'aborted' && error.status === 0) throw interrupted(atInterrupt);
   throw new ApiError(error.sentCode, error.failure.detail, error.status, { next: nextStep(error), cause: error.cause });
 }
 

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { membersSchema } from '../cli/answers.ts';
 import { durationFrom, formerly, pairs } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
-import { CliError, exitCodes, usageError } from '../cli/errors.ts';
+import { CliError, exitCodes, interrupted, isInterruption, usageError } from '../cli/errors.ts';
 import { ApiError, pause } from '../cli/http.ts';
 import { isOperatorToken } from '../cli/operator-token.ts';
 import { openOperatorSession, openSession, operatorFlag, type Session } from '../cli/session.ts';
@@ -42,6 +42,12 @@ const certificateOf = async ({ cert }: CertificateFlags): Promise<{ readonly cer
 function withNameAdvice(error: unknown): never {
   if (!(error instanceof ApiError) || error.code !== 'id_conflict') throw error;
   throw new CliError(error.exitCode, error.message, 'choose another --name, or remove that member first');
+}
+
+/** For `catch`: a drain or a leave can't be called off. */
+function withStopAdvice(error: unknown): never {
+  if (!isInterruption(error)) throw error;
+  throw interrupted('if the node has begun, it goes on and stops; see `quorate status` before you stop another one');
 }
 
 /** `member …`: lists and changes the members, which are named by their name or id. */
@@ -100,7 +106,7 @@ export function addMemberCommands(program: Command, context: Context): void {
     .action(async (name: string | undefined, flags: CertificateFlags & { readonly force?: boolean }, command: Command) => {
       const { http, session } = await operated(name, command, context, 'leave');
       const body = { force: flags.force === true, ...(await certificateOf(flags)) };
-      const answer = await http.request('POST', '/v1/members/leave', { body });
+      const answer = await http.request('POST', '/v1/members/leave', { body }).catch(withStopAdvice);
       const left = z.object({ name: z.string(), removed: z.boolean() }).parse(answer);
       session.printer.value(answer, () =>
         left.removed
@@ -128,10 +134,12 @@ function addDrain(member: Command, context: Context): void {
       const { http, session } = await operated(name, command, context, 'drain');
       const which = name ?? z.object({ nodeId: z.string() }).parse(await http.request('GET', '/v1/status')).nodeId;
       const drain = (more: object): Promise<unknown> =>
-        http.request('POST', `/v1/members/${encodeURIComponent(which)}/drain`, {
-          body: { withinMs, force, ...more },
-          timeoutMs: withinMs + session.settings.timeoutMs,
-        });
+        http
+          .request('POST', `/v1/members/${encodeURIComponent(which)}/drain`, {
+            body: { withinMs, force, ...more },
+            timeoutMs: withinMs + session.settings.timeoutMs,
+          })
+          .catch(withStopAdvice);
       const permitted = flags.permit === undefined ? undefined : await untilPermitted(session, flags.permit, () => drain({ permit: true }));
       const answer = permitted ?? (await drain({}));
       const drained = z.object({ name: z.string(), clientsGone: z.boolean() }).parse(answer);

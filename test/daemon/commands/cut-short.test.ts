@@ -96,6 +96,27 @@ describe('agent drain --within', () => {
   });
 });
 
+describe('Ctrl-C while a node has the request', () => {
+  const upTo = (last: string) => (asked: string, _before: number, url: string) =>
+    asked.startsWith(last) ? 'interrupt' : ([200, statusAt(url)] as const);
+
+  it('says that a write may have taken effect, and not so of a read', async () => {
+    const [write, read] = [await against(upTo('DELETE'), 'dlq', 'purge'), await against(upTo('GET'), 'dlq', 'list')];
+
+    expect([write.code, read.code]).to.deep.equal([130, 130]);
+    expect(write.err).to.contain('may have taken effect');
+    expect(read.err).to.equal('quorate: dlq list: interrupted\n');
+  });
+
+  for (const verb of ['drain', 'leave'])
+    it(`says that it does not call member ${verb} off`, async () => {
+      const { code, err } = await against(upTo('POST'), 'member', verb);
+
+      expect(code).to.equal(130);
+      expect(err).to.contain('goes on and stops');
+    });
+});
+
 describe('member add', () => {
   it('speaks of members, not of tasks, if the name is taken', async () => {
     const flags = ['--name', 'n1', '--http', 'http://h:1', '--peer', 'h:2'];
