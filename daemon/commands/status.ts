@@ -99,6 +99,7 @@ async function waitUntilHealthy(session: Session, endMs: number): Promise<void> 
 
 function healthOf({ status, misplaced, voter, isStarting, wantsToken }: MemberView): string {
   if (status?.disk.isHung === true) return "disk doesn't answer";
+  if (status?.isDraining === true) return 'draining';
   // A node that has just joined can't tell yet that it had nothing to lose.
   if (status !== undefined && status.lost !== null) return voter ? `lost its ${status.lost}` : 'catching up';
   if (status !== undefined) return status.partition.state;

@@ -96,6 +96,7 @@ export const statusAnswer = named(
     appliedIndex: index,
     members: z.array(member),
     removed: z.boolean(),
+    isDraining: z.boolean().optional().describe('present while the node sends its clients away before it stops'),
     partition: z.object({
       state: partitionState,
       reachable: z.array(text),

@@ -47,6 +47,7 @@ export function statusOf(
     appliedIndex,
     members,
     removed: peers.isRemoved,
+    ...(replica.requests.isDraining && { isDraining: true }),
     partition: {
       state: partition.state,
       reachable: members.filter(({ nodeId }) => links.isReachable(nodeId, nowMs)).map((member) => member.name),

@@ -42,6 +42,8 @@ export interface NodeStatus {
   readonly clusterId: string;
   /** Absent if the cluster has one cell. */
   readonly cell?: Cell;
+  /** Set while the node sends its clients away before it stops. */
+  readonly isDraining?: true;
   readonly version: string;
   /** The labels of this node; null without them. */
   readonly region: string | null;

@@ -21,6 +21,7 @@ describe('api: the drain of a node', () => {
       expect(node.service.readiness().ok).to.equal(true);
       expect([before, node.service.hasWorkingAgents()]).to.deep.equal([false, true]);
       expect(await drain('qo_right', { force: true, withinMs: 0 })).to.deep.equal({ name: 'node-1', clientsGone: false });
+      expect(await (await fetch(`${base}/v1/status`)).json()).to.include({ isDraining: true });
       expect(await post(`${base}/v1/agents/a/claims`, { generation })).to.include({ code: 'unavailable' });
       expect(await post(`${base}/v1/tasks/t/complete`, { fence: items[0]?.fence })).to.include({ state: 'succeeded' });
     } finally {

@@ -87,7 +87,22 @@ export function chaosChecks(views: readonly MemberView[]): readonly Check[] {
 export const healthChecks = (asked: Status, views: readonly MemberView[]): readonly Check[] => [
   ...serviceChecks(asked, views),
   ...memberChecks(asked, views),
+  ...drainChecks(views),
 ];
+
+/** A check only while a member is draining. It still answers and votes, but not for long. */
+function drainChecks(views: readonly MemberView[]): readonly Check[] {
+  const names = views.flatMap(({ name, status }) => (status?.isDraining === true ? name : []));
+  if (names.length === 0) return [];
+  return [
+    {
+      name: 'drains',
+      ok: false,
+      detail: `draining, and about to stop: ${names.join(', ')}`,
+      next: 'stop no other node before they are back',
+    },
+  ];
+}
 
 const isCutOff = ({ partition }: Status): boolean => partition.state === 'minority' || partition.state === 'no_quorum';
 

@@ -13,6 +13,21 @@ describe('status --wait', () => {
   });
 });
 
+describe('status --check', () => {
+  it('fails while a member is draining, so that no script stops the next one', async () => {
+    const self = { nodeId: 'n1', name: 'node-1', http: 'http://127.0.0.1:1', peer: '', voter: true };
+    const place = { clusterId: 'c', version: '1.0.0', role: 'leader', term: 1, leader: self, commitIndex: 1, appliedIndex: 1 };
+    const status = { ...self, ...place, members: [self], partition: { state: 'healthy', reachable: [] }, isDraining: true };
+    const node = await fakeNode({ 'GET /v1/status': [200, status] });
+
+    const { code, out, err } = await run('status', '--check', ...node.at).finally(() => node.stop());
+
+    expect(code).to.equal(8);
+    expect(out).to.match(/node-1 .* draining/);
+    expect(err).to.contain('stop no other node');
+  });
+});
+
 describe('status --check live|ready', () => {
   it('passes live without a quorum and without a token, and fails ready with the reason', async () => {
     const node = await fakeNode({
