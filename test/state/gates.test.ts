@@ -408,6 +408,19 @@ describe('state: the gate agent', () => {
     }
   });
 
+  it('a task that was passed to an agent is open to the others while that is a backup, which it may be for ever', () => {
+    const log = new WorkLog();
+    for (const id of ['first', 'second']) log.join(id, { group: 'g', role: 'primary' });
+    log.submit('t');
+    log.starts('t');
+    log.must({ op: 'ReleaseTask', ...log.holding('t'), to: 'agent:first' });
+    expect(log.gatesOf('t', a1)).to.deep.equal(['agent']);
+
+    log.must({ op: 'MoveSeat', group: 'g', to: agentId('second'), fence: undefined });
+
+    expect(log.starts('t')).to.equal(true);
+  });
+
   it('an agent takes one task out of turn, if its gates are open', () => {
     const log = new WorkLog();
     log.submit('question', { requires: ['person'] });

@@ -38,11 +38,12 @@ export const mayWorkIn = ({ tokens }: Pick<GateTables, 'tokens'>, swarm: string 
 export const isAble = (tables: GateTables, { requires, swarm }: Pick<Task, 'requires' | 'swarm'>, agent: Agent): boolean =>
   mayWorkIn(tables, swarm, agent) && tables.registry.satisfies(agent.id, requires, swarm);
 
-/** Whether the task was passed to another agent. It waits only for one that is up and able: others may never be. */
+/** Whether the task was passed to another agent. It waits only for one that can take it: others may never do so. */
 export function isForOther(tables: GateTables, task: Task, { id }: Agent): boolean {
   const named = namedAgentOf(task);
   if (named === undefined || named === id) return false;
   const heir = tables.registry.get(agentId(named));
+  if (tables.version >= 5 && heir !== undefined && isBackup(tables, heir)) return false;
   return tables.version < 4 || (heir?.state === 'up' && isAble(tables, task, heir));
 }
 
