@@ -45,6 +45,12 @@ export function wantedOf(tables: GateTables, overdue: readonly Task[], demand: D
     return false;
   };
 
+  // The answer to its claim may have been lost with a node, and there may be no other agent to ask for it.
+  const isMissed = ({ state, agent, type }: Task): boolean => {
+    const asked = state === 'assigned' && agent !== undefined ? demand.get(agent) : undefined;
+    return asked !== undefined && asked.slots > 0 && asked.types?.has(type) !== false;
+  };
+
   const holdsUpOthers = (task: Task): boolean => {
     const [queue, tally, freed] = [tables.queues.of(task), tables.tasks.of(task.queue), placesFreed.get(task.queue) ?? 0];
     if (queue.pause !== undefined) return false;
@@ -56,5 +62,5 @@ export function wantedOf(tables: GateTables, overdue: readonly Task[], demand: D
   };
 
   // No one else will ever want a task that is being cancelled.
-  return overdue.filter((task) => task.state === 'cancelling' || holdsUpOthers(task) || isAskedFor(task));
+  return overdue.filter((task) => task.state === 'cancelling' || isMissed(task) || holdsUpOthers(task) || isAskedFor(task));
 }

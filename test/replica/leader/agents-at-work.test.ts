@@ -88,6 +88,21 @@ describe('replica: soft leases', () => {
     expect(states()).to.deep.equal(['running', 'pending']);
   });
 
+  it('end for their own agent if it asks for work and has not begun the task, which may never have reached it', () => {
+    const { log, leader, states } = thinking();
+    log.join('alone', { soft: true, concurrency: 1, capabilities: ['rare'] });
+    log.submit('missed', { leaseMs: 1000, requires: ['rare'] });
+    const generation = log.state.registry.get(agentId('alone'))?.generation ?? 0;
+    leader.apply({ op: 'TakeTask', task: log.holding('missed').task, agent: agentId('alone'), generation });
+    leader.pass(2000, ['a1']);
+    expect(log.stateOf('missed')).to.equal('assigned');
+
+    for (const id of ['alone', 'soft']) leader.claim(id, 1);
+    leader.pass(100);
+
+    expect([log.stateOf('missed'), ...states()]).to.deep.equal(['pending', 'running', 'running']);
+  });
+
   it("end for a claim that doesn't wait, once for each such claim", () => {
     const { leader, states } = thinking();
 
