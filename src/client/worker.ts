@@ -32,7 +32,6 @@ const graceMs = 2500;
 const drainMs = 1000;
 /** How long it tries to deregister. The client's own timeout may be endless. */
 const deregisterMs = 10_000;
-
 /** Limit of the tasks in one claim. */
 const maxClaimed = 256;
 
@@ -65,9 +64,10 @@ export class Worker {
   #generation = 0;
   /** The answer to a registration was lost, so the newest one may be this worker's. */
   #isUnsure = false;
+  #isRegistering = false;
   #heartbeatMs = 1000;
   /** When a node last accepted a heartbeat; Infinity once `onError` knows that none does. */
-  #heardMs = Infinity;
+  #heardMs = 0;
   /** The last heartbeat said that the worker has no task, and was accepted. */
   #isResting = false;
   #hasSkipped = false;
@@ -94,14 +94,13 @@ export class Worker {
   }
 
   #newRunner(): TaskRunner {
-    const [client, agent] = [this.#client, this.#agent];
     return new TaskRunner({
-      client,
-      concurrency: agent.concurrency ?? 1,
+      client: this.#client,
+      concurrency: this.#agent.concurrency ?? 1,
       handlerOf: (type) => this.#handlers.get(type) ?? this.#handlers.get('*'),
       onChange: () => this.#wake(),
       onBehind: () => this.#withdrawAll(),
-      onTrouble: (error, task) => this.#leaveSilent(error, client.home && cellOf(task, client.home.of)),
+      onTrouble: (error, task) => this.#leaveSilent(error, this.#client.home && cellOf(task, this.#client.home.of)),
       onError: this.#onError,
     });
   }
@@ -285,11 +284,11 @@ export class Worker {
     while ((this.#isClaiming || this.#runner.size > 0) && leftMs() > 0) await this.#slotFree(leftMs());
   }
 
-  async #register(signal?: AbortSignal): Promise<void> {
+  async #register(signal: AbortSignal): Promise<void> {
     // A refusal is old if this process was frozen, and another one may have been started in its place.
     const wasUnsure = this.#isUnsure;
     const resumes = wasUnsure || this.#generation === 0 ? undefined : this.#generation;
-    this.#isUnsure = true;
+    this.#isUnsure = this.#isRegistering = true;
     const register = (fields: Partial<AgentRegistration>) =>
       this.#client.agents.register({ ...this.#agent, ...fields }, { signal, cell: this.#cell });
     // A cluster that is being upgraded, or runs an earlier release, doesn't know all fields.
@@ -301,15 +300,16 @@ export class Worker {
       .catch(orElse({ ahead: maxAhead }))
       .catch(orElse({ ahead: undefined }))
       .catch((error: unknown) => {
+        this.#isRegistering = false;
         if (error instanceof QuorateError && error.isDefinite) this.#isUnsure = wasUnsure;
         throw this.#replacedBy(error) ?? error;
       });
-    this.#isUnsure = false;
+    this.#isUnsure = this.#isRegistering = false;
     this.#generation = generation;
     const [{ home }, { group }] = [this.#client, this.#agent];
     this.#cell ??= home && (group === undefined ? home.number : cellOf(group, home.of));
     this.#heartbeatMs = heartbeatMs;
-    this.#heardMs = this.#surroundings.now();
+    if (this.#heardMs < Infinity) this.#heardMs = this.#surroundings.now();
     // The answer to a heartbeat says who holds the seat.
     if (this.#agent.group !== undefined) await this.#beat();
   }
@@ -371,8 +371,7 @@ export class Worker {
       if (!isTemporary(error)) this.#onError(error);
       return false;
     }
-    this.#loseTasks();
-    this.#seat.lose();
+    this.#loseHeld();
     try {
       const replaced = this.#replacedBy(error);
       if (replaced !== undefined) throw replaced;
@@ -423,15 +422,15 @@ export class Worker {
       this.#isResting = size === 0;
       this.#obey(answer, generation === this.#generation ? sentMs : undefined);
     } catch (error) {
-      if (isForgotten(error) && generation === this.#generation) this.#seat.lose();
       // A frozen node accepts a connection, and its handshake would time out too late.
       if (isLate && failedWith(error, 'unavailable')) this.#client.reconnect(answerMs, this.#cell);
-      const replaced = this.#handlers.size === 0 ? this.#replacedBy(error) : undefined;
       if (isTemporary(error)) this.#onUnheard(error);
-      else if (!isForgotten(error) || replaced !== undefined) this.#onError(replaced ?? error);
-      else if (this.#handlers.size === 0 && !this.#stopping.signal.aborted) await this.#register().catch(this.#onError);
+      else if (!isForgotten(error)) this.#onError(error);
+      // After an outage several heartbeats are refused. One registration answers them all.
+      else if (generation !== this.#generation || this.#isRegistering) return;
+      else if (this.#handlers.size === 0) await this.#isRegisteredAnew(error);
       // Others have its tasks, whose leases may be hours long. The next claim gets the same error and registers again.
-      else if (generation === this.#generation) this.#loseTasks();
+      else this.#loseHeld();
     }
   }
 
@@ -488,8 +487,9 @@ export class Worker {
   }
 
   /** The cell has forgotten this registration. The tasks of the other cells go on. */
-  #loseTasks(): void {
+  #loseHeld(): void {
     const { home } = this.#client;
+    this.#seat.lose();
     this.#runner.giveUpAll('lost', (task) => home === undefined || cellOf(task, home.of) === this.#cell);
   }
 }

@@ -80,6 +80,24 @@ describe('client: claims of a worker', () => {
     expect(claims).to.equal(1);
   });
 
+  for (const hasHandler of [true, false])
+    it(`registers once, and says that it is heard again, after it was marked down ${hasHandler ? 'with' : 'without'} a handler`, async () => {
+      let heard = 0;
+      const agent = { id: 'w', capabilities: [], group: 'g' };
+      const running = createWorker({ client, agent, onError: (error) => errors.push(error), onHeard: () => heard++ });
+      if (hasHandler) running.onTask('t', timed);
+      await cluster.outcome(running.start());
+      for (const node of cluster.nodes) node.crash();
+      await cluster.run(20_000);
+      cluster.apply({ op: 'DeregisterAgent', agent: agentId('w') });
+
+      for (const node of cluster.nodes) node.isDown = false;
+      await cluster.run(20_000);
+
+      const registered = cluster.events.filter((event) => event.kind === 'agent' && event.state === 'up').length;
+      expect({ registered, heard, errors: errors.map(String).slice(1) }).to.deep.equal({ registered: 2, heard: 1, errors: [] });
+    });
+
   it('leaves a frozen node within seconds while it waits for a task, however rare its heartbeats are', async () => {
     const sockets: ReturnType<typeof cluster.connect>[] = [];
     const connect = cluster.connect.bind(cluster);
