@@ -242,6 +242,14 @@ export class ClientConnection {
   }
 
   #onRequest([id, kind, ...args]: StreamRequest): void {
+    // These free room and end at once. If they were refused, a claim would go on for up to an hour.
+    if (kind === 'cancel' || kind === 'unsub') {
+      this.#serve(id, kind, new FieldReader(args), undefined).then(
+        (value) => this.#replies.send([id, 0, value]),
+        (error: unknown) => this.#replies.send(failureReply(id, failureOf(error))),
+      );
+      return;
+    }
     if (this.#writes + this.#requests.size >= maxInFlight) {
       this.#replies.send(
         failureReply(id, failure('overloaded', `too many requests in flight on this stream; the limit is ${maxInFlight}`)),

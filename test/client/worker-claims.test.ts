@@ -98,6 +98,26 @@ describe('client: claims of a worker', () => {
       expect({ registered, heard, errors: errors.map(String).slice(1) }).to.deep.equal({ registered: 2, heard: 1, errors: [] });
     });
 
+  it('withdraws a claim also at a node that refuses requests as overloaded', async () => {
+    const { generation } = await cluster.outcome(client.agents.register({ id: 'w', capabilities: [] }));
+    const abort = new AbortController();
+    const claimed = client.agents.claim('w', generation, { waitMs: 3_600_000 }, { signal: abort.signal }).catch(String);
+    await cluster.run(100);
+
+    for (const node of cluster.nodes) {
+      node.room.requests.add('others', 2 ** 24);
+      node.isSilent = true;
+    }
+    for (let reads = 0; reads < 500; reads++) void client.kv.get('k').catch(String);
+    abort.abort();
+    await cluster.run(200);
+    for (const node of cluster.nodes) node.isSilent = false;
+    // A stream without any answers would be left, which also ends the claim.
+    for (let second = 0; second < 5; second++) await Promise.all([client.kv.get('k').catch(String), cluster.run(1000)]);
+
+    expect(await Promise.race([claimed, Promise.resolve('still open')])).to.include('aborted');
+  });
+
   it('leaves a frozen node within seconds while it waits for a task, however rare its heartbeats are', async () => {
     const sockets: ReturnType<typeof cluster.connect>[] = [];
     const connect = cluster.connect.bind(cluster);
