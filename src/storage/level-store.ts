@@ -1,4 +1,4 @@
-import { mkdir, open as openFile, readdir, readFile, rm } from 'node:fs/promises';
+import { link, mkdir, open as openFile, readdir, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Level } from 'level';
 import { assert } from '../core/assert.ts';
@@ -34,7 +34,9 @@ export async function openLevelStore(
     guard = await GuardFiles.open(directory);
     await syncPath(directory);
     await syncPath(dirname(directory));
-    return await promiseOf(open(new LevelEngine({ directory, db, guard, logger, release }), options));
+    const opened = await promiseOf(open(new LevelEngine({ directory, db, guard, logger, release }), options));
+    await releaseLogs(join(directory, 'db'));
+    return opened;
   } catch (error) {
     await guard?.close();
     await db?.close();
@@ -81,7 +83,24 @@ async function openDatabase(directory: string): Promise<Database> {
   for (const name of files) if (name.endsWith('.log')) await (await openFile(join(path, name))).close();
   await checkTables(path);
   await checkList(path, files);
+  await holdLogs(path, files);
   return openLevel(path, { createIfMissing: mayBegin });
+}
+
+/** The end of a log's second name. LevelDB ignores such a file, and a rebuild reads it like any log. */
+const heldLog = '.held.log';
+
+/**
+ * Gives each log a second name until the store has been checked. LevelDB skips what it fails to read of a log, and then
+ * deletes the log. So one failed read would destroy intact records. Not all file systems have links.
+ */
+async function holdLogs(path: string, files: readonly string[]): Promise<void> {
+  for (const name of files.filter((each) => /^\d+\.log$/.test(each)))
+    await link(join(path, name), join(path, name.replace('.log', heldLog))).catch(() => {});
+}
+
+async function releaseLogs(path: string): Promise<void> {
+  for (const name of await filesIn(path)) if (name.endsWith(heldLog)) await rm(join(path, name));
 }
 
 /** Opens a database with the store's settings, and checks nothing. */

@@ -103,7 +103,10 @@ async function openLocked(
   if (isLost)
     logger?.warn({ directory, boot: opened.boot }, 'this node lost its store: it does not vote until the other nodes have repaired it');
   if (isLost && entries.length === 0 && snapshot === undefined) return { ...opened, store: markedWhenFilled(opened.store, mark) };
-  await mark();
+  await mark().catch(async (error: unknown) => {
+    await opened.store.close();
+    throw error;
+  });
   return opened;
 }
 

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm, symlink, truncate, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, open, readdir, readFile, rename, rm, symlink, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
@@ -86,6 +86,36 @@ describe('storage: the store of a node', function () {
     expect(failure).to.contain('check that the disk works');
     expect(state.entries).to.have.length(1);
     expect(await readdir(dataDir)).not.to.include('store.damaged-1');
+  });
+
+  it('loses nothing if LevelDB once fails to read its log', async () => {
+    await live();
+    const directory = join(dataDir, 'store');
+    const log = await open(join(directory, 'db', '000003.log'), 'r+');
+    const intact = await log.readFile();
+    await log.write(new Uint8Array(intact.length), 0, intact.length, 0);
+    const failure = await openLevelStore({ directory, identity }).catch(String);
+    await log.write(intact, 0, intact.length, 0);
+    await log.close();
+
+    const { store, state } = await openOnce();
+    await store.close();
+
+    expect(failure).to.contain('is damaged');
+    expect(state.entries).to.have.length(1);
+    expect(state.hardState).to.include({ votedFor: n1, rejoining: 0 });
+    expect((await readdir(join(directory, 'db'))).filter((name) => name.endsWith('.log'))).to.have.length(1);
+  });
+
+  it("is closed again if its opening can't be noted", async () => {
+    await live();
+    await mkdir(join(dataDir, 'started.new'));
+    const failure = await openOnce().catch(String);
+    await rm(join(dataDir, 'started.new'), { recursive: true });
+
+    await live();
+
+    expect(failure).to.contain('started.new');
   });
 
   it("is rebuilt if the disk can't read the name of its list of files", async function () {
