@@ -14,6 +14,8 @@ describe('replica: a disk that hangs', () => {
         ?.requests.submit({ op: 'PutKey', key, value: key, ifVersion: undefined }, undefined, undefined, (answer) =>
           answers.push(`${key}: ${answer.ok ? 'done' : answer.failure.code}`),
         );
+    const warnings: string[] = [];
+    world.observer.warned = (_node, message) => void warnings.push(message);
     world.start();
     world.runUntil(3 * second);
     const leader = world.leader ?? -1;
@@ -29,6 +31,7 @@ describe('replica: a disk that hangs', () => {
     write(leader, 'later');
 
     expect(world.replica(leader)?.requests.suspended).to.include('disk');
+    expect(warnings.filter((message) => message.includes('check the disk'))).to.have.length(1);
     expect(answers).to.deep.equal(['before: done', 'during: outcome_unknown', 'read: refused', 'later: unavailable']);
   });
 });

@@ -52,6 +52,7 @@ export class Requests {
   readonly #queues: RequestQueues;
   #isRemoved = false;
   #isDraining = false;
+  #wasHung = false;
   /** Set while this node lacks more of the log than it can apply in the time of a request. */
   #isFarBehind = false;
   /** Reason why this node rejects all requests at present. */
@@ -242,7 +243,12 @@ export class Requests {
 
   /** Fails all pending requests if the disk hangs. No turn begins then, so no other patrol does. */
   failHung(): void {
-    if (this.isHung) this.#failAll('unavailable', hungDetail);
+    const { isHung } = this;
+    const { logger } = this.#context;
+    if (isHung && !this.#wasHung) logger.warn({}, "the disk doesn't answer, and this node refuses requests until it does: check the disk");
+    if (!isHung && this.#wasHung) logger.info({}, 'the disk answers again');
+    this.#wasHung = isHung;
+    if (isHung) this.#failAll('unavailable', hungDetail);
   }
 
   /** True while a write takes longer than a request may. */
