@@ -21,7 +21,23 @@ function onSignal(signal: NodeJS.Signals): void {
   // A second signal ends the process immediately.
   if (interrupt.signal.aborted) process.exit(exitCodes.interrupted);
   interrupt.abort(signal);
-  setTimeout(() => process.exit(exitCodes.error), lastResortMs).unref();
+  setTimeout(() => exitOrKill(exitCodes.error), lastResortMs).unref();
+}
+
+const waitsForDisk = (): boolean => process.getActiveResourcesInfo().some((name) => name.startsWith('FSReq'));
+
+/** `process.exit` waits for each call to the file system, and so forever if a disk hangs. */
+function exitOrKill(code: ExitCode): void {
+  if (waitsForDisk()) process.kill(process.pid, 'SIGKILL');
+  process.exit(code);
+}
+
+const diskLookMs = 20;
+
+/** After a signal it waits for the disk before `process.exit`, so that the last resort can still end the process. */
+function exit(code: ExitCode): void {
+  if (interrupt.signal.aborted && waitsForDisk()) setTimeout(() => exit(code), diskLookMs);
+  else process.exit(code);
 }
 
 for (const signal of signals) process.on(signal, onSignal);
@@ -126,5 +142,5 @@ export async function runProgram(create: (context: Context) => Command | Promise
 function end(code: ExitCode): void {
   process.exitCode = code;
   for (const signal of signals) process.off(signal, onSignal);
-  process.stdout.write('', () => process.exit(code));
+  process.stdout.write('', () => exit(code));
 }
