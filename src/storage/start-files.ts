@@ -17,6 +17,9 @@ export const startsName = 'gossip-boot';
 /** Reached in the year 2084. Gossip has numbers up to 2^21, so a clock in the far future leaves half of them. */
 const maxClockBoot = 1_000_000;
 
+/** If the clock is behind the lost count, the node can't be told from an older copy of itself. */
+const withoutCount = 'delete it, but only while the other voters are healthy: this node may then have to get its store from them';
+
 export const openingText = ({ life, boot }: Opening): string => `${life} ${boot}\n`;
 
 /** Reads the marker's text. Release 0.1.0 left the file empty. */
@@ -49,7 +52,7 @@ export interface Start {
 export function* nextBoot(files: SmallFiles, unixMs: number): Routine<Start> {
   const text = yield* read(files, startsName);
   if (text !== undefined && !/^\d{1,7}\n$/.test(text))
-    throw new Error(`${files.pathOf(startsName)} doesn't contain the number of starts; delete it, and the node counts on from the clock`);
+    throw new Error(`${files.pathOf(startsName)} doesn't contain the number of starts; ${withoutCount}`);
   const last = Number(text ?? 0);
   const boot = Math.max(last + 1, Math.min(Math.floor(unixMs / 3_600_000), maxClockBoot));
   return { boot, lastBoot: text === undefined ? boot - 1 : last };

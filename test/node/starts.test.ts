@@ -63,7 +63,7 @@ describe('node: the count of starts', () => {
 
       const error = await promiseOf(nextBoot(filesIn(directory), 0)).catch((reason: unknown) => reason);
 
-      expect(String(error)).to.include('contain the number of starts');
+      expect(String(error)).to.include('contain the number of starts').and.to.include('only while the other voters are healthy');
     });
   }
 });
