@@ -78,3 +78,41 @@ export class FairQueue<Sender, Item extends Waiting<Sender>> {
     return undefined;
   }
 }
+
+/**
+ * A `FairQueue` for each token. All tokens get as many bytes through, so one that has thousands of senders delays only
+ * those.
+ */
+export class FairTokens<Sender, Item extends Waiting<Sender> & { readonly token: string }> {
+  /** In the order of their turns. Each has at least one item. A large item leaves a debt for the next turns. */
+  readonly #lines = new Map<string, { readonly items: FairQueue<Sender, Item>; credit: number }>();
+
+  add(item: Item): void {
+    const line = this.#lines.get(item.token) ?? { items: new FairQueue<Sender, Item>(Infinity, Infinity), credit: bytesPerTurn };
+    this.#lines.set(item.token, line);
+    line.items.add(item);
+  }
+
+  /** Removes an item, if it waits here. */
+  delete(item: Item): void {
+    const items = this.#lines.get(item.token)?.items;
+    items?.delete(item);
+    if (items?.isEmpty === true) this.#lines.delete(item.token);
+  }
+
+  /** Removes the next item and returns it, or undefined if there is none or the caller doesn't want it. */
+  take(isWanted?: (item: Item) => boolean): Item | undefined {
+    for (const [token, line] of this.#lines) {
+      if (line.credit > 0) {
+        const item = line.items.take(isWanted);
+        if (item !== undefined) line.credit -= bytesPerItem + item.bytes.length;
+        if (line.items.isEmpty) this.#lines.delete(token);
+        return item;
+      }
+      line.credit += bytesPerTurn;
+      this.#lines.delete(token);
+      this.#lines.set(token, line);
+    }
+    return undefined;
+  }
+}

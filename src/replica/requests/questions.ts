@@ -9,14 +9,16 @@ import type { Question, Reply } from '../../wire/questions.ts';
 import type { Context } from '../context.ts';
 import { inFrames } from '../outbox.ts';
 import { Budgets, prices } from '../../intake/budgets.ts';
-import { FairQueue } from '../../intake/fair-queue.ts';
+import { FairTokens } from '../../intake/fair-queue.ts';
 import { Room } from '../../intake/room.ts';
 
-/** The agent that a question is about, or else its kind, with the token that asks if that is known. */
+/** The agent that a question is about, or else its kind. */
 type Sender = string;
 
 interface Open {
   readonly id: number;
+  /** The token that asks, or that has registered the agent. Empty if there is none, or it isn't known. */
+  readonly token: string;
   readonly from: Sender;
   readonly bytes: { readonly length: number };
   readonly question: Question;
@@ -29,7 +31,10 @@ interface Open {
   wasAsked: boolean;
 }
 
-/** Limits of unanswered questions at one node; more are rejected as `overloaded`. One sender may use half of each. */
+/**
+ * Limits of the unanswered questions of one token; more are rejected as `overloaded`. One sender may use half of each,
+ * and all tokens together twice as much.
+ */
 const maxOpen = 32_768;
 const maxOpenBytes = 64 * 1024 * 1024;
 /**
@@ -60,9 +65,11 @@ export const isAskedBefore = (id: number, other: number): boolean => id < other 
  */
 export class Questions {
   readonly #context: Context;
-  readonly #room = new Room<Sender>(maxOpen, maxOpenBytes);
+  readonly #tokens = new Room<string>(2 * maxOpen, 2 * maxOpenBytes);
+  /** For each token with open questions. */
+  readonly #senders = new Map<string, Room<Sender>>();
   readonly #open = new TransientMap<number, Open>();
-  readonly #unsent = new FairQueue<Sender, Open>(maxOpen, maxOpenBytes);
+  readonly #unsent = new FairTokens<Sender, Open>();
   readonly #asked: Budgets<NodeId>;
   #nextId: number;
 
@@ -74,20 +81,36 @@ export class Questions {
   }
 
   ask(question: Question, done: (reply: Reply) => void, timeoutMs = this.#context.requestTimeoutMs, by = ''): void {
-    const { clock, electionTimeoutMs, turns } = this.#context;
+    const { applier, clock, electionTimeoutMs, turns } = this.#context;
     const agent = this.hear(question);
-    const from = agent === undefined ? `${question.kind} ${by}` : `agent ${agent}`;
+    const from = agent === undefined ? question.kind : `agent ${agent}`;
+    const token = registrationIn(question, applier.state)?.by ?? by;
     const bytes = { length: bytesOf(question) };
-    if (!this.#room.take(from, bytes.length)) {
+    if (!this.#takeRoom(token, from, bytes.length)) {
       done({ kind: 'failure', failure: failure('overloaded', 'too many requests are waiting at this node; try again later') });
       return;
     }
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     const again = { resendMs: Infinity, pauseMs: electionTimeoutMs, wasAsked: false };
-    const open: Open = { id: this.#nextId++, from, bytes, question, deadlineMs, done, ...again };
+    const open: Open = { id: this.#nextId++, token, from, bytes, question, deadlineMs, done, ...again };
     this.#open.set(open.id, open);
     this.#unsent.add(open);
     turns.ask();
+  }
+
+  #takeRoom(token: string, from: Sender, bytes: number): boolean {
+    const senders = this.#senders.get(token) ?? new Room<Sender>(maxOpen, maxOpenBytes);
+    if (!this.#tokens.fits(token, bytes) || !senders.take(from, bytes)) return false;
+    this.#tokens.add(token, bytes);
+    this.#senders.set(token, senders);
+    return true;
+  }
+
+  #freeRoom({ token, from, bytes }: Open): void {
+    const senders = this.#senders.get(token);
+    senders?.free(from, bytes.length);
+    if (senders?.items === 0) this.#senders.delete(token);
+    this.#tokens.free(token, bytes.length);
   }
 
   /** Notes that the agent behind a question is alive, which counts even if the question can't be asked. Returns it. */
@@ -166,7 +189,7 @@ export class Questions {
   #end(open: Open, reply: Reply): void {
     this.#open.delete(open.id);
     this.#unsent.delete(open);
-    this.#room.free(open.from, open.bytes.length);
+    this.#freeRoom(open);
     open.done(reply);
   }
 }
@@ -179,21 +202,26 @@ export function bytesOf(question: Question): number {
   return 100 + (question.kind === 'claim' ? (question.types ?? []).join('').length : 0);
 }
 
+/** The agent that a question shows to be alive. */
+function agentIn(question: Question, state: ClusterState): Agent | undefined {
+  // A report without slots may mean that the agent is gone.
+  const agent = question.kind === 'claim' && question.slots === 0 ? undefined : registrationIn(question, state);
+  return agent?.state === 'down' ? undefined : agent;
+}
+
 /**
- * The agent that a question shows to be alive. Undefined if there is none, or if the log here has another registration
- * of the agent or another holder of the task.
+ * The agent that a question is about. Undefined if there is none, or if the log here has another registration of the
+ * agent or another holder of the task.
  */
-function agentIn(question: Question, { registry, tasks }: ClusterState): Agent | undefined {
+function registrationIn(question: Question, { registry, tasks }: ClusterState): Agent | undefined {
   const known = (id: Agent['id'], generation: number): Agent | undefined => {
     const agent = registry.get(id);
-    return agent?.generation === generation && agent.state !== 'down' ? agent : undefined;
+    return agent?.generation === generation ? agent : undefined;
   };
   switch (question.kind) {
     case 'beat':
-      return known(question.agent, question.generation);
     case 'claim':
-      // A report without slots may mean that the agent is gone.
-      return question.slots === 0 ? undefined : known(question.agent, question.generation);
+      return known(question.agent, question.generation);
     case 'taskBeat': {
       const task = tasks.get(question.task);
       return task?.agent === undefined || task.fence !== question.fence ? undefined : known(task.agent, task.generation);

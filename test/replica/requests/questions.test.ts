@@ -8,6 +8,7 @@ import { Questions } from '../../../src/replica/requests/questions.ts';
 import { decodeFrame } from '../../../src/wire/frames.ts';
 import type { Question } from '../../../src/wire/questions.ts';
 import { maxFrameBytes } from '../../../src/wire/limits.ts';
+import { Log, registration, tokenCreation } from '../../state/support.ts';
 import { contextOf } from '../support.ts';
 
 const n1 = nodeId('n1');
@@ -78,6 +79,30 @@ describe('node: questions to the leader', () => {
 
     expect(taken).to.be.below(12_000);
     expect(isRefused).to.equal(false);
+    expect(frames.flatMap(idsIn).slice(0, 20)).to.include(taken + 1);
+  });
+
+  it("the claims of one token's many agents neither shut out nor delay those of another token's", () => {
+    const log = new Log();
+    const frames: Uint8Array[] = [];
+    log.must({ op: 'SetStateVersion', version: 2 });
+    for (const [i, token] of ['flood', 'shop'].entries()) log.must(tokenCreation({ token, hash: String(i).repeat(64), scopes: ['work'] }));
+    const types = Array.from({ length: 64 }, () => 't'.repeat(128));
+    const claimOf = (by: string, name: string): Question => {
+      expect(log.applyBy(by, registration({ agent: agentId(name) })).ok).to.equal(true);
+      return { kind: 'claim', agent: agentId(name), generation: log.index, slots: 1, types, waitMs: 0, applied: 0 };
+    };
+    const flood = Array.from({ length: 1000 }, (_, i) => claimOf('flood', `f${i}`));
+    const own = claimOf('shop', 'shop');
+    const questions = new Questions(contextOf({ applier: log, send: (_to, frame) => frames.push(frame) }), 1);
+    let [taken, refused] = [9000, 0];
+
+    for (let i = 0; i < 9; i++) for (const claim of flood) questions.ask(claim, () => void taken--);
+    for (let i = 0; i < 100; i++) questions.ask(own, () => void refused++);
+    questions.flush(n2, 0);
+
+    expect(taken).to.be.below(9000);
+    expect(refused).to.equal(0);
     expect(frames.flatMap(idsIn).slice(0, 20)).to.include(taken + 1);
   });
 
