@@ -359,6 +359,7 @@ export class Assembly {
         const by = liveness.sign(known)?.by;
         return by === undefined ? known.node === this.#options.name : by === id;
       },
+      tokenOf: (agent) => replica.state.registry.get(agent)?.by,
       send: (to, frame) => this.#transmit(to, frame),
       defer: this.#later,
     });

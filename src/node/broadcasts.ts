@@ -1,5 +1,6 @@
 import { type Answer, failure } from '../core/errors.ts';
 import type { AgentId, NodeId } from '../core/ids.ts';
+import { Room } from '../intake/room.ts';
 import type { ClusterState } from '../state/state.ts';
 import { decodeBroadcast, type Delivery, encodeBroadcast, groupAt } from '../wire/broadcast.ts';
 
@@ -11,6 +12,8 @@ interface BroadcastPorts {
   readonly agentsOf: (swarm: string) => Iterable<AgentId>;
   /** True if the agent isn't down and sends its heartbeats to this node. */
   readonly isHere: (agent: AgentId) => boolean;
+  /** Id of the token that has registered the agent, if any. */
+  readonly tokenOf: (agent: AgentId) => string | undefined;
   readonly send: (to: NodeId, frame: Uint8Array) => void;
   readonly defer: (job: () => void, ms: number) => void;
 }
@@ -23,6 +26,8 @@ interface SwarmMessage {
 }
 
 interface Mailbox {
+  /** Whose share its messages take. */
+  readonly token: string | undefined;
   /** As JSON, because its values may take 20 times as much memory. */
   readonly messages: { readonly swarm: string; readonly text: string; readonly cost: number }[];
   length: number;
@@ -42,8 +47,8 @@ const maxWaitingLength = 1024 * 1024;
  * stream calls each agent for the rest.
  */
 const maxAnswerLength = 64 * 1024;
-/** Limit of characters that wait for all agents of this node. */
-const maxTotalLength = 64 * 1024 * 1024;
+/** Limit of characters that wait for all agents of this node. The agents of one token may use half. */
+const maxTotalLength = 128 * 1024 * 1024;
 /**
  * Limit of the memory that messages take once they are parsed, for all streams in one round: some 20 ms of work. Each
  * agent gets a copy, so a megabyte of broadcasts may become gigabytes.
@@ -65,7 +70,7 @@ export class Broadcasts {
   readonly #mailboxes = new Map<AgentId, Mailbox>();
   /** Called at once when a message is waiting for an agent. */
   readonly #listeners = new Map<AgentId, Set<() => void>>();
-  #totalLength = 0;
+  readonly #room = new Room<string | undefined>(Infinity, maxTotalLength);
   /** The last message that was taken. All agents of a swarm take it, mostly one after the other. */
   #parsed: { readonly text: string; readonly value: unknown } = { text: 'null', value: null };
   /** Cost of the messages that streams took in this round; undefined between rounds. */
@@ -129,7 +134,7 @@ export class Broadcasts {
     const taken = messages.splice(0, count);
     if (hasRoom !== undefined) for (const { cost } of taken) this.#spend(cost);
     mailbox.length -= length;
-    this.#totalLength -= length;
+    this.#room.free(mailbox.token, length, count);
     if (messages.length === 0) this.#mailboxes.delete(agent);
     else this.call(agent);
     return taken.map(({ swarm, text }) => ({ type: 'message', swarm, message: this.#valueOf(text) }));
@@ -191,12 +196,11 @@ export class Broadcasts {
   /** False if too much is waiting already. */
   #put(agent: AgentId, message: Mailbox['messages'][number]): boolean {
     const { length } = message.text;
-    const mailbox = this.#mailboxes.get(agent) ?? { messages: [], length: 0 };
+    const mailbox = this.#mailboxes.get(agent) ?? { token: this.#ports.tokenOf(agent), messages: [], length: 0 };
     const isFull = mailbox.messages.length >= maxWaiting || mailbox.length + length > maxWaitingLength;
-    if (isFull || this.#totalLength + length > maxTotalLength) return false;
+    if (isFull || !this.#room.take(mailbox.token, length)) return false;
     mailbox.messages.push(message);
     mailbox.length += length;
-    this.#totalLength += length;
     this.#mailboxes.set(agent, mailbox);
     // One heartbeat fetches all that waits by then. A call for each message would cost a heartbeat each.
     if (mailbox.messages.length === 1) this.call(agent);
@@ -209,7 +213,8 @@ export class Broadcasts {
   }
 
   #drop(agent: AgentId): void {
-    this.#totalLength -= this.#mailboxes.get(agent)?.length ?? 0;
+    const mailbox = this.#mailboxes.get(agent);
+    if (mailbox !== undefined) this.#room.free(mailbox.token, mailbox.length, mailbox.messages.length);
     this.#mailboxes.delete(agent);
   }
 }

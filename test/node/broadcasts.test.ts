@@ -19,6 +19,7 @@ function cluster(homes: ReadonlyMap<AgentId, NodeId>, deaf: readonly NodeId[] = 
         heard: () => [n1, n2, n3].filter((node) => node !== self),
         agentsOf: (swarm) => (swarm === 's' ? homes.keys() : []),
         isHere: (agent) => homes.get(agent) === self,
+        tokenOf: () => undefined,
         send: (to, frame) => (deaf.includes(to) ? undefined : nodes.get(to)?.onFrame(self, frame)),
         defer: (job) => void timers.push(job),
       }),
@@ -58,6 +59,7 @@ describe('node: broadcasts to a swarm', () => {
       heard: () => [],
       agentsOf: (swarm) => agents.filter((agent) => agent === swarm),
       isHere: () => true,
+      tokenOf: () => undefined,
       send() {},
       defer() {},
     });
@@ -68,6 +70,26 @@ describe('node: broadcasts to a swarm', () => {
 
     expect((process.memoryUsage().heapUsed - before) / 2 ** 20).to.be.lessThan(150);
     expect(broadcasts.take(a1)).to.have.length(16);
+  });
+
+  it("reach the agents of a token although another's agents fetch none of theirs", () => {
+    const deaf = Array.from({ length: 256 }, (_, i) => agentId(`deaf${i}`));
+    const broadcasts = new Broadcasts({
+      clusterTag: 7,
+      heard: () => [],
+      agentsOf: (swarm) => (swarm === 'deaf' ? deaf : [a1]),
+      isHere: () => true,
+      tokenOf: (agent) => (agent === a1 ? 'shop' : 'flood'),
+      send() {},
+      defer() {},
+    });
+    const text = JSON.stringify('x'.repeat(65_534));
+
+    for (let i = 0; i < 16; i++) broadcasts.broadcast('deaf', text, () => {});
+    broadcasts.broadcast('shop', text, () => {});
+
+    expect(broadcasts.take(a1)).to.have.length(1);
+    expect(deaf.flatMap((agent) => broadcasts.take(agent))).to.have.length(1024);
   });
 
   it('notify the listeners of an agent of a waiting message', () => {
