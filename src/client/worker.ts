@@ -86,9 +86,9 @@ export class Worker {
     this.#surroundings = client.surroundings;
     this.#agent = agent;
     this.#onCommands = onCommands;
-    // An error that it throws is the program's, but must not end the loop that reports one.
+    // An error that they throw is the program's, but must not end the loop that calls them.
     this.#onError = (trouble) => void Promise.resolve().then(() => onError(trouble));
-    this.#onHeard = onHeard;
+    this.#onHeard = () => void Promise.resolve().then(onHeard);
     this.#seat = new WorkerSeat(client.surroundings, this.#onError);
     this.#runner = first === undefined ? this.#newRunner() : first.#runner;
   }
