@@ -1,5 +1,5 @@
 import { rmSync } from 'node:fs';
-import { type Node, startApi, startNode } from '../../src/index.ts';
+import { newestStateVersion, type Node, startApi, startNode } from '../../src/index.ts';
 import type { BrowserRules } from '../../src/api/access.ts';
 import type { AccessRules } from '../../src/api/callers.ts';
 import type { NodeService } from '../../src/node/service.ts';
@@ -22,11 +22,12 @@ export interface LocalNode {
 export async function localNode(
   rules: Partial<AccessRules> = {},
   serviceOf = (service: NodeService): NodeService => service,
+  stateVersion = newestStateVersion,
 ): Promise<LocalNode> {
   const config = await soleNode(await freePorts(1), (error) => {
     throw error;
   });
-  const node = await startNode(config);
+  const node = await startNode({ ...config, genesis: { ...config.genesis, stateVersion } });
   const serve = (given: Partial<AccessRules & BrowserRules>) =>
     startApi(serviceOf(node.service), {
       host: '127.0.0.1',

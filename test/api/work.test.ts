@@ -4,6 +4,7 @@ import type { WorkerTask } from '../../src/client/handler.ts';
 import type { AgentRegistration, SeatState } from '../../src/client/types.ts';
 import { createWorker, type Worker } from '../../src/client/worker.ts';
 import type { QuorateError } from '../../src/core/errors.ts';
+import type { NodeService } from '../../src/node/service.ts';
 import { until } from '../end-to-end/dev-cluster.ts';
 import { type LocalNode, localNode } from './local-node.ts';
 
@@ -256,6 +257,18 @@ describe('api: queues, gates and groups', () => {
       expect((await put()).status).to.equal(200);
       expect((await call('GET', path)).body).to.deep.equal(changed);
     });
+
+  it('in state version 4, the repeat of a PUT to a schedule succeeds after its first date has passed', async () => {
+    let aheadMs = 0;
+    const later = (service: NodeService): NodeService => Object.assign(service, { logTs: () => Date.now() + aheadMs });
+    const earlier = await localNode({}, later, 4);
+    const request = { method: 'PUT', body: JSON.stringify(dates('* * * * *')), headers: { 'idempotency-key': 'k' } };
+    const statuses = [];
+    for (aheadMs of [0, 60_000]) statuses.push((await fetch(`${earlier.base}/v1/schedules/repeated`, request)).status);
+    await earlier.stop();
+
+    expect(statuses).to.deep.equal([200, 200]);
+  });
 
   it('a question is listed however many tasks are pending before it', async () => {
     const batch = Array.from({ length: 1000 }, () => ({ type: 'backlog' }));

@@ -54,7 +54,9 @@ export const scheduleRoutes = (node: NodeService): Route[] => [
     handle: async ({ params: { name }, body: { task, ...schedule }, idempotencyKey, submit }) => {
       const tasks = [submissionFor(node, { ...task, id: node.cells === undefined ? name : `{${name}}` }, undefined, 'task.payload')];
       const nextTs = firstDate(schedule, node.logTs());
-      const { index } = resultOf(await submit({ op: 'PutSchedule', name, ...schedule, tasks, nextTs }, idempotencyKey));
+      // Earlier state versions take a repeat with a later first date for another request, and refuse it.
+      const key = node.state().version < 5 ? undefined : idempotencyKey;
+      const { index } = resultOf(await submit({ op: 'PutSchedule', name, ...schedule, tasks, nextTs }, key));
       return { headers: indexHeader(index), body: scheduleView(scheduleNamed(node, name)) };
     },
   }),
