@@ -34,6 +34,8 @@ export class SchedulerMemory {
   readonly reportOf: (agent: Agent) => SelfReport | undefined;
   /** Number of choices so far. */
   choices = 0;
+  /** The place among the overdue soft leases at which the search for agents goes on. */
+  nextOverdue = 0;
   /** Agents that get nothing ahead, because a task waits for a free slot of theirs. */
   readonly reserved = new Set<AgentId>();
   readonly #queues = new Map<string, QueueTurns>();

@@ -5,7 +5,8 @@ import { budgetGate } from './gates/budget.ts';
 import { runningGate } from './gates/running.ts';
 import { unnamed } from './passing.ts';
 import { defaultSettings } from './queues.ts';
-import type { Task } from './task.ts';
+import type { SchedulerMemory } from './scheduler-memory.ts';
+import { signatureOf, type Task } from './task.ts';
 import type { GateTables } from './gates/gate.ts';
 import type { Demand } from './workers.ts';
 
@@ -18,30 +19,51 @@ export const leaseMsAt = (agent: Agent | undefined, leaseMs: number): number =>
     ? Math.max(leaseMs, agent.ttlMs)
     : leaseMs;
 
-/** Limit of the agents that one call looks at, over all tasks. */
+/** After so many looks at tasks and agents, a call seeks agents for no further task. The next call goes on there. */
 const maxLookups = 10_000;
 
 /**
  * Of the tasks whose soft lease has run out, those that something could use: an able agent asks for the task, or
  * another task waits for its key, its place in the queue or its reserve. No more than can be used, in the given order.
  */
-export function wantedOf(tables: GateTables, overdue: readonly Task[], demand: Demand, ts: number): readonly Task[] {
+export function wantedOf(
+  tables: GateTables,
+  overdue: readonly Task[],
+  demand: Demand,
+  ts: number,
+  memory: SchedulerMemory,
+): readonly Task[] {
+  if (overdue.length === 0) return [];
   /** Slots of agents, and places of queues, that tasks of this call will fill. */
   const [slotsUsed, placesFreed] = [new Map<AgentId, number>(), new Map<string, number>()];
+  /** Signatures of tasks that no agent asks for. */
+  const unwanted = new Set<string>();
+  const from = memory.nextOverdue < overdue.length ? memory.nextOverdue : 0;
+  memory.nextOverdue = 0;
   let lookups = 0;
 
-  const isAskedFor = (task: Task): boolean => {
-    if (tables.queues.of(task).pause !== undefined) return false;
+  const isAskedFor = (task: Task, at: number): boolean => {
+    if (at < from || demand.size === 0 || tables.queues.of(task).pause !== undefined) return false;
+    if (++lookups > maxLookups) {
+      memory.nextOverdue ||= at;
+      return false;
+    }
     const lost = { ...task, ...unnamed(task, tables.version) };
+    const signature = signatureOf(lost);
+    if (unwanted.has(signature)) return false;
+    let isHolderAsking = false;
     for (const id of demand.keys()) {
-      if (++lookups > maxLookups) return false;
+      lookups++;
       const [asked, agent, used] = [demand.get(id), tables.registry.get(id), slotsUsed.get(id) ?? 0];
-      if (asked === undefined || agent === undefined || id === task.agent || asked.types?.has(task.type) === false) continue;
+      if (asked === undefined || agent === undefined || asked.types?.has(task.type) === false) continue;
       if (!mayWorkIn(tables, task.swarm, agent)) continue;
       if (Math.min(asked.slots, roomAt(tables, agent, ts, false)) <= used || isAgentClosed(tables, lost, agent, ts, false)) continue;
+      isHolderAsking ||= id === task.agent;
+      if (id === task.agent) continue;
       slotsUsed.set(id, used + 1);
       return true;
     }
+    if (!isHolderAsking) unwanted.add(signature);
     return false;
   };
 
@@ -62,5 +84,5 @@ export function wantedOf(tables: GateTables, overdue: readonly Task[], demand: D
   };
 
   // No one else will ever want a task that is being cancelled.
-  return overdue.filter((task) => task.state === 'cancelling' || isMissed(task) || holdsUpOthers(task) || isAskedFor(task));
+  return overdue.filter((task, at) => task.state === 'cancelling' || isMissed(task) || holdsUpOthers(task) || isAskedFor(task, at));
 }

@@ -354,7 +354,7 @@ export class LeaderDuties {
     // Until the last ones are back in the queue, the agents that asked for them would count again.
     const isWaiting = overdue.length > 0 && [...this.#leases.values()].some(({ isSoft, isEnding }) => isSoft && isEnding);
     const sorted = isWaiting ? [] : overdue.toSorted((a, b) => expiryOf(a) - expiryOf(b));
-    for (const { id } of wantedOf(state, sorted, this.#demands.takeAsked(nowMs), ts)) wanted.add(this.#leases.get(id));
+    for (const { id } of wantedOf(state, sorted, this.#demands.takeAsked(nowMs), ts, this.#memory)) wanted.add(this.#leases.get(id));
     return wanted;
   }
 

@@ -88,6 +88,25 @@ describe('replica: soft leases', () => {
     expect(states()).to.deep.equal(['running', 'pending']);
   });
 
+  for (const kinds of [1, 120])
+    it(`end behind many that none of many asking agents can take, of ${kinds} types`, () => {
+      const log = new WorkLog();
+      log.join('soft', { soft: true, capabilities: ['rare'], concurrency: 200 });
+      for (let i = 0; i <= 120; i++) {
+        log.submit(`t${i}`, i < 120 ? { type: `kind${i % kinds}`, requires: ['rare'], leaseMs: 1000 } : { leaseMs: 1100 });
+        log.starts(`t${i}`, 'soft');
+      }
+      const idle = Array.from({ length: 100 }, (_, i) => `idle${i}`);
+      for (const id of idle) log.join(id);
+      const leader = leading(log);
+      leader.pass(1300);
+
+      for (const id of idle) leader.claim(id, 1);
+      leader.pass(kinds === 1 ? 100 : 200);
+
+      expect([log.stateOf('t119'), log.stateOf('t120')]).to.deep.equal(['assigned', 'pending']);
+    });
+
   it('end for their own agent if it asks for work and has not begun the task, which may never have reached it', () => {
     const { log, leader, states } = thinking();
     log.join('alone', { soft: true, concurrency: 1, capabilities: ['rare'] });
