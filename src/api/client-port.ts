@@ -98,8 +98,9 @@ function boundChunks(request: IncomingMessage, response: ServerResponse): void {
   const push = request.push.bind(request);
   // A listener for data would take the body from its handler.
   request.push = (chunk: Buffer | null): boolean => {
-    if (chunk === null || chunk.length >= tinyChunkBytes) return push(chunk);
+    // Node parses the rest of the packet. With its large chunks and its end, a body with holes would pass for complete.
     if (socket.destroyed) return false;
+    if (chunk === null || chunk.length >= tinyChunkBytes) return push(chunk);
     const second = Math.floor(systemClock.monotonicMs() / 1000);
     let tiny = tinyChunks.get(socket);
     if (tiny?.second !== second) tinyChunks.set(socket, (tiny = { second, count: 0 }));

@@ -79,6 +79,17 @@ describe('api: clients that misbehave', () => {
       expect(said.includes('/b.')).to.equal(isServed);
     });
 
+  it('does not take a body for complete after it has dropped some of its tiny chunks', async () => {
+    const bodies: Promise<string>[] = [];
+    server = clientServer((request) => bodies.push(textOf(request).catch(() => 'broken')));
+    await new Promise<void>((resolve) => server?.listen(0, '127.0.0.1', resolve));
+    const chunks = `${'1\r\na\r\n'.repeat(9000)}40\r\n${'b'.repeat(64)}\r\n0\r\n\r\n`;
+
+    await say(`PUT / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n${chunks}`).catch(() => '');
+
+    expect(await Promise.all(bodies)).to.deep.equal(['broken']);
+  });
+
   it('serves a request that offers another protocol as if it had not', async () => {
     server = clientServer((request, response) => {
       void textOf(request).then((body) => response.end(`${request.method} ${request.url} ${body}.`));
