@@ -89,7 +89,8 @@ export class QuorateClient {
   readonly #http: Http;
   /** The same for one node each. */
   readonly #each: readonly Http[];
-  readonly #timeoutMs: number;
+  /** @internal The time limit of a call that names none. */
+  readonly timeoutMs: number;
   readonly #closed = new AbortController();
   /** @internal The client's workers use the same surroundings. */
   readonly surroundings: Surroundings;
@@ -104,7 +105,7 @@ export class QuorateClient {
     const urls = endpointsOf(endpoints);
     // Files with a token end with a new line.
     const bearer = token?.trim();
-    this.#timeoutMs = timeoutMs;
+    this.timeoutMs = timeoutMs;
     this.surroundings = surroundings;
     this.beats = new Beats(surroundings, (kind, args, options) => this.#request(kind, args, options));
     // Every open HTTP call adds a listener.
@@ -124,7 +125,7 @@ export class QuorateClient {
       const placed = () => this.#cells.placed(command, task.id === undefined ? drawn : undefined, options.idempotencyKey);
       const write = () => this.#write(placed, options, command.own && { ...command, own: undefined });
       const { index, value } = await (options.whenFull === 'wait'
-        ? untilRoom(write, this, options.timeoutMs ?? this.#timeoutMs, options.signal)
+        ? untilRoom(write, this, options.timeoutMs ?? this.timeoutMs, options.signal)
         : write());
       const { task: id, state, created } = ofKind(value, 'task');
       const conflict = keyConflict(task.id, id);
@@ -141,7 +142,7 @@ export class QuorateClient {
     submitAll: (tasks: Iterable<TaskSubmission>, options: WriteOptions = {}): Promise<readonly SubmittedTask[]> =>
       submitInBulk(
         tasks,
-        { ...options, timeoutMs: options.timeoutMs ?? this.#timeoutMs },
+        { ...options, timeoutMs: options.timeoutMs ?? this.timeoutMs },
         { surroundings: this.surroundings, isCrowded: () => this.#cells.isCrowded, submit: this.tasks.submit },
       ),
     /** The task. With `waitMs`, waits up to that long for it to end. @throws QuorateError `unknown_task`. */
@@ -272,7 +273,7 @@ export class QuorateClient {
     ): Promise<readonly ClaimedTask[]> =>
       this.#request('claim', [id, generation, max, claimMs, types ?? null], {
         ...options,
-        timeoutMs: claimMs + (options.timeoutMs ?? this.#timeoutMs),
+        timeoutMs: claimMs + (options.timeoutMs ?? this.timeoutMs),
       }),
     /**
      * Calls `listener` when messages wait for the agent, until the returned function is called. The next heartbeat
@@ -349,7 +350,7 @@ export class QuorateClient {
 
   /** `earlier` is sent in its place if the cluster doesn't know all fields of the command yet. */
   #write(command: Command | (() => Command), options: WriteOptions, earlier?: Command): Promise<Accepted> {
-    const { idempotencyKey, cell, signal, timeoutMs = this.#timeoutMs } = options;
+    const { idempotencyKey, cell, signal, timeoutMs = this.timeoutMs } = options;
     return new Promise((resolve, reject) => {
       this.#cells.write(command, idempotencyKey, { signal, timeoutMs, cell }, (result) => {
         if (result.ok) return resolve(result);
@@ -383,7 +384,7 @@ export class QuorateClient {
     // Without a generation it is for all cells, which a node asks in turn.
     if (
       generation === undefined &&
-      (await this.#cells.discover({ timeoutMs: options.timeoutMs ?? this.#timeoutMs, signal: options.signal }))
+      (await this.#cells.discover({ timeoutMs: options.timeoutMs ?? this.timeoutMs, signal: options.signal }))
     )
       return await (op === 'DrainAgent'
         ? this.#send('POST', `/v1/agents/${agent}/drain`, { withinMs }, options)
@@ -404,7 +405,7 @@ export class QuorateClient {
   }
 
   /** The cast is safe: the node builds the answer in the form that the HTTP contract defines. */
-  async #request<T>(kind: string, args: readonly unknown[], { signal, cell, timeoutMs = this.#timeoutMs }: CallOptions): Promise<T> {
+  async #request<T>(kind: string, args: readonly unknown[], { signal, cell, timeoutMs = this.timeoutMs }: CallOptions): Promise<T> {
     return (await this.#cells.request(kind, args, { signal, timeoutMs, cell })) as T;
   }
 

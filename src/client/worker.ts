@@ -30,7 +30,7 @@ const minRestMs = 5000;
 const graceMs = 2500;
 /** How long a stopping worker tries to have its drain logged. */
 const drainMs = 1000;
-/** How long it tries to deregister. The client's own timeout may be endless. */
+/** How long it tries to deregister, at most. The client's own timeout may be endless. */
 const deregisterMs = 10_000;
 /** Limit of the tasks in one claim. */
 const maxClaimed = 256;
@@ -249,7 +249,7 @@ export class Worker {
     const wake = (): void => this.#wake();
     signal?.addEventListener('abort', wake);
     // Drain in the log first: a task assigned while the claim is being withdrawn would be lost on the way.
-    const [generation, cell] = [this.#generation, this.#cell];
+    const [generation, cell, timeoutMs] = [this.#generation, this.#cell, Math.min(this.#client.timeoutMs, deregisterMs)];
     this.#seat.lose();
     this.#isDrained = true;
     if (generation > 0) await this.#client.agents.drain(id, { generation, cell, timeoutMs: drainMs }).catch(() => {});
@@ -265,7 +265,7 @@ export class Worker {
     // Requeues at once what is still running. If another process has taken over the name, it keeps its registration. If
     // no node accepts this now, the cluster marks the agent down after its ttl.
     if (this.#generation > 0)
-      await this.#client.agents.deregister(id, { generation: this.#generation, cell, timeoutMs: deregisterMs }).catch((error: unknown) => {
+      await this.#client.agents.deregister(id, { generation: this.#generation, cell, timeoutMs }).catch((error: unknown) => {
         if (!isForgotten(error) && !isTemporary(error)) this.#onError(error);
       });
   }

@@ -198,19 +198,23 @@ describe('client: claims of a worker', () => {
     await cluster.outcome(Promise.all([old.drain(), next.drain()]));
   });
 
-  it('ends its drain when no node answers, also with a client that waits for ever', async () => {
-    client.close();
-    client = cluster.client({ timeoutMs: Infinity });
-    const running = worker({}).onTask('t', timed);
-    await cluster.outcome(running.start());
-    for (const node of cluster.nodes) node.refusal = 'no_leader';
-    let isDrained = false;
+  for (const [timeoutMs, withinMs] of [
+    [Infinity, 20_000],
+    [1000, 6000],
+  ] as const)
+    it(`ends its drain within ${withinMs} ms when no node answers, if the client waits ${timeoutMs} ms`, async () => {
+      client.close();
+      client = cluster.client({ timeoutMs });
+      const running = worker({}).onTask('t', timed);
+      await cluster.outcome(running.start());
+      for (const node of cluster.nodes) node.isSilent = true;
+      let isDrained = false;
 
-    void running.drain({ deadlineMs: 100 }).then(() => (isDrained = true));
-    await cluster.run(20_000);
+      void running.drain({ deadlineMs: 100 }).then(() => (isDrained = true));
+      await cluster.run(withinMs);
 
-    expect(isDrained).to.equal(true);
-  });
+      expect(isDrained).to.equal(true);
+    });
 
   it('stays drained if it was marked down before it heard of the drain', async () => {
     const running = worker({}).onTask('t', timed);
