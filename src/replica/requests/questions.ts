@@ -165,14 +165,15 @@ export class Questions {
 
   /**
    * Fails questions that have timed out, and repeats those that may have been lost. Called once per heartbeat interval.
+   * A leader repeats its own too, because it drops questions for which it has no room.
    */
-  patrol(nowMs: number, mayBeLost: boolean): void {
+  patrol(nowMs: number): void {
     const { leader, electionTimeoutMs } = this.#context;
     const isLeaderless = leader.id === undefined && nowMs - leader.heardMs > 2 * electionTimeoutMs;
     for (const open of this.#open.values()) {
       if (nowMs >= open.deadlineMs || (isLeaderless && urgent.has(open.question.kind)))
         this.#fail(open, 'no_leader', 'no leader answered in time');
-      else if (mayBeLost && nowMs >= open.resendMs) this.#queueAgain(open);
+      else if (nowMs >= open.resendMs) this.#queueAgain(open);
     }
   }
 

@@ -222,7 +222,7 @@ export class Requests {
     const { leader, time, applier } = this.#context;
     time.note(applier.state.ts);
     this.#queues.pipeline.patrol(nowMs, !leader.isServing);
-    this.#queues.questions.patrol(nowMs, !leader.isServing);
+    this.#queues.questions.patrol(nowMs);
     if (leader.id === undefined) return;
     const { claims, reads } = this.#queues;
     if (claims.isBehind) reads.add(this.#deadline(undefined), (answer) => this.#onCompared(answer));

@@ -38,6 +38,27 @@ describe('replica: renewals of leases', () => {
 
     expect(answers).to.deep.equal([true, false]);
   });
+
+  it('are asked again at the leader itself, if it had no room for them', () => {
+    const { pass, leader } = cluster();
+    for (const command of [registration(), submission()]) leader.requests.submit(command, undefined, 5000, () => {});
+    pass(200);
+    const generation = leader.state.registry.get(a1)?.generation ?? 0;
+    leader.requests.claim({ agent: a1, generation, max: 1, waitMs: 1000, types: undefined }, () => {});
+    pass(200);
+    const fence = leader.state.tasks.get(t1)?.fence ?? 0;
+    const answers: boolean[] = [];
+    const renew = (): void =>
+      leader.requests.ask({ kind: 'taskBeat', task: t1, fence, progress: undefined }, 3000, ({ ok }) => void answers.push(ok));
+    renew();
+    pass(200);
+
+    for (let i = 0; i < 65_536; i++) leader.requests.read('linearizable', 5000, () => {});
+    renew();
+    pass(3500);
+
+    expect(answers).to.deep.equal([true, true]);
+  });
 });
 
 describe("replica: heartbeats of a seat's holder", () => {

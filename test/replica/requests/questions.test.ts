@@ -115,10 +115,10 @@ describe('node: questions to the leader', () => {
       );
 
     remove();
-    questions.patrol(5000, true);
+    questions.patrol(5000);
     remove();
     questions.flush(n2, 0);
-    questions.patrol(5000, true);
+    questions.patrol(5000);
     remove();
     questions.flush(n2, 0);
     questions.failAll('no_quorum', 'this node is alone');
@@ -136,9 +136,9 @@ describe('node: questions to the leader', () => {
     ask({ kind: 'taskBeat', task: taskId('t'), fence: 1, progress: undefined });
     ask({ kind: 'transfer', from: n1, to: n2 });
 
-    questions.patrol(2000, true);
+    questions.patrol(2000);
     expect(codes).to.deep.equal([]);
-    questions.patrol(2100, true);
+    questions.patrol(2100);
     expect(codes).to.deep.equal(['beat no_leader', 'taskBeat no_leader']);
   });
 

@@ -120,7 +120,7 @@ describe('node: questions to the leader', () => {
     const asked: number[] = [];
 
     for (let nowMs = 0; nowMs < 8000; nowMs += 100) {
-      questions.patrol(nowMs, true);
+      questions.patrol(nowMs);
       if (questions.takeUnsent(nowMs).length > 0) asked.push(nowMs);
     }
 
