@@ -469,6 +469,7 @@ describe('node: changes of the members', () => {
     cluster.world.machine(lost).damage('lose');
     cluster.world.machine(lost).start();
     cluster.passUntil(isRejoining);
+    cluster.world.trouble(Infinity);
     cluster.world.machine(lost).slowDisk(600_000);
 
     const answer = cluster.change(leader, change({ type: 'remove', node: nodeId(`n${other + 1}`) }));
