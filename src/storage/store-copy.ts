@@ -1,7 +1,7 @@
-import { cp, mkdir, readdir, realpath, rm, stat, statfs, symlink, writeFile } from 'node:fs/promises';
+import { cp, mkdir, readdir, readFile, realpath, rm, stat, statfs, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { codeOf } from '../core/errors.ts';
-import { isUnreadable, readReadable, syncPath } from './files.ts';
+import { isUnreadable, patiently, readReadable, syncPath } from './files.ts';
 import { snapshotsDirectory } from './level-engine.ts';
 import { openLevel } from './level-store.ts';
 import { intactChanges } from './leveldb-salvage.ts';
@@ -36,7 +36,8 @@ export async function copyStore(directory: string, copy: string, { isRebuilt, is
   const copyFile = (name: string): Promise<void> => copyReadable(join(from, name), join(copy, name));
   try {
     for (const name of ['db', snapshotsDirectory]) await mkdir(join(copy, name), { recursive: true, mode: 0o700 });
-    for (const name of [...guards, ...(isRebuilt ? [] : database)]) await copyFile(name);
+    for (const name of guards) await (isForReading ? copyReadable : copyWhole)(join(from, name), join(copy, name));
+    for (const name of isRebuilt ? [] : database) await copyFile(name);
     for (const name of snapshots) await (isForReading ? symlink(join(from, name), join(copy, name)) : copyFile(name));
     if (isRebuilt) await rebuild(join(from, 'db'), join(copy, 'db'));
     if (!isForReading) for (const name of ['.', ...(await readdir(copy, { recursive: true }))]) await syncPath(join(copy, name));
@@ -44,6 +45,11 @@ export async function copyStore(directory: string, copy: string, { isRebuilt, is
     await rm(copy, { recursive: true, force: true });
     throw error;
   }
+}
+
+/** For a guard file. With zeros in it, a copy that lacks the last write would pass for one with every record. */
+async function copyWhole(from: string, to: string): Promise<void> {
+  await writeFile(to, await patiently(from, () => readFile(from)), { mode: 0o600 });
 }
 
 async function copyReadable(from: string, to: string): Promise<void> {

@@ -151,6 +151,23 @@ describe('storage: the rescue of a damaged store', function () {
     expect(await read()).to.deep.equal({ snapshot: 30, last: 40 });
   });
 
+  it("is not rebuilt without a guard file that the disk can't read, which may have the last write", async function () {
+    if (process.platform !== 'linux') this.skip();
+    await fill();
+    await spoil(40);
+    await writeFile(join(directory, 'db', 'CURRENT'), '');
+    for (const path of ['guard-0', 'guard-1'].map((name) => join(directory, name))) {
+      if (!(await readFile(path)).includes(Buffer.from(entry(40).data))) continue;
+      await rm(path);
+      await symlink('/proc/self/mem', path);
+    }
+
+    const { store, state } = await open(false);
+    await store.close();
+
+    expect(state.hardState.rejoining).to.equal(7);
+  });
+
   it("names a file beside the store that the disk can't read", async function () {
     if (process.platform !== 'linux') this.skip();
     await symlink('/proc/self/mem', join(dataDir, 'started'));
