@@ -1,4 +1,4 @@
-import { link, mkdir, open as openFile, readdir, readFile, rm } from 'node:fs/promises';
+import { link, mkdir, open as openFile, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Level } from 'level';
 import { assert } from '../core/assert.ts';
@@ -95,8 +95,11 @@ const heldLog = '.held.log';
  * deletes the log. So one failed read would destroy intact records. Not all file systems have links.
  */
 async function holdLogs(path: string, files: readonly string[]): Promise<void> {
-  for (const name of files.filter((each) => /^\d+\.log$/.test(each)))
-    await link(join(path, name), join(path, name.replace('.log', heldLog))).catch(() => {});
+  for (const name of files.filter((each) => /^\d+\.log$/.test(each))) {
+    const log = join(path, name);
+    // Each start that is refused leaves an empty one.
+    if ((await stat(log)).size > 0) await link(log, join(path, name.replace('.log', heldLog))).catch(() => {});
+  }
 }
 
 async function releaseLogs(path: string): Promise<void> {

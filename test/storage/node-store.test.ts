@@ -107,6 +107,17 @@ describe('storage: the store of a node', function () {
     expect((await readdir(join(directory, 'db'))).filter((name) => name.endsWith('.log'))).to.have.length(1);
   });
 
+  it('gains no files by starts that are refused', async () => {
+    await live();
+    await writeFile(join(dataDir, 'started'), '5 5\n');
+    const filesAfterStart = async (): Promise<number> => {
+      expect(await openOnce(true).catch(String)).to.contain('is damaged');
+      return (await readdir(join(dataDir, 'store', 'db'))).length;
+    };
+
+    expect(await filesAfterStart()).to.equal(await filesAfterStart());
+  });
+
   it("is closed again if its opening can't be noted", async () => {
     await live();
     await mkdir(join(dataDir, 'started.new'));
