@@ -15,11 +15,18 @@ const interrupt = new AbortController();
 /** Ends the process if it doesn't stop by itself. Slightly longer than the time limit for that. */
 const lastResortMs = 12_000;
 
+/** After a second signal, the time that calls to the file system have left. */
+const lastCallsMs = 500;
+
 const signals = ['SIGINT', 'SIGTERM'] as const;
 
 function onSignal(signal: NodeJS.Signals): void {
-  // A second signal ends the process immediately.
-  if (interrupt.signal.aborted) process.exit(exitCodes.interrupted);
+  // A second signal ends the process as soon as it doesn't wait for the disk.
+  if (interrupt.signal.aborted) {
+    setTimeout(() => exitOrKill(exitCodes.interrupted), lastCallsMs);
+    exit(exitCodes.interrupted);
+    return;
+  }
   interrupt.abort(signal);
   setTimeout(() => exitOrKill(exitCodes.error), lastResortMs).unref();
 }
