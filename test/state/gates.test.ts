@@ -421,6 +421,19 @@ describe('state: the gate agent', () => {
     expect(log.starts('t')).to.equal(true);
   });
 
+  it('a task that was passed to a free agent says that it waits for that one', () => {
+    const log = new WorkLog();
+    log.submit('t');
+    log.starts('t');
+    log.join('heir');
+
+    log.must({ op: 'ReleaseTask', ...log.holding('t'), to: 'agent:heir' });
+
+    expect(agentReasonOf(log.state, log.task(taskId('t')), log.ts).map(({ detail }) => detail)).to.deep.equal([
+      'was passed to heir, and waits until it claims such a task',
+    ]);
+  });
+
   it('an agent takes one task out of turn, if its gates are open', () => {
     const log = new WorkLog();
     log.submit('question', { requires: ['person'] });

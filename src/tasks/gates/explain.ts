@@ -27,15 +27,20 @@ export function queueReasonsOf({ tasks }: GateTables, queue: Queue, ts: number):
   return queueGates.filter((gate) => gate.room(queue, held, ts) < 1).map((gate) => ({ gate: gate.name, ...gate.why(queue, held, ts) }));
 }
 
-/** The gate `agent`, if it is closed at every agent. Whether an agent asks for work is known only to the leader. */
+/**
+ * The gate `agent`, if it is closed at every agent but the one to which the task was passed. Whether an agent asks for
+ * work is known only to the leader.
+ */
 export function agentReasonOf(tables: GateTables, task: Task, ts: number): readonly ClosedGate[] {
   if (!isWaiting(task.state)) return [];
   const counts = new Map<string, number>();
   let able = 0;
   for (const id of tables.registry.able(task.requires, task.swarm)) {
     const agent = tables.registry.get(id);
+    if (agent === undefined || ++able > maxLooked) return [];
     // A worker asks for work ahead only while its handlers are quick, so only a free slot counts.
-    if (agent === undefined || !isAgentClosed(tables, task, agent, ts, false) || ++able > maxLooked) return [];
+    if (!isAgentClosed(tables, task, agent, ts, false))
+      return id === namedAgentOf(task) ? [{ gate: 'agent', detail: `was passed to ${id}, and waits until it claims such a task` }] : [];
     const why = hindranceOf(tables, task, agent, ts);
     counts.set(why, (counts.get(why) ?? 0) + 1);
   }
