@@ -18,6 +18,8 @@ interface PortLimits {
   readonly connections: number;
   /** How often `requestMs` and `headersMs` are checked. */
   readonly checkMs: number;
+  /** Tiny chunks in a second that all connections together may send beyond their own limits. */
+  readonly sharedChunks: number;
 }
 
 /** Certificate and key of the client port, in PEM. */
@@ -38,7 +40,7 @@ export function renewTls(server: Server | SecureServer, tls: Tls): void {
   if ('setSecureContext' in server) server.setSecureContext(contextOf(tls));
 }
 
-const defaults = { requestMs: 60_000, headersMs: 20_000, silenceMs: 120_000, checkMs: 5_000 };
+const defaults = { requestMs: 60_000, headersMs: 20_000, silenceMs: 120_000, checkMs: 5_000, sharedChunks: 65_536 };
 const maxConnections = 16_384;
 /** Connections that the system keeps until the node accepts them: thousands of agents may come together. */
 export const backlog = 4096;
@@ -90,10 +92,21 @@ function cutOff(socket: Socket & { readonly parser?: { onIncoming: () => number 
  * turn, also of bodies that no one wants.
  */
 const [maxTinyChunks, tinyChunkBytes] = [4096, 64];
-const tinyChunks = new WeakMap<Duplex, { readonly second: number; count: number }>();
+const tinyChunks = new WeakMap<Duplex | Server, { readonly second: number; count: number }>();
 
-/** Closes the connection if it exceeds that limit. */
-function boundChunks(request: IncomingMessage, response: ServerResponse): void {
+/** Counts a tiny chunk. Returns their number in this second. */
+function countChunk(owner: Duplex | Server): number {
+  const second = Math.floor(systemClock.monotonicMs() / 1000);
+  let tiny = tinyChunks.get(owner);
+  if (tiny?.second !== second) tinyChunks.set(owner, (tiny = { second, count: 0 }));
+  return ++tiny.count;
+}
+
+/**
+ * Closes the connection if it exceeds that limit, unless the server has some to spare: an encoder that streams JSON
+ * may send a chunk for each token.
+ */
+function boundChunks(request: IncomingMessage, response: ServerResponse, takeShared: () => boolean): void {
   const { socket } = request;
   const push = request.push.bind(request);
   // A listener for data would take the body from its handler.
@@ -101,10 +114,7 @@ function boundChunks(request: IncomingMessage, response: ServerResponse): void {
     // Node parses the rest of the packet. With its large chunks and its end, a body with holes would pass for complete.
     if (socket.destroyed) return false;
     if (chunk === null || chunk.length >= tinyChunkBytes) return push(chunk);
-    const second = Math.floor(systemClock.monotonicMs() / 1000);
-    let tiny = tinyChunks.get(socket);
-    if (tiny?.second !== second) tinyChunks.set(socket, (tiny = { second, count: 0 }));
-    if (++tiny.count > maxTinyChunks) cutOff(socket);
+    if (countChunk(socket) > maxTinyChunks && !takeShared()) cutOff(socket);
     return push(chunk);
   };
   // Node would drop the chunks of an unread body where they can't be counted.
@@ -120,7 +130,14 @@ export const isAnswering = (socket: Duplex): boolean => newest.get(socket)?.clos
  * after another, because a single packet may hold requests for hundreds of large responses.
  */
 export function clientServer(handler: RequestListener, limits: Partial<PortLimits> = {}, tls?: Tls): Server {
-  const { requestMs, headersMs, silenceMs, checkMs, connections = connectionsWithin(processLimits()) } = { ...defaults, ...limits };
+  const {
+    requestMs,
+    headersMs,
+    silenceMs,
+    checkMs,
+    sharedChunks,
+    connections = connectionsWithin(processLimits()),
+  } = { ...defaults, ...limits };
   const options = {
     requestTimeout: requestMs,
     headersTimeout: headersMs,
@@ -131,7 +148,7 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
   };
   const listener: RequestListener = (request, response) => {
     const { socket } = request;
-    if (request.headers['transfer-encoding'] !== undefined) boundChunks(request, response);
+    if (request.headers['transfer-encoding'] !== undefined) boundChunks(request, response, () => countChunk(server) <= sharedChunks);
     const serve = (): void => {
       answers.set(socket, response);
       if (request.headers.host === undefined && request.httpVersion === '1.1') refuseNameless(response);

@@ -65,12 +65,13 @@ describe('api: clients that misbehave', () => {
     });
   }
 
-  for (const [count, isServed] of [
-    [4000, true],
-    [40_000, false],
+  for (const [count, limits, isServed] of [
+    [4000, { sharedChunks: 0 }, true],
+    [40_000, { sharedChunks: 1000 }, false],
+    [60_000, {}, true],
   ] as const)
     it(`${isServed ? 'goes on' : 'closes'} after an unwanted body in ${count} tiny chunks`, async () => {
-      server = clientServer((request, response) => response.end(`${request.url}.`));
+      server = clientServer((request, response) => response.end(`${request.url}.`), limits);
       await new Promise<void>((resolve) => server?.listen(0, '127.0.0.1', resolve));
       const first = `GET /a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n${'1\r\na\r\n'.repeat(count)}0\r\n\r\n`;
 
@@ -81,7 +82,7 @@ describe('api: clients that misbehave', () => {
 
   it('does not take a body for complete after it has dropped some of its tiny chunks', async () => {
     const bodies: Promise<string>[] = [];
-    server = clientServer((request) => bodies.push(textOf(request).catch(() => 'broken')));
+    server = clientServer((request) => bodies.push(textOf(request).catch(() => 'broken')), { sharedChunks: 0 });
     await new Promise<void>((resolve) => server?.listen(0, '127.0.0.1', resolve));
     const chunks = `${'1\r\na\r\n'.repeat(9000)}40\r\n${'b'.repeat(64)}\r\n0\r\n\r\n`;
 
