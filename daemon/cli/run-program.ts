@@ -23,20 +23,21 @@ const signals = ['SIGINT', 'SIGTERM'] as const;
 function onSignal(signal: NodeJS.Signals): void {
   // A second signal ends the process as soon as it doesn't wait for the disk.
   if (interrupt.signal.aborted) {
-    setTimeout(() => exitOrKill(exitCodes.interrupted), lastCallsMs);
+    setTimeout(kill, lastCallsMs);
     exit(exitCodes.interrupted);
     return;
   }
   interrupt.abort(signal);
-  setTimeout(() => exitOrKill(exitCodes.error), lastResortMs).unref();
+  setTimeout(kill, lastResortMs).unref();
 }
 
 const waitsForDisk = (): boolean => process.getActiveResourcesInfo().some((name) => name.startsWith('FSReq'));
 
-/** `process.exit` waits for each call to the file system, and so forever if a disk hangs. */
-function exitOrKill(code: ExitCode): void {
-  if (waitsForDisk()) process.kill(process.pid, 'SIGKILL');
-  process.exit(code);
+/** `process.exit` waits for each call to the file system and to LevelDB, and so forever if a disk hangs. */
+function kill(): void {
+  process.kill(process.pid, 'SIGKILL');
+  // Process 1 of a container can't kill itself.
+  process.exit(exitCodes.error);
 }
 
 const diskLookMs = 20;
