@@ -1,3 +1,4 @@
+import { EventEmitter } from 'node:events';
 import { expect } from 'chai';
 import { eventRoutes } from '../../src/api/routes/events.ts';
 import type { ToldEvent } from '../../src/replica/event-log.ts';
@@ -7,7 +8,7 @@ import type { NodeService } from '../../src/node/service.ts';
 import { localNode } from './local-node.ts';
 
 /** A reader that takes nothing. */
-class IdleReader {
+class IdleReader extends EventEmitter {
   writableLength = 0;
   isCutOff = false;
   isEnded = false;
@@ -73,6 +74,24 @@ describe('api: readers of events', () => {
     greedy[0]?.abort();
     greedy.push(read('greedy'));
     for (const connection of greedy) connection.abort();
+  });
+
+  it('count until they have taken their part of what they have missed', () => {
+    const missed = [{ kind: 'key', index: 1, ts: 1, key: 'k' }];
+    const [events] = eventRoutes({ onRemoved() {}, eventsAfter: () => missed } as unknown as NodeService);
+    const read = (by: string): IdleReader => {
+      const raw = Object.assign(new IdleReader(), { writableLength: Infinity });
+      const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
+      const context = { header: () => undefined, by, signal: new AbortController().signal, reply } as never;
+      void events?.handle({ params: {}, query: { from: '0' }, body: undefined }, context);
+      return raw;
+    };
+
+    const greedy = Array.from({ length: 2048 }, () => read('greedy'));
+
+    expect(() => read('greedy')).to.throw('too many readers');
+    greedy[0]?.emit('close');
+    expect([read('greedy').isEnded, read('other').isEnded]).to.deep.equal([true, true]);
   });
 
   it('sends no more of what a reader has missed than it may leave unread, and lets it ask for the rest', () => {

@@ -82,6 +82,11 @@ export function eventRoutes(node: NodeService): Route[] {
         else if (!send(wantedOf(node.eventsAfter(start, Number(last?.[2] ?? 0))))) {
           // It reads this part and asks for the next. If it were disconnected at once, it would ask for the same again.
           signal.addEventListener('abort', () => unsent.leave(raw));
+          // Until it has read it, it holds memory like any other reader.
+          if (!raw.destroyed) {
+            readers.add(client, 0);
+            raw.once('close', () => readers.free(client, 0));
+          }
           raw.end();
           return { body: undefined };
         }
