@@ -34,6 +34,7 @@ interface Mailbox {
 }
 
 interface Open {
+  readonly by: string | undefined;
   readonly unanswered: Set<NodeId>;
   delivery: Delivery;
   readonly done: (answer: Answer<Delivery>) => void;
@@ -56,8 +57,8 @@ const maxTotalLength = 128 * 1024 * 1024;
 const [maxRoundCost, roundMs] = [4 * 1024 * 1024, 10];
 /** Approximate memory of a parsed value. */
 const valueBytes = 32;
-/** Limit of broadcasts that wait for the answers of nodes. */
-const maxOpen = 1024;
+/** Limit of broadcasts that wait for the answers of nodes. One token may have half. */
+const maxOpen = 2048;
 /** Time for nodes to answer. The agents of a later one are not counted. */
 const patienceMs = 1000;
 
@@ -78,22 +79,23 @@ export class Broadcasts {
   /** Agents whose messages were kept back, in the order in which they are called again. */
   readonly #keptBack = new Set<AgentId>();
   readonly #open = new Map<number, Open>();
+  readonly #openRoom = new Room<string | undefined>(maxOpen, Infinity);
   #last = 0;
 
   constructor(ports: BroadcastPorts) {
     this.#ports = ports;
   }
 
-  /** `message` is JSON. Calls back when all nodes have answered or the time is up. */
-  broadcast(swarm: string, message: string, done: (answer: Answer<Delivery>) => void): void {
+  /** `message` is JSON, and `by` the token that sends it. Calls back when all nodes have answered or the time is up. */
+  broadcast(swarm: string, message: string, done: (answer: Answer<Delivery>) => void, by?: string): void {
     const { clusterTag, heard, send, defer } = this.#ports;
-    if (this.#open.size >= maxOpen) {
-      done({ ok: false, failure: failure('overloaded', `this node already has ${maxOpen} broadcasts in progress; try again later`) });
+    if (!this.#openRoom.take(by, 0)) {
+      done({ ok: false, failure: failure('overloaded', 'too many broadcasts are in progress at this node; try again later') });
       return;
     }
     const id = ++this.#last;
     const nodes = heard();
-    this.#open.set(id, { unanswered: new Set(nodes), delivery: this.#deliver(swarm, message), done });
+    this.#open.set(id, { by, unanswered: new Set(nodes), delivery: this.#deliver(swarm, message), done });
     const frame = encodeBroadcast(clusterTag, { kind: 'broadcast', id, swarm, message });
     for (const node of nodes) send(node, frame);
     if (nodes.length === 0) this.#end(id);
@@ -178,8 +180,10 @@ export class Broadcasts {
 
   #end(id: number): void {
     const open = this.#open.get(id);
+    if (open === undefined) return;
     this.#open.delete(id);
-    open?.done({ ok: true, value: open.delivery });
+    this.#openRoom.free(open.by, 0);
+    open.done({ ok: true, value: open.delivery });
   }
 
   /** Delivers a message to the agents attached to this node. */

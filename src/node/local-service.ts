@@ -54,6 +54,7 @@ import type {
   SnapshotDownload,
   StateDelta,
   SubmitOptions,
+  TokenBounds,
   TaskBeatAnswer,
   TaskReport,
   UpgradeStatus,
@@ -218,8 +219,8 @@ export class LocalService implements NodeService {
     return this.#replica.progress.of(task);
   }
 
-  readOutput(fence: number, from: number, { signal }: RequestBounds = {}): Promise<OutputPiece> {
-    return settle((done) => this.outputs.read(fence, from, done), signal, false);
+  readOutput(fence: number, from: number, { signal, by }: TokenBounds = {}): Promise<OutputPiece> {
+    return settle((done) => this.outputs.read(fence, from, done, by), signal, false);
   }
 
   /** The other members that can be asked for output. Before state version 3, some may not know the question. */
@@ -311,7 +312,7 @@ export class LocalService implements NodeService {
     };
   }
 
-  sendState(group: string, { fence, seq, data }: StateDelta, options?: RequestBounds): Promise<Delivery> {
+  sendState(group: string, { fence, seq, data }: StateDelta, options?: TokenBounds): Promise<Delivery> {
     return this.broadcast(addressOfGroup(group), `{"fence":${fence},"seq":${seq},"data":${data}}`, options);
   }
 
@@ -319,8 +320,8 @@ export class LocalService implements NodeService {
     return this.#parts.broadcasts.listen(agent, listener);
   }
 
-  broadcast(swarm: string, message: string, { signal }: RequestBounds = {}): Promise<Delivery> {
-    return settle((done) => this.#parts.broadcasts.broadcast(swarm, message, done), signal, true);
+  broadcast(swarm: string, message: string, { signal, by }: TokenBounds = {}): Promise<Delivery> {
+    return settle((done) => this.#parts.broadcasts.broadcast(swarm, message, done, by), signal, true);
   }
 
   /**

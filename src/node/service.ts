@@ -199,10 +199,13 @@ export interface RequestBounds {
   readonly signal?: Interruption | undefined;
 }
 
-export interface SubmitOptions extends RequestBounds {
-  readonly idempotencyKey?: string | undefined;
-  /** Id of the token that gave the command. */
+export interface TokenBounds extends RequestBounds {
+  /** Id of the token that made the request. */
   readonly by?: string | undefined;
+}
+
+export interface SubmitOptions extends TokenBounds {
+  readonly idempotencyKey?: string | undefined;
 }
 
 /** An HTTP request that was answered. */
@@ -328,9 +331,9 @@ export interface NodeService {
   onConnectionLost(agent: AgentId, generation: number): void;
   heartbeat(agent: AgentId, generation: number, report: HeardReport, options?: BeatOptions): Promise<BeatAnswer>;
   /** Sends a message, as JSON, to all agents of a swarm. Best effort: it is not kept on disk. */
-  broadcast(swarm: string, message: string, options?: RequestBounds): Promise<Delivery>;
+  broadcast(swarm: string, message: string, options?: TokenBounds): Promise<Delivery>;
   /** The same for a change of a group's state, from the holder of its seat to the other members. */
-  sendState(group: string, delta: StateDelta, options?: RequestBounds): Promise<Delivery>;
+  sendState(group: string, delta: StateDelta, options?: TokenBounds): Promise<Delivery>;
   /**
    * Calls `listener` when the agent's next heartbeat has news for it: a message, its seat or its drain. Until the
    * returned function is called.
@@ -346,7 +349,7 @@ export interface NodeService {
   /** The progress that the task's agent last reported; undefined if none, or if it no longer has the task. */
   progressOf(task: TaskId): Pick<TaskReport, 'progress' | 'note'> | undefined;
   /** The output of the attempt with this fence from an offset on, as far as the nodes that answer still have it. */
-  readOutput(fence: number, from: number, options?: RequestBounds): Promise<OutputPiece>;
+  readOutput(fence: number, from: number, options?: TokenBounds): Promise<OutputPiece>;
   /**
    * Resolves when the change is applied and a joint configuration that leaves itself is left. A repeated request
    * succeeds. `context`: base64 of the certificate that permits the change, if one is required.

@@ -3,6 +3,7 @@ import type { Clock, Timers } from '../core/clock.ts';
 import { type Answer, failure } from '../core/errors.ts';
 import type { NodeId } from '../core/ids.ts';
 import { Budgets } from '../intake/budgets.ts';
+import { Room } from '../intake/room.ts';
 import { decodeOutput, encodeOutput, offsetAfter, joined, noOutput, type OutputPiece, pieceOf, restOf } from '../wire/output.ts';
 
 interface OutputPorts {
@@ -28,8 +29,8 @@ interface Open {
 
 /** Limit of the output that a node keeps. Each attempt also counts as `attemptBytes`. */
 const [maxTotalBytes, attemptBytes] = [32 * 1024 * 1024, 512];
-/** Limit of reads that wait for the answers of nodes. */
-const maxOpen = 256;
+/** Limit of reads that wait for the answers of nodes. One token may have half. */
+const maxOpen = 512;
 /** Time for nodes to answer. */
 const patienceMs = 1000;
 /** Limit of the answers to one node, because a question is much smaller than its answer. */
@@ -45,6 +46,7 @@ export class TaskOutputs {
   #totalBytes = 0;
   readonly #answers: Budgets<NodeId>;
   readonly #open = new Map<number, Open>();
+  readonly #room = new Room<string | undefined>(maxOpen, Infinity);
   #last: number;
 
   constructor(ports: OutputPorts) {
@@ -63,17 +65,17 @@ export class TaskOutputs {
     while (this.#totalBytes > maxTotalBytes) this.#drop(this.#kept.oldest ?? fence);
   }
 
-  /** Calls back with the output from an offset on, when all nodes have answered or the time is up. */
-  read(fence: number, from: number, done: (answer: Answer<OutputPiece>) => void): void {
+  /** Calls back with the output from an offset on, when all nodes have answered or the time is up. `by`: a token. */
+  read(fence: number, from: number, done: (answer: Answer<OutputPiece>) => void, by?: string): void {
     const { clusterTag, heard, send, timers } = this.#ports;
     const [nodes, own] = [heard(), this.#restOf(fence, from)];
     if (nodes.length === 0) return done({ ok: true, value: own });
-    if (this.#open.size >= maxOpen)
-      return done({ ok: false, failure: failure('overloaded', `this node already reads the output of ${maxOpen} tasks; try again later`) });
+    if (!this.#room.take(by, 0))
+      return done({ ok: false, failure: failure('overloaded', 'too many reads of output are waiting at this node; try again later') });
     const id = ++this.#last;
     const end = (): void => {
       cancel();
-      this.#open.delete(id);
+      if (this.#open.delete(id)) this.#room.free(by, 0);
       done({ ok: true, value: open.piece });
     };
     const cancel = timers.after(patienceMs, end);

@@ -26,9 +26,9 @@ function cluster(homes: ReadonlyMap<AgentId, NodeId>, deaf: readonly NodeId[] = 
     );
   }
   const at = (node: NodeId): Broadcasts => nodes.get(node) as Broadcasts;
-  const send = (text: string): Answer<Delivery>[] => {
+  const send = (text: string, by?: string): Answer<Delivery>[] => {
     const answers: Answer<Delivery>[] = [];
-    at(n1).broadcast('s', text, (answer) => answers.push(answer));
+    at(n1).broadcast('s', text, (answer) => answers.push(answer), by);
     return answers;
   };
   return { at, send, timers };
@@ -90,6 +90,18 @@ describe('node: broadcasts to a swarm', () => {
 
     expect(broadcasts.take(a1)).to.have.length(1);
     expect(deaf.flatMap((agent) => broadcasts.take(agent))).to.have.length(1024);
+  });
+
+  it('are taken from a token while another has all that it may have in progress', () => {
+    const { send, timers } = cluster(homes, [n3]);
+
+    const refused = Array.from({ length: 2100 }, () => send('1', 'flood')).flat();
+    const other = send('2', 'shop');
+    for (const job of timers) job();
+
+    expect(refused).to.have.length(2100 - 1024);
+    expect(other.map(({ ok }) => ok)).to.deep.equal([true]);
+    expect(send('3', 'flood')).to.deep.equal([]);
   });
 
   it('notify the listeners of an agent of a waiting message', () => {

@@ -27,9 +27,14 @@ function network(deaf: readonly NodeId[] = []) {
   return { a, b, c, timers };
 }
 
-function read(node: TaskOutputs, fence: number, from = 0): readonly unknown[] {
+function read(node: TaskOutputs, fence: number, from = 0, by?: string): readonly unknown[] {
   const found: unknown[] = [];
-  node.read(fence, from, (answer) => found.push(...(answer.ok ? [answer.value.offset, textOfPiece(answer.value)] : [answer.failure.code])));
+  node.read(
+    fence,
+    from,
+    (answer) => found.push(...(answer.ok ? [answer.value.offset, textOfPiece(answer.value)] : [answer.failure.code])),
+    by,
+  );
   return found;
 }
 
@@ -81,6 +86,19 @@ describe('node: output of tasks', () => {
 
     expect(before).to.deep.equal(['overloaded']);
     expect(reads[0]).to.deep.equal([0, 'here']);
+  });
+
+  it('is read by a token while another has all the reads that it may', () => {
+    const { a, b, timers } = network([nodeId('n3')]);
+    b.write(1, { text: 'here' });
+
+    const refused = Array.from({ length: 600 }, () => read(a, 1, 0, 'flood')).flat();
+    const other = read(a, 1, 0, 'shop');
+    for (const job of timers) job();
+
+    expect(refused).to.have.length(600 - 256);
+    expect(other).to.deep.equal([0, 'here']);
+    expect(read(a, 1, 0, 'flood')).to.deep.equal([]);
   });
 
   it('is sent by a worker until the cluster has taken it', () => {

@@ -256,9 +256,9 @@ export const agentRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: broadcastBody,
     answers: { 200: broadcastAnswer },
-    handle: async ({ params: { name }, body: { message }, check, signal }) => {
+    handle: async ({ params: { name }, body: { message }, by, check, signal }) => {
       check({ swarms: [name] });
-      return { body: await node.broadcast(name, message, { signal }) };
+      return { body: await node.broadcast(name, message, { signal, by }) };
     },
   }),
   route({

@@ -76,13 +76,13 @@ export const groupRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: deltaBody,
     answers: { 200: broadcastAnswer },
-    handle: async ({ params: { name }, body, check, signal }) => {
+    handle: async ({ params: { name }, body, by, check, signal }) => {
       if (node.state().index < indexOfFence(body.fence)) await node.readPoint('linearizable', { signal });
       const { fence, holder } = seatOf(node, name);
       check({ group: name });
       if (fence !== body.fence || holder === undefined)
         throw new QuorateError(failure('stale_fence', 'the seat is no longer held under this fence', { fence }));
-      return { body: await node.sendState(name, body, { signal }) };
+      return { body: await node.sendState(name, body, { signal, by }) };
     },
   }),
 ];

@@ -32,14 +32,14 @@ export const taskOutputRoute = (node: NodeService): Route =>
     params: taskParams,
     query: outputQuery,
     answers: { 200: outputAnswer },
-    handle: async ({ params: { id }, query, read, signal }) => {
+    handle: async ({ params: { id }, query, by, read, signal }) => {
       await read(query.consistency);
       const task = node.state().tasks.get(taskId(id));
       if (task === undefined) throw new QuorateError(failure('unknown_task', `there is no task ${id}`));
       // Read before the output: a client that sees the end of a task must also get its last words.
       const { state, fence } = task;
       const from = (query.fence ?? fence) === fence ? query.from : 0;
-      const found = fence === 0 ? noOutput : await node.readOutput(fence, from, { signal });
+      const found = fence === 0 ? noOutput : await node.readOutput(fence, from, { signal, by });
       const piece = found.bytes.length === 0 ? { ...noOutput, offset: from } : found;
       return { body: { id, state, fence, offset: piece.offset, end: offsetAfter(piece), text: textOfPiece(piece) } };
     },
