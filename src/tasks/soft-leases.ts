@@ -19,8 +19,11 @@ export const leaseMsAt = (agent: Agent | undefined, leaseMs: number): number =>
     ? Math.max(leaseMs, agent.ttlMs)
     : leaseMs;
 
-/** After so many looks at tasks and agents, a call seeks agents for no further task. The next call goes on there. */
-const maxLookups = 10_000;
+/**
+ * A call spends so many looks at tasks and agents on the first tasks, which a claim that doesn't wait must meet too.
+ * It spends as many on the rest, from where the call before has stopped.
+ */
+const maxLookups = 5000;
 
 /**
  * Of the tasks whose soft lease has run out, those that something could use: an able agent asks for the task, or
@@ -40,14 +43,17 @@ export function wantedOf(
   const unwanted = new Set<string>();
   const from = memory.nextOverdue < overdue.length ? memory.nextOverdue : 0;
   memory.nextOverdue = 0;
-  let lookups = 0;
+  let [lookups, isResumed] = [0, false];
+
+  const mayLookAt = (at: number): boolean => {
+    if (lookups >= maxLookups && !isResumed && at >= from) [lookups, isResumed] = [0, true];
+    if (lookups++ < maxLookups) return true;
+    if (isResumed) memory.nextOverdue ||= at;
+    return false;
+  };
 
   const isAskedFor = (task: Task, at: number): boolean => {
-    if (at < from || demand.size === 0 || tables.queues.of(task).pause !== undefined) return false;
-    if (++lookups > maxLookups) {
-      memory.nextOverdue ||= at;
-      return false;
-    }
+    if (demand.size === 0 || tables.queues.of(task).pause !== undefined || !mayLookAt(at)) return false;
     const lost = { ...task, ...unnamed(task, tables.version) };
     const signature = signatureOf(lost);
     if (unwanted.has(signature)) return false;

@@ -107,6 +107,29 @@ describe('replica: soft leases', () => {
       expect([log.stateOf('t119'), log.stateOf('t120')]).to.deep.equal(['assigned', 'pending']);
     });
 
+  for (const afterMs of [100, 200])
+    it(`end the longest silent first, also for a claim that comes ${afterMs} ms into a long search and does not wait`, () => {
+      const log = new WorkLog();
+      log.join('soft', { soft: true, capabilities: ['rare', 'plain'], concurrency: 200 });
+      for (let i = 0; i <= 121; i++) {
+        const needs = i === 0 || i === 121 ? { requires: ['plain'] } : { type: `kind${i}`, requires: ['rare'] };
+        log.submit(`t${i}`, { ...needs, leaseMs: 1000 + i });
+        log.starts(`t${i}`, 'soft');
+      }
+      const idle = Array.from({ length: 100 }, (_, i) => `idle${i}`);
+      for (const id of idle) log.join(id);
+      log.join('polling', { capabilities: ['plain'] });
+      const leader = leading(log);
+      leader.pass(1300);
+      for (const id of idle) leader.claim(id, 1);
+      leader.pass(afterMs);
+
+      leader.poll('polling');
+      leader.pass(100);
+
+      expect([log.stateOf('t0'), log.stateOf('t121')]).to.deep.equal(['pending', 'assigned']);
+    });
+
   it('end for their own agent if it asks for work and has not begun the task, which may never have reached it', () => {
     const { log, leader, states } = thinking();
     log.join('alone', { soft: true, concurrency: 1, capabilities: ['rare'] });
