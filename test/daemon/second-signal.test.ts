@@ -5,34 +5,41 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 
-const program = `
+const programOf = (job: string): string => `
   import { readFile } from 'node:fs/promises';
+  import { Level } from '${import.meta.resolve('level')}';
   import { runProgram } from '${new URL('../../daemon/cli/run-program.js', import.meta.url).href}';
   await runProgram(({ interrupt, out }) => ({
     parseAsync() {
       interrupt.addEventListener('abort', () => out('stopping'));
       out('reading');
-      return readFile(process.argv[1]);
+      return ${job};
     },
   }));`;
 
 describe('a second signal', function () {
   this.timeout(30_000);
 
-  it('ends a process whose disk hangs', async function () {
-    if (process.platform !== 'linux') this.skip();
-    const directory = await mkdtemp(join(tmpdir(), 'quorate-'));
-    const fifo = join(directory, 'fifo');
-    execFileSync('mkfifo', [fifo]);
-    const child = spawn(process.execPath, ['--input-type=module', '-e', program, fifo]);
-    child.stdout.on('data', () => child.kill('SIGTERM'));
-    try {
-      await once(child, 'exit', { signal: AbortSignal.timeout(10_000) });
+  for (const [title, job, signal] of [
+    ['ends a process whose disk hangs', "readFile('CURRENT')", 'SIGKILL'],
+    ['lets a third one end a process that hangs inside LevelDB', "new Level('.').open()", 'SIGTERM'],
+  ] as const)
+    it(title, async function () {
+      if (process.platform !== 'linux') this.skip();
+      const cwd = await mkdtemp(join(tmpdir(), 'quorate-'));
+      execFileSync('mkfifo', [join(cwd, 'CURRENT')]);
+      const child = spawn(process.execPath, ['--input-type=module', '-e', programOf(job)], { cwd });
+      let again: NodeJS.Timeout | undefined;
+      if (signal === 'SIGKILL') child.stdout.on('data', () => child.kill('SIGTERM'));
+      else child.stdout.once('data', () => (again = setInterval(() => child.kill('SIGTERM'), 100)));
+      try {
+        await once(child, 'exit', { signal: AbortSignal.timeout(10_000) });
 
-      expect(child.signalCode).to.equal('SIGKILL');
-    } finally {
-      child.kill('SIGKILL');
-      await rm(directory, { recursive: true });
-    }
-  });
+        expect(child.signalCode).to.be.oneOf([signal, 'SIGKILL']);
+      } finally {
+        clearInterval(again);
+        child.kill('SIGKILL');
+        await rm(cwd, { recursive: true });
+      }
+    });
 });
