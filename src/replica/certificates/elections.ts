@@ -1,4 +1,5 @@
 import { ByteWriter, label } from '../../byzantine/encoding/bytes.ts';
+import type { EpochConfiguration } from '../../byzantine/epoch.ts';
 import { faultTolerance } from '../../byzantine/quorum.ts';
 import { majority } from '../../core/quorum.ts';
 import type { NodeId, Term } from '../../core/ids.ts';
@@ -11,7 +12,7 @@ import type { Election } from '../../wire/frames.ts';
 import type { NodeKeys } from '../audit/log-head.ts';
 import type { LogTime } from '../log-time.ts';
 import type { ReplicaOptions, ReplicaPorts } from '../replica-options.ts';
-import type { Guard } from './guard.ts';
+import { type Guard, maxShown } from './guard.ts';
 import { LaterTerms } from './later-terms.ts';
 import { type Candidacy, Rotation } from './rotation.ts';
 
@@ -59,6 +60,11 @@ export class Elections {
   readonly #shown = new Map<NodeId, boolean>();
   /** The newest epoch of nodes that lacked some. */
   readonly #behind = new Map<NodeId, number>();
+  /**
+   * How far each leader has shown the epochs after `from`, if they are too many for one frame. Each has its own place,
+   * because a liar may show changes that never came into force.
+   */
+  readonly #ahead = new Map<NodeId, { readonly from: EpochConfiguration; readonly to: EpochConfiguration }>();
   readonly #laterTerms: LaterTerms;
   readonly #rotation: Rotation;
   /** The leader's permit for this node to stand for the next term. */
@@ -148,7 +154,7 @@ export class Elections {
     // Raft tells an earlier leader the newer term.
     if (message.term < raft.term) return true;
     if (this.#proven?.term === message.term && this.#proven.leader === from) return true;
-    ask(from, guard.current.epoch);
+    ask(from, this.#shownBy(from, guard).epoch);
     return false;
   }
 
@@ -271,6 +277,7 @@ export class Elections {
     // A term has one leader (Election Safety, figure 3).
     if (term < this.#parts.raft.term || (known !== undefined && term <= known.term) || !this.#isElected(election)) return;
     this.#proven = { leader, term };
+    this.#ahead.clear();
     this.#owesSignature = true;
   }
 
@@ -290,7 +297,10 @@ export class Elections {
   #isElected({ term, leader, votes, epochs }: Election): boolean {
     const { guard, raft } = this.#parts;
     if (guard === undefined) return false;
-    const counted = guard.epochsFrom(raft.changesUpTo(), epochs, () => this.#knowsVoter(leader));
+    const after = this.#shownBy(leader, guard);
+    const counted = guard.epochsFrom(raft.changesUpTo(), epochs, () => this.#knowsVoter(leader), after);
+    const last = counted.at(-1);
+    if (last?.epoch === after.epoch + maxShown) this.#ahead.set(leader, { from: guard.current, to: last });
     const before = guard.configurationOf(guard.current.epoch - 1);
     // A voter that is being removed leads until its removal is applied (thesis §4.2.2).
     if (![before, ...counted].some((epoch) => epoch?.members.some(({ nodeId }) => nodeId === leader))) return false;
@@ -303,6 +313,12 @@ export class Elections {
       };
       return signed.length === majority(members.length) && signed.every(isSigned);
     });
+  }
+
+  /** The epoch after which this leader is to show the next ones. */
+  #shownBy(leader: NodeId, { current }: Guard): EpochConfiguration {
+    const ahead = this.#ahead.get(leader);
+    return ahead?.from === current ? ahead.to : current;
   }
 
   /** True if the node votes by a configuration in this log, or if a voter says so. */

@@ -53,8 +53,8 @@ export interface Breach {
   readonly detail: string;
 }
 
-/** Epochs that a leader shows at once: more than a node misses in a month with a change each day. */
-const maxShown = 32;
+/** Epochs that a leader shows at once. A node that lacks more asks again. */
+export const maxShown = 32;
 
 const notKnown = 'the members are not known until the snapshot has been read; try again later';
 
@@ -122,9 +122,14 @@ export class Guard {
   /**
    * The epochs from the current one on that may have elected a leader. The later ones are those that its log will
    * bring into force (`changes`), and those that a leader shows (`shown`). A change that needs no certificate can't be
-   * verified, so it counts only if `isTrusted`.
+   * verified, so it counts only if `isTrusted`. `shown` follows `after`, which the same leader may have shown earlier.
    */
-  epochsFrom(changes: readonly Entry[], shown: readonly EpochRecord[], isTrusted: () => boolean): readonly EpochConfiguration[] {
+  epochsFrom(
+    changes: readonly Entry[],
+    shown: readonly EpochRecord[],
+    isTrusted: () => boolean,
+    after = this.current,
+  ): readonly EpochConfiguration[] {
     const found = [this.current];
     let place = this.#place;
     for (const entry of changes) {
@@ -133,7 +138,8 @@ export class Guard {
       place = step.place;
       found.push(place.epoch);
     }
-    let { current } = this;
+    if (after !== this.current) found.push(after);
+    let current = after;
     // One after the other: a frame has room for thousands of members with their keys.
     for (const record of shown) {
       const link = linkOf(record);

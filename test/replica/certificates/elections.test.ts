@@ -4,6 +4,7 @@ import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
 import type { Clock } from '../../../src/core/clock.ts';
 import { type NodeId, nodeId, type Term } from '../../../src/core/ids.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
+import { encodeConfigurationChange, type MemberChange } from '../../../src/raft/configuration-change.ts';
 import type { RaftMessage } from '../../../src/raft/messages.ts';
 import { Elections, permitMessage } from '../../../src/replica/certificates/elections.ts';
 import type { Election } from '../../../src/wire/frames.ts';
@@ -42,11 +43,16 @@ function member(
   { founders = voters, isVoter = () => false }: { readonly founders?: readonly NodeId[]; readonly isVoter?: () => boolean } = {},
 ) {
   const asked: NodeId[] = [];
+  const epochsTold: number[] = [];
   const guard = openGuard(founders);
   const context = contextOf({ id, founding: configurationOf(founders), guard, keys: simulatedKeys(id), clock, isVoter });
   guard.restore([], context.raft.configuration);
-  const elections = new Elections({ ...context, ask: (leader) => void asked.push(leader) });
-  return { elections, asked, raft: context.raft };
+  const ask = (leader: NodeId, epoch: number): void => {
+    asked.push(leader);
+    epochsTold.push(epoch);
+  };
+  const elections = new Elections({ ...context, ask });
+  return { elections, asked, epochsTold, guard, raft: context.raft };
 }
 
 /** A vote as its voter sends it. */
@@ -228,5 +234,27 @@ describe('replica: elections with proof', () => {
     expect(repeated).to.deep.equal(first);
     expect(then).to.equal(undefined);
     expect(leader.with(n3, [heartbeat(5)])?.votes.map(({ voter }) => voter)).to.deep.equal([n1, n2, n3]);
+  });
+
+  it('follows a leader that became a voter after more changes than one frame shows', () => {
+    const leader = member(n5);
+    const churn = Array.from({ length: 70 }, (_, at): MemberChange => ({ type: at % 2 === 0 ? 'add-voter' : 'remove', node: n4 }));
+    for (const [at, change] of [...churn, { type: 'add-voter', node: n5 } as const].entries()) {
+      const data = encodeConfigurationChange({ transition: 'auto', changes: [change], context: '' });
+      leader.guard.enter({ index: at + 1, term: 1, count: 1, kind: 'configuration', data });
+    }
+    leader.elections.mayPass(n5, answer(5));
+    for (const voter of [n1, n2]) leader.elections.hear(voter, voteOf(voter, n5, 5));
+    const { elections, epochsTold } = member(n3, undefined, { isVoter: () => true });
+
+    for (let beat = 0; beat < 5; beat++) {
+      const shown = leader.elections.with(n3, [heartbeat(5)]);
+      if (shown !== undefined) elections.hear(n5, shown);
+      if (!elections.mayPass(n5, heartbeat(5))) leader.elections.onAsked(n3, epochsTold.at(-1) ?? 0);
+    }
+
+    expect(leader.guard.current.epoch).to.equal(71);
+    expect(epochsTold).to.deep.equal([0, 32, 64]);
+    expect(elections.mayPass(n5, heartbeat(5))).to.equal(true);
   });
 });
