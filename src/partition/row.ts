@@ -3,7 +3,7 @@ import type { LogIndex, NodeId, Term } from '../core/ids.ts';
 /** A node's periodic report about itself: the nodes that it hears, and the state of its log. */
 export interface Row {
   readonly node: NodeId;
-  /** The number of the node's start, and of the row since then. A later row has a higher pair. */
+  /** The number of the node's start, and of the row within it. A later row has a higher pair. */
   readonly boot: number;
   readonly seq: number;
   /** Members from which it received frames lately, including itself. */

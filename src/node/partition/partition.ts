@@ -65,7 +65,7 @@ export class Partition {
     this.history = new SplitHistory(options.boot);
     this.#detector = this.#detectorFor([], undefined, nowMs);
     const { self, boot, lastBoot, clusterTag } = options;
-    this.#rows = new Rows({ self, clusterTag, boot, lastBoot, keys: ports.keys });
+    this.#rows = new Rows({ self, clusterTag, boot, lastBoot, unixMs: ports.clock.unixMs(), keys: ports.keys });
     this.#relays = new Relays({ self, clusterTag, boot, keys: ports.keys });
     this.#heal = new Heal({ self, boot, random: ports.random });
   }

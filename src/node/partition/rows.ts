@@ -13,6 +13,22 @@ import type { NodeKeys } from '../../replica/audit/log-head.ts';
  */
 export const incarnationOf = ({ boot, seq }: Pick<Row, 'boot' | 'seq'>): number => Math.min(maxIncarnation, boot * 2 ** 31 + seq);
 
+/**
+ * A start from a copy may have the number of a start that it has forgotten. So each numbers its rows from elsewhere,
+ * and knows the other's by that. The later one mostly begins lower, so that peers keep the other's row to show it.
+ */
+const firstSeqAt = (unixMs: number): number => 2 ** 27 - (Math.floor(Math.abs(unixMs)) % 2 ** 27);
+
+interface RowsInit {
+  readonly self: NodeId;
+  readonly clusterTag: number;
+  readonly boot: number;
+  readonly lastBoot: number;
+  /** The time of this start. */
+  readonly unixMs: number;
+  readonly keys: Pick<NodeKeys, 'sign' | 'verify'>;
+}
+
 type OwnRow = Omit<Extract<PartitionFrame, { kind: 'own' }>, 'kind'>;
 
 /**
@@ -29,11 +45,14 @@ export class Rows {
   #places: Places = placesOf([]);
   /** The last list that was found to name the same members. */
   #matching: readonly NodeId[] | undefined;
-  #seq = 0;
+  /** The rows of this start have higher numbers. */
+  readonly #firstSeq: number;
+  #seq: number;
   /** The last row that each member sent on its own link, and the members at that time. */
   readonly #direct = new Map<NodeId, OwnRow>();
 
-  constructor(init: { self: NodeId; clusterTag: number; boot: number; lastBoot: number; keys: Pick<NodeKeys, 'sign' | 'verify'> }) {
+  constructor(init: RowsInit) {
+    this.#seq = this.#firstSeq = firstSeqAt(init.unixMs);
     this.#self = init.self;
     this.#clusterTag = init.clusterTag;
     this.#boot = init.boot;
@@ -90,8 +109,8 @@ export class Rows {
 
   /** True for a row that this node has signed and doesn't remember. */
   isForgotten({ members, row }: OwnRow): boolean {
-    const isLater = row.boot === this.#boot ? row.seq > this.#seq : row.boot > this.#lastBoot;
-    return row.node === this.#self && isLater && this.#isSigned(row, placesOf(members));
+    const isUnknown = row.boot === this.#boot ? row.seq > this.#seq || row.seq <= this.#firstSeq : row.boot > this.#lastBoot;
+    return row.node === this.#self && isUnknown && this.#isSigned(row, placesOf(members));
   }
 
   /**

@@ -487,6 +487,38 @@ describe('node: partitions', () => {
     expect(network.olderCopies).to.deep.equal([n1]);
   });
 
+  it('learns the same if it has been alone for longer than the forgotten start with its number has lasted', () => {
+    const network = whole();
+    const [n1, , n3] = idsOf(network);
+    network.hears = (a, b) => ![a, b].includes(n1);
+    network.boots.set(n1, 0);
+    network.start(n1);
+    network.run(30_000);
+
+    network.hears = () => true;
+    meet(network, n1, n3);
+    network.run(100);
+
+    expect(network.olderCopies).to.deep.equal([n1]);
+  });
+
+  it('learns the same if the forgotten start with its number has signed only one row, and an equal one', () => {
+    const network = whole();
+    const [n1, , n3] = idsOf(network);
+
+    for (const forMs of [2, 100]) {
+      network.hears = (a, b) => ![a, b].includes(n1);
+      network.boots.set(n1, 1);
+      network.start(n1);
+      network.run(30);
+      network.hears = () => true;
+      meet(network, n1, n3);
+      network.run(forMs);
+    }
+
+    expect(network.olderCopies).to.deep.equal([n1]);
+  });
+
   it('learns the same if its starts are counted by the clock, so that the new one has the highest number', () => {
     const network = whole();
     const [n1, , n3] = idsOf(network);
