@@ -8,12 +8,20 @@ import type { NodeService } from '../../src/node/service.ts';
 import { until } from '../end-to-end/dev-cluster.ts';
 import { type LocalNode, localNode } from './local-node.ts';
 
+/** How far the routes see the log's time ahead. */
+let aheadMs = 0;
+
+function later(service: NodeService): NodeService {
+  const logTs = service.logTs.bind(service);
+  return Object.assign(service, { logTs: () => logTs() + aheadMs });
+}
+
 describe('api: queues, gates and groups', () => {
   let local: LocalNode;
   let client: QuorateClient;
 
   before(async () => {
-    local = await localNode();
+    local = await localNode({}, later);
     client = createClient({ endpoints: [local.base] });
   });
 
@@ -249,22 +257,22 @@ describe('api: queues, gates and groups', () => {
   ] as const)
     it(`a late copy of a PUT to ${path} with an Idempotency-Key does not undo the next change`, async () => {
       const put = () => fetch(local.base + path, { method: 'PUT', body: JSON.stringify(first), headers: { 'idempotency-key': path } });
-      const answer = Object(await (await put()).json());
+      await put();
       const { body: changed } = await call('PUT', path, second);
       // The node computes another first date for the copy.
-      if ('cron' in first) await new Promise((resolve) => setTimeout(resolve, Date.parse(answer.nextAt) + 100 - Date.now()));
+      aheadMs = 60_000;
+      const { status } = await put().finally(() => (aheadMs = 0));
 
-      expect((await put()).status).to.equal(200);
+      expect(status).to.equal(200);
       expect((await call('GET', path)).body).to.deep.equal(changed);
     });
 
   it('in state version 4, the repeat of a PUT to a schedule succeeds after its first date has passed', async () => {
-    let aheadMs = 0;
-    const later = (service: NodeService): NodeService => Object.assign(service, { logTs: () => Date.now() + aheadMs });
     const earlier = await localNode({}, later, 4);
     const request = { method: 'PUT', body: JSON.stringify(dates('* * * * *')), headers: { 'idempotency-key': 'k' } };
     const statuses = [];
     for (aheadMs of [0, 60_000]) statuses.push((await fetch(`${earlier.base}/v1/schedules/repeated`, request)).status);
+    aheadMs = 0;
     await earlier.stop();
 
     expect(statuses).to.deep.equal([200, 200]);
