@@ -408,7 +408,7 @@ describe('state: the gate agent', () => {
     }
   });
 
-  it('a task that was passed to an agent is open to the others while that is a backup, which it may be for ever', () => {
+  it('a task that was passed to an agent is open to the others while that agent is a backup', () => {
     const log = new WorkLog();
     for (const id of ['first', 'second']) log.join(id, { group: 'g', role: 'primary' });
     log.submit('t');
