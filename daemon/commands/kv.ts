@@ -1,8 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { type Command, InvalidArgumentError } from 'commander';
 import * as z from 'zod';
-import { isReachableKey } from '../../src/api/text.ts';
-import { keyTtlMs } from '../../src/state/bounds.ts';
+import { isReachableKey, keyTtlMs } from '../../src/state/bounds.ts';
 import { keySchema, pageOf, writtenSchema } from '../cli/answers.ts';
 import { durationFrom, durationText, type PageFlags, wholeNumber, withPages } from '../cli/arguments.ts';
 import { eventsFromNow } from '../cli/cells.ts';

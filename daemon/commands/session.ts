@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
 import * as z from 'zod';
-import { isReachableKey } from '../../src/api/text.ts';
 import { pageOf } from '../cli/answers.ts';
 import { durationText, type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
@@ -10,6 +9,7 @@ import { ApiError, pause } from '../cli/http.ts';
 import { jsonOf, textOf } from '../cli/payload.ts';
 import { openSession, type Session } from '../cli/session.ts';
 import { timeToLive, wholeVersion } from './kv.ts';
+import { isReachableKey } from '../../src/state/bounds.ts';
 
 const lifeSchema = z.object({ version: z.number(), expiresInMs: z.number() });
 const recordSchema = z.looseObject({ id: z.string(), data: z.unknown(), version: z.number(), ttlMs: z.number().optional() });

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { namePattern, nodeId, taskId, taskIdPattern } from '../core/ids.ts';
 import {
+  isReachableKey,
   dayMs,
   keyTtlMs,
   leaseMs,
@@ -40,7 +41,7 @@ import { areOfDifferentKeys, changeRule, isOneChange } from '../state/commands/t
 import { scopes } from '../state/tokens.ts';
 import { maxUnits } from '../tasks/limits.ts';
 import { taskStates } from '../tasks/task.ts';
-import { inOrderRule, isReachableKey, isTag, protoRule, tagRule } from './text.ts';
+import { inOrderRule, isTag, protoRule, tagRule } from './text.ts';
 import { maxBroadcastLength, maxGuardedPayloadLength, maxSubjectLength } from '../wire/limits.ts';
 
 /** Longest wait of a blocking read. */

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { failure, type Failure } from '../core/errors.ts';
 import { checkJsonText } from '../core/json-text.ts';
 import type { Command, CommandOf } from '../state/commands.ts';
-import { maxNameLength } from '../state/bounds.ts';
+import { isReachableKey, maxNameLength } from '../state/bounds.ts';
 import { changeRule, isOneChange } from '../state/commands/transact-keys.ts';
 import { subjectOf } from '../state/rights.ts';
 import { submissionOf } from '../state/submission.ts';
@@ -79,9 +79,6 @@ export const isTag = (text: string): boolean => text.length <= maxNameLength && 
 export const inOrderRule = 'inOrder needs a key';
 
 export const protoRule = 'a label cannot be named __proto__, because JavaScript programs would lose it';
-
-/** False for `.` and `..`: URL parsers remove these path segments, however they are escaped. */
-export const isReachableKey = (key: string): boolean => key !== '.' && key !== '..';
 
 /**
  * Why an encoded command is rejected, if it is: by the rules that the schemas enforce for HTTP, or because the client's

@@ -1,7 +1,7 @@
 import { failure, QuorateError } from '../core/errors.ts';
 import { checkJsonText } from '../core/json-text.ts';
 import { sessionPrefix } from '../core/session-keys.ts';
-import { maxValueLength } from '../state/bounds.ts';
+import { isReachableKey, maxValueLength } from '../state/bounds.ts';
 import type { Command } from '../state/commands.ts';
 import { orNone } from './answers.ts';
 import { checkChange, checkKeyName, checkLength, checkWrite, freshnessOf, jsonOf } from './arguments.ts';
@@ -55,8 +55,7 @@ async function* watched<T extends { readonly version: number }>(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<T | undefined> {
   checkKeyName(key);
-  // A URL with such a path leads elsewhere.
-  if (key === '.' || key === '..') throw new QuorateError(failure('invalid_argument', `"${key}" can't be a key`));
+  if (!isReachableKey(key)) throw new QuorateError(failure('invalid_argument', `"${key}" can't be a key`));
   yield* watch<T>(path, signal);
 }
 
@@ -115,7 +114,7 @@ export const keyCalls = ({ write, request, list, watch }: KeyPorts) => ({
 
 function keyOf(id: string): string {
   checkKeyName(id);
-  if (id === '' || id === '.' || id === '..') throw new QuorateError(failure('invalid_argument', `"${id}" can't be the id of a session`));
+  if (id === '' || !isReachableKey(id)) throw new QuorateError(failure('invalid_argument', `"${id}" can't be the id of a session`));
   return sessionPrefix + id;
 }
 

@@ -2,6 +2,8 @@
 // log. Lengths count UTF-16 code units.
 
 export const maxKeyLength = 1024;
+/** False for `.` and `..`: URL parsers remove these path segments, however they are escaped. */
+export const isReachableKey = (key: string): boolean => key !== '.' && key !== '..';
 export const maxValueLength = 1024 * 1024;
 /** Time to live of a key. */
 export const keyTtlMs = { min: 100, max: 365 * 86_400_000 };

@@ -2,12 +2,12 @@ import * as z from 'zod';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { sessionPrefix } from '../../core/session-keys.ts';
 import type { Interruption, NodeService } from '../../node/service.ts';
-import { maxKeyLength } from '../../state/bounds.ts';
+import { isReachableKey, maxKeyLength } from '../../state/bounds.ts';
 import type { KeyEntry } from '../../state/key-value.ts';
 import { answerParts } from '../answers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { keyDeleteQuery, keyListQuery, keyQuery, keyTtl, noQuery, schemaParts } from '../schemas.ts';
-import { isReachableKey, shownJson } from '../text.ts';
+import { shownJson } from '../text.ts';
 import { fitting } from '../views.ts';
 
 const { index, named, pageOf } = answerParts;
