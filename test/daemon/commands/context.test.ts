@@ -6,13 +6,19 @@ import { clusterInUse } from '../../../daemon/cli/known-clusters.ts';
 import { type Ended, runWith } from '../run.ts';
 
 describe('daemon: named clusters', () => {
+  const checkout = process.cwd();
   let home = '';
   let env: Record<string, string> = {};
   beforeEach(() => {
     home = mkdtempSync(join(tmpdir(), 'quorate-context-'));
     env = { HOME: home };
+    // The checkout may have a cluster of `dev up`, which would be the default.
+    process.chdir(home);
   });
-  afterEach(() => rmSync(home, { recursive: true }));
+  afterEach(() => {
+    process.chdir(checkout);
+    rmSync(home, { recursive: true });
+  });
   const context = (...args: string[]): Promise<Ended> => runWith({ env }, 'context', ...args);
   const asked = (flags = {}, variables = {}): readonly string[] => clusterInUse(flags, { ...env, ...variables }).endpoints;
 
