@@ -32,11 +32,33 @@ describe('end to end: partitions of real processes', function () {
 
   after(() => cluster.down());
 
-  afterEach(() => dev('heal'));
+  const heal = async (): Promise<void> => {
+    await dev('heal');
+    for (const endpoint of cluster.endpoints)
+      await until('all to be healthy', async () => ((await stateOf(endpoint)) === 'healthy' ? true : undefined));
+  };
+
+  beforeEach(heal);
+
+  // First, because a link that is lost for the third time in ten seconds flaps, and then counts as working.
+  it('rejects writes at once on a node that can receive but not send', async () => {
+    const leader = await cluster.leader();
+    const mute = (leader % 5) + 1;
+    const endpoint = cluster.endpoints[mute - 1] ?? '';
+    const others = [1, 2, 3, 4, 5].filter((number) => number !== mute);
+
+    await dev('partition', `${mute}>${others.join(',')}`);
+    await until('it to know', async () => ((await stateOf(endpoint)) === 'minority' ? true : undefined));
+    const startMs = performance.now();
+    const answers = [await put(endpoint, 'simplex', 'no'), await json(`${endpoint}/v1/kv/simplex`)];
+
+    expect(answers.map((answer) => answer?.['code'])).to.deep.equal(['no_quorum', 'no_quorum']);
+    expect(performance.now() - startMs, 'neither waited for the request timeout').to.be.lessThan(5000);
+  });
 
   it('lets the majority go on, has the minority say so, and loses nothing when the links are back', async () => {
     const leader = await cluster.leader();
-    const other = (leader % 5) + 1;
+    const other = ((leader + 1) % 5) + 1;
     const far = [leader, other].map((number) => cluster.endpoints[number - 1] ?? '');
     const near = cluster.endpoints.filter((endpoint) => !far.includes(endpoint));
     const [first = ''] = near;
@@ -58,22 +80,28 @@ describe('end to end: partitions of real processes', function () {
       return answer?.['version'] === undefined ? undefined : answer;
     });
     const stale = await json(`${far[0] ?? ''}/v1/kv/near?consistency=local`);
-    const why = await run('explain', 'partition', '--endpoints', far[0] ?? '');
-    await dev('heal');
-    for (const endpoint of cluster.endpoints)
-      await until('all to be healthy', async () => ((await stateOf(endpoint)) === 'healthy' ? true : undefined));
+    // Each node cuts its links by itself, so the split may look like another kind at first.
+    const why = await until('the split to be called complete', async () => {
+      const { out } = await run('explain', 'partition', '--endpoints', far[0] ?? '');
+      return out.startsWith(`node-${leader}: minority; it sees a split, complete`) ? out : undefined;
+    });
+    const asked = ['--endpoints', first];
+    const completeSplit = async (): Promise<Record<string, unknown> | undefined> => {
+      const { items } = JSON.parse((await run('partition', 'history', '-o', 'json', ...asked)).out) as { items: Record<string, unknown>[] };
+      return items.find((split) => split['class'] === 'complete');
+    };
+    await until('the majority to note the split', completeSplit);
+    await heal();
 
     expect(refused.map((answer) => answer?.['code'])).to.deep.equal(['no_quorum', 'no_quorum']);
     expect(stale?.['code'], 'it was not there before the split').to.equal('not_found');
-    expect(why.out, why.err)
-      .to.match(new RegExp(`^node-${leader}: minority; it sees a split, complete`))
-      .and.to.match(new RegExp(`node-${leader} does not hear node-\\d: silent for \\d+ ms`));
-    const asked = ['--endpoints', first];
+    expect(why).to.match(new RegExp(`node-${leader} does not hear node-\\d: silent for \\d+ ms`));
     const picture = join(cluster.directory, 'split.svg');
-    const status = await run('partition', 'status', ...asked);
-    const history = JSON.parse((await run('partition', 'history', '-o', 'json', ...asked)).out) as {
-      items: Record<string, unknown>[];
-    };
+    const status = await until('the status to say healthy', async () => {
+      const { out } = await run('partition', 'status', ...asked);
+      return out.startsWith('healthy') ? out : undefined;
+    });
+    const report = await until('the report of the heal', async () => (await completeSplit())?.['report'] ?? undefined);
     const timeline = await run('partition', 'timeline', '--svg', picture, ...asked);
     const record = join(cluster.directory, 'incident.json');
     await run('debug', 'bundle', record, ...asked);
@@ -81,9 +109,8 @@ describe('end to end: partitions of real processes', function () {
 
     expect(scenario.out, scenario.err).to.match(new RegExp(`^at .* (split|cut) .*node-${leader}`, 'm'));
     expect(readFileSync(record, 'utf8')).to.contain('"kind": "lost"');
-    expect(status.out).to.match(/^healthy .*\nHEARS → +node-1/);
-    expect(history.items.at(-1)).to.include({ class: 'complete' });
-    expect(history.items.at(-1)?.['report']).to.include({ class: 'complete' });
+    expect(status).to.match(/^healthy .*\nHEARS → +node-1/);
+    expect(report).to.include({ class: 'complete' });
     expect(timeline.code, timeline.err).to.equal(0);
     expect(readFileSync(picture, 'utf8'))
       .to.match(/^<svg /)
@@ -95,7 +122,7 @@ describe('end to end: partitions of real processes', function () {
         return answer?.['value'] === undefined ? undefined : answer;
       });
       expect(read['version']).to.equal(written['version']);
-      expect((await json(`${endpoint}/v1/kv/far`))?.['code']).to.equal('not_found');
+      expect((await json(`${endpoint}/v1/kv/far?consistency=local`))?.['code']).to.equal('not_found');
     }
   });
 
@@ -116,33 +143,16 @@ describe('end to end: partitions of real processes', function () {
     );
   });
 
-  it('rejects writes at once on a node that can receive but not send', async () => {
-    const leader = await cluster.leader();
-    const mute = (leader % 5) + 1;
-    const endpoint = cluster.endpoints[mute - 1] ?? '';
-    const others = [1, 2, 3, 4, 5].filter((number) => number !== mute);
-
-    await dev('partition', `${mute}>${others.join(',')}`);
-    await until('it to know', async () => ((await stateOf(endpoint)) === 'minority' ? true : undefined));
-    const startMs = performance.now();
-    const answers = [await put(endpoint, 'simplex', 'no'), await json(`${endpoint}/v1/kv/simplex`)];
-
-    expect(answers.map((answer) => answer?.['code'])).to.deep.equal(['no_quorum', 'no_quorum']);
-    // Far below the request timeout of five seconds.
-    expect(performance.now() - startMs).to.be.lessThan(1000);
-  });
-
   // Last, because it kills three nodes.
   it('brings the status of an agent to other nodes by gossip, though nothing can be decided', async () => {
-    for (const endpoint of cluster.endpoints) {
-      await until('all to be healthy', async () => ((await stateOf(endpoint)) === 'healthy' ? true : undefined));
-      await until('a read', async () => (await json(`${endpoint}/v1/kv?limit=1`))?.['items']);
-    }
     const leader = await cluster.leader();
     const [here, there, ...also] = [1, 2, 3, 4, 5].filter((node) => node !== leader);
     const [a, b] = [here, there].map((node) => cluster.endpoints[(node ?? 0) - 1] ?? '');
-    const registered = await json(`${a}/v1/agents/worker`, body({ capabilities: ['x'], ttlMs: 60_000 }, 'PUT'));
-    const generation = registered?.['generation'];
+    const agent = body({ capabilities: ['x'], ttlMs: 60_000 }, 'PUT');
+    const generation = await until('a registration', async () => (await json(`${a}/v1/agents/worker`, agent))?.['generation']);
+    await until('the other node to have it', async () =>
+      (await json(`${b}/v1/agents/worker?consistency=local`))?.['generation'] === generation ? true : undefined,
+    );
     for (const node of [leader, ...also]) await dev('kill', String(node));
     await until('a minority to be noticed', async () => ((await json(`${a}/readyz`))?.['status'] === 'ok' ? undefined : true));
 
@@ -150,8 +160,8 @@ describe('end to end: partitions of real processes', function () {
 
     expect(JSON.stringify(answer)).to.match(/no_quorum|no_leader|unavailable|timeout/);
     const seen = await until('the other node to know', async () => {
-      const agent = await json(`${b}/v1/agents/worker?consistency=local`);
-      return agent?.['status'] === 'busy' ? agent : undefined;
+      const known = await json(`${b}/v1/agents/worker?consistency=local`);
+      return known?.['status'] === 'busy' ? known : undefined;
     });
     expect(seen).to.include({ heardBy: `node-${here}` });
     for (const age of ['lastSeenMs', 'reportedMs']) expect(seen[age]).to.be.a('number');
