@@ -20,6 +20,7 @@ export interface ApplierParts {
   readonly turns: Turns;
   readonly counters: ReplicaCounters;
   readonly logger: Logger;
+  readonly snapshotBytes: number;
   /** Set for an earlier release of the simulator, which can read the commands that it doesn't know. */
   readonly knownVersion?: number | undefined;
 }
@@ -41,6 +42,8 @@ export interface ApplierListener {
  * milliseconds.
  */
 const maxPerSlice = 1_000;
+/** Memory that an entry takes beside its data. */
+const entryBytes = 128;
 
 /**
  * The state machine and its position in the log. Committed entries are applied as they come. If there are too many for
@@ -59,6 +62,8 @@ export class Applier {
   #backlog: Entry[] = [];
   /** Position of the next entry in the backlog. */
   #next = 0;
+  /** Size of the backlog, with the entries of it that are applied. */
+  #bytes = 0;
   #isHeld = false;
   /** Entries after this index wait. */
   #limit: LogIndex = Infinity;
@@ -99,6 +104,14 @@ export class Applier {
     return !this.#isHeld && this.#index !== this.#limit && this.#next === this.#backlog.length;
   }
 
+  /**
+   * True from when the backlog has grown to `snapshotBytes` until all of it is applied. A follower takes no entries
+   * meanwhile. So a slow one needs bounded memory, and gets to take its snapshots.
+   */
+  get isOverrun(): boolean {
+    return this.#bytes > this.#parts.snapshotBytes;
+  }
+
   /** Notes the commands of an entry that this node proposes, so that it needn't decode them again. */
   expect(data: Uint8Array, commands: readonly SessionCommand[]): void {
     this.#proposed.set(data, commands);
@@ -108,6 +121,7 @@ export class Applier {
     if (entries.length === 0) return;
     for (const entry of entries) {
       this.#backlog.push(entry);
+      this.#bytes += entryBytes + entry.data.length;
       if (entry.kind === 'configuration') this.#parts.guarded.applyConfigChange(entry);
     }
     if (!this.#isDeferred) this.#applySome();
@@ -122,8 +136,13 @@ export class Applier {
   hold(): void {
     this.#isHeld = true;
     this.#limit = Infinity;
+    this.#clear();
+  }
+
+  #clear(): void {
     this.#backlog = [];
     this.#next = 0;
+    this.#bytes = 0;
   }
 
   /** `onReplaced` is called before the entries that follow the snapshot are applied. */
@@ -184,10 +203,8 @@ export class Applier {
       this.#term = entry.term;
       this.#listener.onEntry(entry);
     }
-    if (this.#next === this.#backlog.length) {
-      this.#backlog = [];
-      this.#next = 0;
-    } else if (this.#hasNext) {
+    if (this.#next === this.#backlog.length) this.#clear();
+    else if (this.#hasNext) {
       this.#isDeferred = true;
       turns.defer(() => {
         this.#isDeferred = false;

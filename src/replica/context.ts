@@ -38,7 +38,7 @@ export interface Context extends ReplicaOptions, Omit<ReplicaPorts, 'defer' | 'o
   readonly counters: ReplicaCounters;
   readonly leader: Readonly<KnownLeader>;
   /** The replicated state, and its position in the log. */
-  readonly applier: Pick<Applier, 'expect' | 'state' | 'index' | 'term' | 'committedIndex' | 'isUpToDate'>;
+  readonly applier: Pick<Applier, 'expect' | 'state' | 'index' | 'term' | 'committedIndex' | 'isUpToDate' | 'isOverrun'>;
 }
 
 /** The parts that send frames, and prove elections in them. Each needs the other. */

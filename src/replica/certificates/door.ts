@@ -57,10 +57,12 @@ export class Door {
 
   /** Passes the message to Raft, unless it must not get there. */
   step(from: NodeId, told: RaftMessage): void {
-    const { raft, guard, elections, mayLead, onStep } = this.#context;
+    const { raft, guard, elections, applier, mayLead, onStep } = this.#context;
     const message = elections.asPermitted(from, told);
     if (message.type === 'RequestVote' && message.preVote && mayLead?.(from) === false) return;
     if (!elections.mayPass(from, message)) return;
+    // The leader sends them again, or a snapshot.
+    if (message.type === 'AppendEntries' && message.entries.length > 0 && applier.isOverrun) return;
     if (guard !== undefined && !this.#mayPass(from, message, guard)) return;
     const { role, appliedIndex } = raft;
     raft.step(from, message);

@@ -41,6 +41,7 @@ class RottingStore extends MemoryStore {
 /** A cluster's only voter, and a learner that joins later. */
 export class Pair {
   readonly #jobs: (() => void)[] = [];
+  readonly #lagging: (() => void)[] = [];
   readonly #replicas = new Map<NodeId, Replica>();
   readonly disk = new RottingStore(emptyDisk, (job) => void this.#jobs.push(job));
   readonly fatal: Error[] = [];
@@ -49,6 +50,8 @@ export class Pair {
   isDiskShort = false;
   /** Speed of the link to the learner. */
   bytesPerMs = Infinity;
+  /** Time for which the learner's deferred jobs wait. */
+  learnerLagMs = 0;
   #freeMs = 0;
   #flights: { readonly atMs: number; readonly arrive: () => void }[] = [];
   #nowMs = 0;
@@ -74,7 +77,7 @@ export class Pair {
         this.#freeMs = Math.max(this.#freeMs, this.#nowMs) + own.length / this.bytesPerMs;
         return void this.#flights.push({ atMs: this.#freeMs, arrive });
       },
-      defer: (job) => void this.#jobs.push(job),
+      defer: (job) => void (id === learner && this.learnerLagMs > 0 ? this.#lagging : this.#jobs).push(job),
       onFatal: (error) => void this.fatal.push(error),
     });
     const onDamage = (error: Error): void => void this.damage.push(error);
@@ -91,6 +94,7 @@ export class Pair {
     for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; this.#nowMs += 10) {
       for (const replica of this.#replicas.values()) replica.tick();
       while (this.#flights[0] !== undefined && this.#flights[0].atMs <= this.#nowMs) this.#flights.shift()?.arrive();
+      if (this.learnerLagMs === 0 || this.#nowMs % this.learnerLagMs === 0) this.#jobs.push(...this.#lagging.splice(0));
       for (let job = this.#jobs.shift(); job !== undefined; job = this.#jobs.shift()) job();
     }
   }

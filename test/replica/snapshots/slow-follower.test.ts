@@ -1,0 +1,29 @@
+import { expect } from 'chai';
+import { Pair, voter } from './pair.ts';
+
+describe('replica: a follower that applies more slowly than the cluster writes', () => {
+  it('keeps a bounded backlog and a short log, and catches up when it is fast again', () => {
+    const pair = new Pair({ snapshotBytes: 200_000 });
+    const leader = pair.start(voter, pair.disk);
+    const follower = pair.startLearner();
+    pair.pass(3000);
+    pair.learnerLagMs = 200;
+    let mostWaiting = 0;
+
+    for (let step = 0; step < 400; step++) {
+      for (let key = 0; key < 150; key++)
+        leader.requests.submit({ op: 'PutKey', key: `k${key}`, value: 'x'.repeat(60), ifVersion: undefined }, undefined, 5000, () => {});
+      pair.pass(10);
+      mostWaiting = Math.max(mostWaiting, follower.raft.commitIndex - follower.appliedIndex);
+    }
+    const { snapshotsTaken } = follower.counters;
+    pair.learnerLagMs = 0;
+    pair.pass(3000);
+
+    expect(leader.appliedIndex).to.be.above(60_000);
+    expect(mostWaiting).to.be.below(15_000);
+    expect(snapshotsTaken).to.be.above(0);
+    expect(follower.appliedIndex).to.equal(leader.appliedIndex);
+    expect(pair.fatal).to.deep.equal([]);
+  });
+});
