@@ -126,7 +126,9 @@ class GrowingCluster {
   async grow(size: number): Promise<void> {
     for (let number = size - 1; number <= size; number++) {
       const name = `node-${number}`;
-      const token = z.object({ token: z.string() }).parse(await this.#request('POST', '/v1/members/tokens', {})).token;
+      const { token } = z
+        .object({ token: z.string() })
+        .parse(await this.#until('a token', () => this.#request('POST', '/v1/members/tokens', {})));
       const [http, peer] = [String(this.#httpPort + number - 1), String(this.#peerPort + number - 1)];
       const at = ['--data-dir', join(this.#directory, name), '--http-port', http, '--peer-port', peer];
       const args = ['start', ...at, '--join', this.endpoints[0] ?? '', '--token', token, ...this.#timing];
@@ -138,11 +140,15 @@ class GrowingCluster {
   /** Removes the leader until `size` nodes are left. */
   async shrink(size: number): Promise<void> {
     for (let left = size + 1; left >= size; left--) {
-      const { leader } = statusSchema.parse(await this.#request('GET', '/v1/status'));
+      const { nodeId } = await this.#until('a leader', async () => {
+        const { leader } = statusSchema.parse(await this.#request('GET', '/v1/status'));
+        // The node may still name the one that was removed last.
+        return (await this.#members()).find((member) => member.nodeId === leader?.nodeId) ?? false;
+      });
       await this.#until('the leader to be removed', async () => {
         const members = await this.#members();
         if (members.length === left) return true;
-        await this.#request('DELETE', `/v1/members/${leader?.nodeId ?? ''}`);
+        await this.#request('DELETE', `/v1/members/${nodeId}`);
         return false;
       });
     }
@@ -150,7 +156,7 @@ class GrowingCluster {
 
   /** Returns clients of the last node. */
   async last(): Promise<() => Http> {
-    const [last] = await this.#members();
+    const [last] = await this.#until('the last member', () => this.#members());
     const http = new Http({ endpoints: [last?.http ?? ''], timeoutMs: 10_000, signal: this.#options.interrupt });
     return () => http;
   }
@@ -182,9 +188,12 @@ class GrowingCluster {
     throw new CliError(exitCodes.unavailable, 'no member of the cluster answers');
   }
 
-  async #until(what: string, isSo: () => Promise<boolean>): Promise<void> {
+  /** Asks until the probe neither fails nor returns false. An election may come at any time. */
+  async #until<T>(what: string, probe: () => Promise<T | false>): Promise<T> {
     const endMs = performance.now() + changeMs;
-    while (!(await isSo().catch(() => false))) {
+    for (;;) {
+      const found = await probe().catch((): false => false);
+      if (found !== false) return found;
       if (performance.now() > endMs) throw new CliError(exitCodes.timeout, `waited ${changeMs / 1000} s for ${what}`);
       await pause(50, this.#options.interrupt);
       this.#options.interrupt.throwIfAborted();
