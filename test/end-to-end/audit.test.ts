@@ -5,7 +5,7 @@ import { nodeId } from '../../src/core/ids.ts';
 import type { LogChainStatus } from '../../src/replica/audit/divergence.ts';
 import { openLevelStore } from '../../src/storage/level-store.ts';
 import { save } from '../storage/support.ts';
-import { DevCluster, inProcess, json, until, untilSlowly } from './dev-cluster.ts';
+import { DevCluster, inProcess, json, putKey, servedCommand, until, untilSlowly } from './dev-cluster.ts';
 
 const text = new TextDecoder();
 
@@ -42,7 +42,7 @@ describe('end to end: the hash chain of the log', function () {
   }
 
   it('an auditor reads who did what, and checks an exported log without the cluster', async () => {
-    const on = (...args: string[]) => inProcess('--endpoints', cluster.endpoints[0] ?? '', ...args);
+    const on = (...args: string[]) => servedCommand('--endpoints', cluster.endpoints[0] ?? '', ...args);
     const [file, genesis] = ['log.ndjson', 'genesis.json'].map((name) => join(cluster.directory, name)) as [string, string];
     await on('kv', 'put', 'account', '100 coins');
 
@@ -68,17 +68,12 @@ describe('end to end: the hash chain of the log', function () {
   });
 
   it('a log that was rewritten on the disk of a stopped node is noticed by the node itself and by its peers, which go on', async () => {
-    const put = (node: number, value: string) =>
-      json(`${cluster.endpoints[node - 1]}/v1/kv/account`, {
-        method: 'PUT',
-        headers: { 'content-type': 'application/json' },
-        body: JSON.stringify({ value }),
-      });
+    const put = (node: number, value: string) => putKey(cluster.endpoints[node - 1], 'account', value);
     const leader = await cluster.leader();
     const odd = (leader % 4) + 1;
     const other = (odd % 4) + 1;
-    expect(await put(leader, '200 coins')).to.have.property('version');
-    expect(await put(leader, 'and more')).to.have.property('version');
+    await put(leader, '200 coins');
+    await put(leader, 'and more');
     const status = await until('the follower to apply it', async () => {
       const [own, leading] = [await statusOf(odd), await statusOf(leader)];
       return own !== undefined && own['appliedIndex'] === leading?.['appliedIndex'] ? own : undefined;
@@ -102,13 +97,16 @@ describe('end to end: the hash chain of the log', function () {
     expect(theirs.differing.map(({ nodeId: id }) => id)).to.deep.equal([status['nodeId']]);
     expect(ready?.['status']).to.equal(503);
     expect(ready?.['detail']).to.contain('a majority disagrees with this node');
-    const [sides, shown] = await until('the others to be sure of themselves', async () => {
+    const sides = await until('the others to be sure of themselves', async () => {
       const divergence = (await logChain(other))?.divergence;
-      return divergence?.isDiverged === false ? [divergence, await json(`${cluster.endpoints[other - 1]}/readyz`)] : undefined;
+      return divergence?.isDiverged === false ? divergence : undefined;
     });
     expect(sides.odd).to.equal('peers');
-    expect(shown?.['status']).to.equal('ok');
+    await until(
+      'the peer to be ready',
+      async () => (await json(`${cluster.endpoints[other - 1]}/readyz`))?.['status'] === 'ok' || undefined,
+    );
     expect((await inProcess('--endpoints', cluster.endpoints[other - 1] ?? '', 'status')).stdout).to.contain('RAFT_DIVERGENCE');
-    expect(await put(other, 'as before')).to.have.property('version');
+    await put(other, 'as before');
   });
 });

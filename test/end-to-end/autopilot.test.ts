@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { AutopilotStatus } from '../../src/node/autopilot-status.ts';
-import { DevCluster, inProcess, json, until } from './dev-cluster.ts';
+import { DevCluster, json, served, servedCommand, until } from './dev-cluster.ts';
 
 const flags = ['--heartbeat-ms', '50', '--election-timeout-ms', '1000', '--votes-auto-approve', 'autopilot,spare:*'];
 
@@ -15,31 +15,36 @@ describe('end to end: autopilot', function () {
     cluster = up;
     const leader = await up.leader();
     const [base = '', dead] = [up.endpoints[leader - 1], (leader % 4) + 1];
-    const status = (reason: string, endpoint = base) =>
+    const status = (reason: string, endpoint = base, isCurrent: (answer: AutopilotStatus) => boolean = () => true) =>
       until(`the reason ${reason}`, async () => {
         const answer = (await json(`${endpoint}/v1/autopilot`)) as AutopilotStatus | undefined;
-        return answer?.reason === reason ? answer : undefined;
+        return answer?.reason === reason && isCurrent(answer) ? answer : undefined;
       });
-    await json(`${base}/v1/autopilot`, { method: 'PUT', body: JSON.stringify({ replaceAfterMs: 1000 }) });
+    await served(`${base}/v1/autopilot`, { method: 'PUT', body: JSON.stringify({ replaceAfterMs: 1000 }) });
 
     await up.dev('kill', dead);
     const stopped = await status('no_spare');
-    const metrics = await (await fetch(`${base}/metrics`)).text();
+    await until('the metric of the leader', async () => {
+      const metrics = await (await fetch(`${up.endpoints[(await up.leader()) - 1]}/metrics`)).text();
+      return /^quorate_autopilot_no_spare 1$/m.test(metrics) || undefined;
+    });
     const spare = await up.join('node-5', base, ...flags, '--spare');
     const advised = await status('advise', spare);
-    const set = await inProcess('--endpoints', spare, 'autopilot', 'set', '--mode', 'act');
+    const set = await servedCommand('--endpoints', spare, 'autopilot', 'set', '--mode', 'act');
     await up.votes('node-5', base);
     await up.dev('restart', dead);
-    const healed = await status('healthy', up.endpoints[dead - 1]);
+    // The reason is the leader's. The roles and the history are the node's own, and it has yet to catch up.
+    const healed = await status('healthy', up.endpoints[dead - 1], ({ members }) =>
+      members.some(({ name, role }) => name === 'node-5' && role === 'voter'),
+    );
 
     const exchange = { old: `node-${dead}`, new: 'node-5' };
     expect(stopped).to.include({ mode: 'advise', state: 'stopped', exchange: null });
-    expect(metrics).to.match(/^quorate_autopilot_no_spare 1$/m);
     expect(advised.exchange).to.deep.equal(exchange);
     expect(set.stdout, set.stderr).to.match(/^mode +act; replace after 1s, stable for 30s$/m);
     expect(healed.members.filter(({ role }) => role === 'spare').map(({ name }) => name)).to.deep.equal([exchange.old]);
     expect(healed.history.at(-1)).to.include(exchange);
-    expect(((await json(`${base}/v1/votes`))?.['items'] as unknown[] | undefined)?.[0]).to.include({
+    expect(((await served(`${base}/v1/votes`))['items'] as unknown[] | undefined)?.[0]).to.include({
       kind: 'membership',
       outcome: 'approve',
     });

@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { createClient } from '../../src/client/client.ts';
 import { createWorker } from '../../src/client/worker.ts';
-import { DevCluster, json, quorate, until } from './dev-cluster.ts';
+import { DevCluster, json, putKey, quorate, until } from './dev-cluster.ts';
 
 /** More kills for a long run: `KILLS=50 npx mocha -g 'kill -9'`. */
 const kills = Number(process.env['KILLS'] ?? '4');
@@ -92,20 +92,16 @@ describe('end to end: a cluster of real processes', function () {
     const leader = await cluster.leader();
     const paused = cluster.endpoints[leader - 1] ?? '';
     const other = cluster.endpoints.find((endpoint) => endpoint !== paused) ?? '';
-    expect(await put(paused, 'pause', 'old')).to.have.property('version');
+    await putKey(paused, 'pause', 'old');
 
     await cluster.dev('pause', leader);
-    const written = await until('another leader', async () => {
-      const answer = await put(other, 'pause', 'new');
-      return answer?.['version'] === undefined ? undefined : answer;
-    });
+    await putKey(other, 'pause', 'new');
     const reading = json(`${paused}/v1/kv/pause`);
     await cluster.dev('resume', leader);
     const read = await reading;
 
-    expect(written).to.have.property('version');
-    // The read returns the new value or is rejected without a leader. It never returns the old value.
-    expect(read?.['value'] ?? read?.['code']).to.be.oneOf(['new', 'no_quorum', 'no_leader', 'timeout']);
+    // It may be rejected without a leader, or if the pause has prolonged a write to disk. It never returns the old value.
+    expect(read?.['value'] ?? read?.['code']).to.be.oneOf(['new', 'no_quorum', 'no_leader', 'timeout', 'unavailable']);
     expect(await until('the read to be served', async () => (await json(`${paused}/v1/kv/pause`))?.['value'])).to.equal('new');
   });
 
@@ -129,7 +125,7 @@ describe('end to end: a cluster of real processes', function () {
     // The test before has killed node 3.
     const leader = await cluster.leader();
     const endpoint = cluster.endpoints[leader - 1] ?? '';
-    expect(await put(endpoint, 'quorum', 'yes')).to.have.property('version');
+    await putKey(endpoint, 'quorum', 'yes');
     const other = leader === 1 ? 2 : 1;
 
     await cluster.dev('kill', other);
@@ -145,6 +141,6 @@ describe('end to end: a cluster of real processes', function () {
     expect(await json(`${endpoint}/readyz`)).to.include({ status: 503 });
 
     expect((await cluster.dev('restart', other)).code).to.equal(0);
-    expect(await until('a write', async () => (await put(endpoint, 'quorum', 'again'))?.['version'])).to.be.a('number');
+    await putKey(endpoint, 'quorum', 'again');
   });
 });

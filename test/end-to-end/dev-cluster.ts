@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { parse, stringify } from 'smol-toml';
 import { expectDescribed } from '../api/described.ts';
 import { runWith } from '../daemon/run.ts';
+import { exitCodes } from '../../daemon/cli/errors.ts';
 import { freeRange } from '../../daemon/node/addresses.ts';
 
 const execute = promisify(execFile);
@@ -73,6 +74,26 @@ export async function json(url: string, init?: RequestInit): Promise<Record<stri
 export const post = (url: string, body: unknown): Promise<Record<string, unknown> | undefined> =>
   json(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
 
+/** The answer to a request that may be repeated. A stall can cause an election at any time, and nodes refuse meanwhile. */
+export const served = (url: string, init?: RequestInit): Promise<Record<string, unknown>> =>
+  until(`${url} to be served`, async () => {
+    const answer = await json(url, init);
+    return answer?.['status'] === 503 || answer?.['status'] === 504 ? undefined : answer;
+  });
+
+/** The same for a command line. */
+export const servedCommand = (...args: string[]): Promise<Outcome> =>
+  untilSlowly(`\`${args.join(' ')}\` to be served`, async () => {
+    const outcome = await inProcess(...args);
+    return outcome.code === exitCodes.unavailable || outcome.code === exitCodes.timeout ? undefined : outcome;
+  });
+
+/** Resolves when the node has acknowledged the write. */
+export async function putKey(endpoint: string | undefined, key: string, value: string): Promise<void> {
+  const answer = await served(`${endpoint}/v1/kv/${key}`, { method: 'PUT', body: JSON.stringify({ value }) });
+  if (answer['version'] === undefined) throw new Error(`${key} was not written: ${JSON.stringify(answer)}`);
+}
+
 /** A cluster of real processes on loopback, started and stopped by the `dev` commands. */
 export class DevCluster {
   readonly directory: string;
@@ -127,9 +148,9 @@ export class DevCluster {
 
   /** Starts a node that joins through this member. Returns its endpoint. */
   async join(name: string, base: string, ...flags: string[]): Promise<string> {
-    const token = await inProcess('--endpoints', base, 'member', 'token');
+    const token = await servedCommand('--endpoints', base, 'member', 'token');
     if (token.code !== 0) throw new Error(`no token: ${token.stderr}`);
-    const port = await freeRange(2);
+    const port = await freePorts(2);
     const ports = ['--http-port', String(port), '--peer-port', String(port + 1)];
     const args = ['start', '--data-dir', join(this.directory, name), '--join', base, '--token', token.stdout.trim(), ...ports, ...flags];
     this.#joined.push(spawn(process.execPath, [executable, ...args], { stdio: 'ignore' }));

@@ -1,7 +1,7 @@
 import { closeSync, cpSync, openSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { DevCluster, freePorts, inProcess, json, quorate, until, untilSlowly } from './dev-cluster.ts';
+import { DevCluster, freePorts, inProcess, json, putKey, quorate, until, untilSlowly } from './dev-cluster.ts';
 
 describe('end to end: four voters that lose data', function () {
   this.timeout(180_000);
@@ -12,6 +12,13 @@ describe('end to end: four voters that lose data', function () {
     until(`node-${node} to vote`, async () => {
       const status = await statusOf(node);
       return (status?.['mayVote'] === true && status['lost'] === null) || undefined;
+    });
+
+  /** Runs a command at the node until it prints the text. It leaves out members that are slow to answer. */
+  const saying = (text: string, node: number, ...command: string[]) =>
+    untilSlowly(`${command.join(' ')} to say: ${text}`, async () => {
+      const outcome = await inProcess('--endpoints', cluster.endpoints[node - 1] ?? '', ...command);
+      return outcome.stdout.includes(text) ? outcome : undefined;
     });
 
   before(async () => {
@@ -33,13 +40,9 @@ describe('end to end: four voters that lose data', function () {
       const { reachable = [] } = ((await statusOf(3))?.['partition'] ?? {}) as { reachable?: string[] };
       return [1, 2, 4].every((node) => reachable.includes(`node-${node}`)) || undefined;
     });
-    await until(
-      'a write of node-3',
-      async () => (await json(`${cluster.endpoints[2]}/v1/kv/k`, { method: 'PUT', body: '{"value":""}' }))?.['version'],
-    );
-    await untilSlowly('the others to know this start', async () =>
-      (await inProcess('--endpoints', cluster.endpoints[0] ?? '', 'partition', 'status')).stdout.includes('healthy') ? true : undefined,
-    );
+    await putKey(cluster.endpoints[2], 'k', '');
+    // Then the others know this start.
+    await saying('healthy', 1, 'partition', 'status');
     await cluster.dev('kill', 3);
 
     rmSync(directory, { recursive: true });
@@ -59,22 +62,19 @@ describe('end to end: four voters that lose data', function () {
 
   it('a copy is refused before it links, where its node runs: that one would take itself for the older copy', async () => {
     const copies = join(cluster.directory, 'copies');
+    cpSync(join(cluster.directory, 'genesis.json'), join(copies, 'genesis.json'));
+    for (const node of [1, 2, 3]) {
+      // A running node may rename or delete a file while it is copied.
+      process.kill(cluster.pid(node), 'SIGSTOP');
+      cpSync(join(cluster.directory, `node-${node}`), join(copies, `node-${node}`), { recursive: true });
+      process.kill(cluster.pid(node), 'SIGCONT');
+    }
     const first = await freePorts(6);
 
     const ended = await Promise.all(
       [1, 2, 3].map((node) => {
-        const copy = join(copies, `node-${node}`);
-        cpSync(join(cluster.directory, `node-${node}`), copy, { recursive: true });
-        cpSync(join(cluster.directory, 'genesis.json'), join(copies, 'genesis.json'));
-        return quorate(
-          'start',
-          '--data-dir',
-          copy,
-          '--http-port',
-          String(first + 2 * node - 2),
-          '--peer-port',
-          String(first + 2 * node - 1),
-        );
+        const ports = ['--http-port', String(first + 2 * node - 2), '--peer-port', String(first + 2 * node - 1)];
+        return quorate('start', '--data-dir', join(copies, `node-${node}`), ...ports);
       }),
     );
 
@@ -102,7 +102,7 @@ describe('end to end: four voters that lose data', function () {
   it('a disk that loses data while its node runs is noticed by a check, and the node is repaired without a restart of its process', async () => {
     const directory = join(cluster.directory, 'node-2');
     const pid = cluster.pid(2);
-    await inProcess('--endpoints', cluster.endpoints[0] ?? '', 'kv', 'put', 'a', '1');
+    await putKey(cluster.endpoints[1], 'a', '1');
 
     const database = join(directory, 'store', 'db');
     const log = openSync(join(database, readdirSync(database).find((name) => name.endsWith('.log')) ?? ''), 'r+');
@@ -114,17 +114,14 @@ describe('end to end: four voters that lose data', function () {
       const disk = found?.['disk'] as { damage: string | null; damagedStores: number } | undefined;
       return found?.['lost'] === null && disk?.damage === null && disk.damagedStores > 0 ? found : undefined;
     });
-    const [doctor, metrics] = [
-      await inProcess('--endpoints', cluster.endpoints[0] ?? '', 'doctor'),
-      await (await fetch(`${cluster.endpoints[1]}/metrics`)).text(),
-    ];
+    await saying('node-2 has replaced a damaged store', 1, 'doctor');
+    const metrics = await (await fetch(`${cluster.endpoints[1]}/metrics`)).text();
     expect(status['disk']).to.include({ damagedStores: 1 });
     expect(cluster.pid(2)).to.equal(pid);
     expect(() => process.kill(pid, 0)).not.to.throw();
     expect(readFileSync(join(directory, 'log'), 'utf8')).to.match(/has a damaged record.*the store is damaged/);
     // The executable is a bundle, but stack traces name the sources.
     expect(readFileSync(join(directory, 'log'), 'utf8')).to.match(/\/src\/storage\/[\w-]+\.ts:\d+:\d+/);
-    expect(doctor.stdout).to.contain('node-2 has replaced a damaged store');
     expect(metrics).to.contain('quorate_storage_damaged_stores 1');
   });
 
@@ -133,16 +130,14 @@ describe('end to end: four voters that lose data', function () {
       await cluster.dev('kill', node);
       rmSync(join(cluster.directory, `node-${node}`, 'store'), { recursive: true });
     }
-    for (const node of [1, 2]) expect((await cluster.dev('restart', node)).code).to.equal(0);
-    const ask = (...command: string[]) => inProcess('--endpoints', cluster.endpoints[2] ?? '', ...command);
-    await until('node-3 to miss its leader', async () =>
-      (await json(`${cluster.endpoints[2]}/v1/status`))?.['leader'] === null ? true : undefined,
-    );
+    for (const { code } of await Promise.all([1, 2].map((node) => cluster.dev('restart', node)))) expect(code).to.equal(0);
 
-    const [status, doctor, leader] = [await ask('status', '--check'), await ask('doctor'), await ask('explain', 'leader')];
+    // Node-3 has yet to miss its leader, and to hear both again.
+    const found = 'node-1 and node-2 lost their stores and have no vote; a majority of whole nodes is missing';
+    const status = await saying(found, 3, 'status', '--check');
+    const [doctor, leader] = [await saying(found, 3, 'doctor'), await saying(found, 3, 'explain', 'leader')];
     const ready = await json(`${cluster.endpoints[0]}/readyz`);
 
-    const found = 'node-1 and node-2 lost their stores and have no vote; a majority of whole nodes is missing';
     expect(status.code).to.equal(4);
     expect(status.stdout).to.match(/node-1.*lost its store/);
     for (const told of [status.stdout, status.stderr, doctor.stdout, leader.stdout])

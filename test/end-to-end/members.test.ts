@@ -1,11 +1,11 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { Daemons } from './daemons.ts';
-import { DevCluster, freePorts, inProcess, json, until, untilSlowly } from './dev-cluster.ts';
+import { DevCluster, freePorts, inProcess, json, putKey, servedCommand, until, untilSlowly } from './dev-cluster.ts';
 
 const fast = ['--heartbeat-ms', '50', '--election-timeout-ms', '500'];
 const benches = fileURLToPath(new URL('../../tools/main.js', import.meta.url));
@@ -20,13 +20,16 @@ describe('end to end: members that come, move and go', function () {
 
   const urlOf = (name: string): string => `http://${hosts[names.indexOf(name)]}:${port + names.indexOf(name)}`;
   const peerOf = (name: string): string => `${hosts[names.indexOf(name)]}:${port + 3 + names.indexOf(name)}`;
-  const at = (name: string, ...args: string[]) => inProcess('--endpoints', urlOf(name), ...args);
+  const at = (name: string, ...args: string[]) => servedCommand('--endpoints', urlOf(name), ...args);
   const statusOf = (name: string) => json(`${urlOf(name)}/v1/status`);
   const succeeds = (what: string, name: string, ...args: string[]) =>
     untilSlowly(what, async () => {
       const { code, stdout } = await at(name, ...args);
       return code === 0 ? stdout : undefined;
     });
+  /** A removal whose answer was lost may have been made. Then the next one finds no such member. */
+  const remove = (name: string) =>
+    untilSlowly(`${name} to be removed`, async () => [0, 3].includes((await at('third', 'member', 'remove', name)).code) || undefined);
   const membersAt = (name: string) =>
     until(`a leader of ${name}`, async () => {
       const status = await statusOf(name);
@@ -61,7 +64,7 @@ describe('end to end: members that come, move and go', function () {
   it('a founder of one that has peers now and loses its store is repaired by them', async () => {
     await joinNode('second', 'node-1');
     await joinNode('third', 'second');
-    await at('node-1', 'kv', 'put', 'before', '1');
+    await putKey(urlOf('node-1'), 'before', '1');
     await daemons.kill('node-1');
     rmSync(join(daemons.directory, 'node-1', 'store'), { recursive: true });
 
@@ -86,8 +89,7 @@ describe('end to end: members that come, move and go', function () {
       const told = await at('node-1', 'member', 'add', nodeId, '--name', name, '--http', urlOf(name), '--peer', peerOf(name));
       expect(told.code, told.stderr).to.equal(0);
     }
-    const status = await at('node-1', 'status', '--check', '--wait', '30s');
-    expect(status.code, status.stderr).to.equal(0);
+    await succeeds('a healthy cluster', 'node-1', 'status', '--check');
   });
 
   it('a node that is asked to leave stays if the others could not go on without it', async () => {
@@ -106,7 +108,7 @@ describe('end to end: members that come, move and go', function () {
   });
 
   it('a node that was removed while it was down finds that out', async () => {
-    await succeeds('the founder to be removed', 'third', 'member', 'remove', 'node-1');
+    await remove('node-1');
 
     start('node-1');
 
@@ -122,7 +124,7 @@ describe('end to end: members that come, move and go', function () {
     const second = urlOf('second');
     await succeeds('the second to lead', 'third', 'member', 'transfer-leader', 'second');
 
-    await succeeds('the second to be removed', 'third', 'member', 'remove', 'second');
+    await remove('second');
 
     await until('the second to know', async () => (await statusOf('second'))?.['removed'] === true || undefined);
     expect(await json(`${second}/v1/kv/before`)).to.include({ status: 503, code: 'unavailable' });
@@ -161,13 +163,12 @@ describe('end to end: a node that leaves', function () {
     rest = rest.filter((node) => node !== leader);
     const [next = 0] = rest;
 
-    const left = await leave(next, `node-${leader}`);
+    const left = await servedCommand('--endpoints', urlOf(next), 'member', 'leave', `node-${leader}`);
 
     expect(left.stdout, left.stderr).to.equal(`node-${leader} has left the cluster and stops\n`);
     await ended(pid);
-    expect(cluster.logEnd(leader)).to.include('left the cluster').and.include('stopped');
-    const put = await inProcess('--endpoints', urlOf(next), 'kv', 'put', 'still', 'writable');
-    expect(put.code, put.stderr).to.equal(0);
+    expect(readFileSync(join(cluster.directory, `node-${leader}`, 'log'), 'utf8')).to.match(/left the cluster.*"stopped"/s);
+    await putKey(urlOf(next), 'still', 'writable');
   });
 
   it('stops without being removed if it is forced to', async () => {

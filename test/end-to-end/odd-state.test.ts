@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { runWith } from '../daemon/run.ts';
-import { freePorts, json, until } from './dev-cluster.ts';
+import { freePorts, json, putKey, until } from './dev-cluster.ts';
 import { ReleaseCopy } from './release-copy.ts';
 
 describe('end to end: a node that applies a command differently', function () {
@@ -37,19 +37,17 @@ describe('end to end: a node that applies a command differently', function () {
   const valueAt = async (node: number): Promise<unknown> => (await json(`${endpoints[node - 1]}/v1/kv/k?consistency=local`))?.['value'];
 
   it('is found by the next audit, takes the state of its leader and serves again, also after a restart', async () => {
-    const headers = { 'content-type': 'application/json' };
-    const put = (value: string) => json(`${endpoints[0]}/v1/kv/k`, { method: 'PUT', headers, body: JSON.stringify({ value }) });
-    await until('a write', async () => ((await put('right'))?.['version'] === undefined ? undefined : true));
+    const log = (): string => readFileSync(join(dir, 'node-2', 'log'), 'utf8');
+    await putKey(endpoints[0], 'k', 'right');
 
-    await until('the wrong value', async () => ((await valueAt(2)) === 'wrong' ? true : undefined));
+    // The wrong value may be there for a moment only.
+    await until('the repair', () => log().includes("replaced its state with the leader's") || undefined);
     await until('the right one', async () => ((await valueAt(2)) === 'right' ? true : undefined));
     await run('kill', '2');
     await run('restart', '2');
     await until('the right one after a restart', async () => ((await valueAt(2)) === 'right' ? true : undefined));
 
-    expect(readFileSync(join(dir, 'node-2', 'log'), 'utf8'))
-      .to.contain('STATE_DIVERGENCE')
-      .and.to.contain("replaced its state with the leader's");
+    expect(log()).to.contain('STATE_DIVERGENCE');
     expect([await valueAt(1), await valueAt(3)]).to.deep.equal(['right', 'right']);
   });
 });

@@ -2,11 +2,9 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import { freePorts, json, quorate, until } from './dev-cluster.ts';
+import { executable, freePorts, inProcess, json, until } from './dev-cluster.ts';
 
-const executable = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));
 const path = `/v1/votes/${'0'.repeat(64)}/ballots`;
 
 describe("end to end: a node's operator", function () {
@@ -21,7 +19,7 @@ describe("end to end: a node's operator", function () {
     const port = await freePorts(2);
     url = `http://127.0.0.1:${port}`;
     const ports = ['--http-port', String(port), '--peer-port', String(port + 1)];
-    await quorate('cluster', 'init', '--nodes', '1', '--dir', join(directory, 'cluster'), ...ports);
+    await inProcess('cluster', 'init', '--nodes', '1', '--dir', join(directory, 'cluster'), ...ports);
     child = spawn(process.execPath, [executable, 'start', '--data-dir', dataDir], { stdio: 'ignore' });
     await until('the node to serve', async () => (await json(`${url}/v1/status`))?.['nodeId']);
   });
@@ -62,8 +60,8 @@ describe("end to end: a node's operator", function () {
       return new Promise((resolve) => ran.once('exit', (code) => resolve(code ?? -1)));
     };
 
-    const without = await quorate(...args);
-    const byDirectory = await quorate(...args, '--data-dir', dataDir);
+    const without = await inProcess(...args);
+    const byDirectory = await inProcess(...args, '--data-dir', dataDir);
 
     expect(without.code).to.equal(7);
     expect(without.stderr).to.contain('--data-dir');
