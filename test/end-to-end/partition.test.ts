@@ -18,6 +18,10 @@ const stateOf = async (endpoint: string): Promise<string | undefined> => {
   return (status?.['partition'] as { state: string } | undefined)?.state;
 };
 
+/** A node that has just lost its leader may first answer `no_leader`, and a leader `outcome_unknown`. */
+const refuses = (endpoint: string, key: string): Promise<true> =>
+  until('no_quorum', async () => ((await put(endpoint, key, 'no'))?.['code'] === 'no_quorum' ? true : undefined));
+
 describe('end to end: partitions of real processes', function () {
   this.timeout(180_000);
   let cluster: DevCluster;
@@ -49,6 +53,7 @@ describe('end to end: partitions of real processes', function () {
 
     await dev('partition', `${mute}>${others.join(',')}`);
     await until('it to know', async () => ((await stateOf(endpoint)) === 'minority' ? true : undefined));
+    await refuses(endpoint, 'simplex');
     const startMs = performance.now();
     const answers = [await put(endpoint, 'simplex', 'no'), await json(`${endpoint}/v1/kv/simplex`)];
 
@@ -66,15 +71,7 @@ describe('end to end: partitions of real processes', function () {
     await dev('partition', `${leader},${other}`);
     for (const endpoint of far)
       await until('the minority to know', async () => ((await stateOf(endpoint)) === 'minority' ? true : undefined));
-    // A node that has just lost its leader may first answer `no_leader`.
-    const refused = await Promise.all(
-      far.map((endpoint) =>
-        until('a refusal for good', async () => {
-          const answer = await put(endpoint, 'far', 'no');
-          return answer?.['code'] === 'no_leader' ? undefined : answer;
-        }),
-      ),
-    );
+    await Promise.all(far.map((endpoint) => refuses(endpoint, 'far')));
     const written = await until('the majority to write', async () => {
       const answer = await put(first, 'near', 'yes');
       return answer?.['version'] === undefined ? undefined : answer;
@@ -93,7 +90,6 @@ describe('end to end: partitions of real processes', function () {
     await until('the majority to note the split', completeSplit);
     await heal();
 
-    expect(refused.map((answer) => answer?.['code'])).to.deep.equal(['no_quorum', 'no_quorum']);
     expect(stale?.['code'], 'it was not there before the split').to.equal('not_found');
     expect(why).to.match(new RegExp(`node-${leader} does not hear node-\\d: silent for \\d+ ms`));
     const picture = join(cluster.directory, 'split.svg');
