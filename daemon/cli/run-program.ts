@@ -23,8 +23,10 @@ const signals = ['SIGINT', 'SIGTERM'] as const;
 function onSignal(signal: NodeJS.Signals): void {
   // A second signal ends the process as soon as it doesn't wait for the disk.
   if (interrupt.signal.aborted) {
-    // If `process.exit` hangs inside LevelDB, no timer or listener runs any more. Then a third signal must end it.
     for (const each of signals) process.off(each, onSignal);
+    // After its listeners, `process.exit` waits for calls to LevelDB, which `waitsForDisk` can't see. SIGINT doesn't
+    // wait, and a shell reports the same exit code for it.
+    process.once('exit', () => process.kill(process.pid, 'SIGINT'));
     setTimeout(kill, lastCallsMs);
     exit(exitCodes.interrupted);
     return;

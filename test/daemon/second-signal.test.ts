@@ -12,8 +12,10 @@ const programOf = (job: string): string => `
   await runProgram(({ interrupt, out }) => ({
     parseAsync() {
       interrupt.addEventListener('abort', () => out('stopping'));
-      out('reading');
-      return ${job};
+      const job = ${job};
+      // By then the call has reached the disk.
+      setTimeout(() => out('reading'), 100);
+      return job;
     },
   }));`;
 
@@ -22,22 +24,19 @@ describe('a second signal', function () {
 
   for (const [title, job, signal] of [
     ['ends a process whose disk hangs', "readFile('CURRENT')", 'SIGKILL'],
-    ['lets a third one end a process that hangs inside LevelDB', "new Level('.').open()", 'SIGTERM'],
+    ['ends a process that hangs inside LevelDB', "new Level('.').open()", 'SIGINT'],
   ] as const)
     it(title, async function () {
       if (process.platform !== 'linux') this.skip();
       const cwd = await mkdtemp(join(tmpdir(), 'quorate-'));
       execFileSync('mkfifo', [join(cwd, 'CURRENT')]);
       const child = spawn(process.execPath, ['--input-type=module', '-e', programOf(job)], { cwd });
-      let again: NodeJS.Timeout | undefined;
-      if (signal === 'SIGKILL') child.stdout.on('data', () => child.kill('SIGTERM'));
-      else child.stdout.once('data', () => (again = setInterval(() => child.kill('SIGTERM'), 100)));
+      child.stdout.on('data', () => child.kill('SIGTERM'));
       try {
         await once(child, 'exit', { signal: AbortSignal.timeout(10_000) });
 
         expect(child.signalCode).to.be.oneOf([signal, 'SIGKILL']);
       } finally {
-        clearInterval(again);
         child.kill('SIGKILL');
         await rm(cwd, { recursive: true });
       }
