@@ -4,6 +4,7 @@ import { type Answer, failure } from '../core/errors.ts';
 import type { NodeId } from '../core/ids.ts';
 import { Budgets } from '../intake/budgets.ts';
 import { Room } from '../intake/room.ts';
+import { maxOutputBytes } from '../state/bounds.ts';
 import { decodeOutput, encodeOutput, offsetAfter, joined, noOutput, type OutputPiece, pieceOf, restOf } from '../wire/output.ts';
 
 interface OutputPorts {
@@ -24,7 +25,16 @@ export interface WrittenOutput {
 interface Open {
   readonly unanswered: Set<NodeId>;
   piece: OutputPiece;
+  /** Size of the largest answer. */
+  answeredBytes: number;
   readonly end: () => void;
+}
+
+interface Read {
+  readonly fence: number;
+  readonly from: number;
+  readonly by: string | undefined;
+  readonly done: (answer: Answer<OutputPiece>) => void;
 }
 
 /** Limit of the output that a node keeps. Each attempt also counts as `attemptBytes`. */
@@ -34,7 +44,10 @@ const maxOpen = 512;
 /** Time for nodes to answer. */
 const patienceMs = 1000;
 /** Limit of the answers to one node, because a question is much smaller than its answer. */
-const kibibytesPerSecond = 8192;
+const bytesPerSecond = 8 * 1024 * 1024;
+/** Price of an answer with so many bytes of output. */
+const priceOf = (bytes: number): number => 1024 + bytes;
+const maxPrice = priceOf(maxOutputBytes);
 
 /**
  * The last output of attempts, by their fences. It stays in the memory of the node that got it, until newer output
@@ -47,11 +60,17 @@ export class TaskOutputs {
   readonly #answers: Budgets<NodeId>;
   readonly #open = new Map<number, Open>();
   readonly #room = new Room<string | undefined>(maxOpen, Infinity);
+  /**
+   * The answers of the last second, and the largest possible ones to open reads, by token. Other nodes ignore questions
+   * beyond their limit, whichever token has used it up. So a read waits in `#unasked` until its token has room here.
+   */
+  readonly #spent = new Room<string | undefined>(Infinity, bytesPerSecond);
+  readonly #unasked = new Set<Read>();
   #last: number;
 
   constructor(ports: OutputPorts) {
     this.#ports = ports;
-    this.#answers = new Budgets(ports.clock, kibibytesPerSecond);
+    this.#answers = new Budgets(ports.clock, bytesPerSecond);
     // Late answers to an earlier process must match no question.
     this.#last = ports.clock.unixMs() * 1000;
   }
@@ -67,23 +86,46 @@ export class TaskOutputs {
 
   /** Calls back with the output from an offset on, when all nodes have answered or the time is up. `by`: a token. */
   read(fence: number, from: number, done: (answer: Answer<OutputPiece>) => void, by?: string): void {
-    const { clusterTag, heard, send, timers } = this.#ports;
-    const [nodes, own] = [heard(), this.#restOf(fence, from)];
-    if (nodes.length === 0) return done({ ok: true, value: own });
+    if (this.#ports.heard().length === 0) return done({ ok: true, value: this.#restOf(fence, from) });
     if (!this.#room.take(by, 0))
       return done({ ok: false, failure: failure('overloaded', 'too many reads of output are waiting at this node; try again later') });
-    const id = ++this.#last;
+    this.#unasked.add({ fence, from, by, done });
+    return this.#askMore();
+  }
+
+  #askMore(): void {
+    for (const read of this.#unasked) {
+      if (!this.#spent.take(read.by, maxPrice)) continue;
+      this.#unasked.delete(read);
+      this.#ask(read);
+    }
+  }
+
+  #ask({ fence, from, by, done }: Read): void {
+    const { clusterTag, heard, send, timers } = this.#ports;
+    const [id, nodes] = [++this.#last, heard()];
     const end = (): void => {
+      if (!this.#open.delete(id)) return;
       cancel();
-      if (this.#open.delete(id)) this.#room.free(by, 0);
+      this.#room.free(by, 0);
       done({ ok: true, value: open.piece });
+      this.#pay(by, priceOf(open.answeredBytes));
     };
     const cancel = timers.after(patienceMs, end);
-    const open: Open = { unanswered: new Set(nodes), piece: own, end };
+    const open: Open = { unanswered: new Set(nodes), piece: this.#restOf(fence, from), answeredBytes: 0, end };
     this.#open.set(id, open);
     const frame = encodeOutput(clusterTag, { kind: 'ask', id, fence, from });
     for (const node of nodes) send(node, frame);
-    return undefined;
+  }
+
+  /** Frees what a read has not used at once, and its price after a second. */
+  #pay(by: string | undefined, price: number): void {
+    this.#spent.free(by, maxPrice - price, 0);
+    this.#ports.timers.after(1000, () => {
+      this.#spent.free(by, price);
+      this.#askMore();
+    });
+    this.#askMore();
   }
 
   onFrame(from: NodeId, bytes: Uint8Array): void {
@@ -92,11 +134,12 @@ export class TaskOutputs {
     if (frame?.kind === 'ask') {
       const piece = this.#restOf(frame.fence, frame.from);
       const answer = (): void => send(from, encodeOutput(clusterTag, { kind: 'piece', id: frame.id, ...piece }));
-      this.#answers.serve(from, 1 + piece.bytes.length / 1024, answer);
+      this.#answers.serve(from, priceOf(piece.bytes.length), answer);
     } else if (frame !== undefined) {
       const open = this.#open.get(frame.id);
       if (open?.unanswered.delete(from) !== true) return;
       open.piece = joined(open.piece, frame);
+      open.answeredBytes = Math.max(open.answeredBytes, frame.bytes.length);
       if (open.unanswered.size === 0) open.end();
     }
   }

@@ -10,21 +10,23 @@ const kibibyte = 1024;
 /** Three nodes whose frames arrive at once, except at those that are deaf. */
 function network(deaf: readonly NodeId[] = []) {
   const timers: (() => void)[] = [];
+  const clock = { nowMs: 0, monotonicMs: (): number => clock.nowMs, unixMs: () => 0 };
   const nodeAt = (self: NodeId): TaskOutputs =>
     new TaskOutputs({
       clusterTag: 7,
       heard: () => ids.filter((id) => id !== self),
       send: (to, frame) => (deaf.includes(to) ? undefined : [a, b, c][ids.indexOf(to)]?.onFrame(self, frame)),
-      clock: { monotonicMs: () => 0, unixMs: () => 0 },
+      clock,
       timers: {
         after(_ms, job) {
-          timers.push(job);
-          return () => {};
+          let isCancelled = false;
+          timers.push(() => isCancelled || job());
+          return () => void (isCancelled = true);
         },
       },
     });
   const [a, b, c] = [nodeAt(nodeId('n1')), nodeAt(nodeId('n2')), nodeAt(nodeId('n3'))];
-  return { a, b, c, timers };
+  return { a, b, c, timers, clock };
 }
 
 function read(node: TaskOutputs, fence: number, from = 0, by?: string): readonly unknown[] {
@@ -99,6 +101,30 @@ describe('node: output of tasks', () => {
     expect(refused).to.have.length(600 - 256);
     expect(other).to.deep.equal([0, 'here']);
     expect(read(a, 1, 0, 'flood')).to.deep.equal([]);
+  });
+
+  it('is whole for a token while another reads more than a node answers in a second', () => {
+    const { a, b } = network();
+    const text = 'x'.repeat(64 * kibibyte);
+    b.write(1, { text });
+    b.write(2, { text: 'here' });
+
+    for (let i = 0; i < 200; i++) read(a, 1, 0, 'flood');
+
+    expect(read(a, 2, 0, 'shop')).to.deep.equal([0, 'here']);
+  });
+
+  it("is whole, but later, beyond a token's share of a second", () => {
+    const { a, b, timers, clock } = network();
+    b.write(1, { text: 'x'.repeat(64 * kibibyte) });
+
+    const reads = Array.from({ length: 200 }, () => read(a, 1, 0, 'flood'));
+    for (let second = 0; second < 3; second++) {
+      clock.nowMs += 1000;
+      for (const job of timers.splice(0)) job();
+    }
+
+    expect(reads.map(([, text]) => String(text).length)).to.deep.equal(reads.map(() => 64 * kibibyte));
   });
 
   it('is sent by a worker until the cluster has taken it', () => {
