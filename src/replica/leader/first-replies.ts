@@ -4,7 +4,9 @@ import type { Reply } from '../../wire/questions.ts';
 
 type Respond = (reply: Reply) => void;
 
-/** Limit of remembered questions; the oldest makes room. */
+type Asked = AgingMap<number, { reply: Reply | undefined }>;
+
+/** Limit of remembered questions. The oldest of the node that has the most makes room. */
 const maxKept = 1024;
 
 /**
@@ -12,26 +14,32 @@ const maxKept = 1024;
  * judged by itself, the client could get the refusal of one, and the next would make the change.
  */
 export class FirstReplies {
-  #asked = new AgingMap<string, { reply: Reply | undefined }>();
+  readonly #byNode = new Map<NodeId, Asked>();
 
   /** Calls `answer` for the first copy only. If it `mayDrop` a question, also for the others until one is answered. */
   once(from: NodeId, id: number, mayDrop: boolean, respond: Respond, answer: (respond: Respond) => void): void {
-    const key = `${id} ${from}`;
-    const known = this.#asked.get(key);
+    const asked: Asked = this.#byNode.get(from) ?? new AgingMap();
+    const known = asked.get(id);
     if (known?.reply !== undefined) return respond(known.reply);
     if (known !== undefined && !mayDrop) return undefined;
     const first = known ?? { reply: undefined };
-    this.#asked.set(key, first);
-    const { oldest } = this.#asked;
-    if (oldest !== undefined && this.#asked.size > maxKept) this.#asked.delete(oldest);
+    this.#byNode.set(from, asked.set(id, first));
+    this.#makeRoom();
     return answer((reply) => {
       first.reply ??= reply;
       respond(first.reply);
     });
   }
 
+  #makeRoom(): void {
+    const all = [...this.#byNode.values()];
+    if (all.reduce((sum, { size }) => sum + size, 0) <= maxKept) return;
+    const most = all.reduce((a, b) => (b.size > a.size ? b : a));
+    if (most.oldest !== undefined) most.delete(most.oldest);
+  }
+
   /** Leadership is over, and with it the work on all questions. */
   clear(): void {
-    this.#asked = new AgingMap();
+    this.#byNode.clear();
   }
 }
