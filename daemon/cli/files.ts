@@ -1,6 +1,6 @@
 import { access, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { codeOf } from '../../src/core/errors.ts';
+import { codeOf, isDiskFull } from '../../src/core/errors.ts';
 import { CliError, exitCodes, messageOf } from './errors.ts';
 
 export const isThere = (path: string): Promise<boolean> =>
@@ -64,7 +64,7 @@ export async function namingFullDisk<T>(path: string, job: () => Promise<T>): Pr
   try {
     return await job();
   } catch (error) {
-    const isFull = codeOf(error) === 'ENOSPC' || (error instanceof Error && codeOf(error.cause) === 'ENOSPC');
+    const isFull = isDiskFull(error) || (error instanceof Error && isDiskFull(error.cause));
     if (!isFull) throw error;
     throw new CliError(exitCodes.error, `the disk of ${path} is full`, 'make room, then run the same command again', { cause: error });
   }

@@ -87,3 +87,10 @@ export const failure = (code: FailureCode, detail: string, data?: Failure['data'
 /** Code of a system error, for example ENOENT; empty if there is none. */
 export const codeOf = (error: unknown): string =>
   error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : '';
+
+/** EDQUOT on Linux and on macOS. Node.js 20 has no name for it. */
+const quotaErrors: readonly unknown[] = [-122, -69];
+
+/** Whether a write has failed because the disk is full, or the user's quota on it. */
+export const isDiskFull = (error: unknown): boolean =>
+  ['ENOSPC', 'EDQUOT'].includes(codeOf(error)) || (error instanceof Error && 'errno' in error && quotaErrors.includes(error.errno));

@@ -1,5 +1,5 @@
 import { assert } from '../core/assert.ts';
-import { codeOf } from '../core/errors.ts';
+import { isDiskFull } from '../core/errors.ts';
 import type { LogIndex, Term } from '../core/ids.ts';
 import type { Entry, SnapshotMeta } from '../raft/messages.ts';
 import type { SnapshotReceived } from '../raft/ready.ts';
@@ -400,7 +400,7 @@ export class DurableStore implements RaftStore, VoteStore, Checkable {
     // A node whose log finds no space ends. Without a snapshot that arrives it can't go on either.
     const canWait = staging !== this.#arriving;
     this.#engine.appendFile(snapshotFile(staging.id), records, { sync, canWait }, (error) => {
-      if (codeOf(error) === 'ENOSPC') {
+      if (isDiskFull(error)) {
         return done(new StorageError('full', `the disk has no space left for a snapshot in ${this.#directory}`, { cause: error }));
       }
       if (error !== undefined) this.#fail(error);

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fillDirectory } from '../../../daemon/cli/files.ts';
 
@@ -24,6 +24,16 @@ describe('daemon: a command that fills a directory', () => {
     expect(error).to.have.property('message', `the disk of ${folder} is full`);
     expect(error).to.have.property('next').that.includes('run the same command again');
     expect(readdirSync(folder)).to.deep.equal([]);
+  });
+
+  it('takes an exceeded quota for a full disk, also where Node.js has no name for it', async () => {
+    for (const code of ['EDQUOT', 'UNKNOWN']) {
+      const job = () => Promise.reject(Object.assign(new Error('write'), { code, errno: -constants.errno.EDQUOT }));
+
+      const error = await fillDirectory(folder, 0o700, job).catch((why: unknown) => why);
+
+      expect(error).to.have.property('message', `the disk of ${folder} is full`);
+    }
   });
 
   it('fills a new disk, which has only a directory for lost files', async () => {
