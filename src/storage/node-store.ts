@@ -32,6 +32,8 @@ interface NodeStoreOptions {
 const maxDamagedKept = 3;
 /** The place of a damaged store within a store that is a mount of its own. */
 const mountedAside = 'damaged';
+/** That place until all files are in it. If a start finds it, the last one has ended in the middle of the move. */
+const mountedMoving = 'damaged.moving';
 /** The place of a copy for reading within such a store. The disk around it may be small. */
 const mountedDraft = 'copy';
 
@@ -63,6 +65,7 @@ async function openLocked(
     await tryOnCopy({ directory, identity, last }, isAlone);
     return openLevelStore({ directory, identity, logger, rejoining: lossOf(hadStore, isAlone, nonce, mayHaveRun), kept, last }, release);
   };
+  if (await isThere(join(directory, mountedMoving))) await moveContents(directory);
   await placeCopy(dataDir, directory, isAlone);
   const opened = await open().catch(async (error: unknown) => {
     if (!(error instanceof StorageError) || error.code !== 'damaged') throw error;
@@ -182,14 +185,17 @@ export async function isMount(dataDir: string, directory: string): Promise<boole
   return mounts.split('\n').some((line) => line.split(' ')[4] === path);
 }
 
-/** Moves the content of a mount into a directory within it, and deletes what was there before. */
+/** Moves the content of a mount into a directory within it, and deletes what was there before. May be repeated. */
 async function moveContents(directory: string): Promise<string> {
-  const aside = join(directory, mountedAside);
+  const [aside, moving] = [join(directory, mountedAside), join(directory, mountedMoving)];
   await rm(aside, { recursive: true, force: true });
-  await mkdir(aside);
+  await mkdir(moving, { recursive: true });
+  await syncPath(directory);
   for (const name of await readdir(directory)) {
-    if (name !== mountedAside && name !== 'lost+found') await rename(join(directory, name), join(aside, name));
+    if (name !== mountedMoving && name !== 'lost+found') await rename(join(directory, name), join(moving, name));
   }
+  for (const path of [moving, directory]) await syncPath(path);
+  await rename(moving, aside);
   await syncPath(directory);
   return aside;
 }

@@ -340,6 +340,30 @@ describe('storage: the store of a node', function () {
     }
   });
 
+  it('is set aside as a whole within its mount if a start has ended in the middle of that', async function () {
+    await live();
+    const store = join(dataDir, 'store');
+    const snapshots = join(store, 'snapshots');
+    if (spawnSync('mount', ['--bind', store, store]).status !== 0) this.skip();
+    try {
+      await damage();
+      const names = await readdir(store);
+      // A mount can't be moved, so this start ends after the first files.
+      spawnSync('mount', ['--bind', snapshots, snapshots]);
+      const refusal = await openOnce().catch(String);
+      spawnSync('umount', [snapshots]);
+
+      const opened = await openOnce();
+      await opened.store.close();
+
+      expect(refusal).to.contain('EBUSY');
+      expect(opened.state.hardState.rejoining).to.satisfy(isCertainLoss);
+      expect(await readdir(join(store, 'damaged'))).to.have.members(names);
+    } finally {
+      spawnSync('umount', ['--recursive', store]);
+    }
+  });
+
   it('is lost, and refused on the only voter, if a copy was put back so incompletely that nothing can be rebuilt', async () => {
     for (const isAlone of [true, false]) {
       await live(isAlone);
