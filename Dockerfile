@@ -12,6 +12,10 @@ RUN npm run build \
   && npm ci --prefix package --omit=dev --ignore-scripts
 
 FROM node:24-slim
+# Process 1 must reap orphans, and can't kill itself if a disk hangs. So tini is process 1.
+RUN apt-get update \
+  && apt-get install --yes --no-install-recommends tini \
+  && rm -rf /var/lib/apt/lists/*
 COPY --from=build /build/package /opt/quorate
 # A new volume gets the owner of the directory that it is mounted on.
 RUN ln -s /opt/quorate/bin/quorate.js /usr/local/bin/quorate \
@@ -24,5 +28,5 @@ EXPOSE 7401 7501
 STOPSIGNAL SIGTERM
 # Not readiness: a node without a quorum must not be restarted.
 HEALTHCHECK --interval=10s --timeout=10s --start-period=30s CMD ["quorate", "status", "--check", "live"]
-ENTRYPOINT ["quorate"]
+ENTRYPOINT ["tini", "-s", "--", "quorate"]
 CMD ["start"]

@@ -65,8 +65,6 @@ services:
       <<: *client
       QUORATE_TOKEN_FILE: /etc/quorate/worker.token
     volumes: ['tokens:/etc/quorate:ro']
-    # Reaps what its commands leave behind.
-    init: true
     restart: unless-stopped
     healthcheck: { disable: true }
     depends_on:

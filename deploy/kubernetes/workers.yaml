@@ -14,6 +14,8 @@ spec:
       automountServiceAccountToken: false
       # The variables of the service would be taken for settings.
       enableServiceLinks: false
+      # A `command` replaces the image's tini. With this, the pod's pause container is process 1.
+      shareProcessNamespace: true
       containers:
         - name: worker
           # Your image, with Quorate and the program that does a task.

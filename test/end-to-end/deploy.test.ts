@@ -246,6 +246,8 @@ describe('deployment files', () => {
 
     expect(copied.filter((source) => !existsSync(join(root, source)) || ignored.includes(source))).to.deep.equal([]);
     expect(file).to.match(/^USER 10001:10001$/m);
+    // Process 1 can't kill itself, and has to reap orphans.
+    expect(argsOf(/^ENTRYPOINT (.*)$/m)).to.deep.equal(['tini', '-s', '--', 'quorate']);
     await expectKnown(argsOf(/^HEALTHCHECK .* CMD (.*)$/m).slice(1));
     await expectKnown(argsOf(/^CMD (.*)$/m));
   });

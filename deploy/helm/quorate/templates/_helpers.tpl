@@ -23,6 +23,8 @@ securityContext:
 {{- define "quorate.podSpec" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
+# A `command` replaces the image's tini. With this, the pod's pause container is process 1.
+shareProcessNamespace: true
 imagePullSecrets: {{- toYaml .Values.imagePullSecrets | nindent 2 }}
 nodeSelector: {{- toYaml .Values.nodeSelector | nindent 2 }}
 tolerations: {{- toYaml .Values.tolerations | nindent 2 }}
