@@ -35,6 +35,8 @@ interface Word {
 const patienceMs = 24 * 3_600_000;
 /** Shorter than the timeout of a request. */
 const answerMs = 4000;
+/** Time after a version change in which a request to finish may be the repeat of the one that caused it. */
+const repeatMs = 10 * 60_000;
 /** Enough to hash a state of some gigabytes. */
 const auditMs = 10 * 60_000;
 /** A learner that was away for longer doesn't block an upgrade. When it returns, it stops until it is upgraded. */
@@ -59,6 +61,8 @@ export class Upgrade {
   #rise: Rise | undefined;
   /** Set while the new version is on its way through the log. */
   #isRaising = false;
+  /** The log's time of the last version change. Followers note it too. */
+  #raisedTs = -Infinity;
   #waiting: ((reply: Reply) => void)[] = [];
 
   constructor(context: Context, divergence: Divergence, pipeline: Pick<Pipeline, 'proposeNow'>) {
@@ -157,6 +161,7 @@ export class Upgrade {
 
   /** The version was raised. */
   onRaised(): void {
+    this.#raisedTs = this.#context.applier.state.ts;
     this.#isRaising = false;
     for (const respond of this.#waiting.splice(0)) respond(this.#status());
   }
@@ -217,6 +222,8 @@ export class Upgrade {
     // A dishonest member may have made up a version, and be left out for that.
     const newest = Math.max(...this.#asked(without, nowMs).map((node) => this.#wordOf(node).knows));
     if (this.#agreed(without, nowMs) >= newest) return undefined;
+    // The previous leader has finished, and its answer was lost. Members that are still silent change nothing of that.
+    if (newest <= this.#version && this.#context.applier.state.ts - this.#raisedTs < repeatMs) return undefined;
     const behind = members(this.#context.raft.configuration).filter(
       (node) => !without.includes(node) && this.#allows(this.#wordOf(node)) < newest,
     );

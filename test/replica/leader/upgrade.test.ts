@@ -94,6 +94,20 @@ describe('replica: upgrades', () => {
     expect(failed?.detail).to.match(/^no word yet from n3/);
   });
 
+  it('has finished for a new leader that has not heard the members yet, if the version has just risen', () => {
+    const leader = new Leader();
+    leader.proposed.push({ op: 'SetStateVersion', version: 3 });
+    leader.apply();
+
+    const repeated = leader.finish();
+    Object.defineProperty(leader.applier.state, 'ts', { value: hourMs });
+    // By now a silent member may have the release after that.
+    const later = leader.finish();
+
+    expect(repeated).to.deep.include({ kind: 'upgrade', version: 3 });
+    expect(failureOf(later)?.detail).to.match(/^no word yet from n2/);
+  });
+
   it('leaves out a dead voter by name, but no more than the cluster can spare', () => {
     const leader = new Leader();
     leader.hear([[n2, 3]]);
