@@ -160,10 +160,9 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
     const count = waiting.get(socket) ?? 0;
     if (count === maxWaiting) return cutOff(socket);
     waiting.set(socket, count + 1);
-    socket.pause();
+    // The socket is not paused, because only a read shows that the client has left. A large body pauses it by itself.
     before.once('close', () => {
       waiting.set(socket, (waiting.get(socket) ?? 1) - 1);
-      socket.resume();
       // After the last answer of a connection, Node would neither send nor close another one.
       if (socket.writable) serve();
     });
@@ -180,6 +179,29 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
   server.maxConnections = connections;
   boundAddresses(server, Math.max(1, Math.floor(connections * maxAddressShare)));
   return server;
+}
+
+/** Time for which a connection with an unanswered claim may go unread. */
+const maxUnreadMs = 1000;
+
+/**
+ * Closes the connection if a large request behind this one stops its reading for long. The node would not notice that
+ * the client has left, and would give it tasks.
+ */
+export function closeIfUnread(response: ServerResponse): void {
+  const { socket } = response.req;
+  let timer: NodeJS.Timeout | undefined;
+  const onPause = (): void => {
+    clearTimeout(timer);
+    timer = setTimeout(() => socket.isPaused() && !response.headersSent && socket.destroy(), maxUnreadMs);
+  };
+  if (response.closed) return;
+  if (socket.isPaused()) onPause();
+  socket.on('pause', onPause);
+  response.once('close', () => {
+    clearTimeout(timer);
+    socket.off('pause', onPause);
+  });
 }
 
 /** HTTP/1.1 demands a `Host` (RFC 9112 §3.2). */

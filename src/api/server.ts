@@ -11,7 +11,7 @@ import { anyAnswer } from './answers.ts';
 import { type BrowserGuard, browserGuard, type BrowserRules } from './access.ts';
 import { Access, type AccessRules, anyone, bearerOf, type Caller, rightsOf } from './callers.ts';
 import { byVoter, upgradeKeysByVoter } from './by-voter.ts';
-import { backlog, clientServer, closeServer, refuseBroken, renewTls, sourceOf, type Tls } from './client-port.ts';
+import { backlog, clientServer, closeIfUnread, closeServer, refuseBroken, renewTls, sourceOf, type Tls } from './client-port.ts';
 import { serveDashboard } from './dashboard.ts';
 import { FirstAnswers } from './first-answers.ts';
 import { NodeDrain } from './node-drain.ts';
@@ -360,6 +360,7 @@ async function serve(
   { node, open, turn, reserve, firstAnswers, caller }: Served,
 ): Promise<unknown> {
   const signal = open.signalOf(reply.raw, each.isWait);
+  if (each.path === '/v1/agents/:id/claims') closeIfUnread(reply.raw);
   const header = (name: string): string | undefined => {
     const value = request.headers[name];
     return typeof value === 'string' ? value : undefined;

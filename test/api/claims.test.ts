@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { expect } from 'chai';
 import { failure, QuorateError } from '../../src/core/errors.ts';
 import { agentId, taskId } from '../../src/core/ids.ts';
-import type { NodeService } from '../../src/node/service.ts';
+import type { Interruption, NodeService } from '../../src/node/service.ts';
 import type { HandedTask } from '../../src/replica/requests/claims.ts';
 import { maxReturns } from '../../src/tasks/limits.ts';
 import { until } from '../end-to-end/dev-cluster.ts';
@@ -42,6 +42,35 @@ describe('api: claims over HTTP', () => {
     const task = await until('the attempt to begin', () => tasksOf('begun').find(({ state }) => state === 'running'));
     expect(task).to.include({ attempt: 1, agent: 'silent' });
   });
+
+  for (const [what, length, sent] of [
+    ['half a request', 10, 5],
+    ['a large request', 200_000, 200_000],
+  ] as const)
+    it(`a claim ends with its connection, also if ${what} waits behind it`, async () => {
+      let signal: Interruption | undefined;
+      const claim: NodeService['claim'] = (request, bounds) => {
+        signal = bounds?.signal;
+        return own.node.service.claim(request, bounds);
+      };
+      const own: LocalNode = await localNode({}, changedBy({ claim }));
+      const post = (path: string, bytes: number): string => `POST ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${bytes}\r\n\r\n`;
+      const socket = connect(Number(new URL(own.base).port), '127.0.0.1').on('error', () => {});
+      try {
+        const agent = await fetch(`${own.base}/v1/agents/gone`, { method: 'PUT', body: JSON.stringify({ capabilities: ['none'] }) });
+        const { generation } = (await agent.json()) as { generation: number };
+        const body = JSON.stringify({ generation, waitMs: 30_000 });
+        socket.write(post('/v1/agents/gone/claims', body.length) + body);
+        const waiting = await until('the claim to wait', () => signal);
+
+        socket.end(post('/v1/tasks', length) + 'x'.repeat(sent));
+
+        await new Promise<void>((resolve) => waiting.addEventListener('abort', resolve));
+      } finally {
+        socket.destroy();
+        await own.stop();
+      }
+    }).timeout(10_000);
 
   it("a repeat of a task's heartbeat succeeds only if it renews the lease, and adds no output", async () => {
     const { generation } = await call('PUT', '/v1/agents/repeater', { capabilities: ['repeat'] });
