@@ -6,16 +6,21 @@ import type { TransportHandlers } from '../../src/transport/link.ts';
 import type { TransportLimits } from '../../src/transport/send-queue.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import type { LogFields, Logger } from '../../src/core/logger.ts';
-import { createServer } from 'node:net';
+import { freePorts } from '../end-to-end/dev-cluster.ts';
 
 export const clusterId = 'test-cluster';
 
-/** Waits until the condition holds. Fails with `words` after `boundMs`. */
+/** A longer turn of the event loop is a stall, in which the code under test could not run either. */
+const longestTurnMs = 50;
+
+/** Waits until the condition holds. Fails with `words` after `boundMs`, not counting the stalls of this process. */
 export async function eventually(condition: () => boolean, words: string, boundMs = 10_000): Promise<void> {
-  const end = performance.now() + boundMs;
+  let waitedMs = 0;
   while (!condition()) {
-    if (performance.now() > end) throw new Error(`did not happen within ${boundMs} ms: ${words}`);
+    if (waitedMs > boundMs) throw new Error(`did not happen within ${boundMs} ms: ${words}`);
+    const beganMs = performance.now();
     await new Promise((resolve) => setTimeout(resolve, 5));
+    waitedMs += Math.min(performance.now() - beganMs, longestTurnMs);
   }
 }
 
@@ -70,16 +75,6 @@ export class LogRecorder implements Logger {
 
 export const newIdentity = async (): Promise<Identity> => loadIdentity((await createIdentity()).privateKeyBytes);
 
-/** A port that was free a moment ago. */
-export async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const address = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  if (address === null || typeof address === 'string') throw new Error('no port');
-  return address.port;
-}
-
 export interface TestNode {
   readonly id: NodeId;
   readonly identity: Identity;
@@ -94,14 +89,12 @@ export interface Seat {
   readonly member: TransportMember;
 }
 
-/** Identities with a port for each. */
-export const newSeats = (count: number): Promise<Seat[]> =>
-  Promise.all(
-    Array.from({ length: count }, async () => {
-      const identity = await newIdentity();
-      return { identity, member: { nodeId: identity.nodeId, host: '127.0.0.1', port: await freePort() } };
-    }),
-  );
+/** Identities with a port for each. The system could give a port of its own choice again before a node listens on it. */
+export async function newSeats(count: number): Promise<Seat[]> {
+  const identities = await Promise.all(Array.from({ length: count }, newIdentity));
+  const first = await freePorts(count);
+  return identities.map((identity, i) => ({ identity, member: { nodeId: identity.nodeId, host: '127.0.0.1', port: first + i } }));
+}
 
 /** Starts transports, and stops those still running at the end of a test. */
 export class Cluster {

@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { defined } from '../../../src/core/assert.ts';
-import { allLinked, Cluster, eventually, freePort, newSeats, type TestNode } from '../support.ts';
+import { freePorts } from '../../end-to-end/dev-cluster.ts';
+import { allLinked, Cluster, eventually, newSeats, type TestNode } from '../support.ts';
 
 const cluster = new Cluster();
 const relays: Relay[] = [];
@@ -25,7 +26,7 @@ class Relay {
   }
 
   async listen(): Promise<number> {
-    const port = await freePort();
+    const port = await freePorts(1);
     await once(this.#server.listen(port, '127.0.0.1'), 'listening');
     return port;
   }
@@ -82,7 +83,7 @@ describe('The addresses of members', () => {
   it('delay no link to a node that has moved, if its old host is silent', async () => {
     const [a, b] = await pair();
     await b.transport.stop();
-    const member = { ...b.member, port: await freePort() };
+    const member = { ...b.member, port: await freePorts(1) };
     a.transport.setMembers([member]);
     const silent = createServer().listen(b.member.port, b.member.host);
     const [dial] = (await once(silent, 'connection')) as [Socket];
@@ -96,7 +97,7 @@ describe('The addresses of members', () => {
   it('lead a direct connection to a node that has moved and has dialled first', async () => {
     const [a, b] = await pair();
     await b.transport.stop();
-    const member = { ...b.member, port: await freePort() };
+    const member = { ...b.member, port: await freePorts(1) };
     const failures = (): number => a.log.lines.filter(({ message }) => message === 'could not open a link').length;
     await eventually(() => failures() >= 4, 'slow retries');
     a.transport.setMembers([member]);

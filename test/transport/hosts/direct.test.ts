@@ -7,7 +7,8 @@ import { DirectConnections } from '../../../src/transport/direct.ts';
 import { FrameReader, maxLinkFrameBytes } from '../../../src/transport/framing.ts';
 import type { Identity } from '../../../src/transport/identity.ts';
 import { libp2pSettings, offersDirect, peerProtocols } from '../../../src/transport/libp2p-settings.ts';
-import { allLinked, Cluster, clusterId, eventually, freePort, newIdentity, newSeats, type TestNode } from '../support.ts';
+import { freePorts } from '../../end-to-end/dev-cluster.ts';
+import { allLinked, Cluster, clusterId, eventually, newIdentity, newSeats, type TestNode } from '../support.ts';
 
 const cluster = new Cluster();
 
@@ -127,7 +128,7 @@ describe('transport: direct connections between members', () => {
   it('are no condition: frames stay on libp2p if the peer port can not be reached', async () => {
     const [first, second] = await newSeats(2);
     if (first === undefined || second === undefined) throw new Error('two seats');
-    const a = await cluster.start(first, [first.member, { ...second.member, port: await freePort() }]);
+    const a = await cluster.start(first, [first.member, { ...second.member, port: await freePorts(1) }]);
     const b = await cluster.start(second, [first.member, second.member]);
     await eventually(() => allLinked([a, b]), 'both links, over the connection that b dialled');
 
@@ -214,13 +215,21 @@ describe('transport: what a direct connection takes', () => {
       (error: unknown) => (error instanceof Error ? error.name : 'no error'),
     );
 
+  /** A refused attempt would wait for its timeout. This ends the attempts of `from` once `at` has refused as many. */
+  async function refusals(from: Side, at: Side, ...secrets: Uint8Array[]): Promise<string[]> {
+    const attempts = secrets.map((secret) => failure(from.direct.connect(at.identity.nodeId, at.address, secret)));
+    await eventually(() => at.refused >= secrets.length, 'the refusals', 2000);
+    from.direct.close();
+    return await Promise.all(attempts);
+  }
+
   it('connects the peer that got the offer, once', async () => {
-    const [here, there] = [await start(), await start({ openTimeoutMs: 500 })];
+    const [here, there] = [await start(), await start()];
     const taken: TLSSocket[] = [];
     const { secret } = here.direct.offer(there.identity.nodeId, (socket) => taken.push(socket));
 
     const opened = await there.direct.connect(here.identity.nodeId, here.address, secret);
-    const again = await failure(there.direct.connect(here.identity.nodeId, here.address, secret));
+    const [again] = await refusals(there, here, secret);
     opened.write('hello');
     const [heard] = await once(taken[0] ?? opened, 'data');
 
@@ -229,23 +238,21 @@ describe('transport: what a direct connection takes', () => {
   });
 
   it('refuses a wrong secret, and one that was withdrawn', async () => {
-    const [here, there] = [await start(), await start({ openTimeoutMs: 500 })];
+    const [here, there] = [await start(), await start()];
     const withdrawn = here.direct.offer(there.identity.nodeId, () => {});
     withdrawn.withdraw();
 
-    const attempts = [new Uint8Array(32), withdrawn.secret].map((secret) =>
-      failure(there.direct.connect(here.identity.nodeId, here.address, secret)),
-    );
+    const outcomes = await refusals(there, here, new Uint8Array(32), withdrawn.secret);
 
-    expect(await Promise.all(attempts)).to.deep.equal(['AbortError', 'AbortError']);
+    expect(outcomes).to.deep.equal(['AbortError', 'AbortError']);
     expect(here.refused).to.equal(2);
   });
 
   it('refuses another node with the right secret, and then still takes the right one', async () => {
-    const [here, there, thief] = [await start(), await start(), await start({ openTimeoutMs: 500 })];
+    const [here, there, thief] = [await start(), await start(), await start()];
     const { secret } = here.direct.offer(there.identity.nodeId, () => {});
 
-    const stolen = await failure(thief.direct.connect(here.identity.nodeId, here.address, secret));
+    const [stolen] = await refusals(thief, here, secret);
     const own = await failure(there.direct.connect(here.identity.nodeId, here.address, secret));
 
     expect([stolen, own]).to.deep.equal(['AbortError', 'opened']);

@@ -163,7 +163,7 @@ describe('transport: members that misbehave', () => {
     const incoming: Stream[] = [];
     await startRaw(given.seat, (stream) => incoming.push(stream));
     await eventually(
-      () => incoming.length > 0 && given.a.recorder.isUp(given.seat.identity.nodeId) && given.b.recorder.isUp(given.seat.identity.nodeId),
+      () => incoming.length >= 2 && given.a.recorder.isUp(given.seat.identity.nodeId) && given.b.recorder.isUp(given.seat.identity.nodeId),
       'both dial',
     );
 

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { privateKeyToProtobuf } from '@libp2p/crypto/keys';
 import type { TransportMember } from '../../../src/transport/libp2p-transport.ts';
 import type { PeerCommand, PeerReport } from '../peer-process.ts';
-import { Cluster, eventually, newSeats } from '../support.ts';
+import { Cluster, clusterId, eventually, newSeats } from '../support.ts';
 import type { Seat, TestNode } from '../support.ts';
 
 const cluster = new Cluster();
@@ -16,7 +16,7 @@ async function startChild(seat: Seat, members: readonly TransportMember[], execA
   const child = fork(fileURLToPath(new URL('../peer-process.js', import.meta.url)), { execArgv });
   children.push(child);
   const keyHex = Buffer.from(privateKeyToProtobuf(seat.identity.privateKey)).toString('hex');
-  tell(child, { kind: 'start', keyHex, port: seat.member.port, members });
+  tell(child, { kind: 'start', clusterId, keyHex, port: seat.member.port, members });
   await once(child, 'message');
   return child;
 }
@@ -32,6 +32,8 @@ async function scene(): Promise<{ node: TestNode; child: ChildProcess; seat: Sea
   const members = [here.member, seat.member];
   const node = await cluster.start(here, members);
   const child = await startChild(seat, members);
+  tell(child, { kind: 'link' });
+  await once(child, 'message');
   await eventually(() => node.recorder.isUp(seat.member.nodeId), 'the link to the other process');
   return { node, child, seat, members };
 }
@@ -89,15 +91,12 @@ describe('transport: a peer in another process', () => {
 
   it('does not hold up our stop when its event loop stalls', async () => {
     const { node, child, seat } = await scene();
-    let unblocked = false;
-    child.once('message', () => {
-      unblocked = true;
-    });
-    tell(child, { kind: 'block', forMs: 2500 });
+    let isStopped = false;
+    tell(child, { kind: 'block', forMs: 600_000 });
     for (let i = 0; i < 20; i++) node.transport.send(seat.member.nodeId, new Uint8Array(1024 * 1024));
 
-    await node.transport.stop();
+    void node.transport.stop().then(() => (isStopped = true));
 
-    expect(unblocked).to.equal(false);
+    await eventually(() => isStopped, 'the stop', 2500);
   });
 });

@@ -5,18 +5,8 @@ import { createIdentity, loadIdentity } from '../../../src/transport/identity.ts
 import { ListenError, startLibp2pTransport } from '../../../src/transport/libp2p-transport.ts';
 import { libp2pSettings, toMultiaddr } from '../../../src/transport/libp2p-settings.ts';
 import { transportConformance } from '../../conformance/transport.ts';
-import {
-  Cluster,
-  LogRecorder,
-  Recorder,
-  allLinked,
-  clusterId,
-  eventually,
-  freePort,
-  newIdentity,
-  newSeats,
-  patterned,
-} from '../support.ts';
+import { freePorts } from '../../end-to-end/dev-cluster.ts';
+import { Cluster, LogRecorder, Recorder, allLinked, clusterId, eventually, newIdentity, newSeats, patterned } from '../support.ts';
 import type { Seat } from '../support.ts';
 
 const cluster = new Cluster();
@@ -238,7 +228,7 @@ describe('transport: links of libp2p', () => {
   it('come up with a node that is only dialled once it is dialled', async () => {
     const [first, second] = await seatsOf(2);
     const members = [first.member, second.member];
-    const elsewhere = { ...second.member, port: await freePort(), dialOnly: true };
+    const elsewhere = { ...second.member, port: await freePorts(1), dialOnly: true };
     const a = await cluster.start(first, [first.member, elsewhere]);
     const b = await cluster.start(second, members);
 

@@ -4,6 +4,8 @@ import type { Pubsub, PubsubVerdict } from '../../../src/transport/pubsub.ts';
 import { Cluster, eventually, newSeats, type TestNode } from '../support.ts';
 
 const boundMs = 60_000;
+/** Numbers all messages, so that none counts as heard because an earlier one was. */
+let published = 0;
 
 interface Member {
   readonly node: TestNode;
@@ -48,8 +50,8 @@ describe('transport: gossipsub among members', () => {
    */
   async function reaches(from: Member, others: readonly Member[], withinMs = boundMs): Promise<void> {
     const endMs = performance.now() + withinMs;
-    for (let count = 0; performance.now() < endMs; count++) {
-      const text = `${from.node.id.slice(-8)} ${count}`;
+    while (performance.now() < endMs) {
+      const text = `${from.node.id.slice(-8)} ${published++}`;
       say(from, text);
       await eventually(() => others.every((other) => hasHeard(other, text)), 'heard', 500).catch(() => {});
       if (others.every((other) => hasHeard(other, text))) return;
@@ -61,7 +63,8 @@ describe('transport: gossipsub among members', () => {
   async function star(): Promise<{ readonly hub: Member; readonly others: readonly Member[] }> {
     const [center, ...seats] = await newSeats(16);
     if (center === undefined) throw new Error('sixteen seats');
-    const hub = await cluster.start(center, [center.member, ...seats.map(({ member }) => member)]);
+    // Only the others dial, because all handshakes share one thread here.
+    const hub = await cluster.start(center, [center.member, ...seats.map(({ member }) => ({ ...member, port: 1 }))]);
     const nodes = await Promise.all(seats.map((seat) => cluster.start(seat, [center.member, seat.member])));
     await eventually(() => nodes.every(({ id }) => hub.recorder.isUp(id)), 'the one in the middle is linked with all', boundMs);
     return { hub: await join(hub), others: await Promise.all(nodes.map((node) => join(node))) };
@@ -72,7 +75,7 @@ describe('transport: gossipsub among members', () => {
 
     await reaches(hub, others);
 
-    expect(hub.pubsub.meshSize).to.be.above(0);
+    await eventually(() => hub.pubsub.meshSize > 0, 'a mesh');
   });
 
   it('has a member back in the mesh a few seconds after it left, not a minute', async () => {

@@ -100,10 +100,11 @@ describe('transport: redial', () => {
     redial.start();
     await eventually(() => attempts === 1, 'the first attempt');
 
+    // Timers fire in the order in which they are due, also after a stall.
+    const sooner = new Promise((resolve) => setTimeout(resolve, 20));
     redial.lost(0);
     const afterShort = attempts;
-    await new Promise((resolve) => setImmediate(resolve));
-    await new Promise((resolve) => setImmediate(resolve));
+    await sooner;
     const stillWaiting = attempts;
     await eventually(() => attempts === 2, 'the attempt after a pause');
     redial.lost(60_000);
