@@ -112,7 +112,7 @@ describe('api: claims over HTTP', () => {
   });
 
   it('tasks return to the queue without an attempt if the connection is lost before the whole answer is sent', async () => {
-    const { generation } = await call('PUT', '/v1/agents/hasty', { capabilities: ['haste'], concurrency: 48 });
+    const { generation } = await call('PUT', '/v1/agents/hasty', { capabilities: ['haste'], concurrency: 48, ttlMs: 300_000 });
     // 12 MB of answer: more than the system takes for a client that doesn't read.
     const payload = '\u6587'.repeat(85_000);
     for (let i = 0; i < 48; i++) await call('POST', '/v1/tasks', { type: 'lost', requires: ['haste'], payload, leaseMs: 3_600_000 });
@@ -206,7 +206,7 @@ describe('api: claims over HTTP', () => {
   });
 
   it('tasks stay with a client that repeats its claim before the first answer is lost', async () => {
-    const { generation } = await call('PUT', '/v1/agents/twice', { capabilities: ['two'], concurrency: 48 });
+    const { generation } = await call('PUT', '/v1/agents/twice', { capabilities: ['two'], concurrency: 48, ttlMs: 300_000 });
     const payload = '\u6587'.repeat(85_000);
     for (let i = 0; i < 48; i++) await call('POST', '/v1/tasks', { type: 'repeated', requires: ['two'], payload, leaseMs: 3_600_000 });
     const { port, hostname } = new URL(local.base);

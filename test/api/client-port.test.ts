@@ -56,7 +56,7 @@ describe('api: clients that misbehave', () => {
   ];
   for (const [what, bytes, answer] of cases) {
     it(`answers ${what} with a problem, and closes`, async () => {
-      await listen({ requestMs: 50, headersMs: 50 });
+      await listen(what.includes('never end') ? { requestMs: 50, headersMs: 50 } : {});
 
       const said = await say(bytes);
 

@@ -110,7 +110,8 @@ describe('api: MCP', () => {
 
     it('is handed over to a named agent with the reason, and a failure counts once', async () => {
       const [giver, heir] = [await able('giver', 'd'), await able('heir', 'd')];
-      await submit('d', { id: 'd1' });
+      const backoff = { baseMs: 60_000, factor: 1, maxMs: 60_000 };
+      await post(`${local.base}/v1/tasks`, { id: 'd1', type: 'job', requires: ['d'], backoff });
       await giver('take_work');
 
       await giver('finish', { work: 'd1', outcome: 'hand_over', to: 'heir', reason: 'your field' });
@@ -291,14 +292,16 @@ describe('api: MCP', () => {
     });
 
     it('ends for the work of a silent colleague', async () => {
-      const waiter = await able('relief', 'p');
+      const [tasks, waiter] = [await tasksAt(local.base), await able('relief', 'p')];
+      // Before there is work: once the lease has run out, the call would not wait.
+      const id = await taskOf(tasks, 'wait', { me: waiter.me });
+      await post(`${local.base}/v1/tasks`, { id: 'p1', type: 'job', requires: ['p'], leaseMs: 500 });
       const body = JSON.stringify({ capabilities: ['p'], soft: true, ttlMs: 1000 });
       const { generation } = (await json(`${local.base}/v1/agents/lost`, { method: 'PUT', body })) ?? {};
-      await post(`${local.base}/v1/tasks`, { id: 'p1', type: 'job', requires: ['p'], leaseMs: 500 });
-      await post(`${local.base}/v1/agents/lost/claims`, { generation, task: 'p1' });
-      const tasks = await tasksAt(local.base);
-
-      const id = await taskOf(tasks, 'wait', { me: waiter.me });
+      expect(await post(`${local.base}/v1/agents/lost/claims`, { generation, task: 'p1' })).to.have.nested.property(
+        'items[0].taskId',
+        'p1',
+      );
 
       expect(await until('the wait to end', () => poll(tasks, id))).to.have.nested.property('events[0].work', 'p1');
       expect((await waiter('take_work')).work?.id).to.equal('p1');
@@ -318,10 +321,10 @@ describe('api: MCP', () => {
       const agents = `${unaware.base}/v1/agents`;
       const body = JSON.stringify({ capabilities: [], soft: true, ttlMs: 1000 });
       try {
-        const { generation } = (await json(`${agents}/lost`, { method: 'PUT', body })) ?? {};
         await json(`${agents}/relief`, { method: 'PUT', body: JSON.stringify({ capabilities: [], ttlMs: 60_000 }) });
         await post(`${unaware.base}/v1/tasks`, { id: 'p2', type: 'job', leaseMs: 500 });
-        await post(`${agents}/lost/claims`, { generation, task: 'p2' });
+        const { generation } = (await json(`${agents}/lost`, { method: 'PUT', body })) ?? {};
+        expect(await post(`${agents}/lost/claims`, { generation, task: 'p2' })).to.have.nested.property('items[0].taskId', 'p2');
 
         expect(await until('ready work', async () => (await json(`${agents}/relief/tasks?ready=true`))?.['ready'])).to.equal('p2');
       } finally {
@@ -580,7 +583,7 @@ describe('api: MCP', () => {
       const { me } = await joinAs(worker, 'revoked', { capabilities: ['n'] });
       const revoke = () => json(`${local.base}/v1/tokens/short`, { method: 'DELETE' }).then(() => submit('n', { id: 'n1' }));
 
-      const result = await worker.callTool({ name: 'take_work', arguments: { me, waitSeconds: 2 } }, { onprogress: () => void revoke() });
+      const result = await worker.callTool({ name: 'take_work', arguments: { me } }, { onprogress: () => void revoke() });
 
       expect(dataOf(result).code).to.equal('unauthorized');
     });

@@ -4,7 +4,7 @@ import { createJoinToken, joinRequest, readJoinToken } from '../../src/node/join
 import type { NodeService } from '../../src/node/service.ts';
 import { createIdentity } from '../../src/transport/identity.ts';
 import { newIdentity } from '../transport/support.ts';
-import { DevCluster, json, quorate, until } from '../end-to-end/dev-cluster.ts';
+import { DevCluster, inProcess, json, until } from '../end-to-end/dev-cluster.ts';
 import { localNode } from './local-node.ts';
 
 describe('api: members', function () {
@@ -13,7 +13,8 @@ describe('api: members', function () {
   let base: string;
 
   before(async () => {
-    cluster = await DevCluster.up(3, '--heartbeat-ms', '20', '--election-timeout-ms', '200');
+    // No test here needs an election, and a stall must not cause one: the tests ask only once.
+    cluster = await DevCluster.up(3, '--heartbeat-ms', '50', '--election-timeout-ms', '2500');
     await cluster.leader();
     base = cluster.endpoints[0] ?? '';
   });
@@ -31,7 +32,7 @@ describe('api: members', function () {
 
     const added = await post('/v1/members', member);
     const promoted = await post('/v1/members', { nodeId, role: 'voter' });
-    const removed = await quorate('--endpoints', base, 'member', 'remove', 'node-4', '-o', 'json');
+    const removed = await inProcess('--endpoints', base, 'member', 'remove', 'node-4', '-o', 'json');
 
     expect(((added?.['items'] ?? []) as unknown[])[3]).to.deep.equal({ ...member, voter: false });
     expect(promoted).to.include({ status: 409, code: 'not_caught_up' });
@@ -45,7 +46,10 @@ describe('api: members', function () {
     await post('/v1/members', { nodeId, name: 'node-6', http: 'http://127.0.0.1:18011', peer: '127.0.0.1:18012' });
 
     const answers = await Promise.all(cluster.endpoints.map((url) => json(`${url}/v1/replication`)));
-    const listed = await quorate('--endpoints', base, 'member', 'list');
+    const listed = await until('a silence of the learner', async () => {
+      const outcome = await inProcess('--endpoints', base, 'member', 'list');
+      return /node-6.*\W0 ms ago/.test(outcome.stdout) ? undefined : outcome;
+    });
     await json(`${base}/v1/members/node-6`, { method: 'DELETE' });
 
     for (const answer of answers) {
@@ -68,8 +72,8 @@ describe('api: members', function () {
     const { nodeId } = await createIdentity();
     const where = ['--name', 'node-7', '--http', 'http://127.0.0.1:18005', '--peer', '127.0.0.1:18006'];
 
-    const added = await quorate('--endpoints', base, 'member', 'add', nodeId, ...where, '--spare', '--labels', 'region=eu,zone=a');
-    const removed = await quorate('--endpoints', base, 'member', 'remove', 'node-7');
+    const added = await inProcess('--endpoints', base, 'member', 'add', nodeId, ...where, '--spare', '--labels', 'region=eu,zone=a');
+    const removed = await inProcess('--endpoints', base, 'member', 'remove', 'node-7');
 
     expect(added.code, added.stderr).to.equal(0);
     expect(added.stdout).to.match(/node-7\W+spare\W+eu\W+a\W/);
@@ -85,7 +89,8 @@ describe('api: members', function () {
     const first = await post('/v1/members/exchange', { old: 'node-2', new: 'node-3' });
     const voters = await post('/v1/members/exchange', { old: 'node-1', new: 'node-3' });
     const second = await post('/v1/members/exchange', { old: 'node-3', new: 'node-2', role: 'learner' });
-    await post('/v1/members', { nodeId: third, role: 'voter' });
+    // A leader that has just taken over may not know yet how far the learner is.
+    await until('three voters again', async () => (await post('/v1/members', { nodeId: third, role: 'voter' }))?.['items']);
 
     expect(rolesOf(first), JSON.stringify(first)).to.deep.equal(['true undefined', 'false true', 'true undefined']);
     expect(voters).to.include({ status: 409, detail: 'node node-3 is a voter already; name a spare or a learner' });
@@ -96,10 +101,10 @@ describe('api: members', function () {
     const { nodeId } = await createIdentity();
     await post('/v1/members', { nodeId, name: 'node-9', http: 'http://127.0.0.1:18011', peer: '127.0.0.1:18012', role: 'learner' });
 
-    const same = await quorate('--endpoints', base, 'member', 'replace', 'node-1', 'node-1');
-    const swapped = await quorate('--endpoints', base, 'member', 'replace', 'node-9', 'node-1');
+    const same = await inProcess('--endpoints', base, 'member', 'replace', 'node-1', 'node-1');
+    const swapped = await inProcess('--endpoints', base, 'member', 'replace', 'node-9', 'node-1');
     const asSpare = await post('/v1/members', { nodeId, role: 'spare', replaces: 'node-1' });
-    const removed = await quorate('--endpoints', base, 'member', 'remove', 'node-9');
+    const removed = await inProcess('--endpoints', base, 'member', 'remove', 'node-9');
 
     expect([same.code, swapped.code, removed.code]).to.deep.equal([5, 5, 0]);
     expect(same.stderr).to.contain('node-1 is a voter already');
@@ -149,7 +154,7 @@ describe('api: members', function () {
     const before = await cluster.leader();
     const to = (before % 3) + 1;
 
-    const moved = await quorate('--endpoints', base, 'member', 'transfer-leader', `node-${to}`);
+    const moved = await inProcess('--endpoints', base, 'member', 'transfer-leader', `node-${to}`);
 
     expect(moved.code, moved.stderr).to.equal(0);
     expect(await cluster.leader()).to.equal(to);
@@ -194,9 +199,9 @@ describe('api: members', function () {
   });
 
   it('replaces a voter by a learner in one step', async () => {
-    await quorate('--endpoints', base, 'member', 'demote', 'node-3');
+    await inProcess('--endpoints', base, 'member', 'demote', 'node-3');
 
-    const replaced = await quorate('--endpoints', base, 'member', 'replace', 'node-2', 'node-3', '-o', 'json');
+    const replaced = await inProcess('--endpoints', base, 'member', 'replace', 'node-2', 'node-3', '-o', 'json');
 
     expect(replaced.code, replaced.stderr).to.equal(0);
     const { items } = JSON.parse(replaced.stdout) as { items: { name: string; voter: boolean }[] };

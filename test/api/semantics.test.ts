@@ -183,8 +183,8 @@ describe('api: the rules of HTTP for a server', () => {
 
   it('lets waiting clients continue elsewhere when it stops, and accepts nothing new', async () => {
     await json('POST', '/v1/tasks', { id: 'endless', type: 'x', requires: ['nobody'] });
+    const events = (await ask('GET', '/v1/events')).text();
     const waiting = json('GET', '/v1/tasks/endless?wait=60s');
-    const events = ask('GET', '/v1/events').then((answer) => answer.text());
     await json('GET', '/v1/tasks/endless');
 
     await local.close();

@@ -6,6 +6,7 @@ import { createWorker, type Worker } from '../../src/client/worker.ts';
 import type { QuorateError } from '../../src/core/errors.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { until } from '../end-to-end/dev-cluster.ts';
+import { eventually } from '../transport/support.ts';
 import { type LocalNode, localNode } from './local-node.ts';
 
 /** How far the routes see the log's time ahead. */
@@ -54,12 +55,12 @@ describe('api: queues, gates and groups', () => {
       await (how === 'replaced' ? client.agents.register(agent) : client.agents.deregister(how));
 
       // Sooner than its next heartbeat or renewal.
-      const late = AbortSignal.timeout(2000);
-      const isStopped = await until('the end of the handler', () => (late.aborted ? false : signal?.aborted || undefined));
+      const late = await eventually(() => signal?.aborted === true, 'the end of the handler', 2000).catch(String);
       await worker.drain({ deadlineMs: 0 });
       await client.agents.deregister(how).catch(() => {});
       await call('DELETE', `/v1/tasks?state=dead&type=${how}`);
-      expect(isStopped).to.equal(true);
+
+      expect(late).to.equal(undefined);
     });
 
   it('a queue shows its settings, what it has spent and its closed gates', async () => {

@@ -34,7 +34,7 @@ describe('daemon: probe', () => {
   }
 
   async function probe(endpoints: string, ...flags: string[]) {
-    const { code, out } = await run('probe', '--endpoints', endpoints, '--interval', '20ms', '-o', 'json', ...flags);
+    const { code, out } = await run('probe', '--endpoints', endpoints, '--interval', '100ms', '--timeout', '5s', '-o', 'json', ...flags);
     const lines = out.split('\n').flatMap((line) => (line === '' ? [] : [JSON.parse(line) as Record<string, unknown>]));
     return { code, summary: lines.pop(), rounds: lines, results: lines.map(({ result }) => result) };
   }
@@ -45,7 +45,7 @@ describe('daemon: probe', () => {
     // Rounds overlap, so their writes may arrive in any order.
     expect(code).to.equal(8);
     expect(results).to.have.members(['ok', 'unavailable', 'unavailable', 'ok', 'unavailable']);
-    expect(summary).to.include({ rounds: 5, failed: 3, succeeded: 0.4, budgetSpent: 60 / 259_200 });
+    expect(summary).to.include({ rounds: 5, failed: 3, succeeded: 0.4, budgetSpent: 300 / 259_200 });
   });
 
   it('finds the longest outage, and tells Prometheus the failed seconds', async () => {
@@ -91,7 +91,7 @@ describe('daemon: probe', () => {
   });
 
   it('fails for one acknowledged write that a read lacks, whatever the objective', async () => {
-    const { code, results } = await probe(await store('serve', 'forget'), '--count', '2', '--objective', '50', '--interval', '200ms');
+    const { code, results } = await probe(await store('serve', 'forget'), '--count', '2', '--objective', '50');
 
     expect([code, ...results]).to.have.members([8, 'ok', 'wrong']);
   });
@@ -112,7 +112,9 @@ describe('daemon: probe', () => {
     const out = (line: string): void => void (lines.push(line) && signal.abort('SIGTERM'));
 
     expect(await probe(await store(401))).to.include({ code: 7 });
-    expect(await runWith({ interrupt: signal.signal, out }, 'probe', '--endpoints', await store())).to.include({ code: 0 });
+    expect(await runWith({ interrupt: signal.signal, out }, 'probe', '--timeout', '5s', '--endpoints', await store())).to.include({
+      code: 0,
+    });
     expect(lines[1]).to.match(/^1 rounds, 0 failed.*\n30000 rounds without a failure are needed to show 99.99 %/);
   });
 });

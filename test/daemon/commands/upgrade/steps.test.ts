@@ -58,7 +58,7 @@ describe('upgrade: a learner that is not ready', () => {
   it('is not removed by a finish that leaves out an unknown name', async () => {
     await cluster([5, 4]);
 
-    const { err } = await run('upgrade', 'finish', '--without', 'c', '--timeout', '300ms', ...node.at);
+    const { err } = await run('upgrade', 'finish', '--without', 'c', ...node.at);
 
     expect(node.requests).not.to.contain('DELETE /v1/members/b');
     expect(err).to.contain('there is no member c');
