@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { SeededRandom } from '../../src/core/random.ts';
 import { encodeStreamMessage } from '../../src/wire/stream.ts';
-import { DevCluster, executable, freePorts, json, quorate, until } from './dev-cluster.ts';
+import { DevCluster, executable, freePorts, inProcess, json, until } from './dev-cluster.ts';
 
 const requests = 100_000;
 const connections = 96;
@@ -40,6 +40,8 @@ const fields =
   'id type payload requires priority delayMs value ifVersion capabilities ttlMs generation max waitMs fence result error choice subject options certificate nodeId name http peer role token __proto__'.split(
     ' ',
   );
+/** Without `wait`, a read with `index` would block for 30 s. */
+const parameters = ['consistency', 'limit', 'cursor', 'wait', 'wait=1s&index', 'all', 'x'];
 const headers = [
   'Host: localhost\r\n',
   'Host: localhost\r\nContent-Type: text/plain\r\n',
@@ -82,8 +84,7 @@ class Garbage {
   #request(): string {
     const [method = 'GET', path = '/'] = this.#pick(this.#operations).split(' ');
     const target = path.replaceAll(/\{\w+\}/g, () => this.#pick(words).replaceAll(/[^!-~]/gu, encodeURIComponent));
-    const query =
-      this.below(3) === 0 ? `?${this.#pick(['consistency', 'limit', 'cursor', 'wait', 'index', 'all', 'x'])}=${this.below(9)}` : '';
+    const query = this.below(3) === 0 ? `?${this.#pick(parameters)}=${this.below(9)}` : '';
     const body = method === 'GET' ? '' : this.#object(2);
     const length = body === '' ? '' : `Content-Length: ${Buffer.byteLength(body)}\r\n`;
     const chunked = `Host: localhost\r\nTransfer-Encoding: chunked\r\n\r\n${Buffer.byteLength(body).toString(16)}\r\n${body}\r\n0\r\n\r\n`;
@@ -228,7 +229,7 @@ describe('end to end: more connections than files', function () {
   it('leaves the store the files that it needs', async () => {
     const port = await freePorts(2);
     const cluster = join(directory, 'cluster');
-    await quorate('cluster', 'init', '--dir', cluster, '--nodes', '1', '--http-port', String(port), '--peer-port', String(port + 1));
+    await inProcess('cluster', 'init', '--dir', cluster, '--nodes', '1', '--http-port', String(port), '--peer-port', String(port + 1));
     const start = `ulimit -n 300; exec "${process.execPath}" "${executable}" start --data-dir "${join(cluster, 'node-1')}"`;
     node = spawn('bash', ['-c', start], { stdio: 'ignore' });
     const base = `http://127.0.0.1:${port}`;

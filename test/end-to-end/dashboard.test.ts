@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import type { Browser } from 'playwright-core';
 import { startBrowser } from '../../tools/browser.ts';
 import { Tab } from './dashboard-tab.ts';
-import { DevCluster, json, post, quorate, until } from './dev-cluster.ts';
+import { DevCluster, inProcess, json, post, quorate, until } from './dev-cluster.ts';
 
 const hostile = '"></title></svg><img src=x onerror=alert(1)>';
 
@@ -25,7 +25,7 @@ describe('end to end: the dashboard in a browser', function () {
       return task?.['state'] === state ? task : undefined;
     });
   const dev = async (...args: string[]): Promise<void> =>
-    void expect(await quorate('dev', ...args, '--dir', cluster.directory)).to.include({ code: 0 });
+    void expect(await inProcess('dev', ...args, '--dir', cluster.directory)).to.include({ code: 0 });
 
   async function claim(agent: string, task: string): Promise<number> {
     const { generation } = (await put(`agents/${agent}`, { capabilities: ['code'], labels: { team: hostile }, ttlMs: 300_000 })) ?? {};
@@ -95,6 +95,8 @@ describe('end to end: the dashboard in a browser', function () {
     await tab.page.waitForURL(/#\/agents\/claude$/);
     await tab.page.locator('main:focus').waitFor();
     await keyboard.press('2');
+    // A new page takes the focus when it sets the title, a moment after it is shown.
+    await until('the title', async () => (await tab.page.title()).endsWith('Tasks · Quorate') || undefined);
     await tab.page.getByLabel('type').pressSequentially('question\n');
 
     await tab.page.waitForURL(/#\/tasks\?type=question$/);
@@ -169,7 +171,10 @@ describe('end to end: the dashboard in a browser', function () {
     await tab.button('Vote approve').click();
     await tab.sees('has 1, needs');
     for (const node of [1, 2, 3, 4].filter((each) => each !== own).slice(0, 2))
-      await post(`${urlOf(node)}/v1/votes/${id}/ballots`, { choice: 'approve' });
+      await until(
+        `node-${node} to know the vote`,
+        async () => (await post(`${urlOf(node)}/v1/votes/${id}/ballots`, { choice: 'approve' }))?.['id'],
+      );
 
     const [download] = await Promise.all([tab.page.waitForEvent('download'), tab.button('Download the certificate').click()]);
     await download.saveAs(join(cluster.directory, download.suggestedFilename()));

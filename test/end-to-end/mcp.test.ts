@@ -117,6 +117,8 @@ describe('end to end: MCP', function () {
       }),
     );
     await faults;
+    for (const endpoint of cluster.endpoints)
+      await until(`${endpoint} to serve`, async () => (await json(`${endpoint}/v1/kv?limit=1`))?.['items']);
 
     const { items } = (await json(`${node(await cluster.leader())}/v1/tasks?state=succeeded&limit=1000`)) as {
       items: { id: string; result: string }[];
@@ -145,7 +147,7 @@ describe('end to end: MCP', function () {
   it('keeps the lease of a model that never calls again, until its bridge is killed', async () => {
     const [thinker, rival] = [await oldBridge('Thinker'), await joinAs(await modernAt(node(1)), 'rival', { capabilities: ['think'] })];
     expect(await thinker.use('join', { capabilities: ['think'] })).to.include({ name: 'thinker-my-shop' });
-    await submit({ id: 'long', requires: ['think'], leaseMs: 1500, backoff: { baseMs: 0, factor: 1, maxMs: 0 } });
+    await submit({ id: 'long', requires: ['think'], leaseMs: 2500, backoff: { baseMs: 0, factor: 1, maxMs: 0 } });
     await thinker.use('take_work');
 
     expect((await rival('take_work', { waitSeconds: 3 })).work).to.equal(undefined);

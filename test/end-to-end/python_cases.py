@@ -40,6 +40,10 @@ def refusal(call, *args, **fields):
     return "nothing was refused"
 
 
+def leader_url():
+    return until(lambda: client.request("GET", "/v1/status").leader)["http"]
+
+
 def token(*scopes, **narrowing):
     return client.request("POST", "/v1/tokens", {"scopes": scopes, **narrowing})
 
@@ -55,9 +59,17 @@ def running(worker, grace=5):
     thread.join()
 
 
+class BriskWorker(Worker):
+    """Sends heartbeats often, without a short ttl that a stall would outlast."""
+
+    def _register(self):
+        super()._register()
+        self._interval = 0.6
+
+
 def waiting_worker(name, **options):
     """Its handler lists its contexts, and runs until it is told to end."""
-    worker, begun = Worker(name=name, **options), []
+    worker, begun = BriskWorker(name=name, **options), []
     worker.on(name)(lambda task, ctx: begun.append(ctx) or ctx.sleep(60))
     return worker, begun
 
@@ -154,7 +166,7 @@ def test_a_worker_reports_results_failures_progress_output_and_usage():
 
 
 def test_a_handler_is_told_of_a_cancel_and_of_a_drain():
-    worker, begun = waiting_worker("told", ttl_ms=2000)
+    worker, begun = waiting_worker("told")
     with running(worker):
         # Only the agent's heartbeat can bring the news before such a lease is renewed.
         cancelled, drained = (client.submit("told", lease_ms=3_600_000).id for _ in range(2))
@@ -169,7 +181,7 @@ def test_a_handler_is_told_of_a_cancel_and_of_a_drain():
 
 
 def test_a_worker_registers_again_but_yields_to_another_process_and_ends_without_its_token():
-    worker, begun = waiting_worker("twice", ttl_ms=2000)
+    worker, begun = waiting_worker("twice")
     with running(worker) as end:
         client.submit("twice", backoff={"baseMs": 0, "factor": 1, "maxMs": 0})
         until(lambda: begun)
@@ -181,7 +193,7 @@ def test_a_worker_registers_again_but_yields_to_another_process_and_ends_without
         assert begun[1].cancelled
         equal(client.request("GET", "/v1/agents/twice").generation, other.generation)
     short = token("work")
-    worker, begun = waiting_worker("revoked", ttl_ms=2000, token=short.token)
+    worker, begun = waiting_worker("revoked", token=short.token)
     with running(worker) as end:
         client.submit("revoked")
         until(lambda: begun)
@@ -195,23 +207,30 @@ def test_a_frozen_worker_completes_nothing_and_SIGTERM_returns_its_task():
         worker = Worker(name="frozen")
         @worker.on("frozen")
         def handle(task, ctx):
-            print(ctx.attempt, flush=True)
+            print(task.id, ctx.attempt, flush=True)
             ctx.sleep(60)
             return "too late"
         worker.run(grace=0)"""
     with subprocess.Popen([sys.executable, "-S", "-c", program], stdout=subprocess.PIPE, text=True) as process:
         try:
-            task = client.submit("frozen", lease_ms=1000, backoff={"baseMs": 0, "factor": 1, "maxMs": 0}).id
-            equal(process.stdout.readline(), "1\n")
+            # A stall may cost further attempts of so short a lease.
+            no_pause = {"baseMs": 0, "factor": 1, "maxMs": 0}
+            short = client.submit("frozen", lease_ms=1000, max_attempts=20, backoff=no_pause).id
+            attempt = int(process.stdout.readline().split()[1])
             process.send_signal(signal.SIGSTOP)
-            until(lambda: any(step.get("reason") == "lease_expired" for step in client.task(task).history))
+            lost = until(lambda: (found := client.task(short)).state == "pending" and found)
+            equal(lost.history[-1]["reason"], "lease_expired")
             process.send_signal(signal.SIGCONT)
-            equal(process.stdout.readline(), "2\n")
+            assert int(process.stdout.readline().split()[1]) > attempt
+            client.cancel(short)
+            equal(client.wait(short).state, "cancelled")
+            task = client.submit("frozen").id
+            until(lambda: process.stdout.readline() == f"{task} 1\n")
             process.terminate()
             equal(process.wait(), 0)
         finally:
             process.kill()
-    equal((client.task(task).state, client.task(task).attempt), ("pending", 1))
+    equal((client.task(task).state, client.task(task).attempt), ("pending", 0))
 
 
 def test_a_task_whose_handler_blocks_loses_no_attempt_when_the_worker_stops():
@@ -291,7 +310,7 @@ def test_the_twins_for_asyncio_cancel_a_handler_and_keep_the_lease_of_one_that_b
 
 
 def test_no_task_is_lost_or_done_twice_when_the_leader_is_killed():
-    leader = ENDPOINTS.index(client.request("GET", "/v1/status").leader["http"])
+    leader = ENDPOINTS.index(leader_url())
     # All begin at the node that dies.
     endpoints, work, runs = ENDPOINTS[leader:] + ENDPOINTS[:leader], token("work").token, []
     workers = [Worker(endpoints, name=f"w-{n}", concurrency=3, token=work) for n in range(2)]
@@ -310,7 +329,7 @@ def test_no_task_is_lost_or_done_twice_when_the_leader_is_killed():
     equal([task.get("result") for task in tasks], [n**2 for n in range(100)])
     equal(sorted(runs), [(task.payload, task.fence) for task in tasks])
     equal(len(client.request("GET", "/v1/tasks", type="square", limit=1000)["items"]), 100)
-    assert client.request("GET", "/v1/status").leader["http"] != ENDPOINTS[leader]
+    assert leader_url() != ENDPOINTS[leader]
 
 
 globals()[sys.argv[1]]()

@@ -10,13 +10,12 @@ import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
 import { SimpleSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
 import { expect } from 'chai';
 import * as z from 'zod';
-import { freeRange } from '../../daemon/node/addresses.ts';
 import { publicKeyOf } from '../../src/byzantine/encoding/peer-id.ts';
 import { createClient, createWorker } from '../../src/client/index.ts';
 import { verifySignature } from '../../src/crypto/node.ts';
 import { runWith } from '../daemon/run.ts';
 import { dataOf, joinAs, modernAt } from '../mcp/clients.ts';
-import { DevCluster, executable, until } from './dev-cluster.ts';
+import { DevCluster, executable, freePorts, until } from './dev-cluster.ts';
 import { alertRules, namesIn, panelQueries, run, scalingQueries } from './monitoring-files.ts';
 import { type ReceivedSpan, spansIn, WebReceiver } from './web-receiver.ts';
 
@@ -34,6 +33,7 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
   const directory = mkdtempSync(join(tmpdir(), 'quorate-telemetry-'));
   let cluster: DevCluster;
   let [token, collectorUrl, base, generation] = ['', '', '', 0];
+  let doomed: Awaited<ReturnType<typeof claim>>;
 
   const ask = (url: string, init: RequestInit = {}, headers = {}): Promise<Response> =>
     fetch(url, { ...init, headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json', ...headers } });
@@ -66,7 +66,7 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
     );
   /** Runs a command that serves metrics until they match. */
   async function metricsOfCommand(wanted: RegExp, ...args: string[]): Promise<string> {
-    const [port, stop] = [await freeRange(1), new AbortController()];
+    const [port, stop] = [await freePorts(1), new AbortController()];
     const ended = runWith({ interrupt: stop.signal }, ...args, '--endpoints', base, '--listen', String(port));
     const read = async () => [await metricsOf(`http://127.0.0.1:${port}`).catch(() => '')].find((text) => wanted.test(text));
     const text = await until(`the metrics of ${args[0]}`, read).finally(() => stop.abort());
@@ -88,7 +88,8 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
     Object.assign(process.env, settings);
     const keys = { auth: 'token', 'notify-secret-file': join(directory, 'secret') };
     const flags = ['--votes-auto-approve', 'routine', '--trace-sample', 'task=0', '--notify-url', `${await hook.start()}/secret-path`];
-    cluster = await DevCluster.withKeys(keys, 4, ...flags).finally(() => {
+    // A new leader repeats the last spans and notices, so a stall must cause no election.
+    cluster = await DevCluster.withKeys(keys, 4, ...flags, '--election-timeout', '3s').finally(() => {
       for (const name of Object.keys(settings)) Reflect.deleteProperty(process.env, name);
     });
     token = readFileSync(join(cluster.directory, 'admin.token'), 'utf8').trim();
@@ -98,6 +99,9 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
     generation = Number((await call('PUT', '/v1/agents/curl', { capabilities: [], concurrency: 8, ttlMs: 300_000 }))['generation']);
     // It waits for a person from the start, so that no test has to wait for that.
     await call('POST', '/v1/votes', { subject: 'by-hand', kind: 'rare', timeoutMs: 600_000 });
+    // The same for a lease that is to expire, but not before the claim is answered.
+    await submit('doomed', { maxAttempts: 1, leaseMs: 3000 });
+    doomed = await claim('doomed');
   });
 
   after(async () => {
@@ -202,8 +206,6 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
     await submit('plain', {}, { traceparent: 'broken', baggage: '=' });
     const plain = await claim('plain');
     await call('POST', '/v1/tasks/plain/complete', { fence: plain.fence });
-    await submit('doomed', { maxAttempts: 1, leaseMs: 100 });
-    const doomed = await claim('doomed');
     const { id } = await call('POST', '/v1/votes', { subject: 'deploy', kind: 'routine' });
 
     const spans = await traceOf('doomed');
@@ -292,6 +294,9 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
 
   it('goes on while the collector hangs and counts the drops; the next leader sends the same spans', async () => {
     const first = await leader();
+    const drops = async (): Promise<number> => valueIn(await metricsOf(first), 'quorate_spans_dropped_total');
+    // The collector runs in this process, so it may have been late before.
+    const dropsBefore = await drops();
     const lost: ReceivedSpan[] = [];
     collector.answer = ({ body }) => {
       lost.push(...spansIn(body));
@@ -302,7 +307,7 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
     await until('a request that hangs', () => lost[0]);
     await submit('meanwhile');
     await finish('meanwhile');
-    const dropped = await until('the drop', async () => valueIn(await metricsOf(first), 'quorate_spans_dropped_total') || undefined);
+    const dropped = await until('the drop', async () => (await drops()) - dropsBefore || undefined);
     await submit('last', { traceparent: parentOf('9') });
     await finish('last');
     await until('the last request of this leader', () => lost.find(({ name }) => name === 'send last'));

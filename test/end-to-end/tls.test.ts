@@ -108,7 +108,7 @@ describe('end to end: TLS at the client port', function () {
     };
 
     expect(await until('an answer to the worker', () => read('worker-of-ours'))).to.equal('v');
-    expect([await read('worker-of-theirs'), await read()]).to.deep.equal([undefined, undefined]);
+    expect(await Promise.all([read('worker-of-theirs'), read()])).to.deep.equal([undefined, undefined]);
     const { stderr } = await inProcess('status', '--endpoints', `https://127.0.0.1:${port}`, '--ca', cert);
     expect(stderr).to.include('certificate of this client');
   });

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
@@ -12,6 +12,7 @@ import { DevCluster, executable, json, post, quorate, until } from './dev-cluste
 
 const codeOf = (error: unknown): string => (error instanceof QuorateError ? error.code : String(error));
 const healthy = z.object({ partition: z.object({ state: z.literal('healthy') }) });
+const reach = z.object({ partition: z.object({ reachable: z.array(z.string()) }) });
 
 // The tests share one cluster. The last one stops a node for good.
 describe('end to end: clients and workers', function () {
@@ -21,7 +22,7 @@ describe('end to end: clients and workers', function () {
   const children: ChildProcess[] = [];
 
   before(async () => {
-    cluster = await DevCluster.up(3, '--heartbeat-ms', '50', '--election-timeout-ms', '500');
+    cluster = await DevCluster.up(3);
     client = createClient({ endpoints: cluster.endpoints });
   });
 
@@ -75,6 +76,7 @@ describe('end to end: clients and workers', function () {
 
       expect(await client.kv.get('c/failover', { timeoutMs: 30_000 })).to.deep.equal({ key: 'c/failover', value: 'after', version });
       expect((await cluster.dev('restart', leader)).code).to.equal(0);
+      await whole();
     });
 
     it('hands tasks to a worker, and its results to the cluster', async () => {
@@ -95,8 +97,6 @@ describe('end to end: clients and workers', function () {
   });
 
   describe('agent run', () => {
-    before(whole);
-
     /** A worker whose capability is its name. */
     function work(name: string, exec: string): ChildProcess {
       const args = ['agent', 'run', '--id', name, '--capabilities', name, '--exec', exec, '--endpoints', cluster.endpoints.join(',')];
@@ -118,6 +118,16 @@ describe('end to end: clients and workers', function () {
         return task?.['state'] === state ? task : pause(slowMs, undefined);
       });
 
+    /** A command that writes its pid to this file, and never ends. It gets its input once the worker watches it. */
+    const endless = (file: string): string => `read payload; echo $$ > ${join(cluster.directory, file)}; sleep 1000`;
+
+    /** A task is `running` before its command has begun. */
+    const pidIn = (file: string): Promise<number> =>
+      until('the command to begin', () => {
+        const path = join(cluster.directory, file);
+        return (existsSync(path) && Number(readFileSync(path, 'utf8'))) || undefined;
+      });
+
     it("completes with the command's output, and fails with the end of its stderr", async () => {
       work(
         'echo',
@@ -132,22 +142,22 @@ describe('end to end: clients and workers', function () {
     });
 
     it('kills the command of a cancelled task before it says so', async () => {
-      work('sleep', `echo $$ > ${cluster.directory}/sleeping; sleep 1000`);
+      work('sleep', endless('sleeping'));
       await submit('endless', 'sleep', { leaseMs: 6000 });
       await inState('endless', 'running');
+      const pid = await pidIn('sleeping');
 
       await json(`${cluster.endpoints[0]}/v1/tasks/endless`, { method: 'DELETE' });
 
       expect((await inState('endless', 'cancelled'))['error']).to.equal('cancelled');
-      const pid = Number(readFileSync(`${cluster.directory}/sleeping`, 'utf8'));
       expect(() => process.kill(pid, 0)).to.throw('ESRCH');
     });
 
     it('leaves no command behind when it is killed, as another agent gets the task', async () => {
-      const worker = work('victim', `echo $$ > ${cluster.directory}/orphan; sleep 1000`);
+      const worker = work('victim', endless('orphan'));
       await submit('twice', 'victim');
       await inState('twice', 'running');
-      const pid = Number(readFileSync(`${cluster.directory}/orphan`, 'utf8'));
+      const pid = await pidIn('orphan');
 
       worker.kill('SIGKILL');
 
@@ -189,13 +199,16 @@ describe('end to end: clients and workers', function () {
     });
 
     it('finishes its running tasks and deregisters when it is stopped together with the reader of its log', async () => {
-      const child = work('last', 'sleep 1; echo 2');
+      const go = join(cluster.directory, 'end');
+      const child = work('last', `until [ -e ${go} ]; do sleep 0.05; done; echo 2`);
       await submit('last', 'last');
       await inState('last', 'running');
 
       const exit = new Promise<number | null>((resolve) => child.once('exit', resolve));
       child.stderr?.destroy();
       child.kill('SIGTERM');
+      await until('the drain', async () => (await json(`${cluster.endpoints[0]}/v1/agents/last`))?.['status'] === 'draining' || undefined);
+      writeFileSync(go, '');
 
       expect(await exit).to.equal(0);
       expect((await inState('last', 'succeeded'))['result']).to.equal(2);
@@ -220,7 +233,7 @@ describe('end to end: clients and workers', function () {
       const followed = cli(2, 'task', 'output', 'talk', '--follow');
       const first = await until('the first line', async () => {
         const output = await client.tasks.output('talk');
-        return output.text === '' ? undefined : output;
+        return output.text === '' || output.state === 'assigned' ? undefined : output;
       });
       const forged = await post(`${at(3)}/v1/tasks/talk/heartbeat`, { fence: first.fence + 1, output: { text: 'forged' } });
       writeFileSync(go, '');
@@ -282,6 +295,10 @@ describe('end to end: clients and workers', function () {
       await until('the node to stop', () => (cluster.logEnd(leader).includes('"stopped"') ? true : undefined));
       for (const id of ids) expect(await client.tasks.result(id), id).to.include({ state: 'succeeded', attempt: 1 });
       await worker.drain();
+      await until('another node to miss it', async () => {
+        const { data } = reach.safeParse(await json(`${at(leader + 1)}/v1/status`));
+        return data?.partition.reachable.includes(`node-${leader}`) === false || undefined;
+      });
       expect((await cli(leader + 1, 'member', 'drain')).err).to.contain('1 of 3 voters would be reachable; 2 required');
     });
   });
