@@ -181,7 +181,7 @@ describe('end to end: the dashboard in a browser', function () {
     const [, ...words] = (await tab.page.getByText('quorate vote verify').innerText()).split(' ');
     const verified = await quorate(...words.map((word) => (word.endsWith('.json') ? join(cluster.directory, word) : word)));
 
-    expect(verified, verified.stderr).to.include({ code: 0 });
+    expect(verified, verified.stdout + verified.stderr).to.include({ code: 0 });
     await tab.check('vote', 'light');
     await tab.go('/decisions', 'decided: approve');
     await tab.check('decisions', 'phone');
