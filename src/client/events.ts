@@ -1,5 +1,5 @@
 import { type Failure, QuorateError } from '../core/errors.ts';
-import type { ClientStream } from './stream.ts';
+import type { ClientStream, Subscription } from './stream.ts';
 import type { ClusterEvent, EventOptions } from './types.ts';
 
 /**
@@ -23,30 +23,29 @@ export async function* eventsOf(
     unsubscribe?.();
     unsubscribe = undefined;
   };
-  const subscribe = (): void => {
-    unsubscribe = stream.subscribe({
-      kinds,
-      get index() {
-        return index;
-      },
-      get ts() {
-        return ts;
-      },
-      onEvents(events) {
-        for (const event of events.filter(isEvent)) {
-          waiting.push(event);
-          if (event.index > index) [index, ts] = [event.index, 0];
-          if (event.kind === 'vote' || event.kind === 'partition' || event.kind === 'divergence' || event.kind === 'autopilot')
-            ts = event.ts;
-        }
-        if (waiting.length >= maxWaiting) pause();
-        wake();
-      },
-      onEnd(why) {
-        ends.push(why);
-        wake();
-      },
-    });
+  const subscription: Subscription = {
+    kinds,
+    hasBegun: false,
+    get index() {
+      return index;
+    },
+    get ts() {
+      return ts;
+    },
+    onEvents(events) {
+      subscription.hasBegun = true;
+      for (const event of events.filter(isEvent)) {
+        waiting.push(event);
+        if (event.index > index) [index, ts] = [event.index, 0];
+        if (event.kind === 'vote' || event.kind === 'partition' || event.kind === 'divergence' || event.kind === 'autopilot') ts = event.ts;
+      }
+      if (waiting.length >= maxWaiting) pause();
+      wake();
+    },
+    onEnd(why) {
+      ends.push(why);
+      wake();
+    },
   };
   const onAbort = (): void => {
     ends.push(undefined);
@@ -63,7 +62,7 @@ export async function* eventsOf(
         yield event;
       }
       if (ends.length > 0) continue;
-      if (unsubscribe === undefined) subscribe();
+      unsubscribe ??= stream.subscribe(subscription);
       if (waiting.length > 0 || ends.length > 0) continue;
       await new Promise<void>((resolve) => {
         wake = resolve;

@@ -1,5 +1,6 @@
 import { isDistrust, isUnconnected } from '../core/connect-errors.ts';
 import { codeOf, type Failure, failure, failureCode, type FailureCode, QuorateError } from '../core/errors.ts';
+import { jsonOf } from './arguments.ts';
 import { type Look, NodeWatch, watchMs } from './node-watch.ts';
 import { Lane } from './lane.ts';
 import type { HttpAnswer } from './secure-fetch.ts';
@@ -61,6 +62,8 @@ export class HttpError extends QuorateError {
 
 /** A request at one node. */
 interface Attempt extends RequestOptions {
+  /** As JSON text. */
+  readonly body?: string | undefined;
   readonly isRepeatable: boolean;
   /** True for a read that doesn't wait for a frozen node. */
   readonly mayLeave?: boolean;
@@ -131,6 +134,7 @@ export class Http {
   async #request(method: Method, path: string, init: RequestOptions): Promise<unknown> {
     const { endpoints, surroundings, timeoutMs } = this.#options;
     const isRepeatable = method === 'GET' || init.isRepeatable === true;
+    const body = init.body === undefined ? undefined : textOf(init.body);
     const waitEndsMs = surroundings.now() + (init.waitMs ?? 0);
     let worst: HttpError | undefined;
     const first = this.#current;
@@ -149,7 +153,7 @@ export class Http {
         const waitMs = init.waitMs === undefined ? undefined : Math.max(0, Math.ceil(waitEndsMs - surroundings.now()));
         // If another node has answered, the links aren't slow.
         const mayLeave = method === 'GET' && (!isLast || (worst?.status ?? 0) > 0);
-        return await this.#once(endpoint, method, path, { ...init, isRepeatable, waitMs, mayLeave });
+        return await this.#once(endpoint, method, path, { ...init, body, isRepeatable, waitMs, mayLeave });
       } catch (error) {
         if (!(error instanceof HttpError) || !mayGoOn(error, isRepeatable)) throw lastWord(worst, error);
         worst = worse(worst, error);
@@ -202,7 +206,9 @@ export class Http {
           if (event.data !== undefined) yield event;
         }
       } catch (error) {
-        if (!(error instanceof HttpError) || !mayGoOn(error, true) || ++failures >= maxFailures) throw error;
+        if (!(error instanceof HttpError)) throw error;
+        const waitsForRoom = error.code === 'overloaded' && maxFailures === absences;
+        if (!(waitsForRoom || mayGoOn(error, true)) || ++failures >= maxFailures) throw error;
       }
       this.#current++;
       await pause(surroundings, eventPauseMs, signal);
@@ -271,7 +277,7 @@ export class Http {
         method,
         headers: this.#headers(init, 'application/json'),
         signal: abort.signal,
-        ...(init.body === undefined ? {} : { body: JSON.stringify(init.body) }),
+        ...(init.body === undefined ? {} : { body: init.body }),
       });
       this.#answered.add(endpoint);
       init.onAnswer?.(response);
@@ -399,6 +405,15 @@ function urlOf(endpoint: string, path: string, query: Query = {}): string {
     if (value !== undefined) url.searchParams.set(name, String(value));
   }
   return url.href;
+}
+
+/** @throws HttpError if JSON can't encode it. */
+function textOf(body: unknown): string {
+  try {
+    return jsonOf('request', body, Infinity);
+  } catch (error) {
+    throw error instanceof QuorateError ? new HttpError(error.failure, 0, { cause: error.cause }) : error;
+  }
 }
 
 /** Undefined if the text is not JSON. */

@@ -24,6 +24,8 @@ export interface Subscription {
    */
   readonly index: number;
   readonly ts: number;
+  /** Set once a node has served it. From then on it waits for a node that is overloaded. */
+  hasBegun: boolean;
   onEvents(events: readonly unknown[]): void;
   /** The subscription was rejected, or the client was closed. */
   onEnd(why: Failure | undefined): void;
@@ -84,6 +86,8 @@ export class ClientStream {
   readonly #scouts: Scouts;
   readonly #requests = new TransientMap<number, PendingRequest>();
   readonly #subscriptions = new Map<number, Subscription>();
+  /** Subscriptions for which this node had no room. Each check sends them again. */
+  readonly #postponed = new Set<number>();
   /** Called with an agent when messages wait for it at the node. */
   readonly onCall = new Set<(agent: unknown) => void>();
   #connection: StreamConnection | undefined;
@@ -313,6 +317,8 @@ export class ClientStream {
   }
 
   #look(): void {
+    for (const [id, subscription] of this.#subscriptions) if (this.#postponed.has(id)) this.#sendSubscription(id, subscription);
+    this.#postponed.clear();
     const isDue = !this.#session.isIdle || [...this.#requests.values()].some(({ kind }) => !patient.has(kind));
     const quietLooks = this.#subscriptions.size > 0 ? maxQuietLooks : this.#requests.size > 0 ? maxClaimingLooks : Infinity;
     if (!isDue && this.#deafLooks >= quietLooks) this.#ask('status', [], () => {});
@@ -370,6 +376,7 @@ export class ClientStream {
 
   #onDisconnected(): void {
     this.#session.onDisconnected();
+    this.#postponed.clear();
     for (const [id, { kind, done }] of this.#requests) {
       if (kind === cancelled && this.#requests.delete(id)) done({ ok: false, failure: closed });
     }
@@ -425,7 +432,9 @@ export class ClientStream {
     const subscription = this.#subscriptions.get(id);
     if (subscription === undefined) return undefined;
     return (reply) => {
-      if (!reply.ok && this.#subscriptions.delete(id)) subscription.onEnd(reply.failure);
+      if (reply.ok) subscription.hasBegun = true;
+      else if (reply.failure.code === 'overloaded' && subscription.hasBegun) this.#postponed.add(id);
+      else if (this.#subscriptions.delete(id)) subscription.onEnd(reply.failure);
     };
   }
 

@@ -95,6 +95,26 @@ describe('client: events', () => {
     await events.end;
   });
 
+  it('waits for room at the next node, and fails only if its first subscription has none', async () => {
+    const cluster = new MemoryCluster(2);
+    const client = cluster.client();
+    const events = read(client);
+    await cluster.run(100);
+
+    cluster.nodes[1]?.room.requests.add('others', 2 ** 24);
+    cluster.nodes[0]?.crash();
+    const index = put(cluster, 'k');
+    const end = events.end.catch((error: unknown) => error);
+    await cluster.run(5000);
+    expect(await cluster.outcome(read(client).end.catch((error: unknown) => error))).to.have.property('code', 'overloaded');
+    cluster.nodes[1]?.room.requests.leave('others');
+    await cluster.run(5000);
+
+    expect(indices(events.seen)).to.deep.equal([index]);
+    client.close();
+    expect(await end).to.equal(undefined);
+  });
+
   it('says where events are missing', async () => {
     const cluster = new MemoryCluster();
     const client = cluster.client();

@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import { expect } from 'chai';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { Http, HttpError } from '../../src/client/http.ts';
@@ -56,6 +57,24 @@ describe('client: HTTP', () => {
         (error: HttpError) => error.code,
       ),
     );
+
+  it('sends nothing if the body is not JSON, and says so', async () => {
+    for (const body of [{ count: 1n }, () => {}])
+      expect(await codeOf(http().request('POST', '/v1/votes', { body }))).to.equal('invalid_argument');
+
+    expect(asked).to.deep.equal([]);
+  });
+
+  it('goes on with events after a node that has no room for another reader', async () => {
+    const telling = (id: number) => (): HttpAnswer => ({ ...answer(null), body: Readable.from([Buffer.from(`id: ${id}\ndata: 0\n\n`)]) });
+    serve(telling(1), () => problem(429, 'overloaded'), telling(2));
+    const events = http().events('/v1/events', {});
+
+    await cluster.outcome(events.next());
+
+    expect((await cluster.outcome(events.next())).value).to.include({ id: '2' });
+    await events.return(undefined);
+  });
 
   it('suspects TLS only if a node closes the connection before it has begun to answer', async () => {
     const reset = Object.assign(new Error('aborted'), { code: 'ECONNRESET' });
