@@ -19,6 +19,9 @@ export function orNone(error: unknown): undefined {
 export const failedWith = (error: unknown, ...codes: readonly FailureCode[]): boolean =>
   error instanceof QuorateError && codes.includes(error.code);
 
+/** The cluster no longer knows the agent, or knows a newer registration of its name. */
+export const isForgotten = (error: unknown): boolean => failedWith(error, 'stale_generation', 'unknown_agent');
+
 /** A temporary failure, which says nothing about the request itself. */
 export const isTemporary = (error: unknown): boolean =>
   failedWith(

@@ -14,3 +14,6 @@ export interface WorkerOptions {
   /** Called when a node accepts a heartbeat again, after `onError` was told that none does. */
   readonly onHeard?: (() => void) | undefined;
 }
+
+/** The default of `onError`. */
+export const warn = (error: unknown): void => process.emitWarning(error instanceof Error ? error : String(error));

@@ -2,7 +2,7 @@ import { cellOf, cellsFrom } from '../core/cell.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { maxAhead, maxTags } from '../state/bounds.ts';
 import { maxClaimWaitMs } from '../wire/limits.ts';
-import { failedWith, isTemporary } from './answers.ts';
+import { failedWith, isForgotten, isTemporary } from './answers.ts';
 import { isJudge } from './arguments.ts';
 import { ClaimTurns, turnMs } from './claim-turns.ts';
 import type { QuorateClient } from './client.ts';
@@ -11,7 +11,7 @@ import type { TaskHandler } from './handler.ts';
 import { TaskRunner } from './task-runner.ts';
 import { pause } from './timers.ts';
 import type { AgentCommand, AgentRegistration, HeartbeatAnswer, SeatState } from './types.ts';
-import type { WorkerOptions } from './worker-options.ts';
+import { warn, type WorkerOptions } from './worker-options.ts';
 import { type StateChange, WorkerSeat } from './worker-seat.ts';
 
 export const createWorker = (options: WorkerOptions): Worker => new Worker(options);
@@ -28,7 +28,7 @@ const answerMs = 1000;
 const minRestMs = 5000;
 /** How long handlers have to end when the worker stops. */
 const graceMs = 2500;
-/** How long a stopping worker tries to have its drain logged. */
+/** How long a stopping worker tries to have its drain logged, and waits for a registration that is under way. */
 const drainMs = 1000;
 /** How long it tries to deregister, at most. The client's own timeout may be endless. */
 const deregisterMs = 10_000;
@@ -61,6 +61,7 @@ export class Worker {
   readonly #stopping = new AbortController();
   readonly #ended = new AbortController();
   #isStarted = false;
+  #isLeaving = false;
   #generation = 0;
   /** The answer to a registration was lost, so the newest one may be this worker's. */
   #isUnsure = false;
@@ -163,7 +164,7 @@ export class Worker {
    */
   async start(signal?: AbortSignal): Promise<void> {
     const stopping = this.#stopping.signal;
-    if (stopping.aborted) throw new QuorateError(failure('wrong_state', "a drained worker can't start again; create another one"));
+    if (this.#isLeaving) throw new QuorateError(failure('wrong_state', "a drained worker can't start again; create another one"));
     if (this.#handlers.size > maxTags && !this.#handlers.has('*')) {
       const detail = `the worker has handlers for ${this.#handlers.size} types of tasks; the limit is ${maxTags}; use one for the type *`;
       throw new QuorateError(failure('invalid_argument', detail));
@@ -181,7 +182,7 @@ export class Worker {
     });
     if (this.#client.closed.aborted) this.#abandon();
     // The first heartbeat of a group's member may have outlasted the worker, and nothing would end its timers.
-    if (stopping.aborted) throw new QuorateError(failure('aborted', 'the worker ended while it started'));
+    if (this.#isLeaving) throw new QuorateError(failure('aborted', 'the worker ended while it started'));
     const stops = [
       this.#client.beats.join(this.#heartbeatMs / 2, () => this.#beatIfDue()),
       this.#client.agents.onCalled(this.#agent.id, () => void this.#beat()),
@@ -224,11 +225,11 @@ export class Worker {
   }
 
   async #keepStarting(): Promise<void> {
-    for (let isFirst = true; !this.#stopping.signal.aborted && !this.#client.closed.aborted; isFirst = false) {
+    for (let isFirst = true; !this.#isLeaving && !this.#client.closed.aborted; isFirst = false) {
       try {
         return await this.start();
       } catch (error) {
-        if (isFirst && !this.#stopping.signal.aborted && !this.#client.closed.aborted) this.#onError(error);
+        if (isFirst && !this.#isLeaving && !this.#client.closed.aborted) this.#onError(error);
       }
       await pause(this.#surroundings, maxRetryMs, this.#stopping.signal, this.#client.closed);
     }
@@ -244,14 +245,16 @@ export class Worker {
   }
 
   async #drain(deadlineMs: number, signal: AbortSignal | undefined): Promise<void> {
-    const endMs = this.#surroundings.now() + deadlineMs;
+    const [endMs, lastMs] = [this.#surroundings.now() + deadlineMs, this.#surroundings.now() + drainMs];
     const { id } = this.#agent;
     const wake = (): void => this.#wake();
     signal?.addEventListener('abort', wake);
+    this.#seat.lose();
+    this.#isDrained = this.#isLeaving = true;
+    // An aborted registration may still take effect, and only its answer has the generation that ends it.
+    while (this.#isRegistering && this.#surroundings.now() < lastMs) await this.#slotFree(lastMs - this.#surroundings.now());
     // Drain in the log first: a task assigned while the claim is being withdrawn would be lost on the way.
     const [generation, cell, timeoutMs] = [this.#generation, this.#cell, Math.min(this.#client.timeoutMs, deregisterMs)];
-    this.#seat.lose();
-    this.#isDrained = true;
     if (generation > 0) await this.#client.agents.drain(id, { generation, cell, timeoutMs: drainMs }).catch(() => {});
     this.#stopping.abort();
     this.#withdraw();
@@ -272,6 +275,7 @@ export class Worker {
 
   /** Without its client, the worker can neither keep its tasks nor report them. */
   #abandon(): void {
+    this.#isLeaving = true;
     this.#stopping.abort();
     this.#ended.abort();
     this.#withdraw();
@@ -309,6 +313,7 @@ export class Worker {
     const [{ home }, { group }] = [this.#client, this.#agent];
     this.#cell ??= home && (group === undefined ? home.number : cellOf(group, home.of));
     this.#heartbeatMs = heartbeatMs;
+    this.#wake();
     if (this.#heardMs < Infinity) this.#heardMs = this.#surroundings.now();
     // The answer to a heartbeat says who holds the seat.
     if (this.#agent.group !== undefined) await this.#beat();
@@ -493,8 +498,3 @@ export class Worker {
     this.#runner.giveUpAll('lost', (task) => home === undefined || cellOf(task, home.of) === this.#cell);
   }
 }
-
-const warn = (error: unknown): void => process.emitWarning(error instanceof Error ? error : String(error));
-
-/** The cluster no longer knows the agent, or knows a newer registration of its name. */
-const isForgotten = (error: unknown): boolean => failedWith(error, 'stale_generation', 'unknown_agent');

@@ -138,6 +138,21 @@ describe('client: claims of a worker', () => {
     await cluster.outcome(running.drain());
   });
 
+  it('leaves no agent behind, at whatever moment of its start it is drained', async () => {
+    for (let ms = 0; ms < 12; ms++) {
+      const fresh = cluster.client();
+      const running = createWorker({ client: fresh, agent: { id: 'w', capabilities: [] } });
+      const started = running.start().catch(() => {});
+      await cluster.run(ms);
+
+      await cluster.outcome(Promise.all([running.drain(), started]));
+      await cluster.run(100);
+
+      expect([...cluster.state.registry.all()], `after ${ms} ms`).to.have.length(0);
+      fresh.close();
+    }
+  });
+
   it('has its drain logged also when it is told to go at once', async () => {
     const running = worker({}).onTask('t', () => new Promise(() => {}));
     await cluster.outcome(running.start());
