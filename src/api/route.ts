@@ -184,9 +184,17 @@ const optionFor = (schema: z.ZodUnion, value: unknown): z.ZodType =>
   schema.options.filter((option) => option instanceof z.ZodType).find((option) => option instanceof z.ZodArray === Array.isArray(value)) ??
   schema;
 
-/** Response headers that describe the read. */
-export async function readHeaders(node: NodeService, asked: Freshness, signal: Interruption): Promise<Record<string, string>> {
-  const { index, term, ageMs, consistency } = await node.readPoint(asked, { signal });
+/** Response headers that describe the read. If the route's `query` lets it do without a leader, its error says so. */
+export async function readHeaders(
+  node: Pick<NodeService, 'readPoint'>,
+  asked: Freshness,
+  signal: Interruption,
+  query: z.ZodType,
+): Promise<Record<string, string>> {
+  const { index, term, ageMs, consistency } = await node.readPoint(asked, { signal }).catch((error: unknown) => {
+    if (!(error instanceof QuorateError) || !isReadQuery(query) || (error.code !== 'no_quorum' && error.code !== 'no_leader')) throw error;
+    throw new QuorateError({ ...error.failure, detail: `${error.failure.detail}, or read with consistency=local` }, { cause: error });
+  });
   return {
     'quorate-index': String(index),
     'quorate-term': String(term),

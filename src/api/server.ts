@@ -370,7 +370,7 @@ async function serve(
   const key = header('idempotency-key');
   const { params, query, body } = request;
   const read = async (consistency: Freshness): Promise<void> => {
-    void reply.headers(await readHeaders(node, consistency, signal));
+    void reply.headers(await readHeaders(node, consistency, signal, each.query));
     // Thousands of reads may be confirmed together, for example of a key that many clients watch.
     await turn();
   };

@@ -155,11 +155,11 @@ export class Reads {
       .filter(({ reads }) => reads.length > 0);
     this.#answer(unconfirmed, {
       ok: false,
-      failure: failure('no_leader', 'no leader confirmed the read in time; try again, or read with consistency=local'),
+      failure: failure('no_leader', 'no leader confirmed the read in time; try again'),
     });
     this.#answer(unapplied, {
       ok: false,
-      failure: failure('unavailable', 'this node has not caught up with the log in time; ask another node, or read with consistency=local'),
+      failure: failure('unavailable', 'this node has not caught up with the log in time; ask another node'),
     });
     return again;
   }

@@ -27,7 +27,7 @@ export interface RequestQueues {
 /** A leader forgets which state version a member knows when their link breaks, so members repeat it. */
 const tellVersionEveryMs = 10_000;
 
-const minorityDetail = 'this node can reach only a minority of the cluster; ask another node, or read with consistency=local';
+const minorityDetail = 'this node can reach only a minority of the cluster; ask another node';
 
 const removedDetail = 'this node was removed from the cluster; ask another';
 
@@ -37,7 +37,7 @@ const stoppingDetail = 'this node is stopping';
 
 const drainingDetail = 'this node is draining; claim at another node';
 
-const behindDetail = 'this node has yet to catch up with the log; ask another node, or read with consistency=local';
+const behindDetail = 'this node has yet to catch up with the log; ask another node';
 
 type Done<T> = (answer: Answer<T>) => void;
 export type ReplyTo<Q extends Question> = Extract<Reply, { readonly kind: Q['kind'] }>;
