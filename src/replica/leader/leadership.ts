@@ -42,11 +42,9 @@ const lagMs = 5000;
 /** Limit of questions that wait; nodes repeat the rest. */
 const maxEarly = 16_384;
 
-/** True if the reply tells an agent whether its task is still its own, that its seat is, or that it has lost all. */
+/** True if the reply tells an agent that its seat is still its own, or that it has lost all. */
 const isVerdict = (question: Question, reply: Reply): boolean =>
-  question.kind === 'taskBeat' ||
-  reply.kind === 'failure' ||
-  (question.kind === 'beat' && reply.kind === 'beat' && reply.seat?.holder === question.agent);
+  reply.kind === 'failure' || (question.kind === 'beat' && reply.kind === 'beat' && reply.seat?.holder === question.agent);
 
 /**
  * Everything that a node does only while it leads. A leader serves once it has applied an entry of its own term, and so
@@ -183,6 +181,7 @@ export class Leader {
     else if (question.kind === 'ttl') this.#keyTimers.answer(question, nowMs, respond);
     else if (question.kind === 'autopilot') this.autopilot.answer(from, respond);
     else if (question.kind === 'enact') this.#enactments.answer(question, respond);
+    else if (question.kind === 'taskBeat') this.#duties.answer(question, from, id, applier.state, nowMs, this.#confirming(respond));
     else if (question.kind !== 'state')
       this.#duties.answer(question, from, id, applier.state, nowMs, (reply) =>
         isVerdict(question, reply) ? confirm(reply) : respond(reply),
@@ -208,6 +207,23 @@ export class Leader {
       if (ok && raft.role === 'leader' && raft.term === term) then();
     });
     turns.ask();
+  }
+
+  /**
+   * Begins the confirmation now, so that it overlaps with the write that starts a task, and holds the reply until then.
+   * That commit alone proves nothing: an earlier heartbeat may have caused it, before this node was deposed.
+   */
+  #confirming(respond: (reply: Reply) => void): (reply: Reply) => void {
+    let held: Reply | undefined;
+    let isConfirmed = false;
+    this.#onceConfirmed(() => {
+      isConfirmed = true;
+      if (held !== undefined) respond(held);
+    });
+    return (reply) => {
+      if (isConfirmed) respond(reply);
+      else held = reply;
+    };
   }
 
   #withReplication({ knows }: QuestionOf<'upgrade'>, reply: Reply): Reply {

@@ -17,18 +17,24 @@ function cluster() {
   return { world, pass, replicas, leader };
 }
 
+/** A cluster with one assigned task. `answers` says which of its renewals have succeeded. */
+function assigned(timeoutMs = 1000) {
+  const { world, pass, leader } = cluster();
+  for (const command of [registration(), submission()]) leader.requests.submit(command, undefined, 5000, () => {});
+  pass(200);
+  const generation = leader.state.registry.get(a1)?.generation ?? 0;
+  leader.requests.claim({ agent: a1, generation, max: 1, waitMs: 1000, types: undefined }, () => {});
+  pass(200);
+  const fence = leader.state.tasks.get(t1)?.fence ?? 0;
+  const answers: boolean[] = [];
+  const renew = (): void =>
+    leader.requests.ask({ kind: 'taskBeat', task: t1, fence, progress: undefined }, timeoutMs, ({ ok }) => void answers.push(ok));
+  return { world, pass, leader, answers, renew };
+}
+
 describe('replica: renewals of leases', () => {
   it('are not acknowledged by a leader that no majority confirms, because it may have a successor', () => {
-    const { world, pass, leader } = cluster();
-    for (const command of [registration(), submission()]) leader.requests.submit(command, undefined, 5000, () => {});
-    pass(200);
-    const generation = leader.state.registry.get(a1)?.generation ?? 0;
-    leader.requests.claim({ agent: a1, generation, max: 1, waitMs: 1000, types: undefined }, () => {});
-    pass(200);
-    const fence = leader.state.tasks.get(t1)?.fence ?? 0;
-    const answers: boolean[] = [];
-    const renew = (): void =>
-      leader.requests.ask({ kind: 'taskBeat', task: t1, fence, progress: undefined }, 1000, ({ ok }) => void answers.push(ok));
+    const { world, pass, answers, renew } = assigned();
 
     renew();
     pass(200);
@@ -39,17 +45,38 @@ describe('replica: renewals of leases', () => {
     expect(answers).to.deep.equal([true, false]);
   });
 
+  it('need no round trip after the write that starts their task', () => {
+    const { world, pass, leader, answers, renew } = assigned();
+
+    renew();
+    const untilUs = world.queue.nowUs + 200_000;
+    while (leader.state.tasks.get(t1)?.state !== 'running' && world.step(untilUs));
+    world.network.send = () => {};
+    pass(1500);
+
+    expect(answers).to.deep.equal([true]);
+  });
+
+  it('are not confirmed by the commit of a start that was sent before them', () => {
+    const { world, pass, leader, answers, renew } = assigned();
+    const send = world.network.send.bind(world.network);
+    const late: Parameters<typeof send>[] = [];
+    world.network.send = (...frame) => (world.replica(frame[0]) === leader ? send(...frame) : void late.push(frame));
+    renew();
+    pass(200);
+
+    world.network.send = () => {};
+    renew();
+    pass(50);
+    for (const frame of late) send(...frame);
+    pass(1500);
+
+    expect(leader.state.tasks.get(t1)?.state).to.equal('running');
+    expect(answers).to.deep.equal([true, false]);
+  });
+
   it('are asked again at the leader itself, if it had no room for them', () => {
-    const { pass, leader } = cluster();
-    for (const command of [registration(), submission()]) leader.requests.submit(command, undefined, 5000, () => {});
-    pass(200);
-    const generation = leader.state.registry.get(a1)?.generation ?? 0;
-    leader.requests.claim({ agent: a1, generation, max: 1, waitMs: 1000, types: undefined }, () => {});
-    pass(200);
-    const fence = leader.state.tasks.get(t1)?.fence ?? 0;
-    const answers: boolean[] = [];
-    const renew = (): void =>
-      leader.requests.ask({ kind: 'taskBeat', task: t1, fence, progress: undefined }, 3000, ({ ok }) => void answers.push(ok));
+    const { pass, leader, answers, renew } = assigned(3000);
     renew();
     pass(200);
 
