@@ -15,8 +15,6 @@ import type { Need } from './needs.ts';
 export interface Caller {
   /** Id of its token, or `operator`; undefined if none was needed. */
   readonly id: string | undefined;
-  /** The address of a stream without a token. */
-  readonly source?: string;
   /**
    * Why it may not do something, if so. A token that was revoked or has expired since permits nothing. `subject` is
    * called only for a token that isn't an administrator's.

@@ -120,7 +120,7 @@ export class ClientConnection {
   ) {
     this.#caller = caller;
     this.#socket = socket;
-    this.#room = placeIn(room, caller.id ?? caller.source ?? this);
+    this.#room = placeIn(room, caller.id ?? this);
     this.#node = node;
     this.#timers = timers;
     this.#replies = new Replies(socket, this.#room, timers, () => this.#sayHello());

@@ -21,7 +21,7 @@ const maxEventsPerTurn = 16_384;
  */
 const minStreamBytes = 32_768;
 
-/** A client's token, or else its address, so that more streams don't get it more room. Without either, the stream. */
+/** The id of a client's token, so that more streams don't get it more room. Without a token, the stream itself. */
 type Sender = string | object;
 
 /**

@@ -8,7 +8,7 @@ import { wrongCell } from '../state/cells.ts';
 import { maxStreamMessageBytes } from '../wire/stream.ts';
 import type { BrowserGuard } from './access.ts';
 import { type Access, anyone, bearerOf, type Caller } from './callers.ts';
-import { declineUpgrade, isAnswering, sourceOf } from './client-port.ts';
+import { declineUpgrade, isAnswering } from './client-port.ts';
 import { ClientConnection } from './connection.ts';
 import { failureOf } from './stream-requests.ts';
 import type { NodeDrain } from './node-drain.ts';
@@ -59,7 +59,7 @@ export function attachStream(
         socket.prependListener('data', () => reads.begin());
         socket.on('data', () => reads.end(client));
       });
-    if (!access.asksFor('token')) return accept({ ...anyone, source: sourceOf(request.socket.remoteAddress) });
+    if (!access.asksFor('token')) return accept(anyone);
     return access.admit('token', tokenOf(request)).then(accept, (error: unknown) => refuse(problemOf(failureOf(error))));
   });
   const letGo = (why: string): void => {
