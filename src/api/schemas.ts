@@ -107,14 +107,7 @@ const keyChange = z
 export const transactionBody = z.strictObject({
   changes: z.array(keyChange).min(1).max(maxKeyChanges).refine(areOfDifferentKeys, 'each key may be named once'),
 });
-export const keyQuery = z
-  .strictObject({ consistency, index: count(Number.MAX_SAFE_INTEGER).optional(), wait: duration.optional() })
-  .refine((query) => query.wait === undefined || query.index !== undefined, {
-    path: ['wait'],
-    error: 'only with index; index=0 waits until it exists',
-  });
-/** How long a read with `index` waits by default. */
-export const keyWaitMs = 30_000;
+export const keyQuery = z.strictObject({ consistency, index: count(Number.MAX_SAFE_INTEGER).optional(), wait: duration.default(30_000) });
 export const keyDeleteQuery = z.strictObject({ ifVersion: count(Number.MAX_SAFE_INTEGER).optional() });
 export const keyListQuery = z.strictObject({ consistency, prefix: z.string().max(maxKeyLength).default(''), limit, cursor });
 

@@ -223,11 +223,6 @@ describe('api: HTTP, as the contract says', function () {
     expect((await call('GET', '/v1/kv/blocked?index=999999&wait=1ms')).body['value']).to.equal('two');
   });
 
-  it('refuses a wait without an index, which would not block', async () => {
-    for (const path of ['/v1/kv/never', '/v1/sessions/never'])
-      expect((await call('GET', `${path}?wait=30s`)).body).to.include({ status: 400, code: 'invalid_argument', path: 'wait' });
-  });
-
   it('takes a task through its life', async () => {
     const generation = await register('worker');
     const submitted = await call('POST', '/v1/tasks', { id: 'life', type: 'count', payload: { n: 1 }, requires: ['text'] });

@@ -3,7 +3,7 @@ import type { NodeService } from '../../node/service.ts';
 import { indexAnswer, keyAnswer, keysAnswer, writtenKeyAnswer } from '../answers.ts';
 import { fitting } from '../views.ts';
 import { resultOf, indexHeader, route, type Route } from '../route.ts';
-import { keyBody, keyDeleteQuery, keyListQuery, keyParams, keyQuery, keyWaitMs, noQuery, transactionBody } from '../schemas.ts';
+import { keyBody, keyDeleteQuery, keyListQuery, keyParams, keyQuery, noQuery, transactionBody } from '../schemas.ts';
 
 export const kvRoutes = (node: NodeService): Route[] => [
   route({
@@ -44,7 +44,7 @@ export const kvRoutes = (node: NodeService): Route[] => [
     params: keyParams,
     query: keyQuery,
     answers: { 200: keyAnswer },
-    handle: async ({ params: { '*': key }, query: { consistency, index, wait = keyWaitMs }, read, check, signal }) => {
+    handle: async ({ params: { '*': key }, query: { consistency, index, wait }, read, check, signal }) => {
       check({ keys: [key] });
       await read(consistency);
       if (index !== undefined) {

@@ -6,7 +6,7 @@ import { isReachableKey, maxKeyLength } from '../../state/bounds.ts';
 import type { KeyEntry } from '../../state/key-value.ts';
 import { answerParts } from '../answers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
-import { keyDeleteQuery, keyListQuery, keyQuery, keyTtl, keyWaitMs, noQuery, schemaParts } from '../schemas.ts';
+import { keyDeleteQuery, keyListQuery, keyQuery, keyTtl, noQuery, schemaParts } from '../schemas.ts';
 import { shownJson } from '../text.ts';
 import { fitting } from '../views.ts';
 
@@ -90,7 +90,7 @@ export const sessionRoutes = (node: NodeService): Route[] => [
     params,
     query: keyQuery,
     answers: { 200: sessionAnswer },
-    handle: async ({ params: { id }, query: { consistency, index: seen, wait = keyWaitMs }, read, check, signal, by }) => {
+    handle: async ({ params: { id }, query: { consistency, index: seen, wait }, read, check, signal, by }) => {
       const key = sessionPrefix + id;
       check({ keys: [key] });
       await read(consistency);
