@@ -4,7 +4,7 @@ import { lies } from '../../sim/attacks/lies.ts';
 import { DevCluster, json, until } from '../end-to-end/dev-cluster.ts';
 import type { Attacker } from './attacker.ts';
 
-export const put = (url: string, body: unknown): Promise<Record<string, unknown> | undefined> =>
+const put = (url: string, body: unknown): Promise<Record<string, unknown> | undefined> =>
   json(url, { method: 'PUT', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
 
 /** Four real nodes, one of which may be a liar, and the question whether they go on. */

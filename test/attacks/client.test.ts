@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { json, post, until } from '../end-to-end/dev-cluster.ts';
+import { json, post, posting, served, until } from '../end-to-end/dev-cluster.ts';
 import { AttackedCluster } from './attacked-cluster.ts';
 
 describe('attacks: a client', function () {
@@ -19,10 +19,10 @@ describe('attacks: a client', function () {
     const payloads = ['', '\uFEFF{}', JSON.stringify({ members: members.slice(1).map(({ nodeId }) => nodeId) })];
 
     const answers = await Promise.all(
-      payloads.map((payload) => post(`${url}/v1/votes`, { subject: 'epoch:1', kind: 'membership', payload })),
+      payloads.map((payload) => served(`${url}/v1/votes`, posting({ subject: 'epoch:1', kind: 'membership', payload }))),
     );
 
-    expect(answers.map((answer) => answer?.['id'])).to.deep.equal([undefined, undefined, undefined]);
+    expect(answers.map((answer) => answer['code'])).to.deep.equal(payloads.map(() => 'invalid_argument'));
     await cluster.goOn();
   });
 

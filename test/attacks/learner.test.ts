@@ -4,7 +4,7 @@ import { joinRequest, readJoinToken } from '../../src/node/join-token.ts';
 import type { Command } from '../../src/state/commands.ts';
 import { encodeSessionCommand } from '../../src/wire/commands.ts';
 import { encodeFrame } from '../../src/wire/frames.ts';
-import { json, post, quorate, until } from '../end-to-end/dev-cluster.ts';
+import { inProcess, json, post, until } from '../end-to-end/dev-cluster.ts';
 import { AttackedCluster } from './attacked-cluster.ts';
 import { Attacker } from './attacker.ts';
 
@@ -14,8 +14,10 @@ describe('attacks: a learner with a join token', function () {
   let learner: Attacker;
 
   before(async () => {
-    cluster = await AttackedCluster.up([1, 2, 3, 4]);
+    // The tests take any new term for the learner's work, so a stall of the leader must not begin one.
+    cluster = await AttackedCluster.up([1, 2, 3, 4], '--election-timeout', '2500ms');
     learner = await Attacker.join(cluster.nodes, 'mallory');
+    await until('the attacker to hear the leader', () => learner.term > 0 || undefined);
   });
 
   after(async () => {
@@ -102,7 +104,7 @@ describe('attacks: a learner with a join token', function () {
 
   it('does not take over the addresses of a member', async () => {
     const [url = ''] = cluster.urls();
-    const token = readJoinToken((await quorate('--endpoints', url, 'member', 'token')).stdout.trim());
+    const token = readJoinToken((await inProcess('--endpoints', url, 'member', 'token')).stdout.trim());
     const [victim] = learner.others;
     if (token === undefined || victim === undefined) throw new Error('there is a token, and a victim');
 

@@ -71,8 +71,13 @@ export async function json(url: string, init?: RequestInit): Promise<Record<stri
   }
 }
 
-export const post = (url: string, body: unknown): Promise<Record<string, unknown> | undefined> =>
-  json(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
+export const posting = (body: unknown): RequestInit => ({
+  method: 'POST',
+  headers: { 'content-type': 'application/json' },
+  body: JSON.stringify(body),
+});
+
+export const post = (url: string, body: unknown): Promise<Record<string, unknown> | undefined> => json(url, posting(body));
 
 /** The answer to a request that may be repeated. A stall can cause an election at any time, and nodes refuse meanwhile. */
 export const served = (url: string, init?: RequestInit): Promise<Record<string, unknown>> =>

@@ -9,7 +9,7 @@ import { nodeId } from '../../src/core/ids.ts';
 import { uncertainLoss } from '../../src/raft/rejoin.ts';
 import { keepReserve, openNodeStore } from '../../src/storage/node-store.ts';
 import { run } from '../daemon/run.ts';
-import { executable, freePorts, json, post, until } from './dev-cluster.ts';
+import { executable, freePorts, json, post, served, until } from './dev-cluster.ts';
 
 const diskSchema = z.object({ disk: z.object({ freeBytes: z.number() }) });
 const mounts: string[] = [];
@@ -70,12 +70,18 @@ function put(endpoint: string, key: string): ReturnType<typeof json> {
   return json(`${endpoint}/v1/kv/${key}`, { method: 'PUT', headers: { 'content-type': 'application/json' }, body });
 }
 
+/** What a stall or an election causes, whatever the disks hold. */
+const passing: ReadonlySet<unknown> = new Set(['no_leader', 'no_quorum', 'outcome_unknown']);
+
 /** Writes keys until the node rejects one. */
 async function fill(endpoint: string): Promise<{ readonly written: number; readonly refusal: Record<string, unknown> | undefined }> {
   await until('a leader', async () => ((await json(`${endpoint}/readyz`))?.['status'] === 'ok' ? true : undefined));
   for (let written = 0; written < 1000; written++) {
-    const answer = await put(endpoint, `key-${written}`);
-    if (answer?.['code'] !== undefined) return { written, refusal: answer };
+    const answer = await until('a write or a refusal', async () => {
+      const told = await put(endpoint, `key-${written}`);
+      return passing.has(told?.['code']) ? undefined : told;
+    });
+    if (answer['code'] !== undefined) return { written, refusal: answer };
   }
   return { written: 1000, refusal: undefined };
 }
@@ -103,7 +109,7 @@ describe('end to end: a full disk', function () {
       /the disk of node-1 has \d+ MB free and needs \d+ MB/.test(String((await put(base, 'key-0'))?.['detail'])) ? true : undefined,
     );
     expect(written).to.be.greaterThan(10);
-    expect(await json(`${base}/v1/kv/key-0`)).to.have.property('value');
+    expect(await served(`${base}/v1/kv/key-0`)).to.have.property('value');
     for (let number = 0; number < written; number++) {
       expect(await json(`${base}/v1/kv/key-${number}`, { method: 'DELETE' })).not.to.have.property('status', 429);
     }

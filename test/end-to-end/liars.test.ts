@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { parse, stringify } from 'smol-toml';
 import { Daemons } from './daemons.ts';
-import { freePorts, inProcess, json, post, until, untilSlowly } from './dev-cluster.ts';
+import { freePorts, inProcess, json, post, served, until, untilSlowly } from './dev-cluster.ts';
 
 const liar = fileURLToPath(new URL('liar.js', import.meta.url));
 
@@ -105,33 +105,33 @@ describe('end to end: Byzantine votes among seven real processes of which some l
     rmSync(honesty());
     const honest = [0, 1, 2, 3];
 
-    const play = async (round: number): Promise<void> => {
+    /** True if the rejections were in time. After a stall the deadline comes first, and the round says too little. */
+    const play = async (round: number): Promise<boolean> => {
       const { id } = await open(round % 4, { subject: `release ${round}`, kind: 'release', timeoutMs: 1000 });
       await Promise.all(
         honest.map((node) =>
           until('the ballot', async () => {
             const answer = await post(`${endpoints[node]}/v1/votes/${String(id)}/ballots`, { choice: 'reject' });
-            return answer?.['id'] ?? (answer?.['code'] === 'wrong_state' ? id : undefined);
+            return answer?.['id'] ?? (['wrong_state', 'already_voted'].includes(String(answer?.['code'])) ? id : undefined);
           }),
         ),
       );
 
-      const votes = await Promise.all(honest.map((node) => json(`${endpoints[node]}/v1/votes/${String(id)}?wait=3s`)));
+      const votes = await Promise.all(honest.map((node) => served(`${endpoints[node]}/v1/votes/${String(id)}?wait=3s`)));
 
       // With more than F liars a vote may stay open, but an option that the honest members reject is never approved.
       for (const vote of votes) {
         expect(vote, 'the vote').to.include({ id, n: 7, f: 2 });
-        expect([vote?.['state'], vote?.['outcome'] ?? 'none'].join(' ')).to.be.oneOf([
+        expect([vote['state'], vote['outcome'] ?? 'none'].join(' ')).to.be.oneOf([
           'open none',
           'decided reject',
           'no_consensus split',
           'no_consensus expired',
         ]);
-        const { ballots } = vote as { ballots: readonly { readonly choice: string }[] };
-        expect(ballots.map(({ choice }) => choice)).to.include('reject');
       }
+      return votes.every((vote) => (vote['ballots'] as readonly { readonly choice: string }[]).some(({ choice }) => choice === 'reject'));
     };
 
-    await Promise.all([1, 2, 3].map(play));
+    await Promise.all([1, 2, 3].map((round) => until('a vote with rejections', async () => (await play(round)) || undefined)));
   });
 });

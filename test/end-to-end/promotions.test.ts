@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createClient } from '../../src/client/index.ts';
-import { DevCluster, inProcess, json, type Outcome, post, until, untilSlowly } from './dev-cluster.ts';
+import { DevCluster, inProcess, json, type Outcome, post, posting, served, until, untilSlowly } from './dev-cluster.ts';
 
 const fast = ['--heartbeat-ms', '50', '--election-timeout-ms', '500'];
 
@@ -21,6 +21,15 @@ interface Wanted {
 
 /** `*` excludes the actions that the log applies. */
 const policy = ['--votes-auto-approve', 'deployment-approve,secret-unlock,force,evict,membership'];
+
+/** Each node approves the vote once it knows it as `present`, unless the vote is over by then. */
+async function approveAt(endpoints: readonly string[], id: string, present = id): Promise<void> {
+  for (const endpoint of endpoints)
+    await until('the ballot', async () => {
+      const cast = await post(`${endpoint}/v1/votes/${id}/ballots`, { choice: 'approve' });
+      return cast?.['id'] === present || cast?.['code'] === 'wrong_state' ? true : undefined;
+    });
+}
 
 // The tests follow one cluster through its epochs.
 describe('end to end: nodes that join and leave a guarded cluster whose policies approve', function () {
@@ -81,12 +90,7 @@ describe('end to end: nodes that join and leave a guarded cluster whose policies
       const vote = await json(`${others[1]}/v1/votes/${first}`);
       return vote?.['n'] === 5 ? String(vote['id']) : undefined;
     });
-    for (const endpoint of [base, ...others]) {
-      await until('the ballot', async () => {
-        const cast = await post(`${endpoint}/v1/votes/${first}/ballots`, { choice: 'approve' });
-        return cast?.['id'] === second || cast?.['code'] === 'wrong_state' ? true : undefined;
-      });
-    }
+    await approveAt([base, ...others], first, second);
     const waited = await waits;
     await inProcess('--endpoints', newcomer, 'vote', 'epoch', chain);
     await inProcess('--endpoints', base, 'vote', 'cert', first, cert);
@@ -152,7 +156,7 @@ describe('end to end: nodes that join and leave a guarded cluster whose policies
     const client = createClient({ endpoints: cluster.endpoints });
     await client.secrets.put('db', 'hush');
 
-    const read = await client.secrets.read(await client.secrets.ask('db', { openForMs: 10_000 }), { waitMs: 30_000 });
+    const read = await client.secrets.read(await client.secrets.ask('db'), { waitMs: 30_000 });
     client.close();
 
     expect(read).to.equal('hush');
@@ -186,21 +190,21 @@ describe('end to end: nodes that join and leave a guarded cluster whose policies
         return partition?.reachable.every((name) => name !== 'node-6' && name !== `node-${lost}`) || undefined;
       });
 
-    const stuck = await promote(certificate);
-    const kept = await json(`${leading}/v1/members/node-6`, { method: 'DELETE' });
-    expect(stuck?.['detail']).to.include('void the approval');
+    const stuck = await served(`${leading}/v1/members`, posting({ nodeId, role: 'voter', certificate }));
+    const kept = await served(`${leading}/v1/members/node-6`, { method: 'DELETE' });
+    expect(stuck['detail']).to.include('void the approval');
     expect(kept).to.include({ code: 'change_pending' });
     const { id } = await until('the vote on a renewal', async () => {
       const { items = [] } = ((await json(`${leading}/v1/votes`)) ?? {}) as { items?: Vote[] };
       return items.find(({ state }) => state === 'open');
     });
-    for (const endpoint of left)
-      await until('the ballot', async () => (await post(`${endpoint}/v1/votes/${id}/ballots`, { choice: 'approve' }))?.['id']);
+    await approveAt(left, id);
     await until('the removal', async () => (await json(`${leading}/v1/members/node-6`, { method: 'DELETE' }))?.['items']);
     const eviction = await certificateFor(4, () => json(`${leading}/v1/members/node-${lost}`, { method: 'DELETE' }));
-    const evicted = await json(`${leading}/v1/members/node-${lost}`, { method: 'DELETE', body: JSON.stringify({ certificate: eviction }) });
+    const body = JSON.stringify({ certificate: eviction });
+    const evicted = await served(`${leading}/v1/members/node-${lost}`, { method: 'DELETE', body });
 
-    expect(evicted?.['items']).to.have.length(3);
+    expect(evicted['items']).to.have.length(3);
   });
 });
 
@@ -228,15 +232,10 @@ describe('end to end: a node that joins a guarded cluster without policies', fun
     const before = (await json(`${newcomer}/v1/status`))?.['role'];
 
     await up.dev('kill', first);
-    for (const endpoint of others) {
-      await until('the ballot', async () => {
-        const cast = await post(`${endpoint}/v1/votes/${open}/ballots`, { choice: 'approve' });
-        return cast?.['id'] === open || cast?.['code'] === 'wrong_state' ? true : undefined;
-      });
-    }
+    await approveAt(others, open);
     await up.votes('node-5', newcomer);
 
     expect(before).to.equal('learner');
-    expect(await json(`${others[0]}/v1/votes/${open}`)).to.include({ state: 'decided', outcome: 'approve' });
+    expect(await served(`${others[0]}/v1/votes/${open}?wait=5s`)).to.include({ state: 'decided', outcome: 'approve' });
   });
 });

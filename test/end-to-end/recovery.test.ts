@@ -7,7 +7,7 @@ import { expect } from 'chai';
 import { createClient } from '../../src/client/client.ts';
 import { expectDescribed } from '../api/described.ts';
 import { type Ended, runWith } from '../daemon/run.ts';
-import { executable, freePorts, json, post, until } from './dev-cluster.ts';
+import { executable, freePorts, json, posting, putKey, served, until } from './dev-cluster.ts';
 
 describe('end to end: disaster recovery', function () {
   this.timeout(120_000);
@@ -46,11 +46,12 @@ describe('end to end: disaster recovery', function () {
 
   /** Runs a task at this node, and returns its fence. */
   async function work(node: number, id: string): Promise<number> {
-    const agent = await json(`${url(node)}/v1/agents/${id}`, { method: 'PUT', body: JSON.stringify({ capabilities: [id] }) });
-    await post(`${url(node)}/v1/tasks`, { id, type: 'sum', requires: [id] });
-    const claimed = await post(`${url(node)}/v1/agents/${id}/claims`, { generation: agent?.['generation'], waitMs: 9000 });
-    const fence = Number(Object(claimed?.['items'])[0]?.fence);
-    expect(await post(`${url(node)}/v1/tasks/${id}/complete`, { fence })).to.include({ state: 'succeeded' });
+    const body = JSON.stringify({ capabilities: [id], ttlMs: 300_000 });
+    const agent = await served(`${url(node)}/v1/agents/${id}`, { method: 'PUT', body });
+    await served(`${url(node)}/v1/tasks`, posting({ id, type: 'sum', requires: [id] }));
+    const claimed = await served(`${url(node)}/v1/agents/${id}/claims`, posting({ generation: agent['generation'], waitMs: 9000 }));
+    const fence = Number(Object(claimed['items'])[0]?.fence);
+    expect(await served(`${url(node)}/v1/tasks/${id}/complete`, posting({ fence }))).to.include({ state: 'succeeded' });
     return fence;
   }
 
@@ -64,7 +65,7 @@ describe('end to end: disaster recovery', function () {
     for (const node of [1, 2]) rmSync(join(dataDir(node), 'unused'));
     start(1, 2, 3, 4);
     for (const node of [1, 2, 3, 4]) await ready(node);
-    await put(1, 'kept');
+    await putKey(url(1), 'kept', 'v');
   });
 
   after(async () => {
@@ -77,7 +78,7 @@ describe('end to end: disaster recovery', function () {
     const before = await cli('dr', 'check');
     mkdirSync(path('copies'));
     await ok('snapshot', 'save', path('copies', 'z.snap'));
-    await put(1, 'later');
+    await putKey(url(1), 'later', 'v');
     const { stateHash } = JSON.parse(await ok('snapshot', 'save', path('copies', 'a.snap'), '-o', 'json'));
 
     expect(before.code).to.equal(8);
@@ -110,7 +111,7 @@ describe('end to end: disaster recovery', function () {
 
     expect(moved.voters).to.have.members(['node-3', 'node-4']);
     expect(moved.voters).to.include(moved.leader);
-    expect(await json(`${url(1)}/v1/kv/later`)).to.include({ value: 'v' });
+    expect(await served(`${url(1)}/v1/kv/later`)).to.include({ value: 'v' });
   });
 
   it('promote refuses while the majority lives, also with --force', async () => {

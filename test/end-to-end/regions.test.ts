@@ -1,10 +1,10 @@
 import { expect } from 'chai';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DevCluster, inProcess, json, until } from './dev-cluster.ts';
+import { DevCluster, inProcess, json, served, until } from './dev-cluster.ts';
 
 const put = (url: string, body: unknown) =>
-  json(url, { method: 'PUT', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
+  served(url, { method: 'PUT', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
 
 describe('end to end: regions', function () {
   this.timeout(180_000);
@@ -51,7 +51,7 @@ describe('end to end: regions', function () {
 
     await until('the labels', async () => ((await json(`${at(3)}/v1/status`))?.['zone'] === 'z' ? true : undefined));
     const doctor = await inProcess('doctor', '--endpoints', at(3));
-    expect(await json(`${at(1)}/v1/kv/k`)).to.include({ value: 'kept' });
+    expect(await served(`${at(1)}/v1/kv/k`)).to.include({ value: 'kept' });
     expect(doctor.code).to.equal(8);
     expect(doctor.stdout).to.contain('without region a, 1 of 3 voters are left, and a majority is 2');
   });

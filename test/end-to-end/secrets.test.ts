@@ -12,13 +12,23 @@ import { DevCluster, inProcess, json, type Outcome, until } from './dev-cluster.
 const flags = ['--heartbeat-ms', '50', '--election-timeout-ms', '500', '--votes-auto-approve', 'secret-unlock'];
 const value = 'correct horse battery staple';
 
+/** Empty if a running node has deleted or renamed the file meanwhile. */
+function bytesOf(path: string): Buffer {
+  try {
+    return readFileSync(path);
+  } catch (error) {
+    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return Buffer.alloc(0);
+    throw error;
+  }
+}
+
 /** Names of the files below a directory that contain the value, in clear text or in base64. */
 const filesWith = (directory: string): string[] =>
   readdirSync(directory, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name))
     .filter((path) => {
-      const bytes = readFileSync(path);
+      const bytes = bytesOf(path);
       return [value, Buffer.from(value).toString('base64').slice(0, -4)].some((text) => bytes.includes(text));
     });
 
@@ -26,6 +36,15 @@ const codeOf = (work: Promise<unknown>): Promise<string> =>
   work.then(
     () => 'done',
     (error: unknown) => (error instanceof QuorateError ? error.code : String(error)),
+  );
+
+/** No vote is opened until the node hears a quorum. With one of four members down, that takes all others. */
+const withQuorum = <T>(ask: () => Promise<T>): Promise<T> =>
+  until('a quorum', () =>
+    ask().catch((error: unknown) => {
+      if (error instanceof QuorateError && error.code === 'no_quorum') return undefined;
+      throw error;
+    }),
   );
 
 describe('end to end: secrets that no node can read', function () {
@@ -56,7 +75,7 @@ describe('end to end: secrets that no node can read', function () {
 
   it('puts a value, asks for it, and reads it at another node; it is in no file and no answer of any node', async () => {
     const put = await run('secret', 'put', 'db', `@${join(home, 'value')}`, '--genesis', genesis);
-    const request = await askForSecret(http(2), 'db', 5000);
+    const request = await withQuorum(() => askForSecret(http(2), 'db'));
     const read = await readSecret(http(3), request, 30_000);
     const snapshot = await run('snapshot', 'save', join(home, 'backup'));
     const answers = await Promise.all(
@@ -79,7 +98,7 @@ describe('end to end: secrets that no node can read', function () {
     await client.secrets.put('few', value, { genesis: readFileSync(genesis) });
     await cluster.dev('kill', 4);
 
-    const read = await client.secrets.read(await client.secrets.ask('few', { openForMs: 5000 }), { waitMs: 30_000 });
+    const read = await client.secrets.read(await withQuorum(() => client.secrets.ask('few')), { waitMs: 30_000 });
     client.close();
     await cluster.dev('restart', 4);
     await until('node-4 to serve', async () => (await json(`${cluster.endpoints[3]}/readyz`))?.['status'] === 'ok' || undefined);
@@ -89,8 +108,8 @@ describe('end to end: secrets that no node can read', function () {
 
   it('is refused to a request that the members did not approve, and to one about an older value', async () => {
     await putSecret(http(0), 'two', value);
-    const request = await askForSecret(http(0), 'two', 5000);
-    const other = await askForSecret(http(0), 'few', 5000);
+    const request = await askForSecret(http(0), 'two');
+    const other = await askForSecret(http(0), 'few');
     await putSecret(http(0), 'two', 'another');
 
     expect(await codeOf(readSecret(http(1), request, 30_000))).to.equal('version_mismatch');
@@ -131,7 +150,7 @@ describe('end to end: secrets that no node can read', function () {
     }
     await cluster.dev('kill', 2);
     const rest = createClient({ endpoints: [first, ...joined] });
-    const read = await rest.secrets.read(await rest.secrets.ask('db', { openForMs: 10_000 }), { waitMs: 30_000 });
+    const read = await rest.secrets.read(await withQuorum(() => rest.secrets.ask('db')), { waitMs: 30_000 });
     rest.close();
 
     expect(read).to.equal(value);

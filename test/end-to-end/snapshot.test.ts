@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createClient } from '../../src/client/client.ts';
-import { DevCluster, executable, freePorts, inProcess, json, type Outcome, until } from './dev-cluster.ts';
+import { DevCluster, executable, freePorts, inProcess, json, type Outcome, served, until } from './dev-cluster.ts';
 
 const fast = ['--heartbeat-ms', '50', '--election-timeout-ms', '500'];
 const sentence = 'I accept that acknowledged work may be lost';
@@ -16,7 +16,7 @@ function typing(line: string, ...args: string[]): Promise<Outcome> {
     let [stdout, stderr] = ['', ''];
     child.stdout.on('data', (data: Buffer) => (stdout += data.toString()));
     child.stderr.on('data', (data: Buffer) => (stderr += data.toString()));
-    child.once('exit', (code) => resolve({ code: code ?? -1, stdout, stderr }));
+    child.once('close', (code) => resolve({ code: code ?? -1, stdout, stderr }));
     child.stdin.end(`${line}\n`);
   });
 }
@@ -60,7 +60,7 @@ describe('end to end: snapshot files, and the way back after the loss of a major
   async function expectState(url: string): Promise<void> {
     expect(await value(url, 'key-0')).to.equal('value-0');
     expect(await value(url, 'key-199')).to.equal('value-199');
-    expect(await json(`${url}/v1/tasks/kept`)).to.include({ id: 'kept', type: 'sum', state: 'pending' });
+    expect(await served(`${url}/v1/tasks/kept`)).to.include({ id: 'kept', type: 'sum', state: 'pending' });
   }
 
   it('save and restore bring keys and tasks into a new cluster, whose fences and versions are all newer', async () => {
@@ -133,10 +133,11 @@ describe('end to end: snapshot files, and the way back after the loss of a major
   });
 
   it('after two of three nodes are lost, recover makes the third one a cluster again, which new nodes join', async () => {
-    for (const node of [1, 2, 3]) process.kill(cluster.pid(node), 'SIGKILL');
     const dataDir = join(cluster.directory, 'node-3');
     const [, , url = ''] = cluster.endpoints;
-    await until('node 3 to be gone', async () => ((await json(`${url}/livez`)) === undefined ? true : undefined));
+    // Writes were acknowledged without waiting for this node.
+    await expectState(url);
+    await Promise.all([1, 2, 3].map((node) => cluster.dev('kill', node)));
     const oldId = (JSON.parse(readFileSync(join(cluster.directory, 'genesis.json'), 'utf8')) as { clusterId: string }).clusterId;
     cpSync(join(dataDir, 'node.toml'), join(directory, 'node.toml'));
 
@@ -155,7 +156,7 @@ describe('end to end: snapshot files, and the way back after the loss of a major
     // An unchanged node of the old cluster can't join the new one.
     await start(join(cluster.directory, 'node-1'));
     const [old = ''] = cluster.endpoints;
-    await until('the old node to be up', async () => ((await json(`${old}/v1/status`)) === undefined ? undefined : true));
+    await served(`${old}/v1/status`);
     const token = await inProcess('--endpoints', url, 'member', 'token');
     const port = await freePorts(2);
     const ports = ['--http-port', String(port), '--peer-port', String(port + 1)];

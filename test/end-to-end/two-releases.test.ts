@@ -8,7 +8,7 @@ import { createClient, type QuorateClient } from '../../src/client/client.ts';
 import { inspectSnapshot } from '../../src/node/snapshot-file.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import { run } from '../daemon/run.ts';
-import { executable, freePorts, json, post, quorate, until } from './dev-cluster.ts';
+import { executable, freePorts, json, posting, quorate, served, until } from './dev-cluster.ts';
 import { ReleaseCopy } from './release-copy.ts';
 
 const appendKey = `import { accepted } from '../machine.js';
@@ -142,9 +142,9 @@ describe('end to end: two releases in one cluster', function () {
     return Number(/^node-(\d)\n$/.exec(out)?.[1]);
   }
 
-  const put = (node: number, key: string, value: string): Promise<Record<string, unknown> | undefined> =>
-    json(`${urlOf(node)}/v1/kv/${key}`, { method: 'PUT', body: JSON.stringify({ value }) });
-  const valueAt = async (node: number, key: string): Promise<unknown> => (await json(`${urlOf(node)}/v1/kv/${key}`))?.['value'];
+  const put = (node: number, key: string, value: string): Promise<Record<string, unknown>> =>
+    served(`${urlOf(node)}/v1/kv/${key}`, { method: 'PUT', body: JSON.stringify({ value }) });
+  const valueAt = async (node: number, key: string): Promise<unknown> => (await served(`${urlOf(node)}/v1/kv/${key}`))['value'];
   const roleOf = async (node: number): Promise<unknown> => (await json(`${urlOf(node)}/v1/status`))?.['role'];
 
   it('a canary that applies the log differently is turned back, and leaves its wrong state behind', async () => {
@@ -156,7 +156,7 @@ describe('end to end: two releases in one cluster', function () {
     await (await fetch(`${urlOf(canary)}/v1/snapshot`)).arrayBuffer();
     const wrong = await valueAt(canary, 'planted');
     const judged = await cli('upgrade', 'check', '--since', '5m');
-    const onward = await cli('upgrade', 'next');
+    const onward = await cli('upgrade', 'next', '--wait', '30s');
 
     const back = await next('--back');
     await restart(back, executable);
@@ -192,7 +192,7 @@ describe('end to end: two releases in one cluster', function () {
 
   it('exchanges the last voter for a spare with the later release, removes it when it finishes, and takes the new command', async () => {
     const old = [1, 2, 3].find((node) => !upgraded.includes(node));
-    const token = String((await post(`${urlOf(1)}/v1/members/tokens`, {}))?.['token']);
+    const token = String((await served(`${urlOf(1)}/v1/members/tokens`, posting({})))['token']);
     const ports = ['--http-port', String(first + 3), '--peer-port', String(first + 7)];
     await start(4, later, {}, '--name', 'node-4', '--join', urlOf(1), '--token', token, '--spare', ...ports);
     upgraded.push(4);
@@ -216,11 +216,11 @@ describe('end to end: two releases in one cluster', function () {
     const states = await until('equal places in the log', async () => {
       const found = await Promise.all(
         endpoints.map(async (endpoint) => {
-          const { body } = await fetch(`${endpoint}/v1/snapshot`);
-          return body === null ? undefined : inspectSnapshot(body);
+          const { body, ok } = await fetch(`${endpoint}/v1/snapshot`);
+          return body === null || !ok ? undefined : inspectSnapshot(body);
         }),
       );
-      return new Set(found.map((state) => state?.header.index)).size === 1 ? found : undefined;
+      return !found.includes(undefined) && new Set(found.map((state) => state?.header.index)).size === 1 ? found : undefined;
     });
 
     expect(new Set(states.map((state) => state?.stateHash)).size).to.equal(1);

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DevCluster, executable, inProcess, json, post, quorate, until } from './dev-cluster.ts';
+import { DevCluster, executable, inProcess, json, post, posting, quorate, served, until } from './dev-cluster.ts';
 
 /** Reads server-sent events until the text has occurred this many times. */
 async function eventsOf(url: string, text: string, times: number): Promise<string> {
@@ -31,9 +31,16 @@ describe('end to end: Byzantine votes among four real processes', function () {
       return vote?.['state'] === 'open' || vote?.['id'] === undefined ? undefined : vote;
     });
 
+  const open = async (body: Record<string, unknown>): Promise<string> =>
+    String((await served(`${cluster.endpoints[0]}/v1/votes`, posting({ ...body, timeoutMs: 600_000 })))['id']);
+
+  const known = (node: number, id: string) =>
+    until('the vote to be known', async () => (await json(`${cluster.endpoints[node]}/v1/votes/${id}`))?.['state'] === 'open' || undefined);
+
   before(async () => {
     cluster = await DevCluster.up(4, '--votes-auto-approve', 'deploy');
-    await decide(0, 'warm-up');
+    // Each node opens votes only after it has heard from a quorum.
+    await Promise.all([0, 1, 2, 3].map((node) => decide(node, `warm-up ${node}`)));
   });
 
   after(() => cluster.down());
@@ -53,7 +60,7 @@ describe('end to end: Byzantine votes among four real processes', function () {
       '--endpoints',
       cluster.endpoints[1] ?? '',
     );
-    const verified = await quorate('vote', 'verify', file, '--genesis', join(cluster.directory, 'genesis.json'), '--option', 'approve');
+    const verified = await inProcess('vote', 'verify', file, '--genesis', join(cluster.directory, 'genesis.json'), '--option', 'approve');
 
     expect(opened.code, opened.stderr).to.equal(0);
     expect(opened.stdout).to.match(/result +decided: approve/);
@@ -68,7 +75,7 @@ describe('end to end: Byzantine votes among four real processes', function () {
       headers: { 'content-type': 'application/json' },
       body: '{"capabilities":["opinion:review"],"ttlMs":300000}',
     };
-    const agent = await until('the registration', () => json(url(2, '/v1/agents/judge'), put));
+    const agent = await served(url(2, '/v1/agents/judge'), put);
     const beat = async (node: number) => {
       const answer = await post(url(node, '/v1/agents/judge/heartbeat'), { generation: agent['generation'] });
       const [question] = (answer?.['commands'] ?? []) as Record<string, unknown>[];
@@ -90,6 +97,7 @@ describe('end to end: Byzantine votes among four real processes', function () {
     const { id } = JSON.parse(opened.stdout) as { id: string };
 
     const question = await until('the question', () => beat(2));
+    await known(1, id);
     const elsewhere = await beat(1);
     await post(url(2, `/v1/votes/${id}/ballots`), { choice: 'reject' });
     const cast = await Promise.all(
@@ -156,13 +164,7 @@ describe('end to end: Byzantine votes among four real processes', function () {
     ];
     const auditor = spawn(process.execPath, [executable, ...run], { stdio: 'ignore' });
     try {
-      const opened = await post(`${cluster.endpoints[0]}/v1/votes`, {
-        subject: 'books',
-        kind: 'audit',
-        payload: 'the ledger',
-        timeoutMs: 600_000,
-      });
-      const id = String(opened?.['id']);
+      const id = await open({ subject: 'books', kind: 'audit', payload: 'the ledger' });
 
       const ballots = await until('the ballot', async () => {
         const vote = await json(`${cluster.endpoints[0]}/v1/votes/${id}`);
@@ -222,22 +224,20 @@ describe('end to end: Byzantine votes among four real processes', function () {
   describe('when nodes are killed', () => {
     let id: string;
     let decidedMeanwhile: unknown;
-    const ballots = (node: number, choice: string) => post(`${cluster.endpoints[node]}/v1/votes/${id}/ballots`, { choice });
+    const ballots = (node: number, choice: string) => served(`${cluster.endpoints[node]}/v1/votes/${id}/ballots`, posting({ choice }));
 
     before(async () => {
-      id = String((await post(`${cluster.endpoints[0]}/v1/votes`, { subject: 'by hand', timeoutMs: 600_000 }))?.['id']);
-      for (const node of [1, 2])
-        await until('the vote to be known', async () =>
-          (await json(`${cluster.endpoints[node]}/v1/votes/${id}`))?.['state'] === 'open' ? true : undefined,
-        );
-      expect((await ballots(1, 'approve'))?.['state']).to.equal('open');
+      id = await open({ subject: 'by hand' });
+      for (const node of [1, 2]) await known(node, id);
+      expect((await ballots(1, 'approve'))['state']).to.equal('open');
       for (const node of [2, 4]) await cluster.dev('kill', node);
     });
 
     it('says no_quorum at once when two of four are gone', async () => {
       const refused = await until('the loss to be seen', async () => {
         const answer = await post(`${cluster.endpoints[0]}/v1/votes`, { subject: 'web@3', kind: 'deploy' });
-        return answer?.['code'] === 'no_quorum' ? answer : undefined;
+        // The other node that is left may be silent for a moment.
+        return answer?.['code'] === 'no_quorum' && answer['reachable'] !== 1 ? answer : undefined;
       });
 
       expect(refused).to.include({ status: 503, reachable: 2, needed: 3 });
@@ -254,7 +254,7 @@ describe('end to end: Byzantine votes among four real processes', function () {
       const other = await decide(0, 'web@2');
       decidedMeanwhile = other['id'];
 
-      expect(again?.['code']).to.equal('already_voted');
+      expect(again['code']).to.equal('already_voted');
       expect(vote['outcome']).to.equal('approve');
       expect(other['outcome']).to.equal('approve');
     });
