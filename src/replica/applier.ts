@@ -107,9 +107,12 @@ export class Applier {
   /**
    * True from when the backlog has grown to `snapshotBytes` until all of it is applied. A follower takes no entries
    * meanwhile. So a slow one needs bounded memory, and gets to take its snapshots.
+   *
+   * False while the applier is stopped. It waits for a leader's state then, and a new leader gives none until it has
+   * committed an entry, for which it may need this node.
    */
   get isOverrun(): boolean {
-    return this.#bytes > this.#parts.snapshotBytes;
+    return this.#bytes > this.#parts.snapshotBytes && this.#index !== this.#limit;
   }
 
   /** Notes the commands of an entry that this node proposes, so that it needn't decode them again. */

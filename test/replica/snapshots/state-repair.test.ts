@@ -1,11 +1,13 @@
 import { expect } from 'chai';
 import { calmPlan } from '../../../sim/plan/plan.ts';
 import { World } from '../../../sim/world/world.ts';
+import { defined } from '../../../src/core/assert.ts';
+import { decodeFrame } from '../../../src/wire/frames.ts';
 
 /** A cluster of three in which one node that doesn't lead has a wrong state, and begins to replace it. */
-function repairing() {
+function repairing(snapshotBytes = calmPlan.snapshotBytes) {
   const clients = { writers: 0, readers: 0, agents: 0, deciders: 0, people: 0 };
-  const world = new World({ seed: 1, plan: { ...calmPlan, nodes: 3, founders: 3, auditMs: 2000, clients } });
+  const world = new World({ seed: 1, plan: { ...calmPlan, nodes: 3, founders: 3, auditMs: 2000, snapshotBytes, clients } });
   let nowUs = 0;
   const passUntil = (isThere: () => boolean): void => {
     for (const endUs = nowUs + 10_000_000; nowUs < endUs && !isThere(); nowUs += 200) world.runUntil(nowUs);
@@ -29,6 +31,27 @@ describe('node: a state that is being replaced', () => {
 
     passUntil(() => world.leader !== undefined && world.replica(odd)?.requests.suspended === undefined);
     world.machine(odd).checkState();
+  });
+
+  it('lets the next leader commit, without which it gives no state, however many entries wait', () => {
+    const { world, odd, passUntil } = repairing(10_000);
+    const [first, { network }] = [defined(world.leader, 'a node leads'), world];
+    const send = network.send.bind(network);
+    // The download takes long.
+    network.send = (from, to, bytes) => {
+      const frame = decodeFrame(7, bytes);
+      if (from !== first || typeof frame === 'string' || frame.kind !== 'reply') send(from, to, bytes);
+    };
+    for (let count = 0; count < 10; count++) {
+      const put = { op: 'PutKey', key: `k${count}`, value: `${count}`.repeat(4000), ifVersion: undefined } as const;
+      let isDone = false;
+      world.replica(first)?.requests.submit(put, undefined, 5000, () => void (isDone = true));
+      passUntil(() => isDone);
+    }
+
+    world.machine(first).crash();
+
+    passUntil(() => world.leader !== undefined && world.replica(odd)?.requests.suspended === undefined);
   });
 
   it('tells those who follow the events of the node to read the state again', () => {
