@@ -34,7 +34,7 @@ const maxDamagedKept = 3;
 const mountedAside = 'damaged';
 /** That place until all files are in it. If a start finds it, the last one has ended in the middle of the move. */
 const mountedMoving = 'damaged.moving';
-/** The place of a copy for reading within such a store. The disk around it may be small. */
+/** The place of a copy within such a store. The disk around it may be small. */
 const mountedDraft = 'copy';
 
 /**
@@ -71,13 +71,15 @@ async function openLocked(
     if (!(error instanceof StorageError) || error.code !== 'damaged') throw error;
     // Frees space, because there will be two stores for a while.
     await dropReserve(dataDir);
-    const { copy, kept = keptOf(error) } = (await isMount(dataDir, directory))
-      ? {}
-      : await repair({ directory, identity, logger, last: (await readMarker(marker)).last }).catch((why: unknown): Repaired => {
-          // Without space for a copy, the others repair it. A disk that fails writes would take no new store either.
-          if (isAlone || isFailedWrite(why)) throw openingError(directory, why);
-          return {};
-        });
+    const isMounted = await isMount(dataDir, directory);
+    if (isMounted && isAlone) throw unrepaired(dataDir, error);
+    const { last } = await readMarker(marker);
+    const repaired = await repair({ directory, identity, logger, last }, isMounted).catch((why: unknown): Repaired => {
+      // Without space for a copy, the others repair it. A disk that fails writes would take no new store either.
+      if (isAlone || isFailedWrite(why)) throw openingError(directory, why);
+      return {};
+    });
+    const { copy, kept = keptOf(error) } = repaired;
     if (copy !== undefined) {
       const aside = await moveAside(dataDir, directory, logger);
       await rename(copy, directory);
@@ -210,12 +212,13 @@ interface Repaired {
 }
 
 /**
- * Rebuilds a copy of a damaged store. Returns it if every record is in it, otherwise the intact part.
+ * Rebuilds a copy of a damaged store. Returns it if every record is in it, otherwise the intact part. A copy
+ * can't take the place of a mount, but still tells whether the node may keep its vote.
  *
  * @throws StorageError `full` if there is no space for a copy; the error of a write that the disk has failed.
  */
-async function repair(options: OpenOptions): Promise<Repaired> {
-  const copy = draftOf(options.directory);
+async function repair(options: OpenOptions, isMounted: boolean): Promise<Repaired> {
+  const copy = isMounted ? join(options.directory, mountedDraft) : draftOf(options.directory);
   try {
     await copyStore(options.directory, copy, { isRebuilt: true, isForReading: false });
   } catch (error) {
@@ -225,11 +228,11 @@ async function repair(options: OpenOptions): Promise<Repaired> {
   try {
     const { store, boot } = await openLevelStore({ ...options, directory: copy });
     await store.close();
-    if (boot > 1) {
+    if (boot > 1 && !isMounted) {
       await rename(copy, copyOf(options.directory));
       return { copy: copyOf(options.directory) };
     }
-    // Nothing was left to rebuild, so the opening has created a store, which would pass for that of a new node.
+    // If nothing was left to rebuild, the opening has created a store, which would pass for that of a new node.
     await rm(copy, { recursive: true });
     return {};
   } catch (error) {

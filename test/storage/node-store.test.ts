@@ -340,6 +340,26 @@ describe('storage: the store of a node', function () {
     }
   });
 
+  it('keeps its vote when only entries are damaged, also as a mount of its own', async function () {
+    await live();
+    const before = await openOnce();
+    await save(before.store, { entries: [entry(2, { data: noise(5000, 2) })] });
+    await before.store.close();
+    await (await openOnce()).store.close();
+    await flipIn(noise(5000, 2).subarray(0, 100));
+    const store = join(dataDir, 'store');
+    if (spawnSync('mount', ['--bind', store, store]).status !== 0) this.skip();
+    try {
+      const opened = await openOnce();
+      await opened.store.close();
+
+      expect(opened.state.hardState).to.deep.include({ votedFor: n1, held: { index: 2, term: 1 } });
+      expect(await readdir(join(store, 'damaged'))).not.to.include('copy');
+    } finally {
+      spawnSync('umount', [store]);
+    }
+  });
+
   it('is set aside as a whole within its mount if a start has ended in the middle of that', async function () {
     await live();
     const store = join(dataDir, 'store');
