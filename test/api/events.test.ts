@@ -134,4 +134,16 @@ describe('api: readers of events', () => {
     await local.stop();
     expect(got).to.deep.equal(missed.map(({ index }) => String(index)));
   });
+
+  it('are refused by a removed node, so that they do not take it for a quiet cluster', async () => {
+    const local = await localNode();
+    Object.defineProperty(local.node.service, 'isRemoved', { value: true });
+
+    const answer = await fetch(`${local.base}/v1/events`);
+    const text = await answer.text();
+
+    await local.stop();
+    expect(answer.status).to.equal(503);
+    expect(text).to.contain('was removed from the cluster');
+  });
 });

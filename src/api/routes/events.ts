@@ -44,6 +44,7 @@ export function eventRoutes(node: NodeService): Route[] {
       query: eventsQuery,
       answers: { 200: 'text/event-stream' },
       handle: ({ query: { from, kinds }, header, by, check, signal, reply }) => {
+        if (node.isRemoved) throw new QuorateError(failure('unavailable', 'this node was removed from the cluster; use another node'));
         const last = /^(\d{1,16})(?:\.(\d{1,16}))?$/.exec(header('last-event-id') ?? '');
         const start = last === null ? from : Number(last[1]);
         const own = reply();
@@ -120,7 +121,7 @@ export function eventRoutes(node: NodeService): Route[] {
         readers.add(client, 0);
         signal.addEventListener('abort', end);
         if (asked.has('row')) rows.join(tellRows);
-        if (signal.aborted || node.isRemoved) end();
+        if (signal.aborted) end();
         return { body: undefined };
       },
     }),
