@@ -17,3 +17,8 @@ esbuild ui/main.tsx ui/style.css --bundle --format=esm --target=es2023 --minify 
   --entry-names=[name]-[hash] --outdir=dist/ui --log-level=warning
 # The simulator's page, in dist/ui/sim.
 node dist/tools/bundle-sim.js
+# tsc leaves the output of a deleted test behind, and mocha would run it.
+find dist -path 'dist/test/*.test.js' | while read -r built; do
+  source="${built#dist/}"
+  [ -e "${source%.js}.ts" ] || rm "$built"
+done
