@@ -1,4 +1,6 @@
 import { join } from 'node:path';
+import { CliError, exitCodes } from '../cli/errors.ts';
+import { isThere } from '../cli/files.ts';
 
 /** The place of a damaged store within a store that is a volume. */
 export const damagedInVolume = join('store', 'damaged');
@@ -8,6 +10,18 @@ export const wayBack = (aside: readonly string[]): string =>
   aside.includes(damagedInVolume)
     ? `move all else in store elsewhere, move the files of ${damagedInVolume} into store`
     : `move store elsewhere, rename ${aside.join(' or ')} to store`;
+
+/** @throws CliError if a start has ended while it replaced a damaged store. Then `store` lacks files. */
+export async function checkInPlace(dataDir: string): Promise<void> {
+  const has = (...names: readonly string[]): Promise<boolean> => isThere(join(dataDir, ...names));
+  const hasCopy = (await has('store.repaired')) || (await has('store', 'repaired', 'db'));
+  if ((await has('store', 'damaged.moving')) || (hasCopy && !(await has('store', 'db'))))
+    throw new CliError(
+      exitCodes.error,
+      `the repair of the store in ${dataDir} was interrupted`,
+      'start the node once, stop it, and run this again',
+    );
+}
 
 /** File in a data directory with the promotion that has ended its cluster. */
 export const supersededFile = 'superseded.json';

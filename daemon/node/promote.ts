@@ -6,7 +6,7 @@ import { flawOfSignatures, type PromotionRequest, sealBytes } from '../../src/ve
 import { CliError, exitCodes, interrupted, usageError } from '../cli/errors.ts';
 import { isThere } from '../cli/files.ts';
 import { member } from './genesis.ts';
-import { damagedInVolume, supersededFile, wayBack } from './moved-aside.ts';
+import { checkInPlace, damagedInVolume, supersededFile, wayBack } from './moved-aside.ts';
 import { checkRecovered, clusterOf, finishRecovery, onStopped, readNode, replaceCluster } from './new-cluster.ts';
 import { askOthers, type Candidate, nodesIn, promotedAlready, refusalOf } from './promotion-guard.ts';
 import { checkInTime, readSigner } from './recovery-keys.ts';
@@ -64,6 +64,7 @@ export const endOfLog = (plan: Plan): Promise<LogEnd> =>
     const { dataDir } = plan;
     const { genesis, nodeId, ask } = await survivorOf(plan);
     await checkRecovered(dataDir, genesis);
+    await checkInPlace(dataDir);
     const { state: _state, ...end } = await readStoredLog({ dataDir, genesis, nodeId });
     const aside = end.isIncomplete ? await movedAside(dataDir) : [];
     const others = nodesIn(await ask(), genesis.clusterId).map(({ name, logEnd }) => ({ name, ...logEnd }));
@@ -80,6 +81,7 @@ async function prepare(plan: Plan) {
   const { dataDir } = plan;
   const { genesis, nodeId, members, listed } = await survivorOf(plan);
   await checkRecovered(dataDir, genesis);
+  await checkInPlace(dataDir);
   const { state, ...end } = await readStoredLog({ dataDir, genesis, nodeId });
   if (end.index === 0) {
     const aside = await movedAside(dataDir);

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { chown, mkdir, mkdtemp, readdir, readFile, rename, rm, stat, truncate, writeFile } from 'node:fs/promises';
+import { chown, mkdir, mkdtemp, readFile, readdir, rename, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -334,6 +334,18 @@ describe('daemon: recover', () => {
     expect(looked.out).to.contain('store/damaged may have more');
     expect(err).to.contain('is empty').and.contain('move the files of store/damaged into store');
   });
+
+  for (const place of ['store/damaged.moving', 'store/repaired', 'store.repaired']) {
+    it(`refuses a store whose database an interrupted start has left in ${place}`, async () => {
+      const node = await StoppedNode.in(directory, 3);
+      await node.write([commandAt(1, submission())]);
+      await mkdir(join(node.dataDir, place));
+      await rename(join(node.dataDir, 'store', 'db'), join(node.dataDir, place, 'db'));
+
+      for (const flag of ['--dry-run', accepted])
+        expect((await run('recover', '--data-dir', node.dataDir, flag)).err).to.contain('start the node once');
+    });
+  }
 
   it('refuses a node without a store, which must not pass for a new one afterwards', async () => {
     const node = await StoppedNode.in(directory, 3);
