@@ -69,7 +69,7 @@ function isDiskError(error: unknown): boolean {
 export function isFailedWrite(error: unknown): boolean {
   if (error instanceof StorageError) return error.code === 'io' && isFailedWrite(error.cause);
   const call = error instanceof Error && 'syscall' in error ? String(error.syscall) : '';
-  return isDiskError(error) || (isUnreadable(error) && /write|sync|rename|mkdir/.test(call));
+  return isDiskError(error) || (isUnreadable(error) && /write|sync|rename|mkdir|unlink|rmdir/.test(call));
 }
 
 async function openDatabase(directory: string): Promise<Database> {

@@ -1,6 +1,6 @@
 import { access, mkdir, readdir, readFile, realpath, rename, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { codeOf } from '../core/errors.ts';
+import { codeOf, isDiskFull } from '../core/errors.ts';
 import type { Logger } from '../core/logger.ts';
 import { isCertainLoss } from '../raft/rejoin.ts';
 import { readIfThere, syncPath, writeDurably } from './files.ts';
@@ -36,6 +36,8 @@ const mountedAside = 'damaged';
 const mountedMoving = 'damaged.moving';
 /** The place of a copy within such a store. The disk around it may be small. */
 const mountedDraft = 'copy';
+/** That copy once it is complete and may replace the store. */
+const mountedCopy = 'repaired';
 
 /**
  * Opens a node's store. A damaged store is moved aside; a missing one is noticed by the marker beside it. In both cases
@@ -72,27 +74,27 @@ async function openLocked(
     // Frees space, because there will be two stores for a while.
     await dropReserve(dataDir);
     const isMounted = await isMount(dataDir, directory);
-    if (isMounted && isAlone) throw unrepaired(dataDir, error);
     const { last } = await readMarker(marker);
     const repaired = await repair({ directory, identity, logger, last }, isMounted).catch((why: unknown): Repaired => {
       // Without space for a copy, the others repair it. A disk that fails writes would take no new store either.
       if (isAlone || isFailedWrite(why)) throw openingError(directory, why);
       return {};
     });
-    const { copy, kept = keptOf(error) } = repaired;
-    if (copy !== undefined) {
+    const { isWhole = false, kept = keptOf(error) } = repaired;
+    if (isWhole) {
       const aside = await moveAside(dataDir, directory, logger);
-      await rename(copy, directory);
-      await syncPath(dataDir);
+      await takeCopy(directory);
       logger?.warn({ err: error, aside }, 'the database was damaged and has been rebuilt; no record was lost');
       return open();
     }
     if (!mayBeginAnew(error, isAlone)) throw unrepaired(dataDir, error);
     // First: after a power cut between the two steps, the next start must know that there was a store.
     if (!(await readMarker(marker)).hadStore) await writeDurably(marker, '');
+    const isPrepared = kept !== undefined && (await prepare({ directory, identity, rejoining: nonce(), kept, last }, isMounted));
     const aside = await moveAside(dataDir, directory, logger);
     const consequence = kept === undefined ? 'this node does not vote until' : 'this node still votes, and does not lead until';
     logger?.error({ err: error, aside }, `the store is damaged and was moved aside; ${consequence} the other nodes have repaired it`);
+    if (isPrepared) await takeCopy(directory);
     return open(kept);
   });
   const { rejoining } = opened.state.hardState;
@@ -132,18 +134,65 @@ async function tryOnCopy(options: OpenOptions, isAlone: boolean): Promise<void> 
   }
 }
 
-/** Puts a rebuilt copy in place if the last start ended after it had moved the damaged store aside. */
+/** Puts a complete copy in place if the last start ended after it had moved the damaged store aside. */
 async function placeCopy(dataDir: string, directory: string, isAlone: boolean): Promise<void> {
-  for (const draft of [draftOf(directory), join(directory, mountedDraft)]) await rm(draft, { recursive: true, force: true });
+  for (const draft of [draftOf(directory), draftOf(directory, true)]) await rm(draft, { recursive: true, force: true });
   // Not `store` itself: a mount point is there also without its disk.
   if (await isThere(join(directory, 'db'))) {
     // The copy gets old as soon as the store is used. A node without its store is repaired by the others.
-    await rm(copyOf(directory), { recursive: true, force: true });
+    for (const copy of [copyOf(directory), copyOf(directory, true)]) await rm(copy, { recursive: true, force: true });
+  } else if (await hasCopyWithin(directory)) {
+    await takeCopy(directory);
   } else if ((await readMarker(join(dataDir, markerName))).hadStore) {
-    await rename(copyOf(directory), directory).catch(() => {
+    await takeCopy(directory).catch((error: unknown) => {
+      // An empty store would make the next start delete the copy.
+      if (isFailedWrite(error) || isDiskFull(error)) throw openingError(directory, error);
       if (isAlone) throw lost(dataDir);
     });
   }
+}
+
+const hasCopyWithin = (directory: string): Promise<boolean> => isThere(join(copyOf(directory, true), 'db'));
+
+/** Puts the complete copy in the place of a store that has been moved aside. May be repeated. */
+async function takeCopy(directory: string): Promise<void> {
+  if (!(await hasCopyWithin(directory))) {
+    await rename(copyOf(directory), directory);
+    return syncPath(dirname(directory));
+  }
+  const copy = copyOf(directory, true);
+  // The database comes last, because a start that finds it deletes the rest of the copy.
+  for (const names of [(await readdir(copy)).filter((name) => name !== 'db'), ['db']]) {
+    for (const name of names) await rename(join(copy, name), join(directory, name));
+    for (const path of [directory, copy]) await syncPath(path);
+  }
+  return rm(copy, { recursive: true });
+}
+
+/** Lets the draft replace the store as soon as that is moved aside, also at a later start. */
+async function completeDraft(directory: string, isMounted: boolean): Promise<void> {
+  const copy = copyOf(directory, isMounted);
+  await rename(draftOf(directory, isMounted), copy);
+  await syncPath(dirname(copy));
+}
+
+/**
+ * Creates the store that keeps the node's vote while the damaged one is still in place, so that no crash finds the vote
+ * in memory alone. False if it can't be created there.
+ *
+ * @throws StorageError if the disk has failed a write.
+ */
+async function prepare(options: OpenOptions, isMounted: boolean): Promise<boolean> {
+  const path = draftOf(options.directory, isMounted);
+  try {
+    await (await openLevelStore({ ...options, path })).store.close();
+  } catch (error) {
+    await rm(path, { recursive: true, force: true });
+    if (isFailedWrite(error)) throw error;
+    return false;
+  }
+  await completeDraft(options.directory, isMounted);
+  return true;
 }
 
 /**
@@ -194,7 +243,7 @@ async function moveContents(directory: string): Promise<string> {
   await mkdir(moving, { recursive: true });
   await syncPath(directory);
   for (const name of await readdir(directory)) {
-    if (name !== mountedMoving && name !== 'lost+found') await rename(join(directory, name), join(moving, name));
+    if (![mountedMoving, mountedCopy, 'lost+found'].includes(name)) await rename(join(directory, name), join(moving, name));
   }
   for (const path of [moving, directory]) await syncPath(path);
   await rename(moving, aside);
@@ -207,18 +256,18 @@ const keptOf = (error: unknown): Kept | undefined =>
   error instanceof StorageError && error.cause instanceof Damage ? error.cause.kept : undefined;
 
 interface Repaired {
-  readonly copy?: string;
+  /** True if a copy with every record waits to replace the store. */
+  readonly isWhole?: boolean;
   readonly kept?: Kept | undefined;
 }
 
 /**
- * Rebuilds a copy of a damaged store. Returns it if every record is in it, otherwise the intact part. A copy
- * can't take the place of a mount, but still tells whether the node may keep its vote.
+ * Rebuilds a copy of a damaged store. Keeps it if every record is in it, otherwise returns the intact part.
  *
  * @throws StorageError `full` if there is no space for a copy; the error of a write that the disk has failed.
  */
 async function repair(options: OpenOptions, isMounted: boolean): Promise<Repaired> {
-  const copy = isMounted ? join(options.directory, mountedDraft) : draftOf(options.directory);
+  const copy = draftOf(options.directory, isMounted);
   try {
     await copyStore(options.directory, copy, { isRebuilt: true, isForReading: false });
   } catch (error) {
@@ -228,15 +277,15 @@ async function repair(options: OpenOptions, isMounted: boolean): Promise<Repaire
   try {
     const { store, boot } = await openLevelStore({ ...options, directory: copy });
     await store.close();
-    if (boot > 1 && !isMounted) {
-      await rename(copy, copyOf(options.directory));
-      return { copy: copyOf(options.directory) };
+    if (boot > 1) {
+      await completeDraft(options.directory, isMounted);
+      return { isWhole: true };
     }
-    // If nothing was left to rebuild, the opening has created a store, which would pass for that of a new node.
+    // Nothing was left to rebuild, so the opening has created a store, which would pass for that of a new node.
     await rm(copy, { recursive: true });
     return {};
   } catch (error) {
-    await rm(copy, { recursive: true });
+    await rm(copy, { recursive: true, force: true });
     if (isFailedWrite(error)) throw error;
     return { kept: keptOf(error) };
   }
@@ -274,7 +323,7 @@ export async function openToRead(options: OpenOptions): Promise<ReadStore> {
 /** Opens a copy for reading, which is deleted when it is closed. Errors name the store itself. */
 async function openCopy(options: OpenOptions, isRebuilt: boolean): Promise<OpenedStore> {
   const { directory } = options;
-  const copy = (await isMount(dirname(directory), directory)) ? join(directory, mountedDraft) : draftOf(directory);
+  const copy = draftOf(directory, await isMount(dirname(directory), directory));
   const remove = (): Promise<void> => rm(copy, { recursive: true, force: true });
   try {
     await copyStore(directory, copy, { isRebuilt, isForReading: true });
@@ -285,10 +334,10 @@ async function openCopy(options: OpenOptions, isRebuilt: boolean): Promise<Opene
   }
 }
 
-/** A rebuilt copy that has every record. */
-const copyOf = (directory: string): string => `${directory}.repaired`;
+/** A rebuilt copy that has every record, or a new store with the vote that the node keeps. */
+const copyOf = (directory: string, isMounted = false): string => (isMounted ? join(directory, mountedCopy) : `${directory}.repaired`);
 /** A copy that is not complete yet, or only for reading. No start may take it for the store. */
-const draftOf = (directory: string): string => `${directory}.copy`;
+const draftOf = (directory: string, isMounted = false): string => (isMounted ? join(directory, mountedDraft) : `${directory}.copy`);
 
 const alone = 'this node knows no other voter that repairs it';
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { isCertainLoss, uncertainLoss } from '../../src/raft/rejoin.ts';
-import { openLevelStore } from '../../src/storage/level-store.ts';
+import { isFailedWrite, openLevelStore } from '../../src/storage/level-store.ts';
 import { filesIn } from '../../src/storage/files.ts';
 import { openNodeStore, openToRead } from '../../src/storage/node-store.ts';
 import { promiseOf } from '../../src/storage/routine.ts';
@@ -86,6 +86,11 @@ describe('storage: the store of a node', function () {
     expect(failure).to.contain('check that the disk works');
     expect(state.entries).to.have.length(1);
     expect(await readdir(dataDir)).not.to.include('store.damaged-1');
+  });
+
+  it('takes a deletion that the disk fails for a failed write, which says nothing against a rebuilt copy', () => {
+    for (const syscall of ['unlink', 'rmdir'])
+      expect(isFailedWrite(Object.assign(new Error('EIO'), { code: 'EIO', syscall }))).to.equal(true);
   });
 
   it('loses nothing if LevelDB once fails to read its log', async () => {
@@ -360,6 +365,53 @@ describe('storage: the store of a node', function () {
     }
   });
 
+  for (const isAlone of [true, false]) {
+    it(`${isAlone ? 'of the only voter ' : ''}is rebuilt within its mount when only the list of files is damaged`, async function () {
+      await live(isAlone);
+      await cutShort(/^MANIFEST/);
+      const store = join(dataDir, 'store');
+      if (spawnSync('mount', ['--bind', store, store]).status !== 0) this.skip();
+      try {
+        const opened = await openOnce(isAlone);
+        await opened.store.close();
+
+        expect(opened.state.hardState).to.include({ votedFor: n1, rejoining: 0 });
+        expect(opened.state.entries).to.have.length(1);
+        expect(await readdir(store)).to.have.members(['damaged', 'db', 'guard-0', 'guard-1', 'snapshots']);
+      } finally {
+        spawnSync('umount', [store]);
+      }
+    });
+  }
+
+  it('is there again if a start ended while it moved the files of the rebuilt copy into its mount', async () => {
+    await live(true);
+    const store = join(dataDir, 'store');
+    await mkdir(join(store, 'repaired'));
+    for (const name of ['db', 'guard-1']) await rename(join(store, name), join(store, 'repaired', name));
+
+    const opened = await openOnce(true);
+    await opened.store.close();
+
+    expect(opened.state.entries).to.have.length(1);
+    expect(await readdir(store)).not.to.include('repaired');
+  });
+
+  it('keeps its vote if a start ends right after it has moved the damaged store aside', async () => {
+    await live();
+    await damage();
+    const error = (): never => {
+      throw new Error('the power fails');
+    };
+
+    const failure = await openNodeStore({ dataDir, identity, isAlone: false, nonce: () => 7, logger: { ...logger, error } }).catch(String);
+    const { store, state } = await openOnce();
+    await store.close();
+
+    expect(failure).to.contain('the power fails');
+    expect(state.hardState).to.deep.include({ votedFor: n1, rejoining: -7, held: { index: 1, term: 1 } });
+  });
+
   it('is set aside as a whole within its mount if a start has ended in the middle of that', async function () {
     await live();
     const store = join(dataDir, 'store');
@@ -377,7 +429,7 @@ describe('storage: the store of a node', function () {
       await opened.store.close();
 
       expect(refusal).to.contain('EBUSY');
-      expect(opened.state.hardState.rejoining).to.satisfy(isCertainLoss);
+      expect(opened.state.hardState).to.deep.include({ votedFor: n1, held: { index: 1, term: 1 } });
       expect(await readdir(join(store, 'damaged'))).to.have.members(names);
     } finally {
       spawnSync('umount', ['--recursive', store]);
