@@ -11,6 +11,12 @@ type AliveFrame = Extract<Frame, { readonly kind: 'alive' }>;
 
 /** Estimated size of an agent in a frame, in addition to its name. It keeps a frame below its limit of items. */
 const agentBytes = 64;
+/**
+ * Limits of the cancelled tasks that one answer names, and of the length of their ids. Each heartbeat repeats them
+ * until they have ended, so thousands would crowd out the leader's replies to other agents.
+ */
+const maxCancelled = 1024;
+const maxCancelledText = 32 * 1024;
 
 /**
  * Heartbeats that report nothing new, which are nearly all of them. Their node answers them from its own state and
@@ -80,7 +86,13 @@ export class Pulse {
 /** The answer to an agent's heartbeat. */
 export function beatReply({ registry, tasks }: ClusterState, agent: AgentId): Reply & { readonly kind: 'beat' } {
   const cancelled: TaskId[] = [];
-  for (const { id, state } of tasks.assignedTo(agent)) if (state === 'cancelling') cancelled.push(id);
+  let text = 0;
+  for (const { id, state } of tasks.assignedTo(agent)) {
+    if (state !== 'cancelling') continue;
+    text += id.length;
+    if (cancelled.length === maxCancelled || text > maxCancelledText) break;
+    cancelled.push(id);
+  }
   return { kind: 'beat', ttlMs: registry.get(agent)?.ttlMs ?? 0, cancelled };
 }
 

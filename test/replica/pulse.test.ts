@@ -1,13 +1,13 @@
 import { expect } from 'chai';
 import { calmPlan } from '../../sim/plan/plan.ts';
 import { World } from '../../sim/world/world.ts';
-import { agentId, nodeId } from '../../src/core/ids.ts';
+import { agentId, nodeId, taskId } from '../../src/core/ids.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
 import type { Agent } from '../../src/registry/agent.ts';
-import { Pulse } from '../../src/replica/pulse.ts';
+import { beatReply, Pulse } from '../../src/replica/pulse.ts';
 import { encodeFrame, type Frame } from '../../src/wire/frames.ts';
 import type { Report } from '../../src/wire/questions.ts';
-import { a1, Log, registration } from '../state/support.ts';
+import { a1, Log, registration, submission } from '../state/support.ts';
 import { contextOf } from './support.ts';
 
 /** Three nodes, and an agent that sends heartbeats to a follower. */
@@ -116,5 +116,24 @@ describe('replica: heartbeats', () => {
 
     expect(cluster.replica(0).liveness.sign({ ...known, ...unknown })).to.equal(undefined);
     expect(cluster.replica(0).liveness.sign(known)).to.deep.equal(before);
+  });
+});
+
+describe('the answer to a heartbeat', () => {
+  it('names a limited part of many cancelled tasks, and the others once those have ended', () => {
+    const log = new Log();
+    log.must(registration({ concurrency: 300 }));
+    const ids = Array.from({ length: 300 }, (_, i) => taskId(String(i).padStart(128, 't')));
+    for (const task of ids) {
+      log.must(submission({ task }));
+      log.assign(task);
+      log.must({ op: 'CancelTask', task });
+    }
+
+    const first = beatReply(log.state, a1).cancelled;
+    expect(first.length).to.equal(256);
+    for (const task of first) log.must({ op: 'CancelAck', task, fence: log.task(task).fence });
+
+    expect([...first, ...beatReply(log.state, a1).cancelled]).to.have.members(ids);
   });
 });
