@@ -44,6 +44,8 @@ export interface ApplierListener {
 const maxPerSlice = 1_000;
 /** Memory that an entry takes beside its data. */
 const entryBytes = 128;
+/** Limit of the memory of the entries that wait, as a multiple of `snapshotBytes`. */
+const maxBacklog = 4;
 
 /**
  * The state machine and its position in the log. Committed entries are applied as they come. If there are too many for
@@ -62,7 +64,6 @@ export class Applier {
   #backlog: Entry[] = [];
   /** Position of the next entry in the backlog. */
   #next = 0;
-  /** Size of the backlog, with the entries of it that are applied. */
   #bytes = 0;
   #isHeld = false;
   /** Entries after this index wait. */
@@ -101,18 +102,31 @@ export class Applier {
 
   /** True if every entry committed here is applied, and the state is not about to be replaced. */
   get isUpToDate(): boolean {
-    return !this.#isHeld && this.#index !== this.#limit && this.#next === this.#backlog.length;
+    return !this.isStopped && this.#next === this.#backlog.length;
+  }
+
+  /** True if the state is about to be replaced. */
+  get isStopped(): boolean {
+    return this.#isHeld || this.#index === this.#limit;
+  }
+
+  /** Size of the data of the entries that wait. */
+  get waitingBytes(): number {
+    return this.#bytes;
+  }
+
+  /** True if Raft uses a configuration that the state has not reached. */
+  get hasChangeWaiting(): boolean {
+    return this.waiting.some(({ kind }) => kind === 'configuration');
   }
 
   /**
-   * True from when the backlog has grown to `snapshotBytes` until all of it is applied. A follower takes no entries
-   * meanwhile. So a slow one needs bounded memory, and gets to take its snapshots.
-   *
-   * False while the applier is stopped. It waits for a leader's state then, and a new leader gives none until it has
-   * committed an entry, for which it may need this node.
+   * True while so much waits that a follower takes no more entries. False while the applier waits for a leader's state,
+   * because a new leader gives none until it has committed an entry, for which it may need this node.
    */
   get isOverrun(): boolean {
-    return this.#bytes > this.#parts.snapshotBytes && this.#index !== this.#limit;
+    const memory = this.#bytes + entryBytes * (this.#backlog.length - this.#next);
+    return memory > maxBacklog * this.#parts.snapshotBytes && this.#index !== this.#limit;
   }
 
   /** Notes the commands of an entry that this node proposes, so that it needn't decode them again. */
@@ -124,7 +138,7 @@ export class Applier {
     if (entries.length === 0) return;
     for (const entry of entries) {
       this.#backlog.push(entry);
-      this.#bytes += entryBytes + entry.data.length;
+      this.#bytes += entry.data.length;
       if (entry.kind === 'configuration') this.#parts.guarded.applyConfigChange(entry);
     }
     if (!this.#isDeferred) this.#applySome();
@@ -139,10 +153,6 @@ export class Applier {
   hold(): void {
     this.#isHeld = true;
     this.#limit = Infinity;
-    this.#clear();
-  }
-
-  #clear(): void {
     this.#backlog = [];
     this.#next = 0;
     this.#bytes = 0;
@@ -193,6 +203,7 @@ export class Applier {
       const entry = defined(this.#backlog[this.#next], 'there is a next entry');
       assert(entry.index - entry.count === this.#index, 'entries are applied in order, each once');
       this.#next++;
+      this.#bytes -= entry.data.length;
       commands += entry.count;
       if (entry.kind === 'command') this.#applyCommands(entry, events);
       else if (entry.kind === 'rejoin') guarded.onRejoin(entry, this.#state);
@@ -206,8 +217,11 @@ export class Applier {
       this.#term = entry.term;
       this.#listener.onEntry(entry);
     }
-    if (this.#next === this.#backlog.length) this.#clear();
-    else if (this.#hasNext) {
+    if (2 * this.#next >= this.#backlog.length) {
+      this.#backlog = this.#backlog.slice(this.#next);
+      this.#next = 0;
+    }
+    if (this.#hasNext) {
       this.#isDeferred = true;
       turns.defer(() => {
         this.#isDeferred = false;

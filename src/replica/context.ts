@@ -38,7 +38,19 @@ export interface Context extends ReplicaOptions, Omit<ReplicaPorts, 'defer' | 'o
   readonly counters: ReplicaCounters;
   readonly leader: Readonly<KnownLeader>;
   /** The replicated state, and its position in the log. */
-  readonly applier: Pick<Applier, 'expect' | 'state' | 'index' | 'term' | 'committedIndex' | 'isUpToDate' | 'isOverrun'>;
+  readonly applier: Pick<
+    Applier,
+    | 'expect'
+    | 'state'
+    | 'index'
+    | 'term'
+    | 'committedIndex'
+    | 'isUpToDate'
+    | 'isOverrun'
+    | 'isStopped'
+    | 'waitingBytes'
+    | 'hasChangeWaiting'
+  >;
 }
 
 /** The parts that send frames, and prove elections in them. Each needs the other. */

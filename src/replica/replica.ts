@@ -255,7 +255,6 @@ export class Replica {
     this.counters.turns++;
     const nowMs = clock.monotonicMs();
     this.liveness.listen(nowMs);
-    this.snapshots.maybeTake();
     this.#inbox.read(clock, (from, frame) => this.#take(from, frame, nowMs));
     for (const peer of this.#lostLinks.splice(0)) raft.reportUnreachable(peer);
     const isTick = this.#tickPending;
@@ -288,6 +287,7 @@ export class Replica {
       this.#finish(ready);
     }
     outbox.flush();
+    this.snapshots.maybeTake();
   }
 
   /** Does everything in a Ready that doesn't wait for the disk, and starts the write. */

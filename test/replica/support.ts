@@ -100,7 +100,16 @@ export function contextOf({ applier = { state: new ClusterState(), index: 0 }, .
     events: new EventLog(0),
     counters: newCounters(),
     leader: { id: undefined, term: 0, heardMs: 0, isServing: false },
-    applier: Object.assign(applier, { term: 0, committedIndex: applier.index, isUpToDate: true, isOverrun: false, expect: () => {} }),
+    applier: Object.assign(applier, {
+      term: 0,
+      committedIndex: applier.index,
+      isUpToDate: true,
+      isOverrun: false,
+      isStopped: false,
+      waitingBytes: 0,
+      hasChangeWaiting: false,
+      expect: () => {},
+    }),
     ...given,
   };
 }

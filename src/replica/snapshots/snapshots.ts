@@ -110,8 +110,12 @@ export class SnapshotKeeper {
   /** Takes a snapshot if the log has grown enough, or if a request waits for one. */
   maybeTake(): void {
     const { store, applier, clock } = this.#context;
-    if (this.#isTaking || !applier.isUpToDate || applier.index === 0 || clock.monotonicMs() < this.#pausedUntilMs) return;
-    if (this.#isWanted || this.#isDue(store.logBytes)) this.#take();
+    if (this.#isTaking || applier.isStopped || applier.index === 0 || clock.monotonicMs() < this.#pausedUntilMs) return;
+    // With a backlog, as after a start, applying comes first. But the log of a slow follower must not grow for ever.
+    const isDue = applier.isUpToDate
+      ? this.#isWanted || this.#isDue(store.logBytes)
+      : this.#isOverdue(store.logBytes - applier.waitingBytes) && !applier.hasChangeWaiting;
+    if (isDue) this.#take();
   }
 
   /** Whether a request waits for a newer snapshot, and no one still reads the newest one. */
@@ -306,17 +310,26 @@ export class SnapshotKeeper {
   }
 
   #isDue(bytes: number): boolean {
-    const { applier, snapshotBytes, clock } = this.#context;
-    const commands = applier.index - (this.#newest?.index ?? 0);
+    const { snapshotBytes, clock } = this.#context;
+    const commands = this.#commands;
     // Another snapshot of the same state would not shorten a log that is long because it can't be committed.
     if (commands === 0) return false;
     if (this.#isWrong) return true;
     // A reader would have to start again, so it may finish while the log is short.
     const mayReplace = !this.#isRead || bytes >= snapshotBytes / patience;
     if (this.#isDiskShort && mayReplace && clock.monotonicMs() - this.#takenMs >= shortPauseMs) return true;
-    const bounds = { snapshotBytes, stateBytes: this.#size };
-    if (!isLong({ bytes, commands }, bounds)) return false;
-    return isLong({ bytes: bytes / patience, commands: commands / patience }, bounds) || !(this.#isRead || this.#isLogNeeded(bytes));
+    if (!isLong({ bytes, commands }, { snapshotBytes, stateBytes: this.#size })) return false;
+    return this.#isOverdue(bytes) || !(this.#isRead || this.#isLogNeeded(bytes));
+  }
+
+  #isOverdue(bytes: number): boolean {
+    const bounds = { snapshotBytes: this.#context.snapshotBytes, stateBytes: this.#size };
+    return this.#commands > 0 && isLong({ bytes: bytes / patience, commands: this.#commands / patience }, bounds);
+  }
+
+  /** Commands that were applied after the newest snapshot. */
+  get #commands(): number {
+    return this.#context.applier.index - (this.#newest?.index ?? 0);
   }
 
   /**

@@ -120,8 +120,8 @@ export class StateRepair {
       applier.stopAt(Infinity);
       return this.#resume();
     }
-    if (back.phase === 'saving' && !hasChangeWaiting(applier) && snapshots.takeStopped()) back.phase = 'saved';
-    else if (back.phase === 'saving' && hasChangeWaiting(applier)) back.phase = 'taking';
+    if (back.phase === 'saving' && !applier.hasChangeWaiting && snapshots.takeStopped()) back.phase = 'saved';
+    else if (back.phase === 'saving' && applier.hasChangeWaiting) back.phase = 'taking';
     if (back.phase !== 'taking') return raft.role === 'leader' ? leader.leave(clock.monotonicMs()) : undefined;
     if (this.#taking !== undefined) return undefined;
     requests.suspend(backReason);
@@ -211,7 +211,5 @@ function takeSome(state: Restoring, records: Iterator<SnapshotRecord>): boolean 
   }
   return false;
 }
-
-const hasChangeWaiting = ({ waiting }: Applier): boolean => waiting.some(({ kind }) => kind === 'configuration');
 
 const epochsOf = ({ epochs }: ClusterState): string => JSON.stringify([...epochs.all()]);

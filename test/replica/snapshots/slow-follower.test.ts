@@ -3,7 +3,7 @@ import { Pair, voter } from './pair.ts';
 
 describe('replica: a follower that applies more slowly than the cluster writes', () => {
   it('keeps a bounded backlog and a short log, and catches up when it is fast again', () => {
-    const pair = new Pair({ snapshotBytes: 200_000 });
+    const pair = new Pair({ snapshotBytes: 50_000 });
     const leader = pair.start(voter, pair.disk);
     const follower = pair.startLearner();
     pair.pass(3000);

@@ -34,7 +34,7 @@ describe('node: a state that is being replaced', () => {
   });
 
   it('lets the next leader commit, without which it gives no state, however many entries wait', () => {
-    const { world, odd, passUntil } = repairing(10_000);
+    const { world, odd, passUntil } = repairing(2500);
     const [first, { network }] = [defined(world.leader, 'a node leads'), world];
     const send = network.send.bind(network);
     // The download takes long.
