@@ -111,7 +111,7 @@ export class SnapshotKeeper {
   maybeTake(): void {
     const { store, applier, clock } = this.#context;
     if (this.#isTaking || applier.isStopped || applier.index === 0 || clock.monotonicMs() < this.#pausedUntilMs) return;
-    // With a backlog, as after a start, applying comes first. But the log of a slow follower must not grow for ever.
+    // With a backlog, as after a start, applying comes first. But the log of a slow follower needs a bound too.
     const isDue = applier.isUpToDate
       ? this.#isWanted || this.#isDue(store.logBytes)
       : this.#isOverdue(store.logBytes - applier.waitingBytes) && !applier.hasChangeWaiting;
