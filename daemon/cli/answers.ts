@@ -36,7 +36,14 @@ export const statusSchema = z.object({
   mayVote: z.boolean().optional(),
   logEnd: z.object({ index: z.number(), term: z.number() }).default({ index: 0, term: 0 }),
   disk: z
-    .object({ isShort: z.boolean(), isHung: z.boolean().optional(), damage: z.string().nullish(), damagedStores: z.number().optional() })
+    .object({
+      isShort: z.boolean(),
+      freeBytes: z.number().nullish(),
+      neededBytes: z.number().optional(),
+      isHung: z.boolean().optional(),
+      damage: z.string().nullish(),
+      damagedStores: z.number().optional(),
+    })
     .default({ isShort: false }),
   audit: z
     .object({ index: z.number(), differing: z.array(z.string()) })

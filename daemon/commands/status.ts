@@ -102,6 +102,7 @@ function healthOf({ status, misplaced, voter, isStarting, wantsToken }: MemberVi
   if (status?.isDraining === true) return 'draining';
   // A node that has just joined can't tell yet that it had nothing to lose.
   if (status !== undefined && status.lost !== null) return voter ? `lost its ${status.lost}` : 'catching up';
+  if (status?.disk.isShort === true && status.partition.state === 'healthy') return 'low disk space';
   if (status !== undefined) return status.partition.state;
   if (isStarting === true) return 'starting';
   if (wantsToken === true) return 'runs; name it in --endpoints for more';
@@ -156,7 +157,7 @@ async function showStatus(session: Session, endMs: number | undefined): Promise<
     text(row.term),
     text(row.commitIndex),
     text(row.appliedIndex),
-    /answer|^lost/.test(row.health) ? printer.colors.red(row.health) : row.health,
+    /answer|^lost|^low/.test(row.health) ? printer.colors.red(row.health) : row.health,
   ]);
   if (status.cell !== undefined && http.cell === undefined) await showOtherCells(status.cell, session);
   return checks;

@@ -49,9 +49,14 @@ export function damageOf({ name, status }: MemberView): string | undefined {
     : `${name} has replaced ${damagedStores === 1 ? 'a damaged store' : `${damagedStores} damaged stores`}`;
 }
 
+const megabytes = (bytes: number): string => `${Math.floor(bytes / 2 ** 20)} MB`;
+
+const roomOf = ({ disk: { freeBytes, neededBytes } }: Status): string =>
+  typeof freeBytes === 'number' && neededBytes !== undefined ? ` (${megabytes(freeBytes)} free, ${megabytes(neededBytes)} needed)` : '';
+
 function disksCheck(views: readonly MemberView[]): Check {
   const hung = views.flatMap(({ name, status }) => (status?.disk.isHung === true ? name : []));
-  const short = views.flatMap(({ name, status }) => (status?.disk.isShort === true ? name : []));
+  const short = views.flatMap(({ name, status }) => (status?.disk.isShort === true ? `${name}${roomOf(status)}` : []));
   if (hung.length > 0)
     return {
       name: 'disks',

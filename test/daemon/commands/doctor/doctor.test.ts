@@ -51,6 +51,19 @@ function exitCodeOf(checks: readonly Check[]): number {
   }
 }
 
+describe('daemon: a member that is short of disk space', () => {
+  it('is not shown as healthy, and the check says how much it has and needs', async () => {
+    const disk = { isShort: true, freeBytes: 25 * 2 ** 20, neededBytes: 64 * 2 ** 20 };
+    const node = await fakeNode({ 'GET /v1/status': [200, { ...statusOf('node-1'), members: members.slice(0, 1), disk }] });
+
+    const { out, err } = await run('status', '--check', ...node.at);
+    node.stop();
+
+    expect(out).to.match(/^node-1 .* low disk space$/m);
+    expect(err).to.contain('low disk space on node-1 (25 MB free, 64 MB needed)');
+  });
+});
+
 describe('daemon: security of a cluster', () => {
   const encrypted = (change: Parameters<typeof views>[0]): MemberView[] =>
     views(change).map((view) => ({ ...view, http: view.http.replace('http', 'https') }));
