@@ -20,6 +20,12 @@ describe('attacks: a learner with a join token', function () {
     await until('the attacker to hear the leader', () => learner.term > 0 || undefined);
   });
 
+  // The attacker answers no heartbeat, so the leader sends it no entries. Its lies must fit the log all the same.
+  beforeEach(async () => {
+    const statuses = await cluster.goOn();
+    learner.end = { index: Math.max(...statuses.map((status) => Number(status['commitIndex']))), term: learner.term };
+  });
+
   after(async () => {
     await learner.stop();
     await cluster.nodes.down();

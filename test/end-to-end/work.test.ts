@@ -53,7 +53,8 @@ describe('end to end: queues, gates and graphs', function () {
       /quorate (queue set .*)\necho '(.*)' \| quorate route set -\nquorate flow submit plan.yaml\n```\s+```yaml\n([^`]*)/.exec(page) ?? [];
     // The budget's period must not end during the test.
     await until('a day that lasts', () => (Date.now() % 86_400_000 < 86_400_000 - 45_000 ? true : undefined));
-    await quorate(queueSet);
+    // A slow leader waits longer for a silent agent, whose lease must not end first.
+    await quorate(`${queueSet} --lease 5m`);
     await quorate('route set -', rules);
     expect(await quorate(`flow submit ${file('plan.yaml', plan)}`)).to.equal('submitted 3 tasks: 1 pending, 2 blocked\n');
     expect(await gatesOf('plan-7')).to.equal('gate agent: no agent is up\nnext: quorate agent run');
