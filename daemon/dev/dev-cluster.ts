@@ -205,7 +205,8 @@ export class DevCluster {
       if (
         statuses.length === members.length &&
         leader !== undefined &&
-        statuses.every(({ term }) => term === leader.term) &&
+        // A founder that missed the first election counts only once the others have taken it in.
+        statuses.every(({ term, lost }) => term === leader.term && lost === null) &&
         (await this.#serves(members.map(({ node }) => node)))
       ) {
         return statuses;

@@ -45,6 +45,29 @@ describe('daemon: dev cluster', () => {
     expect(await up(3)).to.contain('has 1 node, not 3');
   });
 
+  it('is up only once a founder that missed the first election counts, so that any node may then be killed', async () => {
+    const ports = { httpPort: await freeRange(1), peerPort: await freeRange(1) };
+    const names = { nodeId: 'n', name: 'node-1', clusterId: 'c', version: '1', leader: { nodeId: 'n', http: '' } };
+    const status = { ...names, role: 'leader', term: 1, members: [], partition: { state: 'healthy', reachable: [] } };
+    const daemon = join(folder, 'daemon.mjs');
+    writeFileSync(
+      daemon,
+      `import { createServer } from 'node:http';
+      let asked = 0;
+      createServer((request, response) => {
+        const answer = { ...${JSON.stringify(status)}, commitIndex: 1, appliedIndex: 1, lost: ++asked < 4 ? 'store' : null };
+        response.setHeader('content-type', 'application/json').end(JSON.stringify(answer));
+      }).listen(${ports.httpPort}, '127.0.0.1');`,
+    );
+    const cluster = new DevCluster(join(folder, 'dev'), daemon, new AbortController().signal);
+
+    await cluster.up({ nodes: 1, ...ports, guardMembership: undefined, startFlags: [], detach: true });
+    const { lost } = (await (await fetch(`http://127.0.0.1:${ports.httpPort}/v1/status`)).json()) as { lost: unknown };
+    await cluster.down();
+
+    expect(lost).to.equal(null);
+  });
+
   it('finds a node by its number and by its name', async () => {
     const nodes = [{ name: 'node-1', pid: 2 ** 22 + 1, http: 'http://127.0.0.1:1' }];
     writeFileSync(join(folder, 'dev.json'), JSON.stringify({ nodes, startFlags: [] }));
