@@ -4,7 +4,7 @@ import { createJoinToken, joinRequest, readJoinToken } from '../../src/node/join
 import type { NodeService } from '../../src/node/service.ts';
 import { createIdentity } from '../../src/transport/identity.ts';
 import { newIdentity } from '../transport/support.ts';
-import { DevCluster, inProcess, json, until } from '../end-to-end/dev-cluster.ts';
+import { DevCluster, inProcess, json, posting, until } from '../end-to-end/dev-cluster.ts';
 import { localNode } from './local-node.ts';
 
 describe('api: members', function () {
@@ -14,7 +14,8 @@ describe('api: members', function () {
 
   before(async () => {
     // No test here needs an election, and a stall must not cause one: the tests ask only once.
-    cluster = await DevCluster.up(3, '--heartbeat-ms', '50', '--election-timeout-ms', '2500');
+    // A new leader lets a transfer that another node asks for wait for two election timeouts.
+    cluster = await DevCluster.withKeys({ 'request-timeout': '10s' }, 3, '--heartbeat-ms', '50', '--election-timeout-ms', '2500');
     await cluster.leader();
     base = cluster.endpoints[0] ?? '';
   });
@@ -159,7 +160,7 @@ describe('api: members', function () {
     expect(moved.code, moved.stderr).to.equal(0);
     expect(await cluster.leader()).to.equal(to);
 
-    await post('/v1/leader/transfer', { to: `node-${before}` });
+    await json(`${cluster.endpoints[to - 1]}/v1/leader/transfer`, posting({ to: `node-${before}` }));
 
     expect(await cluster.leader()).to.equal(before);
   });

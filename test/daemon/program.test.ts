@@ -15,6 +15,7 @@ import { bareContext } from '../../daemon/cli/context.ts';
 import { run } from './run.ts';
 import { exitCodeOf } from '../../daemon/cli/errors.ts';
 import { nearest } from '../../daemon/cli/settings.ts';
+import { executable } from '../end-to-end/dev-cluster.ts';
 
 describe('daemon: usage errors', () => {
   for (const [args, suggestion] of [
@@ -258,7 +259,7 @@ COMP_WORDS=(quorate kv ge); COMP_CWORD=2; _quorate; echo "\${COMPREPLY[*]}"`;
 
 describe('daemon: the executable', () => {
   const bash = (script: string): number | null => spawnSync('bash', ['-o', 'pipefail', '-c', script]).status;
-  const quorate = `${process.execPath} ${fileURLToPath(new URL('../../daemon/main.js', import.meta.url))}`;
+  const quorate = `${process.execPath} ${executable}`;
 
   it('ends with 1 when its output does not fit on the disk, and with 0 when its reader went away', () => {
     const file = join(tmpdir(), `quorate-output-${process.pid}`);
@@ -282,8 +283,7 @@ describe('daemon: the executable', () => {
   it('ends at Ctrl-C while it waits for an answer', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'quorate-prompt-'));
     await run('cluster', 'init', '--nodes', '1', '--dir', join(folder, 'c'));
-    const main = fileURLToPath(new URL('../../daemon/main.js', import.meta.url));
-    const child = spawn(process.execPath, [main, 'recover', '--data-dir', join(folder, 'c', 'node-1')]);
+    const child = spawn(process.execPath, [executable, 'recover', '--data-dir', join(folder, 'c', 'node-1')]);
 
     child.stderr.on('data', (text) => void (String(text).endsWith('> ') && child.kill('SIGINT')));
 
@@ -292,9 +292,7 @@ describe('daemon: the executable', () => {
   });
 
   it('ends an unknown flag with 2, a line on stderr and nothing on stdout', () => {
-    const main = fileURLToPath(new URL('../../daemon/main.js', import.meta.url));
-
-    const { status, stdout, stderr } = spawnSync(process.execPath, [main, 'start', '--data-dir', 'x', '--htpp-port', '1'], {
+    const { status, stdout, stderr } = spawnSync(process.execPath, [executable, 'start', '--data-dir', 'x', '--htpp-port', '1'], {
       encoding: 'utf8',
     });
 

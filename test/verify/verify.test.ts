@@ -145,9 +145,11 @@ describe('verify: a certificate file by the genesis alone', () => {
     const end = text.lastIndexOf('"') - 8;
     const bits = Array.from({ length: bytes.length * 8 }, (_, bit) => bit).filter((bit) => bit >> 3 < start || bit >> 3 > end);
 
+    const verify = certificateVerifier(electorate.genesis);
+
     const unnoticed = bits.filter((bit) => {
       const flipped = Uint8Array.from(bytes, (byte, i) => (i === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte));
-      return verifyCertificate(Buffer.from(flipped).toString('utf8'), electorate.genesis).valid;
+      return verify(Buffer.from(flipped).toString('utf8')).valid;
     });
 
     expect(unnoticed).to.deep.equal([]);

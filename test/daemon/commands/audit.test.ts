@@ -2,7 +2,6 @@ import { execFile } from 'node:child_process';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { createClient } from '../../../src/client/index.ts';
 import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
@@ -12,6 +11,7 @@ import { nextChain } from '../../../src/replica/audit/log-chain.ts';
 import { nodeKeys, signHead } from '../../../src/replica/audit/log-head.ts';
 import { localNode } from '../../api/local-node.ts';
 import { run } from '../run.ts';
+import { executable } from '../../end-to-end/dev-cluster.ts';
 
 describe('daemon: audit tail', () => {
   it('names the token that was created or revoked', async () => {
@@ -85,11 +85,10 @@ describe('daemon: audit tail', () => {
 describe('daemon: audit export', () => {
   it('fails and leaves no file if the log does not fit on the disk', async () => {
     const local = await localNode();
-    const main = fileURLToPath(new URL('../../../daemon/main.js', import.meta.url));
     const file = join(tmpdir(), `quorate-audit-${process.pid}.ndjson`);
     await run('kv', 'put', 'long', 'x'.repeat(10_000), '--endpoints', local.base);
 
-    const script = `ulimit -f 4; exec ${process.execPath} ${main} audit export ${file} --endpoints ${local.base}`;
+    const script = `ulimit -f 4; exec ${process.execPath} ${executable} audit export ${file} --endpoints ${local.base}`;
     const { error, out } = await new Promise<{ error: unknown; out: string }>((resolve) => {
       execFile('bash', ['-c', script], (failure, stdout) => resolve({ error: failure, out: stdout }));
     });

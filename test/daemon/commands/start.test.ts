@@ -5,8 +5,7 @@ import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../end-to-end/dev-cluster.ts';
+import { executable, freePorts } from '../../end-to-end/dev-cluster.ts';
 import { run } from '../run.ts';
 
 describe('daemon: start, with something wrong', () => {
@@ -76,8 +75,7 @@ describe('daemon: a hangup', () => {
     const folder = mkdtempSync(join(tmpdir(), 'quorate-hangup-'));
     const port = await freePorts(2);
     await run('cluster', 'init', '--nodes', '1', '--dir', join(folder, 'c'), '--http-port', `${port}`, '--peer-port', `${port + 1}`);
-    const main = fileURLToPath(new URL('../../../daemon/main.js', import.meta.url));
-    const child = spawn(process.execPath, [main, 'start', '--data-dir', join(folder, 'c', 'node-1')], {
+    const child = spawn(process.execPath, [executable, 'start', '--data-dir', join(folder, 'c', 'node-1')], {
       stdio: ['ignore', 'ignore', 'pipe'],
     });
     const ended = once(child, 'exit');

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { run } from '../../run.ts';
+import { executable } from '../../../end-to-end/dev-cluster.ts';
 
 describe('daemon: sim', () => {
   for (const [args, why] of [
@@ -34,8 +34,7 @@ describe('daemon: sim', () => {
   }
 
   it('ends at the first Ctrl-C, in the middle of a run', async () => {
-    const main = fileURLToPath(new URL('../../../../daemon/main.js', import.meta.url));
-    const replay = spawn(process.execPath, [main, 'sim', 'replay', '1'], { stdio: ['ignore', 'pipe', 'ignore'] });
+    const replay = spawn(process.execPath, [executable, 'sim', 'replay', '1'], { stdio: ['ignore', 'pipe', 'ignore'] });
     await once(replay.stdout, 'data');
 
     replay.kill('SIGINT');
