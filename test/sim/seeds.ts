@@ -6,10 +6,12 @@ import { execFileSync } from 'node:child_process';
  */
 export function firstSeed(): number {
   const asked = process.env['SEED'];
-  const seed = asked === undefined ? Number.parseInt(commit().slice(0, 7), 16) : Number(asked);
+  const seed = asked === undefined ? commitNumber() : Number(asked);
   process.stdout.write(`\n  simulated seeds from ${seed} on (SEED=${seed} repeats them)\n`);
   return seed;
 }
+
+export const commitNumber = (): number => Number.parseInt(commit().slice(0, 7), 16);
 
 /** A copy without git history tries the same seeds each time. */
 function commit(): string {

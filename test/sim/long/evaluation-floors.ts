@@ -95,6 +95,38 @@ const floors: Readonly<Record<string, number>> = {
   'work-is-in-order': 1000,
 };
 
+/** A cheap choice of scenarios that reach all floors together. */
+export const broadScenarios: readonly string[] = [
+  'attackers',
+  'bare-store',
+  'cells',
+  'corrupt-state',
+  'forgotten-ballots',
+  'four-regions',
+  'full-everywhere',
+  'hand-over-to-the-dead',
+  'late-copies',
+  'lead-last',
+  'leader-lost-while-expiring',
+  'no-region-decides',
+  'probing-back',
+  'put-back',
+  'queues',
+  'region-back',
+  'rewritten-log',
+  'rotten-disks',
+  'shipped-clients',
+  'shipped-clients-and-restarts',
+  'small-limits',
+  'tied-elections',
+  'traitors',
+  'two-cells',
+  'two-releases',
+  'uneven-links',
+  'upgrade-to-queues',
+  'upgrade-without-the-dead',
+];
+
 /** Names the invariants that these runs evaluated too rarely. */
 export function rarelyEvaluated(results: readonly RunResult[]): string[] {
   const names = new Set([...Object.keys(floors), ...results.flatMap(({ evaluations }) => Object.keys(evaluations))]);

@@ -2,8 +2,10 @@ import { expect } from 'chai';
 import type { Action, Plan } from '../../../sim/plan/plan.ts';
 import { scenarios } from '../../../sim/plan/scenarios.ts';
 import { isFailure, run, type RunCounts, type RunResult } from '../../../sim/run.ts';
+import { defined } from '../../../src/core/assert.ts';
 import { firstSeed } from '../seeds.ts';
-import { rarelyEvaluated } from './evaluation-floors.ts';
+import { broadScenarios, rarelyEvaluated } from './evaluation-floors.ts';
+import { shareTime } from './time-share.ts';
 
 /** The count of a run that shows each kind of fault. A scenario whose faults never happened proves nothing. */
 const marks: Partial<Record<Action['kind'], keyof RunCounts>> = {
@@ -47,6 +49,8 @@ const workMarks: Readonly<Record<string, readonly string[]>> = {
   'upgrade-to-queues': ['seat by SetStateVersion', 'task blocked', 'reservation granted'],
 };
 
+const otherScenarios = [...scenarios.keys()].filter((scenario) => !broadScenarios.includes(scenario));
+
 /** Some events don't happen with every seed. A scenario gets so many seeds to show all of its own. */
 const maxSeeds = 8;
 
@@ -62,34 +66,54 @@ function happenings(scenario: string, { steps }: Plan, { counts, work, verdict }
   ];
 }
 
+/** Adds the test of a scenario. Its runs go into `results`. */
+function testScenario(scenario: string, first: () => number, results: RunResult[] = []): void {
+  it(`${scenario} keeps every invariant on new seeds, and all its faults happen`, () => {
+    let missing: readonly string[] | undefined;
+
+    for (let seed = first(); seed < first() + maxSeeds && missing?.length !== 0; seed++) {
+      const { plan, result } = runWell(scenario, seed);
+      results.push(result);
+      const lacking = happenings(scenario, plan, result).flatMap(([what, happened]) => (happened ? [] : [what]));
+      missing = lacking.filter((what) => missing?.includes(what) ?? true);
+    }
+
+    expect(missing, `missing in ${maxSeeds} seeds from ${first()} on`).to.deep.equal([]);
+  });
+}
+
+/** Runs a scenario, which must keep every invariant. */
+function runWell(scenario: string, seed: number): { readonly plan: Plan; readonly result: RunResult } {
+  const plan = defined(scenarios.get(scenario), `there is a scenario ${scenario}`).plan(seed, undefined, undefined);
+  const result = run({ seed, scenario, plan });
+  expect(isFailure(result.verdict), `${result.violation}; again: quorate sim replay ${seed} ${scenario}`).to.equal(false);
+  return { plan, result };
+}
+
 describe('simulated scenarios', () => {
-  const results: RunResult[] = [];
   let first: number;
   before(() => {
     first = firstSeed();
   });
 
-  for (const [scenario, { plan: planOf }] of scenarios) {
-    it(`${scenario} keeps every invariant on new seeds, and all its faults happen`, () => {
-      let missing: readonly string[] | undefined;
+  describe('that always run', () => {
+    const results: RunResult[] = [];
 
-      for (let seed = first; seed < first + maxSeeds && missing?.length !== 0; seed++) {
-        const plan = planOf(seed, undefined, undefined);
-        const result = run({ seed, scenario, plan });
-        results.push(result);
+    for (const scenario of broadScenarios) testScenario(scenario, () => first, results);
 
-        expect(isFailure(result.verdict), `${result.violation}; again: quorate sim replay ${seed} ${scenario}`).to.equal(false);
-        const lacking = happenings(scenario, plan, result).flatMap(([what, happened]) => (happened ? [] : [what]));
-        missing = lacking.filter((what) => missing?.includes(what) ?? true);
-      }
+    it('evaluate every invariant, and often', function () {
+      if (new Set(results.map(({ scenario }) => scenario)).size < broadScenarios.length) this.skip();
 
-      expect(missing, `missing in ${maxSeeds} seeds from ${first} on`).to.deep.equal([]);
+      // With some seeds they fall a little short. The other scenarios make up for that.
+      for (const scenario of otherScenarios) if (rarelyEvaluated(results).length > 0) results.push(runWell(scenario, first).result);
+
+      expect(rarelyEvaluated(results)).to.deep.equal([]);
     });
-  }
+  });
 
-  it('evaluate every invariant, and often', function () {
-    if (new Set(results.map(({ scenario }) => scenario)).size < scenarios.size) this.skip();
+  describe('that take turns', function () {
+    for (const scenario of otherScenarios) testScenario(scenario, () => first);
 
-    expect(rarelyEvaluated(results)).to.deep.equal([]);
+    shareTime(this, 45);
   });
 });
