@@ -1,9 +1,6 @@
 import type { RunResult } from '../../../sim/run.ts';
 
-/**
- * Minimum evaluations in one run of each scenario, summed: about a third of what a dozen of the scenarios bring. Any
- * other invariant that a run names needs one.
- */
+/** Minimum evaluations in the runs of `broadScenarios`, summed. Any other invariant that a run names needs one. */
 const floors: Readonly<Record<string, number>> = {
   'age-holds': 100,
   agreement: 300,
