@@ -1,6 +1,6 @@
 import type { Logger } from '../core/logger.ts';
 import { isAsNew } from '../raft/raft-log.ts';
-import { emptyVolume, uncertainLoss } from '../raft/rejoin.ts';
+import { emptyVolume, isCertainLoss, uncertainLoss } from '../raft/rejoin.ts';
 import { DurableStore } from './durable-store.ts';
 import type { Operation, StorageEngine } from './engine.ts';
 import { decodeSlots, encodeSlot, type GuardSlot, slotOf } from './guard.ts';
@@ -59,7 +59,7 @@ export const lossOf = (hadStore: boolean, isAlone: boolean, nonce: () => number,
   hadStore ? nonce() : isAlone ? 0 : (mayHaveRun ? emptyVolume : uncertainLoss)(nonce());
 
 /**
- * One opening of a node's store. Openings are ordered by `life`, which counts the stores that the node has created,
+ * One opening of a node's store. Openings are ordered by `life`, which grows with each store that the node creates,
  * then by `boot`.
  */
 export interface Opening {
@@ -277,7 +277,8 @@ function* begin(engine: StorageEngine, { identity, rejoining = 0, kept, last }: 
     sequence: 1,
     previous: 0,
     boot: 1,
-    life: lifeAfter(last),
+    // Skips the number of a store with the kept vote, which an interrupted repair may have left on an unmounted disk.
+    life: lifeAfter(last) + (isCertainLoss(hardState.rejoining) ? 1 : 0),
     hardState,
     base: start,
     last: start,

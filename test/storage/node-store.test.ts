@@ -436,6 +436,34 @@ describe('storage: the store of a node', function () {
     }
   });
 
+  it('does not return to the vote of an interrupted repair after the node has run without its mount', async function () {
+    await live();
+    await damage();
+    const [store, volume] = [join(dataDir, 'store'), join(dataDir, 'volume')];
+    await rename(store, volume);
+    await mkdir(store);
+    const mount = (): boolean => spawnSync('mount', ['--bind', volume, store]).status === 0;
+    const error = (): never => {
+      throw new Error('the power fails');
+    };
+    if (!mount()) this.skip();
+    try {
+      await openNodeStore({ dataDir, identity, isAlone: false, nonce: () => 7, logger: { ...logger, error } }).catch(String);
+      spawnSync('umount', [store]);
+      const bare = await openOnce();
+      await save(bare.store, { hardState: { currentTerm: 5, votedFor: n1, commitIndex: 0, rejoining: 0 }, entries: [entry(1), entry(2)] });
+      await bare.store.close();
+      mount();
+
+      const opened = await openOnce();
+      await opened.store.close();
+
+      expect(opened.state.hardState.rejoining).to.satisfy(isCertainLoss);
+    } finally {
+      spawnSync('umount', [store]);
+    }
+  });
+
   it('is lost, and refused on the only voter, if a copy was put back so incompletely that nothing can be rebuilt', async () => {
     for (const isAlone of [true, false]) {
       await live(isAlone);
