@@ -236,14 +236,17 @@ export async function isMount(dataDir: string, directory: string): Promise<boole
   return mounts.split('\n').some((line) => line.split(' ')[4] === path);
 }
 
-/** Moves the content of a mount into a directory within it, and deletes what was there before. May be repeated. */
+/** A mount may hold more: the store from before a recovery, or directories of its file system that can't be moved. */
+const isOfStore = (name: string): boolean => ['db', snapshotsDirectory].includes(name) || name.startsWith('guard-');
+
+/** Moves the store in a mount into a directory within it, and deletes what was there before. May be repeated. */
 async function moveContents(directory: string): Promise<string> {
   const [aside, moving] = [join(directory, mountedAside), join(directory, mountedMoving)];
   await rm(aside, { recursive: true, force: true });
   await mkdir(moving, { recursive: true });
   await syncPath(directory);
   for (const name of await readdir(directory)) {
-    if (![mountedMoving, mountedCopy, 'lost+found'].includes(name)) await rename(join(directory, name), join(moving, name));
+    if (isOfStore(name)) await rename(join(directory, name), join(moving, name));
   }
   for (const path of [moving, directory]) await syncPath(path);
   await rename(moving, aside);

@@ -384,6 +384,27 @@ describe('storage: the store of a node', function () {
     });
   }
 
+  it('is rebuilt within its mount without a move of what else lies there', async function () {
+    await live(true);
+    await cutShort(/^MANIFEST/);
+    const store = join(dataDir, 'store');
+    const others = ['.snapshot', 'store.before-recovery-1'];
+    for (const name of others) await mkdir(join(store, name));
+    if (spawnSync('mount', ['--bind', store, store]).status !== 0) this.skip();
+    try {
+      // Like the directory of a file server, it can't be moved.
+      spawnSync('mount', ['--bind', join(store, '.snapshot'), join(store, '.snapshot')]);
+
+      const opened = await openOnce(true);
+      await opened.store.close();
+
+      expect(opened.state.entries).to.have.length(1);
+      expect(await readdir(store)).to.include.members(others);
+    } finally {
+      spawnSync('umount', ['--recursive', store]);
+    }
+  });
+
   it('is there again if a start ended while it moved the files of the rebuilt copy into its mount', async () => {
     await live(true);
     const store = join(dataDir, 'store');
