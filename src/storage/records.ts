@@ -40,7 +40,7 @@ export interface Head {
   /** Checksum of the head before this one, 0 for the first. */
   readonly previous: number;
   readonly boot: number;
-  /** Number of this store among those that the node has created, from 1; 0 in format 3. */
+  /** Higher than that of the stores that the node has used before, from 1; 0 in format 3. */
   readonly life: number;
   readonly hardState: HardState;
   /** The end of the last compacted entry. */
