@@ -111,11 +111,17 @@ export class SnapshotKeeper {
   maybeTake(): void {
     const { store, applier, clock } = this.#context;
     if (this.#isTaking || applier.isStopped || applier.index === 0 || clock.monotonicMs() < this.#pausedUntilMs) return;
-    // With a backlog, as after a start, applying comes first. But the log of a slow follower needs a bound too.
-    const isDue = applier.isUpToDate
-      ? this.#isWanted || this.#isDue(store.logBytes)
-      : this.#isOverdue(store.logBytes - applier.waitingBytes) && !applier.hasChangeWaiting;
-    if (isDue) this.#take();
+    if (applier.isUpToDate ? this.#isWanted || this.#isDue(store.logBytes) : this.#isUrgent && !applier.hasChangeWaiting) this.#take();
+  }
+
+  /**
+   * Whether a snapshot can't wait for the end of the backlog. Applying comes first, as after a start, but the backlog
+   * of a slow follower lasts as long as the load.
+   */
+  get #isUrgent(): boolean {
+    const { store, applier } = this.#context;
+    if (this.#isWanted && this.#waiting.some(({ index }) => index <= applier.index)) return true;
+    return (this.#isWrong && this.#commands > 0) || this.#isOverdue(store.logBytes - applier.waitingBytes);
   }
 
   /** Whether a request waits for a newer snapshot, and no one still reads the newest one. */

@@ -26,4 +26,34 @@ describe('replica: a follower that applies more slowly than the cluster writes',
     expect(follower.appliedIndex).to.equal(leader.appliedIndex);
     expect(pair.fatal).to.deep.equal([]);
   });
+
+  it('takes a snapshot that is asked for, or that replaces a wrong one, although its backlog never ends', () => {
+    const pair = new Pair({ snapshotBytes: 1e9 });
+    const leader = pair.start(voter, pair.disk);
+    const follower = pair.startLearner();
+    pair.pass(3000);
+    pair.learnerLagMs = 100;
+    const write = (): void => {
+      for (let step = 0; step < 30; step++) {
+        for (let key = 0; key < 250; key++)
+          leader.requests.submit({ op: 'PutKey', key: `k${key}`, value: 'x', ifVersion: undefined }, undefined, 5000, () => {});
+        pair.pass(10);
+      }
+    };
+    write();
+    const wanted = follower.appliedIndex + 2000;
+    let given = 0;
+
+    follower.freshSnapshot(wanted, (meta) => {
+      given = meta?.index ?? 0;
+    });
+    write();
+    expect(given).to.be.at.least(wanted);
+    expect(follower.counters.snapshotsTaken).to.equal(1);
+
+    follower.snapshots.renew();
+    write();
+    expect(follower.counters.snapshotsTaken).to.equal(2);
+    expect(pair.fatal).to.deep.equal([]);
+  });
 });
