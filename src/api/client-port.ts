@@ -12,6 +12,8 @@ interface PortLimits {
   /** Time for a whole request to arrive, including its body. */
   readonly requestMs: number;
   readonly headersMs: number;
+  /** Time for a TLS handshake. Until it is done, the limits of HTTP don't apply. */
+  readonly handshakeMs: number;
   /** Longest silence of a connection; longer than the longest blocking read, which takes a minute. */
   readonly silenceMs: number;
   /** Maximum number of connections. Each agent that waits for work has one. */
@@ -30,9 +32,6 @@ export interface Tls {
   readonly clientCa: Buffer | undefined;
 }
 
-/** Time for a TLS handshake. Until it is done, the limits of HTTP don't apply. */
-const handshakeTimeout = 10_000;
-
 const contextOf = ({ cert, key, clientCa }: Tls) => ({ cert, key, ...(clientCa === undefined ? {} : { ca: clientCa }) });
 
 /** Uses another certificate for all later connections. @throws Error if it or its key is not valid. */
@@ -40,7 +39,7 @@ export function renewTls(server: Server | SecureServer, tls: Tls): void {
   if ('setSecureContext' in server) server.setSecureContext(contextOf(tls));
 }
 
-const defaults = { requestMs: 60_000, headersMs: 20_000, silenceMs: 120_000, checkMs: 5_000, sharedChunks: 65_536 };
+const defaults = { requestMs: 60_000, headersMs: 20_000, handshakeMs: 10_000, silenceMs: 120_000, checkMs: 5_000, sharedChunks: 65_536 };
 const maxConnections = 16_384;
 /** Connections that the system keeps until the node accepts them: thousands of agents may come together. */
 export const backlog = 4096;
@@ -133,6 +132,7 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
   const {
     requestMs,
     headersMs,
+    handshakeMs,
     silenceMs,
     checkMs,
     sharedChunks,
@@ -171,9 +171,14 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
   const server =
     tls === undefined
       ? createServer(options, listener)
-      : createSecureServer({ ...options, ...contextOf(tls), handshakeTimeout, requestCert: tls.clientCa !== undefined }, listener);
+      : createSecureServer(
+          { ...options, ...contextOf(tls), handshakeTimeout: handshakeMs, requestCert: tls.clientCa !== undefined },
+          listener,
+        );
   // Node would refuse unknown expectations itself, too. They may be ignored (RFC 9110 §10.1.1).
   server.on('checkExpectation', listener);
+  // An answer of `refuseBroken` would wait for the handshake and keep the socket, even after the client has left.
+  server.prependListener('tlsClientError', (_error: Error, socket: Duplex) => socket.destroy());
   server.keepAliveTimeout = 72_000;
   server.timeout = silenceMs;
   server.maxConnections = connections;

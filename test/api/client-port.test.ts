@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import type { IncomingMessage, Server } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -105,6 +106,16 @@ describe('api: clients that misbehave', () => {
     );
 
     expect(said.match(/(GET|POST) .*?\./g)).to.deep.equal(['POST /a body.', 'GET /b .']);
+  });
+
+  it('closes a connection whose TLS handshake never ends', async () => {
+    const made = ['-newkey', 'ed25519', '-nodes', '-keyout', '-', '-subj', '/CN=x'];
+    const pem = execFileSync('openssl', ['req', '-x509', ...made], { stdio: 'pipe' });
+    server = clientServer(() => {}, { handshakeMs: 20 }, { cert: pem, key: pem, clientCa: undefined });
+    server.on('clientError', refuseBroken);
+    await new Promise<void>((resolve) => server?.listen(0, '127.0.0.1', resolve));
+
+    expect(await Promise.all([say(''), say('\u0016\u0003\u0001')])).to.deep.equal(['', '']);
   });
 
   it('closes a connection that is silent for too long', async () => {
