@@ -45,6 +45,8 @@ export function attachStream(
     if (request.headers.upgrade?.toLowerCase() !== 'websocket') return declineUpgrade(server, request, socket, head);
     // The HTTP server has removed its own error listener. Without one, a connection reset would crash the process.
     socket.on('error', (error) => logger.debug({ error: error.message }, 'protocol upgrade failed'));
+    // And that for silence: a client may never read its refusal. An accepted stream has pings, and `ws` ends the timer.
+    socket.on('timeout', () => socket.destroy());
     const refuse = (refused: Problem): unknown => {
       node.onRequest({ method: 'GET', route: '/v1/stream', code: refused.status, seconds: 0 });
       return socket.end(rawProblem(refused), () => socket.destroy());
