@@ -490,7 +490,8 @@ async function listen(server: Server, { host, port }: Pick<ApiOptions, 'host' | 
   try {
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
-      server.listen(starting ?? { host, port, backlog }, resolve);
+      // A port that is taken over would get Node's backlog of 511.
+      server.listen(starting ?? { host, port }, backlog, resolve);
     });
   } catch (error) {
     if (codeOf(error) === 'EADDRINUSE') throw new Error(`cannot listen on ${host}:${port}: the port is already in use`, { cause: error });
