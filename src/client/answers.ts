@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { failure, type FailureCode, QuorateError } from '../core/errors.ts';
 import type { ResultValue } from '../state/results.ts';
 
@@ -36,3 +37,20 @@ export const isTemporary = (error: unknown): boolean =>
     'session_expired',
     'internal',
   );
+
+/** The refusal of a repeat doesn't prove that a write had no effect, if an earlier answer was lost. */
+export function asUnknown(error: unknown): unknown {
+  if (!(error instanceof QuorateError) || !error.isDefinite) return error;
+  const detail = `${error.failure.detail}; the write was sent before and may have taken effect`;
+  return new QuorateError(failure('outcome_unknown', detail), { cause: error });
+}
+
+/** Handlers may throw any value, even one that `String` can't convert, or that throws when it is read. */
+export function messageOf(error: unknown): string {
+  try {
+    const said: unknown = error instanceof Error ? error.message || error.name : error;
+    return typeof said === 'string' ? said : inspect(said);
+  } catch {
+    return 'the handler threw an error that has no readable message';
+  }
+}

@@ -1,9 +1,8 @@
-import { inspect } from 'node:util';
 import { failure, QuorateError } from '../core/errors.ts';
 import { TransientMap } from '../core/transient-map.ts';
 import { maxAhead, maxPayloadLength } from '../state/bounds.ts';
 import { defaultQueue } from '../tasks/task.ts';
-import { failedWith, isTemporary } from './answers.ts';
+import { asUnknown, failedWith, isTemporary, messageOf } from './answers.ts';
 import { checkUsage } from './arguments.ts';
 import type { QuorateClient } from './client.ts';
 import { FatalTaskError, type TaskContext, type TaskHandler, type WorkerTask } from './handler.ts';
@@ -345,7 +344,7 @@ export class TaskRunner {
     if (givenUp === 'cancelled') return await fail('cancelled', false);
     if (!outcome.ok) return await fail(outcome.error, outcome.isRetryable);
     try {
-      await tell(() => tasks.complete(taskId, fence, outcome.result, { usage }));
+      await this.#tell(() => tasks.complete(taskId, fence, outcome.result, { usage }), held, true);
     } catch (error) {
       // The result itself is invalid, so it would be rejected every time.
       if (error instanceof QuorateError && error.code !== 'too_large' && error.code !== 'invalid_argument') throw error;
@@ -355,12 +354,13 @@ export class TaskRunner {
 
   /**
    * Retries a repeatable call until the cluster accepts or rejects it, or the client is closed. If nodes have no space
-   * for a result, the task waits for it as long as its lease is renewed.
+   * for a result, the task waits for it as long as its lease is renewed. `isResult`: the cluster would accept the
+   * repeat of a call that has taken effect. It refuses that of a failure or a release.
    */
-  async #tell(call: () => Promise<unknown>, held: Held): Promise<void> {
+  async #tell(call: () => Promise<unknown>, held: Held, isResult = false): Promise<void> {
     const forMs = Math.max(reportMs, held.task.leaseMs);
     let untilMs = this.#surroundings.now() + forMs;
-    for (let waitMs = retryMs; ; waitMs = Math.min(2 * waitMs, maxRetryMs)) {
+    for (let waitMs = retryMs, isUnsure = false; ; waitMs = Math.min(2 * waitMs, maxRetryMs)) {
       try {
         await call();
         return;
@@ -368,7 +368,9 @@ export class TaskRunner {
         if (this.#parts.client.closed.aborted) return;
         const nowMs = this.#surroundings.now();
         if (held.givenUp === undefined && failedWith(error, 'overloaded', 'unavailable')) untilMs = nowMs + forMs;
-        if (!isTemporary(error) || nowMs >= untilMs) throw error;
+        if (isResult && !isTemporary(error)) throw error;
+        if (!isTemporary(error) || nowMs >= untilMs) throw isUnsure ? asUnknown(error) : error;
+        isUnsure ||= error instanceof QuorateError && !error.isDefinite;
         this.#parts.onTrouble(error, held.task.taskId);
       }
       await pause(this.#surroundings, waitMs, this.#parts.client.closed);
@@ -480,18 +482,11 @@ function lengthOf(result: unknown): number {
 function reportError({ task, givenUp }: Held, error: unknown): unknown {
   if (!(error instanceof QuorateError)) return error;
   const { code, detail, data } = error.failure;
-  const why = givenUp === 'lost' ? '; its lease ended first: no node could take the result, or a handler blocked this process' : '';
+  const why =
+    givenUp === 'lost' && error.isDefinite
+      ? '; its lease ended first: no node could take the result, or a handler blocked this process'
+      : '';
   return new QuorateError(failure(code, `reporting attempt ${task.attempt} of task ${task.taskId} failed: ${detail}${why}`, data), {
     cause: error,
   });
-}
-
-/** Handlers may throw any value, even one that `String` can't convert, or that throws when it is read. */
-function messageOf(error: unknown): string {
-  try {
-    const said: unknown = error instanceof Error ? error.message || error.name : error;
-    return typeof said === 'string' ? said : inspect(said);
-  } catch {
-    return 'the handler threw an error that has no readable message';
-  }
 }

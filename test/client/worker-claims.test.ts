@@ -3,6 +3,7 @@ import type { QuorateClient } from '../../src/client/client.ts';
 import type { TaskHandler } from '../../src/client/handler.ts';
 import { createWorker } from '../../src/client/worker.ts';
 import type { WorkerOptions } from '../../src/client/worker-options.ts';
+import { failure, QuorateError } from '../../src/core/errors.ts';
 import { agentId, taskId } from '../../src/core/ids.ts';
 import { MemoryCluster } from './memory-cluster.ts';
 
@@ -244,6 +245,24 @@ describe('client: claims of a worker', () => {
     expect(running.generation).to.be.above(generation);
     expect(cluster.state.registry.get(agentId('w'))).to.include({ state: 'draining' });
     expect(cluster.state.tasks.get(taskId('a'))).to.include({ state: 'pending' });
+    await cluster.outcome(running.drain());
+  });
+
+  it('does not say that the report of a failure had no effect, if only its answer was lost', async () => {
+    const { fail } = client.tasks;
+    client.tasks.fail = async (...given) => {
+      client.tasks.fail = fail;
+      await fail(...given);
+      throw new QuorateError(failure('outcome_unknown', 'the answer was lost'));
+    };
+    const running = worker({}).onTask('t', () => Promise.reject(new Error('no')));
+    await cluster.outcome(running.start());
+
+    await cluster.outcome(client.tasks.submit({ id: 'a', type: 't', maxAttempts: 1 }));
+    await cluster.run(2000);
+
+    expect(cluster.state.tasks.get(taskId('a'))).to.include({ state: 'dead' });
+    expect(errors.map((error) => error instanceof QuorateError && error.code)).to.deep.equal(['outcome_unknown']);
     await cluster.outcome(running.drain());
   });
 });
