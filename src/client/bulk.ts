@@ -11,6 +11,8 @@ const crowdedMs = 100;
 /** Parts of the client that submit one task. */
 interface BulkParts {
   readonly surroundings: Pick<Surroundings, 'after' | 'now' | 'random'>;
+  /** Aborts when the client is closed. */
+  readonly closed?: AbortSignal;
   /** True while more writes would make each other late. */
   readonly isCrowded: () => boolean;
   readonly submit: (task: TaskSubmission, options: WriteOptions) => Promise<SubmittedTask>;
@@ -20,7 +22,7 @@ interface BulkParts {
 export async function submitInBulk(
   tasks: Iterable<TaskSubmission>,
   { idempotencyKey: key, timeoutMs, signal }: WriteOptions & { readonly timeoutMs: number },
-  { surroundings, isCrowded, submit }: BulkParts,
+  { surroundings, closed, isCrowded, submit }: BulkParts,
 ): Promise<readonly SubmittedTask[]> {
   const answers: SubmittedTask[] = [];
   const failures: QuorateError[] = [];
@@ -53,7 +55,7 @@ export async function submitInBulk(
         const endMs = Math.max(startMs, acceptedMs) + timeoutMs;
         if (!isBusy || surroundings.now() + pauseMs > endMs || isAborted()) throw error;
       }
-      await pause(surroundings, pauseMs * (0.5 + surroundings.random()), signal);
+      await pause(surroundings, pauseMs * (0.5 + surroundings.random()), signal, closed);
       if (failures.length > 0) return undefined;
     }
   };
@@ -86,7 +88,7 @@ export async function submitInBulk(
 /** Writes again while the task's queue has no room, until the call's time is over. */
 export async function untilRoom<T>(
   write: () => Promise<T>,
-  { surroundings, closed }: Pick<BulkParts, 'surroundings'> & { readonly closed: AbortSignal },
+  { surroundings, closed }: Pick<BulkParts, 'surroundings' | 'closed'>,
   timeoutMs: number,
   signal: AbortSignal | undefined,
 ): Promise<T> {

@@ -143,7 +143,7 @@ export class QuorateClient {
       submitInBulk(
         tasks,
         { ...options, timeoutMs: options.timeoutMs ?? this.timeoutMs },
-        { surroundings: this.surroundings, isCrowded: () => this.#cells.isCrowded, submit: this.tasks.submit },
+        { surroundings: this.surroundings, closed: this.closed, isCrowded: () => this.#cells.isCrowded, submit: this.tasks.submit },
       ),
     /** The task. With `waitMs`, waits up to that long for it to end. @throws QuorateError `unknown_task`. */
     get: (id: string, options: ReadOptions & { readonly waitMs?: number | undefined } = {}): Promise<TaskRecord> => this.#task(id, options),

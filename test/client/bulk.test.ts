@@ -20,6 +20,20 @@ async function takenOf(tasks: readonly TaskSubmission[], refusal: FailureCode): 
 }
 
 describe('client: a bulk submission', () => {
+  it('ends with its client, also while it waits for room', async () => {
+    const cluster = new MemoryCluster();
+    const client = cluster.client();
+    for (const node of cluster.nodes) node.refusal = 'overloaded';
+    const ends: string[] = [];
+    client.tasks.submitAll([{ type: 't' }], { timeoutMs: 60_000 }).catch((error: unknown) => ends.push(String(error)));
+    await cluster.run(10_000);
+
+    client.close();
+    await cluster.run(1);
+
+    expect(ends.join()).to.include('the client is closed');
+  });
+
   it('does not repeat a task for which there was no room once another has failed', async () => {
     const cluster = new MemoryCluster();
     const asked: string[] = [];
