@@ -234,7 +234,7 @@ export class DevCluster {
     if (performance.now() > endMs) {
       throw new CliError(
         exitCodes.unavailable,
-        `no leader served within ${readyMs / 1000} s`,
+        `the nodes were not ready within ${readyMs / 1000} s`,
         `see the logs in ${this.#directory}/node-*/log`,
       );
     }
