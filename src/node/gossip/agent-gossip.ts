@@ -96,9 +96,10 @@ export class AgentGossip {
     for (const [key, { siblings }] of gossip.entries()) {
       const isOfAgent = key.startsWith(agentPrefix);
       if (isOfAgent && agentOf(agentIn(key)) !== undefined) continue;
-      const [own] = siblings;
+      // Not the winner, which may be a tombstone that was written while another node still heard the agent.
+      const own = siblings.find(({ value }) => value !== undefined);
       if (siblings.every(({ dot }) => !isMember(dot.node))) gossip.drop(key);
-      else if (isOfAgent && own?.dot.node === self && own.value !== undefined) gossip.write(key, undefined, own);
+      else if (isOfAgent && own?.dot.node === self) gossip.write(key, undefined, own);
     }
   }
 

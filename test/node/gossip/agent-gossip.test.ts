@@ -193,6 +193,17 @@ describe('node: gossip about agents', () => {
     expect(reader.takes(liar, 'agent:b')).to.deep.equal([]);
   });
 
+  it('is forgotten also by a node that heard the agent while another one removed its word', () => {
+    const [owner, cutOff] = [new Teller(n1), new Teller(n2)];
+    owner.gossip.write('agent:gone', undefined, { generation: 1, role: 'owner' });
+    for (const [key, entry] of owner.entries) cutOff.entries.set(key, entry);
+    cutOff.gossip.write('agent:gone', Uint8Array.of(1), { generation: 1, role: 'observer' });
+
+    cutOff.agents.sweep(cutOff.gossip);
+
+    expect(cutOff.entries.get('agent:gone')?.siblings.map(({ value }) => value)).to.deep.equal([undefined, undefined]);
+  });
+
   it('is forgotten with the agent: each node removes its own words, and all forget those of nodes that have left', () => {
     const [reader, gone] = [new Teller(n1), new Teller(n2)];
     const as = { generation: 1, role: 'observer' } as const;
