@@ -1,6 +1,7 @@
 import type { AgentId, NodeId } from '../core/ids.ts';
 import { LocalHealth } from '../detector/local-health.ts';
 import type { Agent } from '../registry/agent.ts';
+import type { Registry } from '../registry/registry.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import type { Report } from '../wire/questions.ts';
 
@@ -142,6 +143,12 @@ export class Liveness {
         this.#accusations.set(agent, { generation, noticedBy: leader, measure: 'log', silenceMs, patience: undefined, atMs: nowMs });
       }
     }
+  }
+
+  /** Forgets the agents that a snapshot's state doesn't have, because no event says that they are gone. */
+  onInstalled(registry: Pick<Registry, 'get'>): void {
+    for (const known of [this.#seen, this.#accusations])
+      for (const agent of known.keys()) if (registry.get(agent) === undefined) known.delete(agent);
   }
 
   /** For the leader: returns true, and keeps the evidence, if the agent has been silent for its whole time to live. */

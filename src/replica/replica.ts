@@ -491,6 +491,7 @@ export class Replica {
     this.#pipeline.onInstalled();
     this.#claims.onInstalled();
     this.progress.onInstalled();
+    this.liveness.onInstalled(this.state.registry);
     this.#reads.onApplied(this.appliedIndex);
   }
 }

@@ -1,12 +1,14 @@
 import { expect } from 'chai';
 import { calmPlan } from '../../../sim/plan/plan.ts';
 import { World } from '../../../sim/world/world.ts';
+import { defined } from '../../../src/core/assert.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import { isLong } from '../../../src/replica/snapshots/snapshots.ts';
 import { loadState } from '../../../src/node/snapshot-reading.ts';
 import type { SnapshotMeta } from '../../../src/raft/messages.ts';
 import { emptyDisk, MemoryStore } from '../../../src/storage/memory-store.ts';
 import { StorageError } from '../../../src/storage/storage-error.ts';
+import { a1, registration } from '../../state/support.ts';
 import { withholdEntries } from '../support.ts';
 
 const second = 1_000_000;
@@ -108,6 +110,26 @@ describe('node: snapshots', () => {
     withholdEntries(world.network, follower);
     for (let round = 0; round < 8; round++) cluster.write(200);
     expect(cluster.replica(leader).counters.snapshotsTaken).to.equal(2);
+  });
+
+  it('a node forgets what it has heard of agents that have left in the log that a snapshot replaces', () => {
+    const cluster = new Cluster();
+    const { leader, world } = cluster;
+    const follower = (leader + 1) % 3;
+    world.trouble(Infinity);
+    cluster.replica(leader).requests.submit(registration({ ttlMs: 300_000 }), undefined, 5000, () => {});
+    cluster.pass(1);
+    const agent = defined(cluster.replica(follower).state.registry.get(a1), 'the agent is registered');
+    expect(cluster.replica(follower).liveness.sign(agent)).not.to.equal(undefined);
+    const deliver = withholdEntries(world.network, follower);
+
+    cluster.replica(leader).requests.submit({ op: 'DeregisterAgent', agent: a1 }, undefined, 5000, () => {});
+    for (let round = 0; round < 8; round++) cluster.write(200, 100, 1);
+    deliver();
+    cluster.pass(3);
+
+    expect(cluster.replica(follower).counters.snapshotsInstalled).to.be.greaterThan(0);
+    expect(cluster.replica(follower).liveness.sign(agent)).to.equal(undefined);
   });
 
   it('a log that is long because no majority commits it brings no snapshot after another', () => {
