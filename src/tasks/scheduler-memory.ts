@@ -1,3 +1,4 @@
+import { AgingMap } from '../core/aging-map.ts';
 import type { AgentId, TaskId } from '../core/ids.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { StateEvent } from './events.ts';
@@ -13,7 +14,7 @@ export interface QueueTurns {
   pass: number;
   readonly guard: LearningGuard;
   /** During an outage: the number of the last choice of each type. */
-  readonly trials: Map<string, number>;
+  readonly trials: AgingMap<string, number>;
 }
 
 /** The same for an agent. */
@@ -24,6 +25,8 @@ export interface AgentTurns extends Given {
 
 /** Limit of remembered levels of pools, and of attempts whose cost a guard waits for. */
 const maxRemembered = 100_000;
+/** Limit of the types whose last trial a queue remembers. A forgotten one counts as never tried. */
+const maxTrials = 1000;
 
 /**
  * The scheduler's memory from one round to the next. Only `learning` outlives a leadership: with a new leader,
@@ -49,7 +52,7 @@ export class SchedulerMemory {
   }
 
   ofQueue(name: string): QueueTurns {
-    const turns = this.#queues.get(name) ?? { pass: 0, guard: new LearningGuard(), trials: new Map() };
+    const turns = this.#queues.get(name) ?? { pass: 0, guard: new LearningGuard(), trials: new AgingMap() };
     this.#queues.set(name, turns);
     return turns;
   }
@@ -65,6 +68,12 @@ export class SchedulerMemory {
     const level = Math.max(share, this.#levels.get(signature) ?? 0);
     if (this.#levels.set(signature, level).size > maxRemembered) this.#levels.clear();
     return level;
+  }
+
+  /** Notes that the last choice was a trial of this type. */
+  onTrial({ trials }: QueueTurns, type: string): void {
+    trials.delete(type);
+    if (trials.set(type, this.choices).size > maxTrials) trials.delete(trials.oldest ?? type);
   }
 
   /** Notes a choice of a strategy that learns. */

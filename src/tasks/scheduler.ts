@@ -235,7 +235,7 @@ class Round {
       given.level = Math.max(given.level, turns.pass);
       turns.pass = given.level + 1 / weight;
       if (strategy.learns === true) memory.onGuardedChoice(turns, task.id);
-      if (hasOutage(queue)) turns.trials.set(task.type, memory.choices);
+      if (hasOutage(queue)) memory.onTrial(turns, task.type);
       line.room--;
       this.#workers.onChosen();
       this.#noteTaken(task, agent.id);

@@ -141,6 +141,22 @@ describe('tasks: shares of queues', () => {
     expect(trials).to.deep.equal(['x', 'y', 'z', 'x', 'y', 'z']);
   });
 
+  it('remembers only the last 1000 types that were tried during an outage', () => {
+    const leader = new BareLeader();
+    leader.setQueue('default', { breaker: { failures: 1000 } });
+    leader.register('w', { concurrency: 100 });
+    fill(leader, 100, { maxAttempts: 1 });
+    for (const { task } of leader.assign()) leader.fail(task);
+
+    for (let i = 0; i < 1010; i++) {
+      leader.ts += 60_000;
+      leader.submit({ type: `t${i}`, maxAttempts: 1 });
+      for (const { task } of leader.assign()) leader.fail(task);
+    }
+
+    expect(leader.memory.ofQueue('default').trials.size).to.equal(1000);
+  });
+
   it('tries the task with the fewest attempts during an outage, so that a good one does not wait behind the bad', () => {
     const leader = new BareLeader();
     leader.setQueue('default', { breaker: { failures: 1000 } });
