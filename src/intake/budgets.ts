@@ -42,6 +42,11 @@ export const prices = {
 /** Budget of a member for each second: an eighth of a core. */
 const memberPerSecond = 125_000;
 
+/** Time after which any purse is full again, and so the same as a new one. */
+const refillMs = 2000;
+/** Number of purses below which none is forgotten. */
+const minPurses = 1024;
+
 interface Purse {
   left: number;
   filledMs: number;
@@ -58,6 +63,7 @@ export class Budgets<Sender> {
   readonly #perSecond: number;
   readonly #onRefused: (sender: Sender) => void;
   readonly #purses = new Map<Sender, Purse>();
+  #sweepAt = minPurses;
   /** The purse of the sender that is being served. */
   #payer: Purse | undefined;
 
@@ -132,10 +138,17 @@ export class Budgets<Sender> {
     };
   }
 
+  /** Senders may be ever new, such as tokens that live for minutes. */
+  #sweep(nowMs: number): void {
+    for (const [sender, { filledMs }] of this.#purses) if (nowMs - filledMs >= refillMs) this.#purses.delete(sender);
+    this.#sweepAt = Math.max(minPurses, 2 * this.#purses.size);
+  }
+
   #purseOf(sender: Sender): Purse {
     const nowMs = this.#clock.monotonicMs();
     const purse = this.#purses.get(sender);
     if (purse === undefined) {
+      if (this.#purses.size >= this.#sweepAt) this.#sweep(nowMs);
       const full = { left: this.#perSecond, filledMs: nowMs, blamedMs: -Infinity };
       this.#purses.set(sender, full);
       return full;

@@ -1,5 +1,7 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect } from 'chai';
 import { Budgets, prices } from '../../src/intake/budgets.ts';
+import { collectGarbage } from '../garbage.ts';
 
 describe('intake: the budget of a member', () => {
   let nowMs = 0;
@@ -9,6 +11,20 @@ describe('intake: the budget of a member', () => {
   beforeEach(() => {
     nowMs = 0;
     budgets = new Budgets({ monotonicMs: () => nowMs });
+  });
+
+  it('forgets senders whose budget is full again, and no debt', async () => {
+    const some = new Budgets<object>({ monotonicMs: () => nowMs }, 10);
+    const [idle, debtor] = [new WeakRef({}), {}];
+    some.admits(idle.deref() ?? {});
+    nowMs = 2000;
+    some.serve(debtor, 20, () => {});
+
+    for (let i = 0; i < 2000; i++) some.admits({});
+    await setImmediate();
+    collectGarbage();
+
+    expect([idle.deref(), some.admits(debtor)]).to.deep.equal([undefined, false]);
   });
 
   it('tells whom it refuses', () => {
