@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { lchown, lstat, mkdir, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import {
   foundStore,
@@ -20,6 +20,7 @@ import { createKey, privateMode, readGenesis } from './genesis.ts';
 import { nodeToml, withGenesis } from './keys.ts';
 import { supersededFile } from './moved-aside.ts';
 import { readKey } from './node-key.ts';
+import { giveToOwner } from './owner.ts';
 import { rosterFile } from './roster.ts';
 import { loadFile } from './snapshot-file.ts';
 
@@ -151,18 +152,6 @@ export async function onStopped<T>(dataDir: string, job: () => Promise<T>): Prom
     }
   } finally {
     await giveToOwner(dataDir);
-  }
-}
-
-/** If this runs as root, gives new files to the owner of the directory, so that the service can open them. */
-async function giveToOwner(dataDir: string): Promise<void> {
-  if (process.getuid?.() !== 0) return;
-  const { uid, gid } = await stat(dataDir);
-  // On a disk that is mounted read-only, the attempt would hide why the job failed.
-  if (uid === 0) return;
-  for (const name of await readdir(dataDir, { recursive: true })) {
-    const path = join(dataDir, name);
-    if ((await lstat(path)).uid === 0) await lchown(path, uid, gid);
   }
 }
 

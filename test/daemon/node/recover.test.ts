@@ -1,11 +1,12 @@
 import { spawnSync } from 'node:child_process';
-import { chown, mkdir, mkdtemp, readFile, readdir, rename, rm, stat, truncate, writeFile } from 'node:fs/promises';
+import { chown, mkdir, mkdtemp, readFile, readdir, rename, rm, stat, symlink, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { initCluster, readGenesis } from '../../../daemon/node/genesis.ts';
+import { onStopped } from '../../../daemon/node/new-cluster.ts';
 import { readStoredLog } from '../../../src/node/new-cluster.ts';
 import { foundingConfiguration, type Genesis } from '../../../src/node/genesis.ts';
 import type { Entry } from '../../../src/raft/messages.ts';
@@ -468,6 +469,37 @@ describe('daemon: recover', () => {
     const paths = await readdir(node.dataDir, { recursive: true });
     const owners = await Promise.all(paths.map(async (path) => (await stat(join(node.dataDir, path))).uid));
     expect(new Set(owners)).to.deep.equal(new Set([65_534]));
+  });
+
+  it('gives the owner a store on another disk, but nothing else that a link in the data directory leads to', async function () {
+    if (process.getuid?.() !== 0) this.skip();
+    const [dataDir, other, disk, foreign] = [join(directory, 'a'), join(directory, 'b'), join(directory, 'disk'), join(directory, 'etc')];
+    for (const path of [dataDir, other, disk, foreign]) await mkdir(path);
+    for (const path of [dataDir, other, disk]) await chown(path, 65_534, 65_534);
+    for (const path of [disk, foreign]) await writeFile(join(path, 'file'), '');
+    await symlink(disk, join(dataDir, 'store'));
+    await symlink(foreign, join(dataDir, 'link'));
+    await symlink(foreign, join(other, 'store'));
+
+    for (const path of [dataDir, other]) await onStopped(path, () => Promise.resolve());
+
+    expect((await stat(join(disk, 'file'))).uid).to.equal(65_534);
+    for (const path of [foreign, join(foreign, 'file')]) expect((await stat(path)).uid).to.equal(0);
+  });
+
+  it('gives the owner the new files although the volume has a read-only directory of its file server', async function () {
+    const [snapshots, file] = [join(directory, '.snapshot'), join(directory, 'store', 'file')];
+    for (const path of [snapshots, join(directory, 'store')]) await mkdir(path);
+    if (spawnSync('mount', ['--bind', '-o', 'ro', snapshots, snapshots]).status !== 0) this.skip();
+    try {
+      await chown(directory, 65_534, 65_534);
+
+      await onStopped(directory, () => writeFile(file, ''));
+
+      expect((await stat(file)).uid).to.equal(65_534);
+    } finally {
+      spawnSync('umount', [snapshots]);
+    }
   });
 
   it('leaves nothing to root after a restore either', async function () {
