@@ -107,6 +107,10 @@ export class SnapshotKeeper {
     return (this.#context.diskShortage?.() ?? 0) > 0;
   }
 
+  get #needsRoom(): boolean {
+    return this.#isDiskShort && this.#context.clock.monotonicMs() - this.#takenMs >= shortPauseMs;
+  }
+
   /** Takes a snapshot if the log has grown enough, or if a request waits for one. */
   maybeTake(): void {
     const { store, applier, clock } = this.#context;
@@ -119,9 +123,11 @@ export class SnapshotKeeper {
    * of a slow follower lasts as long as the load.
    */
   get #isUrgent(): boolean {
-    const { store, applier } = this.#context;
+    const { store, applier, snapshotBytes } = this.#context;
     if (this.#isWanted && this.#waiting.some(({ index }) => index <= applier.index)) return true;
-    return (this.#isWrong && this.#commands > 0) || this.#isOverdue(store.logBytes - applier.waitingBytes);
+    const bytes = store.logBytes - applier.waitingBytes;
+    if (this.#commands > 0 && (this.#isWrong || (bytes >= snapshotBytes / patience && this.#needsRoom))) return true;
+    return this.#isOverdue(bytes);
   }
 
   /** Whether a request waits for a newer snapshot, and no one still reads the newest one. */
@@ -316,14 +322,14 @@ export class SnapshotKeeper {
   }
 
   #isDue(bytes: number): boolean {
-    const { snapshotBytes, clock } = this.#context;
+    const { snapshotBytes } = this.#context;
     const commands = this.#commands;
     // Another snapshot of the same state would not shorten a log that is long because it can't be committed.
     if (commands === 0) return false;
     if (this.#isWrong) return true;
     // A reader would have to start again, so it may finish while the log is short.
     const mayReplace = !this.#isRead || bytes >= snapshotBytes / patience;
-    if (this.#isDiskShort && mayReplace && clock.monotonicMs() - this.#takenMs >= shortPauseMs) return true;
+    if (mayReplace && this.#needsRoom) return true;
     if (!isLong({ bytes, commands }, { snapshotBytes, stateBytes: this.#size })) return false;
     return this.#isOverdue(bytes) || !(this.#isRead || this.#isLogNeeded(bytes));
   }

@@ -48,6 +48,8 @@ export class Pair {
   readonly damage: Error[] = [];
   /** Whether both disks are almost full. */
   isDiskShort = false;
+  /** Whether only the learner's is. */
+  isLearnerShort = false;
   /** Speed of the link to the learner. */
   bytesPerMs = Infinity;
   /** Time for which the learner's deferred jobs wait. */
@@ -69,7 +71,7 @@ export class Pair {
       store,
       ...this.#sizes,
       clock: { monotonicMs: () => this.#nowMs, unixMs: () => 1e12 + this.#nowMs },
-      diskShortage: () => Number(this.isDiskShort),
+      diskShortage: () => Number(this.isDiskShort || (this.isLearnerShort && id === learner)),
       send: (to, frame) => {
         const own = frame.slice();
         const arrive = (): void => this.#replicas.get(to)?.onFrame(id, own);

@@ -27,6 +27,24 @@ describe('replica: a follower that applies more slowly than the cluster writes',
     expect(pair.fatal).to.deep.equal([]);
   });
 
+  it('shortens its log early if its disk is almost full', () => {
+    const pair = new Pair({ snapshotBytes: 1e6 });
+    const leader = pair.start(voter, pair.disk);
+    const follower = pair.startLearner();
+    pair.pass(3000);
+    pair.learnerLagMs = 100;
+
+    for (let step = 0; step < 60; step++) {
+      pair.isLearnerShort = step >= 30;
+      for (let key = 0; key < 250; key++)
+        leader.requests.submit({ op: 'PutKey', key: `k${key}`, value: 'x'.repeat(60), ifVersion: undefined }, undefined, 5000, () => {});
+      pair.pass(10);
+    }
+
+    expect(follower.appliedIndex).to.be.below(follower.raft.commitIndex);
+    expect(follower.counters.snapshotsTaken).to.equal(1);
+  });
+
   it('takes a snapshot that is asked for, or that replaces a wrong one, although its backlog never ends', () => {
     const pair = new Pair({ snapshotBytes: 1e9 });
     const leader = pair.start(voter, pair.disk);
