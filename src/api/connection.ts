@@ -159,6 +159,8 @@ export class ClientConnection {
       return;
     }
     if (this.#caller.refusalOf('token') !== undefined) {
+      // `ws` sets no limit on closing if the client has ended its side, and that may never read the rest.
+      this.#endPings = this.#timers.after(pingMs, () => this.#socket.terminate());
       this.#socket.close(1008, 'the token is no longer valid');
       return;
     }

@@ -1,8 +1,10 @@
 import { EventEmitter, once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
 import { expect } from 'chai';
-import { WebSocket } from 'ws';
+import { WebSocket, WebSocketServer } from 'ws';
 import { ClientConnection } from '../../src/api/connection.ts';
 import { streamRoom } from '../../src/api/stream-room.ts';
+import { failure } from '../../src/core/errors.ts';
 import { silentLogger } from '../../src/core/logger.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { encodeStreamMessage } from '../../src/wire/stream.ts';
@@ -69,5 +71,30 @@ describe('api: what arrives on a stream', () => {
     socket.send(Buffer.from([0]));
 
     expect((await once(socket, 'close'))[0]).to.equal(1008);
+  });
+
+  it('may be its end, from a client that reads nothing and whose token expires; the stream is closed all the same', async () => {
+    const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
+    await once(server, 'listening');
+    const address = server.address();
+    const client = new WebSocket(`ws://127.0.0.1:${typeof address === 'object' ? address?.port : 0}`);
+    client.on('open', () => client.pause()).on('upgrade', ({ socket }) => setImmediate(() => socket.end()));
+    const [socket, request] = await new Promise<[WebSocket, IncomingMessage]>((resolve) => {
+      server.once('connection', (...both) => resolve(both));
+    });
+    const due: (() => void)[] = [];
+    const timers = { after: (_ms: number, job: () => void) => (due.push(job), () => {}), defer() {} };
+    const caller = { id: 'brief', refusalOf: () => (request.socket.readableEnded ? failure('unauthorized', 'expired') : undefined) };
+    void new ClientConnection(socket, service, silentLogger, timers, streamRoom(timers), caller);
+    socket.emit('pong');
+    socket.send(Buffer.alloc(16 * 1024 * 1024));
+    await once(request.socket, 'end');
+
+    for (let pings = 0; pings < 2; pings++) due.shift()?.();
+
+    const isClosed = request.socket.destroyed;
+    client.terminate();
+    server.close();
+    expect(isClosed).to.equal(true);
   });
 });
