@@ -228,9 +228,13 @@ export function sourceOf(address: string | undefined): string {
   return [...before, ...zeros, ...after].slice(0, 4).join(':');
 }
 
+/** All connections of each server. Node's own list lacks those in a TLS handshake or an upgrade. */
+const accepted = new WeakMap<Server, ReadonlySet<Socket>>();
+
 /** Refuses connections of an address that has `max`, so that one client can't lock out all others. */
 function boundAddresses(server: Server, max: number): void {
-  const counted = new WeakSet<Socket>();
+  const counted = new Set<Socket>();
+  accepted.set(server, counted);
   const open = new Map<string, number>();
   const add = (address: string, change: number): void => {
     const count = (open.get(address) ?? 0) + change;
@@ -241,13 +245,16 @@ function boundAddresses(server: Server, max: number): void {
     const address = sourceOf(socket.remoteAddress);
     // `declineUpgrade` puts a connection back.
     if (counted.has(socket)) return;
-    counted.add(socket);
     if ((open.get(address) ?? 0) >= max) {
       socket.destroy();
       return;
     }
+    counted.add(socket);
     add(address, 1);
-    socket.once('close', () => add(address, -1));
+    socket.once('close', () => {
+      counted.delete(socket);
+      add(address, -1);
+    });
   });
 }
 
@@ -295,7 +302,10 @@ function refusalOf({ code, message }: Error & { readonly code?: string }): Probl
 export async function closeServer(server: Server, graceMs: number): Promise<void> {
   const closed = new Promise((resolve) => server.close(resolve));
   const sweep = setInterval(() => server.closeIdleConnections(), 50);
-  const force = setTimeout(() => server.closeAllConnections(), graceMs);
+  const force = setTimeout(() => {
+    server.closeAllConnections();
+    for (const socket of accepted.get(server) ?? []) socket.destroy();
+  }, graceMs);
   await closed;
   clearInterval(sweep);
   clearTimeout(force);

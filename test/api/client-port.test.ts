@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import type { IncomingMessage, Server } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -108,12 +109,38 @@ describe('api: clients that misbehave', () => {
     expect(said.match(/(GET|POST) .*?\./g)).to.deep.equal(['POST /a body.', 'GET /b .']);
   });
 
-  it('closes a connection whose TLS handshake never ends', async () => {
+  async function listenWithTls(handshakeMs: number): Promise<Server> {
     const made = ['-newkey', 'ed25519', '-nodes', '-keyout', '-', '-subj', '/CN=x'];
     const pem = execFileSync('openssl', ['req', '-x509', ...made], { stdio: 'pipe' });
-    server = clientServer(() => {}, { handshakeMs: 20 }, { cert: pem, key: pem, clientCa: undefined });
+    server = clientServer(() => {}, { handshakeMs }, { cert: pem, key: pem, clientCa: undefined });
     server.on('clientError', refuseBroken);
     await new Promise<void>((resolve) => server?.listen(0, '127.0.0.1', resolve));
+    return server;
+  }
+
+  it('does not wait for a TLS handshake when it closes', async () => {
+    const own = await listenWithTls(600_000);
+    const said = say('');
+    await once(own, 'connection');
+
+    await closeServer(own, 0);
+
+    expect(await said).to.equal('');
+  });
+
+  it('does not wait for a connection that is changing its protocol when it closes', async () => {
+    const own = (server = clientServer(() => {}));
+    await once(own.listen(0, '127.0.0.1'), 'listening');
+    const said = say('GET / HTTP/1.1\r\nHost: x\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n');
+    await once(own, 'upgrade');
+
+    await closeServer(own, 0);
+
+    expect(await said).to.equal('');
+  });
+
+  it('closes a connection whose TLS handshake never ends', async () => {
+    await listenWithTls(20);
 
     expect(await Promise.all([say(''), say('\u0016\u0003\u0001')])).to.deep.equal(['', '']);
   });
