@@ -2,10 +2,12 @@ import { isUtf8 } from 'node:buffer';
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
+import { setTimeout as pause } from 'node:timers/promises';
 import { FatalTaskError } from '../../../src/client/index.ts';
 import { maxResultLength } from '../../../src/state/bounds.ts';
 import { jsonOrText } from '../../cli/payload.ts';
 import type { Environment } from '../../cli/settings.ts';
+import { groupsOf, signalSession } from './process-groups.ts';
 
 export interface SubprocessOptions {
   /** A shell command, or a program with its arguments, which no shell reads. */
@@ -38,8 +40,13 @@ export interface SubprocessResult {
 const maxStderrBytes = 2_048;
 /** Time between SIGTERM and SIGKILL, and between the end of the command and that of its output. */
 const graceMs = 2_000;
+/** Time between two looks at processes that got SIGTERM. */
+const lookMs = 50;
 
-/** Reads `+ GROUP` and `- GROUP` for each command that begins or ends. At the end of its input, kills those left. */
+/**
+ * Reads `+ GROUP` and `- GROUP` for each command that begins or ends. At the end of its input, kills those left, and
+ * the other groups of their sessions.
+ */
 const watchdogScript = `groups=
 while read -r sign group; do
   left=
@@ -47,7 +54,13 @@ while read -r sign group; do
   groups=$left
   [ "$sign" = - ] || groups="$groups $group"
 done
-for group in $groups; do kill -9 "-$group"; done`;
+for group in $groups; do kill -9 "-$group"; done
+[ -n "$groups" ] && read -r self rest </proc/self/stat && [ "$self" = $$ ] || exit
+for file in /proc/[0-9]*/stat; do
+  read -r stat <"$file" || continue
+  set -- \${stat##*) }
+  case "$groups " in *" $4 "*) kill -9 "-$3" ;; esac
+done`;
 
 /**
  * Ends the commands of this process if it is killed and can't do so itself. Otherwise they would go on while other
@@ -72,20 +85,18 @@ class Watchdog {
 const watchdog = new Watchdog();
 
 /**
- * Runs a shell command in its own process group, so that killing it also ends its children. It doesn't outlive this
- * process.
+ * Runs a shell command in its own session, so that killing it also ends its children. Until `gone` has resolved, none
+ * of them outlives this process.
  */
 export class Subprocess {
   readonly #child: ChildProcess;
   readonly result: Promise<SubprocessResult>;
-  #killer: NodeJS.Timeout | undefined;
+  #ending: Promise<void> | undefined;
 
   constructor({ command, stdin, env, maxStdoutBytes = 65_536, onStdout, onStderr }: SubprocessOptions) {
     const [program = '', ...args] = typeof command === 'string' ? ['sh', '-c', command] : command;
     this.#child = spawn(program, args, { detached: true, stdio: ['pipe', 'pipe', 'pipe'], env: { ...env } });
-    const { pid } = this.#child;
-    watchdog.note('+', pid);
-    this.#child.once('exit', () => watchdog.note('-', pid));
+    watchdog.note('+', this.#child.pid);
     for (const [stream, onText] of [
       [this.#child.stdout, onStdout],
       [this.#child.stderr, onStderr],
@@ -144,35 +155,32 @@ export class Subprocess {
     });
   }
 
-  /** Sends SIGTERM to the process group, and SIGKILL after 2 s. */
+  /** Sends SIGTERM to the command and its children, and SIGKILL after 2 s. */
   kill(): void {
-    if (this.#killer !== undefined) return;
-    this.#signal('SIGTERM');
-    this.#killer = setTimeout(() => this.#signal('SIGKILL'), graceMs);
+    if (this.#child.pid !== undefined) this.#ending ??= endSession(this.#child.pid);
   }
 
-  /** Sends SIGKILL to the process group at once. */
+  /** Sends SIGKILL to the command and its children at once. */
   killNow(): void {
-    this.#signal('SIGKILL');
+    if (this.#child.pid !== undefined) void signalSession(this.#child.pid, 'SIGKILL');
   }
 
-  /** Resolves when the process group has ended. */
+  /** Resolves when the command has ended and, after `kill`, its children too. Otherwise they are left to run. */
   async gone(): Promise<void> {
     await this.result;
-    if (this.#killer === undefined) return;
-    clearTimeout(this.#killer);
-    // The shell has ended. Ends its remaining children too.
-    this.#signal('SIGKILL');
+    await this.#ending;
+    watchdog.note('-', this.#child.pid);
   }
+}
 
-  #signal(signal: NodeJS.Signals): void {
-    if (this.#child.pid === undefined) return;
-    try {
-      process.kill(-this.#child.pid, signal);
-    } catch {
-      // The process group has already ended.
-    }
+async function endSession(leader: number): Promise<void> {
+  const endMs = performance.now() + graceMs;
+  let runs = await signalSession(leader, 'SIGTERM');
+  while (runs && performance.now() < endMs) {
+    await pause(lookMs);
+    runs = (await groupsOf(leader)).length > 0;
   }
+  await signalSession(leader, 'SIGKILL');
 }
 
 /** Result if a command's output is too long: `all` fails the task, `tail` keeps the end. */

@@ -166,7 +166,6 @@ async function runCommand(
   });
   for (const each of [signal, job.stop]) each?.addEventListener('abort', () => process.kill(), { once: true });
   const ended = await process.result;
-  await process.gone();
   const say = (outcome: string): void => log(`task ${id}  attempt ${attempt}  ${signal.aborted ? messageOf(signal.reason) : outcome}`);
   try {
     const value = resultOf(job.outputOf(ended), result);
@@ -175,7 +174,11 @@ async function runCommand(
   } catch (error) {
     const isPlainExit = ended.exitCode !== 0 && typeof job.command === 'string';
     say(isPlainExit ? `failed with exit ${ended.exitCode ?? 'by signal'}` : `failed: ${messageOf(error)}`);
+    // Children in the background would run beside the next attempt.
+    process.kill();
     throw error;
+  } finally {
+    await process.gone();
   }
 }
 
@@ -231,6 +234,8 @@ export class Judge {
       const command = new Subprocess({ command: exec, stdin: JSON.stringify(vote), env: { ...env, ...about } });
       this.#judging.set(id, command);
       const { exitCode, stdout, stderr } = await command.result;
+      if (exitCode !== 0) command.kill();
+      await command.gone();
       if (exitCode !== 0) return log(`no opinion on ${subject}: ${stderr === '' ? `exit code ${exitCode ?? 'none'}` : stderr}`);
       await http.request('POST', `${path}/ballots`, { body: { choice: stdout }, isRepeatable: true });
       log(`voted ${stdout} on ${subject}`);
