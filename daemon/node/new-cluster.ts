@@ -20,7 +20,7 @@ import { createKey, privateMode, readGenesis } from './genesis.ts';
 import { nodeToml, withGenesis } from './keys.ts';
 import { supersededFile } from './moved-aside.ts';
 import { readKey } from './node-key.ts';
-import { giveToOwner } from './owner.ts';
+import { checkLinks, giveToOwner } from './owner.ts';
 import { rosterFile } from './roster.ts';
 import { loadFile } from './snapshot-file.ts';
 
@@ -140,9 +140,10 @@ export async function readNode(dataDir: string) {
 /**
  * Runs a job on the data directory of a stopped node, which can't start meanwhile.
  *
- * @throws StorageError if the directory is in use.
+ * @throws StorageError if the directory is in use; CliError if root must not follow a link in it.
  */
 export async function onStopped<T>(dataDir: string, job: () => Promise<T>): Promise<T> {
+  await checkLinks(dataDir, (name) => name === 'store' || name === 'lock' || name.startsWith(asidePrefix));
   try {
     const release = await lockDirectory(dataDir);
     try {

@@ -2,16 +2,57 @@ import { constants, type Stats } from 'node:fs';
 import { lchown, lstat, open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { codeOf } from '../../src/core/errors.ts';
+import { CliError, exitCodes } from '../cli/errors.ts';
 import { isThere } from '../cli/files.ts';
+
+/** The directory's owner, if that is another user and this runs as root. */
+async function otherOwnerOf(dataDir: string): Promise<Stats | undefined> {
+  if (process.getuid?.() !== 0) return undefined;
+  const owner = await stat(dataDir);
+  return owner.uid === 0 ? undefined : owner;
+}
+
+/** Whether the owner can read and change a file, or all entries of a directory, without root's help. */
+function isOpenTo(owner: Stats, found: Stats): boolean {
+  if (found.uid === owner.uid) return true;
+  const isSticky = (found.mode & 0o1000) !== 0;
+  // `chown USER` leaves a directory in root's group, although the user is not in it.
+  const rights = found.gid === owner.gid && owner.gid !== 0 ? found.mode >> 3 : found.mode;
+  return !isSticky && (rights & 0o6) === 0o6;
+}
+
+/**
+ * Root would read, move and replace whatever the owner's links lead to.
+ *
+ * @throws CliError if one in or below the chosen entries leads to a place that is closed to the owner.
+ */
+export async function checkLinks(dataDir: string, isChosen: (name: string) => boolean): Promise<void> {
+  const owner = await otherOwnerOf(dataDir);
+  if (owner === undefined) return;
+  const paths = (await readdir(dataDir)).filter(isChosen).map((name) => join(dataDir, name));
+  const seen = new Set<string>();
+  for (const path of paths) {
+    const own = await lstat(path).catch(() => undefined);
+    const found = await stat(path).catch(() => undefined);
+    if (own?.isSymbolicLink() === true && (found === undefined || !isOpenTo(owner, found)))
+      throw new CliError(
+        exitCodes.error,
+        `${path} is a link to a place that is missing, or does not belong to the owner of ${dataDir}`,
+        'check the link, and run this as that user',
+      );
+    if (found?.isDirectory() !== true || seen.has(`${found.dev}:${found.ino}`)) continue;
+    seen.add(`${found.dev}:${found.ino}`);
+    for (const name of await readdir(path).catch(() => [])) paths.push(join(path, name));
+  }
+}
 
 /**
  * If this runs as root, gives new files to the owner of the directory, so that the service can open them. The owner may
- * have put a link to any place there. So only `store` may be one, to a directory that the owner has already.
+ * have put a link to any place there. So only `store` may be one, to a directory that is open to the owner.
  */
 export async function giveToOwner(dataDir: string): Promise<void> {
-  if (process.getuid?.() !== 0) return;
-  const owner = await stat(dataDir);
-  if (owner.uid === 0) return;
+  const owner = await otherOwnerOf(dataDir);
+  if (owner === undefined) return;
   await giveContents(dataDir, owner, true);
   const store = join(dataDir, 'store');
   if ((await isThere(store)) && (await lstat(store)).isSymbolicLink()) await giveContents(store, owner, true);
@@ -20,7 +61,7 @@ export async function giveToOwner(dataDir: string): Promise<void> {
 async function giveContents(path: string, owner: Stats, mayBeLink: boolean): Promise<void> {
   const directory = await open(path, constants.O_DIRECTORY | (mayBeLink ? 0 : constants.O_NOFOLLOW));
   try {
-    if (mayBeLink && (await directory.stat()).uid !== owner.uid) return;
+    if (mayBeLink && !isOpenTo(owner, await directory.stat())) return;
     // On Linux this names the open directory, even if the owner puts a link in its place meanwhile.
     const pinned = `/proc/self/fd/${directory.fd}`;
     const base = (await isThere(pinned)) ? pinned : path;

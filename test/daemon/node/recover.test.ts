@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { chown, mkdir, mkdtemp, readFile, readdir, rename, rm, stat, symlink, truncate, writeFile } from 'node:fs/promises';
+import { chmod, chown, mkdir, mkdtemp, readFile, readdir, rename, rm, stat, symlink, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -481,11 +481,47 @@ describe('daemon: recover', () => {
     await symlink(foreign, join(dataDir, 'link'));
     await symlink(foreign, join(other, 'store'));
 
-    for (const path of [dataDir, other]) await onStopped(path, () => Promise.resolve());
+    await Promise.allSettled([dataDir, other].map((path) => onStopped(path, () => Promise.resolve())));
 
     expect((await stat(join(disk, 'file'))).uid).to.equal(65_534);
     for (const path of [foreign, join(foreign, 'file')]) expect((await stat(path)).uid).to.equal(0);
   });
+
+  it('gives the owner a store on a disk of root that its group may write', async function () {
+    if (process.getuid?.() !== 0) this.skip();
+    const disk = join(directory, 'disk');
+    const dataDir = join(directory, 'a');
+    for (const path of [dataDir, disk]) await mkdir(path);
+    await chown(dataDir, 65_534, 65_534);
+    await chown(disk, 0, 65_534);
+    await chmod(disk, 0o770);
+    await symlink(disk, join(dataDir, 'store'));
+
+    await onStopped(dataDir, () => writeFile(join(disk, 'file'), ''));
+
+    expect((await stat(join(disk, 'file'))).uid).to.equal(65_534);
+  });
+
+  for (const link of ['store', 'lock', 'ASIDE/store', 'ASIDE/old', 'ASIDE/started'])
+    it(`touches no file of root to which the owner's link ${link} leads`, async function () {
+      if (process.getuid?.() !== 0) this.skip();
+      const { dataDir, genesis } = await StoppedNode.in(directory, 1);
+      const [foreign, aside] = [join(directory, 'etc'), `recovered.${genesis.clusterId.slice(0, 8)}`];
+      for (const path of [foreign, join(dataDir, 'store'), join(dataDir, aside, 'store')]) await mkdir(path, { recursive: true });
+      for (const name of ['store/shadow', `${aside}/store/shadow`, `${aside}/started`]) await writeFile(join(dataDir, name), 'own');
+      await writeFile(join(foreign, 'shadow'), 'secret');
+      const path = join(dataDir, link.replace('ASIDE', aside));
+      await rm(path, { recursive: true, force: true });
+      await symlink(link.endsWith('started') ? join(foreign, 'shadow') : foreign, path);
+      await chown(dataDir, 65_534, 65_534);
+
+      const { err } = await run('recover', '--data-dir', dataDir, accepted);
+
+      expect(await readdir(foreign)).to.deep.equal(['shadow']);
+      expect(await readFile(join(foreign, 'shadow'), 'utf8')).to.equal('secret');
+      expect(await readFile(join(dataDir, 'started'), 'utf8').catch(() => '')).to.equal('');
+      expect(err).to.contain(`${path} is a link`);
+    });
 
   it('gives the owner the new files although the volume has a read-only directory of its file server', async function () {
     const [snapshots, file] = [join(directory, '.snapshot'), join(directory, 'store', 'file')];
