@@ -121,12 +121,12 @@ export class Applier {
   }
 
   /**
-   * True while so much waits that a follower takes no more entries. False while the applier waits for a leader's state,
-   * because a new leader gives none until it has committed an entry, for which it may need this node.
+   * True while so much waits that a follower takes no more entries from the leader of this term. If the applier waits
+   * for a leader's state, a new leader may first commit an entry: it gives no state before, and may need this node.
    */
-  get isOverrun(): boolean {
+  isOverrun(term: Term): boolean {
     const memory = this.#bytes + entryBytes * (this.#backlog.length - this.#next);
-    return memory > maxBacklog * this.#parts.snapshotBytes && this.#index !== this.#limit;
+    return memory > maxBacklog * this.#parts.snapshotBytes && (this.#index !== this.#limit || this.#backlog.at(-1)?.term === term);
   }
 
   /** Notes the commands of an entry that this node proposes, so that it needn't decode them again. */

@@ -104,7 +104,7 @@ export function contextOf({ applier = { state: new ClusterState(), index: 0 }, .
       term: 0,
       committedIndex: applier.index,
       isUpToDate: true,
-      isOverrun: false,
+      isOverrun: () => false,
       isStopped: false,
       waitingBytes: 0,
       hasChangeWaiting: false,

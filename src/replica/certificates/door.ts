@@ -62,7 +62,7 @@ export class Door {
     if (message.type === 'RequestVote' && message.preVote && mayLead?.(from) === false) return;
     if (!elections.mayPass(from, message)) return;
     // The leader sends them again, or a snapshot.
-    if (message.type === 'AppendEntries' && message.entries.length > 0 && applier.isOverrun) return;
+    if (message.type === 'AppendEntries' && message.entries.length > 0 && applier.isOverrun(message.term)) return;
     if (guard !== undefined && !this.#mayPass(from, message, guard)) return;
     const { role, appliedIndex } = raft;
     raft.step(from, message);

@@ -22,6 +22,24 @@ function repairing(snapshotBytes = calmPlan.snapshotBytes) {
   return { world, odd, passUntil };
 }
 
+/** The same, but the leader's state doesn't arrive, and the cluster writes 16 times `snapshotBytes`. */
+function overrun() {
+  const { world, odd, passUntil } = repairing(2500);
+  const [first, { network }] = [defined(world.leader, 'a node leads'), world];
+  const send = network.send.bind(network);
+  network.send = (from, to, bytes) => {
+    const frame = decodeFrame(7, bytes);
+    if (from !== first || typeof frame === 'string' || frame.kind !== 'reply') send(from, to, bytes);
+  };
+  for (let count = 0; count < 10; count++) {
+    const put = { op: 'PutKey', key: `k${count}`, value: `${count}`.repeat(4000), ifVersion: undefined } as const;
+    let isDone = false;
+    world.replica(first)?.requests.submit(put, undefined, 5000, () => void (isDone = true));
+    passUntil(() => isDone);
+  }
+  return { world, odd, first, passUntil };
+}
+
 describe('node: a state that is being replaced', () => {
   it('does not keep a node that is elected meanwhile from making way for a leader that serves', () => {
     const { world, odd, passUntil } = repairing();
@@ -33,21 +51,15 @@ describe('node: a state that is being replaced', () => {
     world.machine(odd).checkState();
   });
 
+  it('keeps only a bounded part of the log in memory meanwhile', () => {
+    const { world, odd } = overrun();
+
+    expect(world.replica(odd)?.requests.suspended).to.be.a('string');
+    expect(Number(world.replica(odd)?.raft.commitIndex) - Number(world.replica(odd)?.appliedIndex)).to.be.within(3, 6);
+  });
+
   it('lets the next leader commit, without which it gives no state, however many entries wait', () => {
-    const { world, odd, passUntil } = repairing(2500);
-    const [first, { network }] = [defined(world.leader, 'a node leads'), world];
-    const send = network.send.bind(network);
-    // The download takes long.
-    network.send = (from, to, bytes) => {
-      const frame = decodeFrame(7, bytes);
-      if (from !== first || typeof frame === 'string' || frame.kind !== 'reply') send(from, to, bytes);
-    };
-    for (let count = 0; count < 10; count++) {
-      const put = { op: 'PutKey', key: `k${count}`, value: `${count}`.repeat(4000), ifVersion: undefined } as const;
-      let isDone = false;
-      world.replica(first)?.requests.submit(put, undefined, 5000, () => void (isDone = true));
-      passUntil(() => isDone);
-    }
+    const { world, odd, first, passUntil } = overrun();
 
     world.machine(first).crash();
 
