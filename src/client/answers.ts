@@ -54,3 +54,14 @@ export function messageOf(error: unknown): string {
     return 'the handler threw an error that has no readable message';
   }
 }
+
+/** The error for the user if another process has registered the agent's name, and is alive. */
+export function replacement(error: unknown, agent: string, generation: number): QuorateError | undefined {
+  if (!(error instanceof QuorateError) || error.code !== 'stale_generation') return undefined;
+  const { data } = error.failure;
+  if (data?.['state'] !== 'up' && data?.['state'] !== 'draining') return undefined;
+  // A cluster that was restored from a backup knows an earlier registration.
+  if (Number(data['generation']) < generation) return undefined;
+  const detail = `another process has registered the agent ${agent}, so this one waits until that is gone; give each an id of its own`;
+  return new QuorateError(failure('stale_generation', detail, data), { cause: error });
+}

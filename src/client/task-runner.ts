@@ -1,15 +1,13 @@
 import { failure, QuorateError } from '../core/errors.ts';
 import { TransientMap } from '../core/transient-map.ts';
 import { maxAhead, maxPayloadLength } from '../state/bounds.ts';
-import { defaultQueue } from '../tasks/task.ts';
 import { asUnknown, failedWith, isTemporary, messageOf } from './answers.ts';
-import { checkUsage } from './arguments.ts';
 import type { QuorateClient } from './client.ts';
-import { FatalTaskError, type TaskContext, type TaskHandler, type WorkerTask } from './handler.ts';
+import { FatalTaskError, type TaskContext, type TaskHandler } from './handler.ts';
+import { type Held, newlyHeld, reportError, workerTask } from './held-task.ts';
 import type { Surroundings } from './surroundings.ts';
-import { TaskNews } from './task-news.ts';
 import { pause } from './timers.ts';
-import type { AgentReport, ClaimedTask, Usage } from './types.ts';
+import type { AgentReport, ClaimedTask } from './types.ts';
 
 export interface TaskRunnerParts {
   readonly client: QuorateClient;
@@ -23,32 +21,6 @@ export interface TaskRunnerParts {
   /** A call has failed, perhaps because the node is silent. */
   readonly onTrouble: (error: unknown, task: string) => void;
   readonly onError: (error: unknown) => void;
-}
-
-/** A task that was assigned to this worker. */
-interface Held {
-  readonly task: ClaimedTask;
-  readonly abort: AbortController;
-  /** Since when it waits for a handler, or occupies one. */
-  sinceMs: number;
-  /** Ends its wait for a handler; undefined unless it could begin at once. */
-  begin: (() => void) | undefined;
-  /**
-   * Monotonic time by which the worker must have stopped, counted from when the last renewal was sent. If none was
-   * answered yet: how long to try.
-   */
-  leaseEndsMs: number;
-  /** When to renew the lease next; Infinity while that is under way. */
-  renewMs: number;
-  readonly news: TaskNews;
-  usage: Usage | undefined;
-  /** Why the handler's result no longer counts. */
-  givenUp: 'lost' | 'cancelled' | 'released' | undefined;
-  /** When to report that its handler ignores the signal. */
-  stuckMs: number;
-  isBegun: boolean;
-  /** Its share of `maxUntakenText`. */
-  untaken: number;
 }
 
 type Outcome =
@@ -152,7 +124,7 @@ export class TaskRunner {
   }
 
   take(tasks: readonly ClaimedTask[]): void {
-    const taken = tasks.filter((task) => !this.#held.has(this.#keyOf(task))).map((task) => this.#newlyHeld(task));
+    const taken = tasks.filter((task) => !this.#held.has(this.#keyOf(task))).map((task) => newlyHeld(task, this.#surroundings.now()));
     if (taken.length === 0) return;
     this.#payloadLength = Math.max(...taken.map(({ task }) => task.payload.length));
     for (const held of taken) {
@@ -199,27 +171,18 @@ export class TaskRunner {
     }
   }
 
+  /** Reports the results that the cluster has not confirmed, because the program may end now. */
+  reportUnconfirmed(): void {
+    const error = new QuorateError(failure('outcome_unknown', 'no node confirmed it before the drain ended; the task may run again'));
+    for (const held of this.#held.values()) {
+      if (held.isUnconfirmed) this.#parts.onError(reportError(held, error));
+      held.isUnconfirmed = false;
+    }
+  }
+
   /** Each cell counts its own fences. */
   #keyOf({ fence, taskId }: ClaimedTask): number | string {
     return this.#parts.client.home === undefined ? fence : `${fence} ${taskId}`;
-  }
-
-  #newlyHeld(task: ClaimedTask): Held {
-    const nowMs = this.#surroundings.now();
-    return {
-      task,
-      abort: new AbortController(),
-      sinceMs: nowMs,
-      begin: undefined,
-      leaseEndsMs: nowMs + task.leaseMs,
-      renewMs: Infinity,
-      news: new TaskNews(),
-      usage: undefined,
-      givenUp: undefined,
-      stuckMs: Infinity,
-      isBegun: false,
-      untaken: 0,
-    };
   }
 
   /** Tells the cluster that the tasks have arrived. That renews their leases. */
@@ -246,6 +209,7 @@ export class TaskRunner {
 
   async #hold(held: Held, mayBegin: boolean): Promise<void> {
     const outcome = await this.#handle(held, mayBegin);
+    held.isUnconfirmed = outcome !== nothing && held.givenUp === undefined;
     try {
       await this.#report(held, outcome);
     } catch (error) {
@@ -446,27 +410,6 @@ export class TaskRunner {
   }
 }
 
-function workerTask(held: Held): WorkerTask {
-  const { taskId: id, type, payload, queue = defaultQueue, correlation, traceparent, baggage, after } = held.task;
-  return {
-    id,
-    type,
-    payload: JSON.parse(payload),
-    queue,
-    correlation: correlation ?? undefined,
-    traceparent: traceparent ?? undefined,
-    baggage: baggage ?? undefined,
-    after: (after ?? []).map(({ result, ...before }) => ({
-      ...before,
-      result: typeof result === 'string' ? JSON.parse(result) : undefined,
-    })),
-    usage(totals) {
-      checkUsage({ ...held.usage, ...totals });
-      held.usage = { ...held.usage, ...totals };
-    },
-  };
-}
-
 const nothing: Outcome = { ok: true, result: undefined };
 
 /** Length of a result as JSON; 0 for one that the client rejects. */
@@ -476,17 +419,4 @@ function lengthOf(result: unknown): number {
   } catch {
     return 0;
   }
-}
-
-/** Names the task, and why its lease may have ended before the report. */
-function reportError({ task, givenUp }: Held, error: unknown): unknown {
-  if (!(error instanceof QuorateError)) return error;
-  const { code, detail, data } = error.failure;
-  const why =
-    givenUp === 'lost' && error.isDefinite
-      ? '; its lease ended first: no node could take the result, or a handler blocked this process'
-      : '';
-  return new QuorateError(failure(code, `reporting attempt ${task.attempt} of task ${task.taskId} failed: ${detail}${why}`, data), {
-    cause: error,
-  });
 }

@@ -2,7 +2,7 @@ import { cellOf, cellsFrom } from '../core/cell.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { maxAhead, maxTags } from '../state/bounds.ts';
 import { maxClaimWaitMs } from '../wire/limits.ts';
-import { failedWith, isForgotten, isTemporary } from './answers.ts';
+import { failedWith, isForgotten, isTemporary, replacement } from './answers.ts';
 import { isJudge } from './arguments.ts';
 import { ClaimTurns, turnMs } from './claim-turns.ts';
 import type { QuorateClient } from './client.ts';
@@ -242,6 +242,7 @@ export class Worker {
    */
   async drain({ deadlineMs = 10_000, signal }: { readonly deadlineMs?: number; readonly signal?: AbortSignal } = {}): Promise<void> {
     await Promise.all(this.#all.map((each) => each.#drain(deadlineMs, signal)));
+    this.#runner.reportUnconfirmed();
   }
 
   async #drain(deadlineMs: number, signal: AbortSignal | undefined): Promise<void> {
@@ -388,15 +389,8 @@ export class Worker {
     }
   }
 
-  /** The error for the user if another process has registered the name, and is alive. */
   #replacedBy(error: unknown): QuorateError | undefined {
-    if (this.#isUnsure || !(error instanceof QuorateError) || error.code !== 'stale_generation') return undefined;
-    const { data } = error.failure;
-    if (data?.['state'] !== 'up' && data?.['state'] !== 'draining') return undefined;
-    // A cluster that was restored from a backup knows an earlier registration.
-    if (Number(data['generation']) < this.#generation) return undefined;
-    const detail = `another process has registered the agent ${this.#agent.id}, so this one waits until that is gone; give each an id of its own`;
-    return new QuorateError(failure('stale_generation', detail, data), { cause: error });
+    return this.#isUnsure ? undefined : replacement(error, this.#agent.id, this.#generation);
   }
 
   /**

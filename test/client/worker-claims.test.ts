@@ -232,6 +232,20 @@ describe('client: claims of a worker', () => {
       expect(isDrained).to.equal(true);
     });
 
+  it('says so if its drain ends before the cluster has taken a result', async () => {
+    const running = worker({}).onTask('t', timed);
+    await cluster.outcome(running.start());
+    await cluster.outcome(client.tasks.submit({ id: 'a', type: 't', payload: 600 }));
+    await cluster.run(300);
+    for (const node of cluster.nodes) node.isSilent = true;
+
+    void running.drain({ deadlineMs: 1000 }).then(() => client.close());
+    await cluster.run(20_000);
+
+    expect(errors.map(String).filter((text) => text.includes('task a'))).to.have.length(1);
+    expect(errors.at(-1)).to.include({ code: 'outcome_unknown' });
+  });
+
   it('stays drained if it was marked down before it heard of the drain', async () => {
     const running = worker({}).onTask('t', timed);
     await cluster.outcome(running.start());

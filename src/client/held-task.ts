@@ -1,0 +1,87 @@
+import { failure, QuorateError } from '../core/errors.ts';
+import { defaultQueue } from '../tasks/task.ts';
+import { checkUsage } from './arguments.ts';
+import type { WorkerTask } from './handler.ts';
+import { TaskNews } from './task-news.ts';
+import type { ClaimedTask, Usage } from './types.ts';
+
+/** A task that was assigned to this worker. */
+export interface Held {
+  readonly task: ClaimedTask;
+  readonly abort: AbortController;
+  /** Since when it waits for a handler, or occupies one. */
+  sinceMs: number;
+  /** Ends its wait for a handler; undefined unless it could begin at once. */
+  begin: (() => void) | undefined;
+  /**
+   * Monotonic time by which the worker must have stopped, counted from when the last renewal was sent. If none was
+   * answered yet: how long to try.
+   */
+  leaseEndsMs: number;
+  /** When to renew the lease next; Infinity while that is under way. */
+  renewMs: number;
+  readonly news: TaskNews;
+  usage: Usage | undefined;
+  /** Why the handler's result no longer counts. */
+  givenUp: 'lost' | 'cancelled' | 'released' | undefined;
+  /** When to report that its handler ignores the signal. */
+  stuckMs: number;
+  isBegun: boolean;
+  /** Its handler has ended, and the cluster has yet to confirm how. */
+  isUnconfirmed: boolean;
+  /** Length of its result, until the cluster has taken it. */
+  untaken: number;
+}
+
+export function newlyHeld(task: ClaimedTask, nowMs: number): Held {
+  return {
+    task,
+    abort: new AbortController(),
+    sinceMs: nowMs,
+    begin: undefined,
+    leaseEndsMs: nowMs + task.leaseMs,
+    renewMs: Infinity,
+    news: new TaskNews(),
+    usage: undefined,
+    givenUp: undefined,
+    stuckMs: Infinity,
+    isBegun: false,
+    isUnconfirmed: false,
+    untaken: 0,
+  };
+}
+
+/** The task as its handler sees it. */
+export function workerTask(held: Held): WorkerTask {
+  const { taskId: id, type, payload, queue = defaultQueue, correlation, traceparent, baggage, after } = held.task;
+  return {
+    id,
+    type,
+    payload: JSON.parse(payload),
+    queue,
+    correlation: correlation ?? undefined,
+    traceparent: traceparent ?? undefined,
+    baggage: baggage ?? undefined,
+    after: (after ?? []).map(({ result, ...before }) => ({
+      ...before,
+      result: typeof result === 'string' ? JSON.parse(result) : undefined,
+    })),
+    usage(totals) {
+      checkUsage({ ...held.usage, ...totals });
+      held.usage = { ...held.usage, ...totals };
+    },
+  };
+}
+
+/** Names the task, and why its lease may have ended before the report. */
+export function reportError({ task, givenUp }: Held, error: unknown): unknown {
+  if (!(error instanceof QuorateError)) return error;
+  const { code, detail, data } = error.failure;
+  const why =
+    givenUp === 'lost' && error.isDefinite
+      ? '; its lease ended first: no node could take the result, or a handler blocked this process'
+      : '';
+  return new QuorateError(failure(code, `reporting attempt ${task.attempt} of task ${task.taskId} failed: ${detail}${why}`, data), {
+    cause: error,
+  });
+}
