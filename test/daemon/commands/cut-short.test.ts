@@ -68,6 +68,20 @@ describe('status --wait at a node that hangs', () => {
 
 const task = { type: 't', attempt: 1, maxAttempts: 1, priority: 0, requires: [], fence: 1 };
 
+describe('task wait at a node that restarts', () => {
+  const starting: Answer = [503, { code: 'unavailable' }];
+
+  it('goes on waiting', async () => {
+    const answers: Answer[] = [[200, { ...task, id: 'a', state: 'running' }], starting, [200, { ...task, id: 'a', state: 'succeeded' }]];
+
+    expect(await against((_asked, before) => answers[before] ?? starting, 'task', 'wait', 'a')).to.include({ code: 0 });
+  });
+
+  it('fails at once if the node has never answered', async () => {
+    expect(await against(() => starting, 'task', 'wait', 'a')).to.include({ code: 4 });
+  });
+});
+
 describe('dlq retry of many tasks', () => {
   it('says how many it has requeued when it fails on the way', async () => {
     const items = ['a', 'b', 'c'].map((id) => ({ ...task, id, state: 'dead' }));
