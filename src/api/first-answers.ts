@@ -7,7 +7,7 @@ import type { RouteAnswer } from './route.ts';
 /** Limit on the characters of all stored answers: a single claim may return 256 payloads. */
 const maxText = 64 * 1024 * 1024;
 /** Approximate memory that an answer takes in addition to its text. */
-const overhead = 500;
+const overhead = 1000;
 /** Limit on the repeats that wait for one request. All of them wake whenever one ends without an answer to keep. */
 const maxRepeats = 64;
 

@@ -58,7 +58,9 @@ export function addDlqCommands(program: Command, context: Context): void {
     async (filter: Filter, command: Command) => {
       const { http, printer } = openSession(command, context);
       const answer = await http.request('DELETE', '/v1/tasks', { query: { ...filter, state: 'dead' }, isRepeatable: true });
-      printer.value(answer, () => `deleted ${z.object({ purged: z.number() }).parse(answer).purged} dead tasks`);
+      const { purged } = z.object({ purged: z.number() }).parse(answer);
+      printer.value(answer, () => `deleted ${purged} dead tasks`);
+      if (purged === 0) printer.note('A dead task stays while another task waits for it; see `quorate dlq list`');
     },
   );
 }
