@@ -151,6 +151,8 @@ function takes([event, error, promise]: readonly unknown[], ambient: Ambient, mi
   else if (event === 'uncaughtException') mishaps.onUncaught(place, 'an uncaught exception', error);
   else if (event === 'warning') mishaps.onWarning(place, error);
   else return false;
+  // Node sets an immediate to run the ticks behind the one that threw, but would get a simulated one.
+  if (event === 'uncaughtException') runAt(undefined, () => setImmediate(() => {}));
   return true;
 }
 

@@ -1,3 +1,4 @@
+import { createHook } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import timers from 'node:timers';
@@ -125,6 +126,24 @@ describe('quorate/testing', () => {
         expect(message).to.include(`seed 1 fails: ${words}`);
         expect(blame).to.equal('test');
       });
+
+    it('leave a real immediate after an uncaught exception, without which Node runs the other ticks only at its next event', async () => {
+      const seen: string[] = [];
+      const hook = createHook({ init: (_id, type) => void seen.push(type) }).enable();
+      const handler = async (): Promise<void> =>
+        process.nextTick(() => {
+          seen.length = 0;
+          process.nextTick(() => seen.push('next tick'));
+          throw new Error('uncaught');
+        });
+
+      await failureOf(
+        {},
+        oneTask(() => handler),
+      ).finally(() => hook.disable());
+
+      expect(seen.slice(0, seen.indexOf('next tick'))).to.include('Immediate');
+    });
 
     it('do real I/O in real(), while simulated time stands still', () =>
       simulate(small, async ({ real, now }) => {
