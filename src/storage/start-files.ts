@@ -20,11 +20,12 @@ const maxClockBoot = 1_000_000;
 /** If the clock is behind the lost count, the node can't be told from an older copy of itself. */
 const withoutCount = 'delete it, but only while the other voters are healthy: this node may then have to get its store from them';
 
-export const openingText = ({ life, boot }: Opening): string => `${life} ${boot}\n`;
+/** The line is written twice. Otherwise a changed digit would make an intact store look like an older copy. */
+export const openingText = ({ life, boot }: Opening): string => `${life} ${boot}\n`.repeat(2);
 
-/** Reads the marker's text. Release 0.1.0 left the file empty. */
+/** Reads the marker's text. A damaged one names no opening, like the empty file that release 0.1.0 left. */
 export function openingIn(text: string | undefined): Opening | undefined {
-  const [, life, boot] = /^(\d{1,15}) (\d{1,10})\n$/.exec(text ?? '') ?? [];
+  const [, life, boot] = /^(\d{1,15}) (\d{1,10})\n(?:\1 \2\n)?$/.exec(text ?? '') ?? [];
   return life === undefined ? undefined : { life: Number(life), boot: Number(boot) };
 }
 

@@ -112,6 +112,18 @@ describe('storage: the store of a node', function () {
     expect((await readdir(join(directory, 'db'))).filter((name) => name.endsWith('.log'))).to.have.length(1);
   });
 
+  it('keeps its store and its vote if a digit in its marker has changed', async () => {
+    await live();
+    const marker = join(dataDir, 'started');
+    await writeFile(marker, (await readFile(marker, 'utf8')).replace('1', '3'));
+
+    const { store, state } = await openOnce();
+    await store.close();
+
+    expect(state.hardState).to.include({ votedFor: n1, rejoining: 0 });
+    expect(state.entries).to.have.length(1);
+  });
+
   it('gains no files by starts that are refused', async () => {
     await live();
     await writeFile(join(dataDir, 'started'), '5 5\n');
