@@ -384,7 +384,8 @@ export class PeerTransport {
       const fresh = await this.#dial(peer, AbortSignal.timeout(openTimeoutMs));
       // The network works again, so frames in flight on the old connection get a last chance.
       await setTimeout(lastChanceMs);
-      if (link.framesReceived !== received) {
+      // A peer whose link is down opens its stream on the fresh one. Frames from there say nothing about the old one.
+      if (link.framesReceived !== received && !link.readsFrom(fresh)) {
         fresh.abort(new Error('the previous connection works again'));
         return;
       }

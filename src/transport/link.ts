@@ -75,6 +75,7 @@ export class PeerLink {
   readonly #redial: Redial;
   #outgoing: FrameSender | undefined;
   #incoming: FrameReceiver | undefined;
+  #acceptedOn: Connection | undefined;
   #flushScheduled = false;
   #framesReceived = 0;
   #version = defined(linkVersions.at(-1), 'a release speaks some version');
@@ -99,6 +100,11 @@ export class PeerLink {
   /** A counter. If it rises, the peer's frames arrive. */
   get framesReceived(): number {
     return this.#framesReceived;
+  }
+
+  /** True if the peer has opened its newest stream on this connection. */
+  readsFrom(connection: Connection): boolean {
+    return this.#acceptedOn === connection;
   }
 
   /** Dials until the link is up, now and after each loss. */
@@ -170,6 +176,7 @@ export class PeerLink {
       },
     });
     this.#incoming = incoming;
+    this.#acceptedOn = connection;
     replaced?.abort('the peer opened a newer stream');
     incoming.offerDirect();
   }

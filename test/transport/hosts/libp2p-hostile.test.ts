@@ -138,6 +138,26 @@ describe('transport: members that misbehave', () => {
     for (const node of rawNodes.splice(0)) await node.stop();
   });
 
+  it('keep the fresh connection of a redial if they open their stream on it', async () => {
+    const { a, seat } = await scene('member');
+    const raw = await startRaw(seat);
+    const peer = seat.identity.nodeId;
+    await eventually(() => a.recorder.isUp(peer), 'the link to a member that has no stream of its own');
+    const old = raw.getConnections();
+    const fresh = new Promise<Connection>((resolve) =>
+      raw.addEventListener('connection:open', ({ detail }) => {
+        if (detail.remotePeer.toString() === a.id) resolve(detail);
+      }),
+    );
+
+    a.transport.redial(peer);
+    const connection = await fresh;
+    (await connection.newStream(protocol)).send(Buffer.concat([header(1), Uint8Array.of(7)]));
+    await eventually(() => [connection, ...old].some(({ status }) => status !== 'open'), 'one connection is closed');
+
+    expect(connection.status).to.equal('open');
+  });
+
   for (const [what, bytes] of [
     ['a length above the limit', header(maxLinkFrameBytes + 1)],
     ['a length of zero', header(0)],
