@@ -75,6 +75,8 @@ const maxPerCommand = 1024;
 const maxLooks = 4096;
 /** Shortest time between two entries with the usage of one running task. */
 const usageMs = 10_000;
+/** Time for a task to reach its agent, however short its lease. Otherwise it could be dead before any agent saw it. */
+const minDeliveryMs = 2000;
 
 /**
  * Duties of the leader alone, with state that it loses with its leadership. It renews leases, detects silent agents and
@@ -125,7 +127,7 @@ export class LeaderDuties {
     this.#beganAt = state.index;
     this.#unseen = [...state.registry.all()];
     this.#restartTimeouts(state, nowMs);
-    for (const task of state.tasks.held()) this.#startLease(task, state, nowMs);
+    for (const task of state.tasks.held()) this.#startLease(task, state, nowMs, task.via !== undefined);
   }
 
   end(): void {
@@ -196,7 +198,7 @@ export class LeaderDuties {
       if (event.state === 'assigned') {
         this.#inFlight.delete(event.task);
         const task = state.tasks.get(event.task);
-        if (task !== undefined) this.#startLease(task, state, nowMs);
+        if (task !== undefined) this.#startLease(task, state, nowMs, true);
       } else if (event.state === 'pending' || event.state === 'retry_wait' || isTerminal(event.state)) {
         this.#leases.delete(event.task);
       }
@@ -450,7 +452,7 @@ export class LeaderDuties {
     this.#pipeline.add({ op: 'ReportUsage', task, fence: lease.fence, usage });
   }
 
-  #startLease({ id, fence, via, leaseMs: ownMs, agent }: Task, { registry }: ClusterState, nowMs: number): void {
+  #startLease({ id, fence, via, leaseMs: ownMs, agent }: Task, { registry }: ClusterState, nowMs: number, isOnItsWay: boolean): void {
     const holder = agent === undefined ? undefined : registry.get(agent);
     const [isSoft, leaseMs] = [holder?.soft === true, leaseMsAt(holder, ownMs)];
     this.#hasSoft ||= isSoft;
@@ -460,7 +462,7 @@ export class LeaderDuties {
       isSoft,
       leaseMs,
       sinceMs: nowMs,
-      expiresMs: nowMs + leaderLeaseMs(leaseMs),
+      expiresMs: nowMs + Math.max(leaderLeaseMs(leaseMs), isOnItsWay ? minDeliveryMs : 0),
       isEnding: false,
       waiting: [],
     });

@@ -93,13 +93,13 @@ describe('replica: soft leases', () => {
       const log = new WorkLog();
       log.join('soft', { soft: true, capabilities: ['rare'], concurrency: 200 });
       for (let i = 0; i <= 120; i++) {
-        log.submit(`t${i}`, i < 120 ? { type: `kind${i % kinds}`, requires: ['rare'], leaseMs: 1000 } : { leaseMs: 1100 });
+        log.submit(`t${i}`, i < 120 ? { type: `kind${i % kinds}`, requires: ['rare'], leaseMs: 2000 } : { leaseMs: 2100 });
         log.starts(`t${i}`, 'soft');
       }
       const idle = Array.from({ length: 100 }, (_, i) => `idle${i}`);
       for (const id of idle) log.join(id);
       const leader = leading(log);
-      leader.pass(1300);
+      leader.pass(2400);
 
       for (const id of idle) leader.claim(id, 1);
       leader.pass(kinds === 1 ? 100 : 200);
@@ -113,14 +113,14 @@ describe('replica: soft leases', () => {
       log.join('soft', { soft: true, capabilities: ['rare', 'plain'], concurrency: 200 });
       for (let i = 0; i <= 121; i++) {
         const needs = i === 0 || i === 121 ? { requires: ['plain'] } : { type: `kind${i}`, requires: ['rare'] };
-        log.submit(`t${i}`, { ...needs, leaseMs: 1000 + i });
+        log.submit(`t${i}`, { ...needs, leaseMs: 2000 + i });
         log.starts(`t${i}`, 'soft');
       }
       const idle = Array.from({ length: 100 }, (_, i) => `idle${i}`);
       for (const id of idle) log.join(id);
       log.join('polling', { capabilities: ['plain'] });
       const leader = leading(log);
-      leader.pass(1300);
+      leader.pass(2400);
       for (const id of idle) leader.claim(id, 1);
       leader.pass(afterMs);
 

@@ -7,6 +7,7 @@ import { LeaderDuties } from '../../../src/replica/leader/leader-duties.ts';
 import { Liveness } from '../../../src/replica/liveness.ts';
 import type { Answer } from '../../../src/core/errors.ts';
 import type { Command, CommandOf } from '../../../src/state/commands.ts';
+import { maxReturns } from '../../../src/tasks/limits.ts';
 import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
 import type { Question, Reply } from '../../../src/wire/questions.ts';
 import { a1, Log, registration, submission, t1, t2 } from '../../state/support.ts';
@@ -107,14 +108,19 @@ class Leader {
     this.turn();
   }
 
+  /** The leader assigns `t1` to a claim that has ended meanwhile. */
+  assignWithoutClaim(): void {
+    this.apply({ op: 'AssignTasks', assignments: [{ task: t1, agent: a1, generation: this.generation }], nodes: [this.#context.id] });
+  }
+
   /** Advances the time, while the agent sends heartbeats. */
-  wait(ms: number): void {
+  wait(ms: number, { isNodeSlow = false } = {}): void {
     for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
       this.nowMs += tickMs;
       this.log.later(tickMs);
       this.#liveness.listen(this.nowMs);
       this.#liveness.beat(a1, this.generation, { atMs: this.nowMs });
-      this.#claims.onTick();
+      if (!isNodeSlow) this.#claims.onTick();
       this.#duties.patrol(this.log.state, this.log.ts, this.nowMs, (command) => this.log.index + this.#proposed.push(command));
       this.turn();
     }
@@ -346,6 +352,33 @@ describe('replica: tasks that reach no agent', () => {
     expect([state, first.answer]).to.deep.equal(['assigned', undefined]);
     expect(tasksOf(second)).to.have.length(1).and.to.have.nested.property('0.attempt', 1);
     expect(leader.log.task().history.map(({ reason }) => reason)).to.include('undelivered');
+  });
+
+  it('lose no attempt by a short lease, however often their node is slow to notice that no claim takes them', () => {
+    const leader = new Leader(1);
+    leader.apply(submission({ leaseMs: 100, maxAttempts: 1 }));
+
+    for (let round = 0; round <= maxReturns; round++) {
+      leader.assignWithoutClaim();
+      leader.wait(300, { isNodeSlow: true });
+      leader.wait(tickMs);
+    }
+
+    expect(leader.log.task()).to.include({ state: 'pending', attempt: 0, releases: 0 });
+  });
+
+  it('go back if their agent never confirms them, and have only their own lease once it has', () => {
+    const leader = new Leader(2);
+    for (const task of [t1, t2]) leader.apply(submission({ task, leaseMs: 100 }));
+    const [confirmed] = tasksOf(leader.claim({ max: 2 }));
+    leader.renew(confirmed?.fence ?? 0);
+    leader.turn();
+
+    leader.wait(200);
+    const early = [leader.log.task(t1).state, leader.log.task(t2).state];
+    leader.wait(2000);
+
+    expect([...early, leader.log.task(t2).state]).to.deep.equal(['pending', 'assigned', 'pending']);
   });
 
   it('go back if the answer was lost; those in other answers stay', () => {
