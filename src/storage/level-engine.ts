@@ -88,7 +88,10 @@ export class LevelEngine implements StorageEngine {
   }
 
   listFiles(done: (error: Error | undefined, names: readonly string[]) => void): void {
-    void answer(readdir(this.#pathOf('')), (error, names = []) => done(error, names));
+    // A mount has a directory `lost+found`.
+    const found = readdir(this.#pathOf(''), { withFileTypes: true });
+    const files = found.then((all) => all.filter((each) => !each.isDirectory()).map(({ name }) => name));
+    void answer(files, (error, names = []) => done(error, names));
   }
 
   removeFile(name: string, done: Done): void {

@@ -46,9 +46,15 @@ const mountedCopy = 'repaired';
  * @throws StorageError, also `damaged` if the node is alone.
  */
 export async function openNodeStore(options: NodeStoreOptions): Promise<OpenedStore> {
-  await makeRoom(options.dataDir, options.logger);
-  const release = await lockDirectory(options.dataDir);
+  const { dataDir, logger } = options;
+  // The lock comes first, because the files may be those of a running node. But it needs some space too.
+  const release = await lockDirectory(dataDir).catch(async (error: unknown) => {
+    if (error instanceof StorageError && error.code === 'in_use') throw error;
+    await makeRoom(dataDir, logger).catch(() => {});
+    return lockDirectory(dataDir);
+  });
   try {
+    await makeRoom(dataDir, logger).catch((error: unknown) => Promise.reject(openingError(join(dataDir, 'store'), error)));
     return await openLocked(options, release);
   } catch (error) {
     await release();

@@ -177,6 +177,26 @@ describe('storage: the store of a node', function () {
     expect(await readdir(join(dataDir, 'store'))).not.to.include('reserve.new');
   });
 
+  it('leaves the files of a running node alone', async () => {
+    const { store } = await openOnce();
+    await writeFile(join(dataDir, 'store', 'reserve.new'), 'half of it');
+
+    const error = await openOnce().catch((thrown: unknown) => thrown);
+    await store.close();
+
+    expect(error).to.include({ code: 'in_use' });
+    expect(await readdir(join(dataDir, 'store'))).to.include('reserve.new');
+  });
+
+  it('passes over a directory among its snapshots', async () => {
+    await live();
+    await mkdir(join(dataDir, 'store', 'snapshots', 'lost+found'));
+
+    await live();
+
+    expect(await readdir(join(dataDir, 'store', 'snapshots'))).to.deep.equal(['lost+found']);
+  });
+
   it('is moved aside when it has lost votes, and says ever after that it was lost', async () => {
     await live();
     const before = await openOnce();
