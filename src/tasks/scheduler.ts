@@ -15,6 +15,7 @@ import { type QueueTurns, SchedulerMemory } from './scheduler-memory.ts';
 import { strategies } from './strategies/all.ts';
 import type { Strategy } from './strategies/strategy.ts';
 import { byTurn, isSuspect, type StoredTask, type Task } from './task.ts';
+import { hasSlot, takeSlot } from './typed-slots.ts';
 import { type Demand, maxCrowds, needsOf, type RoundFacts, Workers } from './workers.ts';
 
 /** A waiting task gains one step of priority per interval, so that no task waits forever. */
@@ -198,8 +199,8 @@ class Round {
     const busy: FreeAgent[] = [];
     let wasAvoided = false;
     const chosen = this.#take(line, task, group, (worker) => {
-      const { agent } = worker;
-      if (isForOther(work, task, agent)) return false;
+      const { agent, byType } = worker;
+      if (isForOther(work, task, agent) || (byType !== undefined && !hasSlot(byType, task.type))) return false;
       if (isSuspect(task) && (this.#withSuspect.has(agent.id) || holdsSuspect(work, agent))) return false;
       const isAvoided = mayAvoid && isPassedOver(task, agent, ts, takers);
       wasAvoided ||= isAvoided;
@@ -224,7 +225,8 @@ class Round {
     const isScored = strategy.score !== undefined && (strategy.learns !== true || turns.guard.mayLearn);
     const knowledge = { weights, learning: memory.learning, reportOf: memory.reportOf };
     const score = isScored ? (worker: FreeAgent): number => strategy.score?.(worker, task, knowledge) ?? 0 : undefined;
-    return Pool.choose((group.pools ??= this.#workers.poolsFor(group.pending, name)), accepts, score, ({ agent }) => {
+    return Pool.choose((group.pools ??= this.#workers.poolsFor(group.pending, name)), accepts, score, ({ agent, byType }) => {
+      if (byType !== undefined) takeSlot(byType, task.type);
       const given = memory.ofAgent(agent.id);
       given.turn = ++memory.choices;
       if (name === 'weighted') {
@@ -289,7 +291,6 @@ const canBeDone = (registry: Registry, { requires, swarm }: PendingGroup): boole
 const urgencyOf = (task: StoredTask, nowTs: number): number =>
   Math.min(maxPriority, task.priority + Math.max(0, Math.floor((nowTs - task.notBeforeTs) / agingMs)));
 
-/** The order within a lane is the same: the task that has been due longest comes first. */
 /** Trials go through the types in turn, and then by the fewest attempts, so that one good task soon ends the outage. */
 const trialUrgencyOf = ({ type, attempt }: Task, { trials }: QueueTurns): number => -(trials.get(type) ?? 0) - attempt / (attempt + 1);
 
@@ -303,6 +304,7 @@ function* leastTriedFirst(tasks: Iterable<StoredTask>): Generator<StoredTask, vo
   yield* tried.toSorted((a, b) => a.attempt - b.attempt);
 }
 
+/** The order within a lane is the same: the task that has been due longest comes first. */
 const hasTurnBefore = (a: Head, b: Head): boolean => (a.urgency === b.urgency ? byTurn(a.task, b.task) < 0 : a.urgency > b.urgency);
 
 /**

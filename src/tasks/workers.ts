@@ -7,6 +7,7 @@ import type { PendingGroup } from './pending-tasks.ts';
 import { type FreeAgent, Pool } from './pool.ts';
 import type { SchedulerMemory } from './scheduler-memory.ts';
 import { strategies, type StrategyName } from './strategies/all.ts';
+import type { TypedSlots } from './typed-slots.ts';
 
 /** Limit of requirements for which one round remembers the free agents: each may take a list of all of them. */
 export const maxCrowds = 32;
@@ -17,6 +18,8 @@ export interface DemandEntry {
   readonly slots: number;
   /** The task types that it accepts, or accepted when it last had a claim; undefined means all. */
   readonly types: ReadonlySet<string> | undefined;
+  /** Undefined if each slot takes each of these types. */
+  readonly byType?: TypedSlots | undefined;
 }
 
 /** Open claims, from the leader's memory. */
@@ -127,7 +130,14 @@ export class Workers {
     if (asked === undefined || agent?.state !== 'up' || isBackup(work, agent)) return undefined;
     const coming = this.#coming.get(id) ?? 0;
     const free = memory.reserved.has(id) ? 0 : Math.max(0, Math.min(asked.slots, roomAt(work, agent, ts, true) - coming));
-    return { agent, types: asked.types, load: agent.load + coming, free, given: memory.ofAgent(id) };
+    return {
+      agent,
+      types: asked.types,
+      load: agent.load + coming,
+      free,
+      byType: asked.byType && new Map(asked.byType),
+      given: memory.ofAgent(id),
+    };
   }
 
   /** Whether the agent could take the group's tasks, now or once it has less to do. */

@@ -22,6 +22,7 @@ import {
 import { Flaw } from '../state/field.ts';
 import { usageField } from '../state/work-fields.ts';
 import type { UsageReport } from '../tasks/usage.ts';
+import type { TypedSlots } from '../tasks/typed-slots.ts';
 import { autopilotFields, type AutopilotReport, readAutopilot } from './autopilot.ts';
 import { decodeGuarded, encodeGuarded, type GuardedEntry } from './guarded.ts';
 import { maxChunkBytes, maxClaimWaitMs, maxEntryBytes, maxFrameMembers, maxSnapshotChunks } from './limits.ts';
@@ -68,6 +69,8 @@ export type Question =
       readonly generation: number;
       readonly slots: number;
       readonly types: readonly string[] | undefined;
+      /** Only if the claims differ in their types, and from state version 5 on. */
+      readonly byType?: TypedSlots | undefined;
       /** How much longer the last of the claims stays open. With 0, they get tasks at once or never. */
       readonly waitMs: number;
       /** Index up to which the sender has applied the log. A later assignment may have answered one of the claims. */
@@ -174,8 +177,11 @@ export function questionFields(question: Question): readonly unknown[] {
       const usage = question.usage && JSON.stringify(question.usage);
       return ['taskBeat', task, fence, progress ?? null, ...(note === undefined ? ifGiven(usage) : [usage ?? null, note])];
     }
-    case 'claim':
-      return ['claim', question.agent, question.generation, question.slots, question.types ?? null, question.waitMs, question.applied];
+    case 'claim': {
+      const { agent, generation, slots, types, waitMs, applied, byType } = question;
+      const typed = byType && [...byType].map(([type, count]) => [type ?? null, count]);
+      return ['claim', agent, generation, slots, types ?? null, waitMs, applied, ...ifGiven(typed)];
+    }
     case 'members':
       return ['members', encodeConfigurationChange(question.change)];
     case 'transfer':
@@ -218,6 +224,7 @@ export function readQuestion(r: FieldReader): Question {
         types: r.optional(() => r.texts(maxTags, maxNameLength)),
         waitMs: r.int(0, maxClaimWaitMs),
         applied: r.int(),
+        ...r.optional(() => ({ byType: new Map(r.list(maxTags + 1, (i) => [i.optional(() => i.text(maxNameLength)), i.int()] as const)) })),
       };
     case 'members':
       return { kind, change: readChange(r) };

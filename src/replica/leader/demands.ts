@@ -1,14 +1,13 @@
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
 import type { Assignment } from '../../tasks/scheduler.ts';
+import { hasSlot, slotsAlike, takeSlot, type TypedSlots } from '../../tasks/typed-slots.ts';
 import type { Demand, DemandEntry } from '../../tasks/workers.ts';
 import type { QuestionOf } from '../../wire/questions.ts';
 import type { Links } from '../links.ts';
 import { isAskedBefore } from '../requests/questions.ts';
 
 /** Open claims of one agent at one node, as the node last reported them. */
-export interface OpenSlots {
-  readonly slots: number;
-  readonly types: ReadonlySet<string> | undefined;
+export interface OpenSlots extends DemandEntry {
   /** Index up to which the node had applied the log when it reported. */
   readonly applied: LogIndex;
   readonly expiresMs: number;
@@ -98,12 +97,18 @@ export class Demands {
     return true;
   }
 
-  setOpen(from: NodeId, { agent, slots, types, waitMs, applied }: QuestionOf<'claim'>, nowMs: number): OpenSlots | undefined {
+  setOpen(from: NodeId, { agent, slots, types, byType, waitMs, applied }: QuestionOf<'claim'>, nowMs: number): OpenSlots | undefined {
     if (slots === 0) {
       this.#forgetOpen(agent, from);
       return undefined;
     }
-    const open = { slots, types: types === undefined ? undefined : new Set(types), applied, expiresMs: nowMs + waitMs + claimGraceMs };
+    const open = {
+      slots,
+      types: types === undefined ? undefined : new Set(types),
+      byType,
+      applied,
+      expiresMs: nowMs + waitMs + claimGraceMs,
+    };
     const others = [...(this.#open.get(agent) ?? [])].filter(([node]) => node !== from);
     // The newest claims first, because the connection of earlier ones may be broken without a sign.
     this.#open.set(agent, new Map([...others, [from, open] as const].toSorted(([, a], [, b]) => b.expiresMs - a.expiresMs)));
@@ -118,16 +123,18 @@ export class Demands {
 
   /** Chooses the node that delivers each task. Other nodes, also those that were paused meanwhile, leave it alone. */
   nodesFor(assignments: readonly Assignment[], typeOf: (task: TaskId) => string | undefined, nowMs: number): readonly string[] {
-    const given = new Map<OpenSlots, number>();
+    const left = new Map<OpenSlots, { slots: number; readonly byType: Map<string | undefined, number> }>();
     return assignments.map(({ agent, task }) => {
       const type = typeOf(task) ?? '';
       let chosen = '';
       for (const [node, open] of this.#open.get(agent) ?? []) {
         if (!this.#isCounted(node, open, agent, nowMs)) continue;
         chosen = node;
-        const used = given.get(open) ?? 0;
-        if (used >= open.slots || open.types?.has(type) === false) continue;
-        given.set(open, used + 1);
+        const free = left.get(open) ?? { slots: open.slots, byType: new Map(typedSlotsOf(open)) };
+        left.set(open, free);
+        if (free.slots === 0 || !hasSlot(free.byType, type)) continue;
+        free.slots--;
+        takeSlot(free.byType, type);
         break;
       }
       // If no claim has room for this type, this node requeues the task and reports which claims are left.
@@ -147,15 +154,17 @@ export class Demands {
 
   /** The agent's demand at all nodes together; undefined if it has not asked this leader. */
   #demandOf(agent: AgentId, nowMs: number): DemandEntry | undefined {
-    let slots = 0;
-    let types: Set<string> | undefined = new Set<string>();
-    for (const [node, open] of this.#open.get(agent) ?? []) {
-      if (!this.#isCounted(node, open, agent, nowMs)) continue;
-      slots += open.slots;
-      if (open.types === undefined) types = undefined;
-      else if (types !== undefined) for (const type of open.types) types.add(type);
-    }
-    if (slots > 0) return { slots, types };
-    return this.#types.has(agent) ? { slots, types: this.#types.get(agent) } : undefined;
+    let all: DemandEntry | undefined;
+    for (const [node, open] of this.#open.get(agent) ?? [])
+      if (this.#isCounted(node, open, agent, nowMs)) all = all === undefined ? open : together(all, open);
+    return all ?? (this.#types.has(agent) ? { slots: 0, types: this.#types.get(agent) } : undefined);
   }
+}
+
+const typedSlotsOf = ({ slots, types, byType }: DemandEntry): TypedSlots => byType ?? slotsAlike(slots, types);
+
+function together(a: DemandEntry, b: DemandEntry): DemandEntry {
+  const byType = new Map(typedSlotsOf(a));
+  for (const [type, slots] of typedSlotsOf(b)) byType.set(type, (byType.get(type) ?? 0) + slots);
+  return { slots: a.slots + b.slots, types: a.types && b.types && new Set([...a.types, ...b.types]), byType };
 }

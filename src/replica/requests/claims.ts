@@ -88,8 +88,8 @@ export class Claims {
   readonly #deliveries: Deliveries;
   readonly #claims = new Map<AgentId, readonly Claim[]>();
   /**
-   * For each registration, how many of its open claims name each type; undefined counts those that take all types. The
-   * claims are not all read again for each new one, because an agent may have 256 that name 64 types.
+   * The `TypedSlots` of each registration. The claims are not all read again for each new one, because an agent may
+   * have 256 that name 64 types.
    */
   readonly #named = new Map<string, Map<string | undefined, number>>();
   readonly #byDeadline = new SortedList<Claim>((a, b) => a.waitUntilMs - b.waitUntilMs || a.number - b.number);
@@ -250,11 +250,14 @@ export class Claims {
     const asked = claims.reduce((sum, { request }) => sum + request.max, 0);
     const slots = this.#isBehind ? 0 : Math.min(asked, maxConcurrency);
     const waitMs = Math.round(Math.max(0, ...claims.map(({ waitUntilMs }) => waitUntilMs - nowMs)));
+    const named = this.#named.get(nameOf({ agent, generation })) ?? new Map<undefined, number>();
+    const isMixed = this.#context.applier.state.version >= 5 && [...named.values()].some((count) => count < asked);
     const question = {
       agent,
       generation,
       slots,
       types: this.#typesOf({ agent, generation }),
+      ...(isMixed ? { byType: new Map(named) } : {}),
       waitMs,
       applied: this.#context.applier.index,
     };
@@ -320,7 +323,7 @@ export class Claims {
     const counts = this.#named.get(name) ?? new Map<string | undefined, number>();
     this.#named.set(name, counts);
     for (const type of new Set(request.types ?? [undefined])) {
-      const count = (counts.get(type) ?? 0) + change;
+      const count = (counts.get(type) ?? 0) + change * request.max;
       if (count === 0) counts.delete(type);
       else counts.set(type, count);
     }

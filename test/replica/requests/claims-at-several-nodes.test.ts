@@ -43,8 +43,8 @@ class Cluster {
     this.world.replica(this.world.leader ?? 0)?.requests.submit(command, undefined, 5000, () => {});
   }
 
-  claim(node: number): void {
-    const request = { agent: a1, generation: this.#generation, max: 1, waitMs: 30_000, types: undefined };
+  claim(node: number, { max = 1, types }: { readonly max?: number; readonly types?: readonly string[] } = {}): void {
+    const request = { agent: a1, generation: this.#generation, max, waitMs: 30_000, types };
     this.world.replica(node)?.requests.claim(request, (answer) => {
       if (!answer.ok) return this.failed.push(answer.failure.code);
       if (answer.value.length > 0) this.servedBy.push(node);
@@ -73,6 +73,23 @@ describe('node: claims of one agent at several nodes', () => {
     expect(first).to.deep.equal([t1]);
     expect(cluster.tasks).to.have.members([t1, t2, t3]);
   });
+
+  for (const [where, other] of [
+    ['the same node', 0],
+    ['another node', 1],
+  ] as const)
+    it(`get no task for the slots of another type at ${where}, because each would use up a start of its queue's rate`, () => {
+      const cluster = new Cluster();
+      cluster.claim(other, { max: 2, types: ['other'] });
+      for (const task of [t1, t2, t3]) cluster.submit(submission({ task }));
+      cluster.pass(500);
+
+      cluster.claim(0, { types: ['build'] });
+      cluster.pass(500);
+
+      expect(cluster.tasks).to.deep.equal([t1]);
+      for (const task of [t2, t3]) expect(cluster.world.replica(0)?.state.tasks.get(task)).to.include({ state: 'pending', fence: 0 });
+    });
 
   it('are served from the newest on, because the connection of an earlier one may be broken without a sign', () => {
     const cluster = new Cluster();
