@@ -65,7 +65,7 @@ interface Attempt extends RequestOptions {
   /** As JSON text. */
   readonly body?: string | undefined;
   readonly isRepeatable: boolean;
-  /** True for a read that doesn't wait for a frozen node. */
+  /** True for a repeatable request that doesn't wait for a frozen node. */
   readonly mayLeave?: boolean;
 }
 
@@ -148,11 +148,12 @@ export class Http {
       try {
         // The last one gets its whole share of the time, because all links may be slow.
         const isLast = at === first + endpoints.length - 1;
-        if (method !== 'GET') await this.#knock(endpoint, isLast ? undefined : this.#lookMs);
+        const knockMs = Math.min(init.timeoutMs ?? Infinity, isLast ? timeoutMs : this.#lookMs);
+        if (method !== 'GET') await this.#knock(endpoint, knockMs, init.signal);
         // A node that hung has used up the wait; the next one answers without waiting.
         const waitMs = init.waitMs === undefined ? undefined : Math.max(0, Math.ceil(waitEndsMs - surroundings.now()));
         // If another node has answered, the links aren't slow.
-        const mayLeave = method === 'GET' && (!isLast || (worst?.status ?? 0) > 0);
+        const mayLeave = isRepeatable && (!isLast || (worst?.status ?? 0) > 0);
         return await this.#once(endpoint, method, path, { ...init, body, isRepeatable, waitMs, mayLeave });
       } catch (error) {
         if (!(error instanceof HttpError) || !mayGoOn(error, isRepeatable)) throw lastWord(worst, error);
@@ -219,9 +220,9 @@ export class Http {
    * Rejects if the node doesn't answer at all, so that another one gets the write or the long download. A paused node
    * accepts a request, and may carry it out when it wakes.
    */
-  async #knock(endpoint: string, timeoutMs?: number): Promise<void> {
+  async #knock(endpoint: string, timeoutMs?: number, signal?: AbortSignal): Promise<void> {
     if (this.#options.endpoints.length === 1) return;
-    await this.#once(endpoint, 'GET', '/livez', { isRepeatable: true, timeoutMs }).catch((error: unknown) => {
+    await this.#once(endpoint, 'GET', '/livez', { isRepeatable: true, timeoutMs, signal }).catch((error: unknown) => {
       if (!(error instanceof HttpError)) throw error;
       // Any answer will do.
       if (error.status !== 0) return;

@@ -273,6 +273,38 @@ describe('client: HTTP', () => {
     expect(asked.filter((request) => request.endsWith('/v1/members/n1'))).to.deep.equal(['n2 /v1/members/n1']);
   });
 
+  for (const clientMs of [9000, Infinity])
+    it(`ends a write at silent nodes by its own signal or timeout, if that of the client is ${clientMs}`, async () => {
+      serve(hang, hang, hang);
+      const abort = new AbortController();
+      const codes: string[] = [];
+      for (const limits of [{ signal: abort.signal }, { timeoutMs: 600 }])
+        http(clientMs)
+          .request('PUT', '/v1/queues/q', limits)
+          .catch((error: HttpError) => codes.push(error.code));
+
+      await cluster.run(100);
+      abort.abort();
+      await cluster.run(600);
+
+      expect(codes).to.deep.equal(['aborted', 'unavailable']);
+    });
+
+  it('repeats a write without a time limit at the next node, if the first one freezes with it', async () => {
+    serve(
+      (url, init) => (url.pathname === '/livez' ? answer('well') : hang(url, init)),
+      () => answer('done'),
+    );
+    const answers: unknown[] = [];
+
+    void http()
+      .request('PUT', '/v1/queues/q', { isRepeatable: true, timeoutMs: Infinity })
+      .then((said) => answers.push(said));
+    await cluster.run(8000);
+
+    expect(answers).to.deep.equal(['done']);
+  });
+
   it('tells a timeout, an abort and a refusal apart', async () => {
     serve(hang, hang, hang);
     expect(await codeOf(http().request('GET', '/'))).to.equal('timeout');
