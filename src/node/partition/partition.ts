@@ -253,12 +253,13 @@ export class Partition {
 
   #onRow(row: Row, from: NodeId | undefined, nowMs: number): void {
     const before = this.#matrix.row(row.node);
+    const isRestart = row.node === from && this.#rows.isNewOnLink(row);
     const taken = this.#rows.take(row, from, nowMs);
     if (taken === 'forged') this.framesRefused++;
     if (taken === 'forgotten') this.#ports.onOlderCopy?.(row.boot, this.#rows.places.members.length);
     if (taken !== 'news') return;
     this.#noteEdges(row, before?.heard ?? row.heard);
-    if (row.node === from && row.boot !== before?.boot) this.#detector.onRestart(from, nowMs);
+    if (isRestart) this.#detector.onRestart(row.node, nowMs);
     if (this.#isLarge && this.#matrix.isFresh(row.node, nowMs)) {
       this.#met.set(row.node, this.#met.get(row.node) ?? nowMs);
       this.#detector.refuted(row.node, incarnationOf(row), nowMs);

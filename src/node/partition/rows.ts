@@ -107,6 +107,11 @@ export class Rows {
     return 'news';
   }
 
+  /** True if no row of this start has come on its node's own link yet. Others may have told of the start before. */
+  isNewOnLink({ node, boot }: Row): boolean {
+    return this.#direct.get(node)?.row.boot !== boot;
+  }
+
   /** True for a row that this node has signed and doesn't remember. */
   isForgotten({ members, row }: OwnRow): boolean {
     const isUnknown = row.boot === this.#boot ? row.seq > this.#seq || row.seq <= this.#firstSeq : row.boot > this.#lastBoot;

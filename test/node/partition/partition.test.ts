@@ -249,6 +249,22 @@ describe('node: partitions', () => {
     }
   });
 
+  it('holds no link to a node that restarts again and again, though others tell of each start first', () => {
+    const network = whole();
+    const [n1] = idsOf(network);
+    for (let i = 0; i < 3; i++) {
+      network.down.add(n1);
+      network.run(1000);
+      network.hears = groups('1,3,4,5/2,3,4,5');
+      network.start(n1);
+      network.run(500);
+      network.hears = everyone;
+      network.run(1000);
+    }
+
+    expect(network.states()).to.equal('healthy healthy healthy healthy healthy');
+  });
+
   it('lets a node lead whose links are held for flapping, as soon as they work', () => {
     const network = whole();
     for (let i = 0; i < 3; i++) {
