@@ -200,7 +200,11 @@ export function bytesOf(question: Question): number {
   if (question.kind === 'enact') return 100 + question.certificate.length + question.action.payload.length;
   if (question.kind === 'ttl') return 100 + 3 * question.key.length;
   if (question.kind === 'taskBeat') return 100 + (question.note?.length ?? 0);
-  return 100 + (question.kind === 'claim' ? (question.types ?? []).join('').length : 0);
+  if (question.kind !== 'claim') return 100;
+  let bytes = 100 + (question.types ?? []).join('').length;
+  // A frame also has a limit of values, and each type takes three.
+  for (const type of question.byType?.keys() ?? []) bytes += 8 + (type?.length ?? 0);
+  return bytes;
 }
 
 /** The agent that a question shows to be alive. */

@@ -42,6 +42,20 @@ describe('node: questions to the leader', () => {
     for (const { length } of frames) expect(length).to.be.lessThan(maxFrameBytes);
   });
 
+  for (const length of [2, 128])
+    it(`each frame has room for slots by type, also if a claim takes all types and the others name ${length} characters each`, () => {
+      const byType = new Map([undefined, ...Array.from({ length: 64 }, (_, i) => `${i}`.padEnd(length, 'x'))].map((type) => [type, 1]));
+      const claim = { agent: agentId('a'), generation: 1, slots: 2, types: undefined, byType, waitMs: 0, applied: 0 };
+      const frames: Uint8Array[] = [];
+      const questions = new Questions(contextOf({ send: (_to, frame) => frames.push(frame) }), 1);
+
+      for (let i = 0; i < 3000; i++) questions.ask({ kind: 'claim', ...claim }, () => {});
+      questions.flush(n2, 0);
+
+      for (const frame of frames) expect(frame.length).to.be.lessThan(maxFrameBytes);
+      expect(frames.flatMap(idsIn)).to.have.length.above(1200);
+    });
+
   it('one client can neither spend all that the leader does for this node, nor delay the questions of others', () => {
     let nowMs = 0;
     const frames: Uint8Array[] = [];
