@@ -8,6 +8,7 @@ import { defaultSettings } from './queues.ts';
 import type { SchedulerMemory } from './scheduler-memory.ts';
 import { signatureOf, type Task } from './task.ts';
 import type { GateTables } from './gates/gate.ts';
+import { hasSlot, takeSlot } from './typed-slots.ts';
 import type { Demand } from './workers.ts';
 
 /**
@@ -39,6 +40,8 @@ export function wantedOf(
   if (overdue.length === 0) return [];
   /** Slots of agents, and places of queues, that tasks of this call will fill. */
   const [slotsUsed, placesFreed] = [new Map<AgentId, number>(), new Map<string, number>()];
+  /** The rest of the `TypedSlots` of those agents. */
+  const typedLeft = new Map<AgentId, Map<string | undefined, number>>();
   /** Signatures of tasks that no agent asks for. */
   const unwanted = new Set<string>();
   const from = memory.nextOverdue < overdue.length ? memory.nextOverdue : 0;
@@ -62,11 +65,16 @@ export function wantedOf(
       lookups++;
       const [asked, agent, used] = [demand.get(id), tables.registry.get(id), slotsUsed.get(id) ?? 0];
       if (asked === undefined || agent === undefined || asked.types?.has(task.type) === false) continue;
-      if (!mayWorkIn(tables, task.swarm, agent)) continue;
+      const byType = typedLeft.get(id) ?? asked.byType;
+      if (!mayWorkIn(tables, task.swarm, agent) || (byType !== undefined && !hasSlot(byType, task.type))) continue;
       if (Math.min(asked.slots, roomAt(tables, agent, ts, false)) <= used || isAgentClosed(tables, lost, agent, ts, false)) continue;
       isHolderAsking ||= id === task.agent;
       if (id === task.agent) continue;
       slotsUsed.set(id, used + 1);
+      if (byType === undefined) return true;
+      const left = new Map(byType);
+      takeSlot(left, task.type);
+      typedLeft.set(id, left);
       return true;
     }
     if (!isHolderAsking) unwanted.add(signature);

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { agentId, nodeId } from '../../../src/core/ids.ts';
+import { agentId, nodeId, taskId } from '../../../src/core/ids.ts';
 import { LeaderDuties } from '../../../src/replica/leader/leader-duties.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import type { Reply } from '../../../src/wire/questions.ts';
@@ -83,6 +83,18 @@ describe('replica: soft leases', () => {
     const { leader, states } = thinking();
 
     leader.claim('a1', 1);
+    leader.pass(100);
+
+    expect(states()).to.deep.equal(['running', 'pending']);
+  });
+
+  it('end for no slot that takes only other types', () => {
+    const { log, leader, states } = thinking();
+    const [agent, type] = [agentId('a1'), log.state.tasks.get(taskId('x'))?.type ?? ''];
+    const byType = new Map([type, 'other'].map((name) => [name, 1]));
+    const claim = { slots: 2, types: [...byType.keys()], byType, waitMs: 60_000, applied: log.index };
+
+    leader.ask({ kind: 'claim', agent, generation: log.state.registry.get(agent)?.generation ?? 0, ...claim });
     leader.pass(100);
 
     expect(states()).to.deep.equal(['running', 'pending']);
