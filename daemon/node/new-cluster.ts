@@ -20,7 +20,7 @@ import { createKey, privateMode, readGenesis } from './genesis.ts';
 import { nodeToml, withGenesis } from './keys.ts';
 import { supersededFile } from './moved-aside.ts';
 import { readKey } from './node-key.ts';
-import { checkLinks, giveToOwner } from './owner.ts';
+import { checkLinks, foreignIn, giveToOwner } from './owner.ts';
 import { rosterFile } from './roster.ts';
 import { loadFile } from './snapshot-file.ts';
 
@@ -144,6 +144,7 @@ export async function readNode(dataDir: string) {
  */
 export async function onStopped<T>(dataDir: string, job: () => Promise<T>): Promise<T> {
   await checkLinks(dataDir, (name) => name === 'store' || name === 'lock' || name.startsWith(asidePrefix));
+  const foreign = await foreignIn(dataDir);
   try {
     const release = await lockDirectory(dataDir);
     try {
@@ -152,7 +153,7 @@ export async function onStopped<T>(dataDir: string, job: () => Promise<T>): Prom
       await release();
     }
   } finally {
-    await giveToOwner(dataDir);
+    await giveToOwner(dataDir, foreign);
   }
 }
 

@@ -40,39 +40,57 @@ export async function checkLinks(dataDir: string, isChosen: (name: string) => bo
         `${path} is a link to a place that is missing, or does not belong to the owner of ${dataDir}`,
         'check the link, and run this as that user',
       );
-    if (found?.isDirectory() !== true || seen.has(`${found.dev}:${found.ino}`)) continue;
-    seen.add(`${found.dev}:${found.ino}`);
+    if (found?.isDirectory() !== true || seen.has(identityOf(found))) continue;
+    seen.add(identityOf(found));
     for (const name of await readdir(path).catch(() => [])) paths.push(join(path, name));
   }
+}
+
+/** Names a file also after it was moved. */
+const identityOf = ({ dev, ino }: Stats): string => `${dev}:${ino}`;
+
+/**
+ * The entries of others in a linked store that is not the owner's. It may be any directory that the owner shares with
+ * them, and the owner can give their files any name.
+ */
+export async function foreignIn(dataDir: string): Promise<ReadonlySet<string>> {
+  const [owner, store] = [await otherOwnerOf(dataDir), join(dataDir, 'store')];
+  if (owner === undefined || !(await isThere(store))) return new Set();
+  if (!(await lstat(store)).isSymbolicLink() || (await stat(store)).uid === owner.uid) return new Set();
+  const entries = await Promise.all((await readdir(store)).map((name) => lstat(join(store, name))));
+  return new Set(entries.filter(({ uid }) => uid !== owner.uid).map(identityOf));
 }
 
 /**
  * If this runs as root, gives new files to the owner of the directory, so that the service can open them. The owner may
  * have put a link to any place there. So only `store` may be one, to a directory that is open to the owner.
+ *
+ * @param foreign what `foreignIn` found before the new files were written. It stays as it is.
  */
-export async function giveToOwner(dataDir: string): Promise<void> {
+export async function giveToOwner(dataDir: string, foreign: ReadonlySet<string> = new Set()): Promise<void> {
   const owner = await otherOwnerOf(dataDir);
   if (owner === undefined) return;
-  await giveContents(dataDir, owner, true);
+  await giveContents(dataDir, owner, foreign, true);
   const store = join(dataDir, 'store');
-  if ((await isThere(store)) && (await lstat(store)).isSymbolicLink()) await giveContents(store, owner, true);
+  if ((await isThere(store)) && (await lstat(store)).isSymbolicLink()) await giveContents(store, owner, foreign, true);
 }
 
-async function giveContents(path: string, owner: Stats, mayBeLink: boolean): Promise<void> {
+async function giveContents(path: string, owner: Stats, foreign: ReadonlySet<string>, mayBeLink: boolean): Promise<void> {
   const directory = await open(path, constants.O_DIRECTORY | (mayBeLink ? 0 : constants.O_NOFOLLOW));
   try {
     if (mayBeLink && !isOpenTo(owner, await directory.stat())) return;
     // On Linux this names the open directory, even if the owner puts a link in its place meanwhile.
     const pinned = `/proc/self/fd/${directory.fd}`;
     const base = (await isThere(pinned)) ? pinned : path;
-    for (const name of await readdir(base)) await give(join(base, name), owner);
+    for (const name of await readdir(base)) await give(join(base, name), owner, foreign);
   } finally {
     await directory.close();
   }
 }
 
-async function give(path: string, owner: Stats): Promise<void> {
+async function give(path: string, owner: Stats, foreign: ReadonlySet<string>): Promise<void> {
   const found = await lstat(path);
+  if (foreign.has(identityOf(found))) return;
   try {
     if (found.uid === 0) await lchown(path, owner.uid, owner.gid);
   } catch (error) {
@@ -80,5 +98,5 @@ async function give(path: string, owner: Stats): Promise<void> {
     if (codeOf(error) === 'EROFS') return;
     throw error;
   }
-  if (found.isDirectory()) await giveContents(path, owner, false);
+  if (found.isDirectory()) await giveContents(path, owner, foreign, false);
 }

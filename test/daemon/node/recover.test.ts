@@ -502,6 +502,22 @@ describe('daemon: recover', () => {
     expect((await stat(join(disk, 'file'))).uid).to.equal(65_534);
   });
 
+  it('gives the owner nothing that root has kept in a shared directory to which its store leads', async function () {
+    if (process.getuid?.() !== 0) this.skip();
+    const [shared, dataDir] = [join(directory, 'shared'), join(directory, 'a')];
+    for (const path of [dataDir, shared, join(shared, 'private'), join(shared, 'db')]) await mkdir(path, { mode: 0o700 });
+    await writeFile(join(shared, 'private', 'key'), 'secret', { mode: 0o600 });
+    await chown(dataDir, 65_534, 65_534);
+    await chown(shared, 0, 65_534);
+    await chmod(shared, 0o775);
+    await symlink(shared, join(dataDir, 'store'));
+
+    await onStopped(dataDir, () => rename(join(shared, 'db'), join(dataDir, 'old')));
+
+    for (const path of [join(shared, 'private'), join(shared, 'private', 'key'), join(dataDir, 'old')])
+      expect((await stat(path)).uid, path).to.equal(0);
+  });
+
   for (const link of ['store', 'lock', 'ASIDE/store', 'ASIDE/old', 'ASIDE/started'])
     it(`touches no file of root to which the owner's link ${link} leads`, async function () {
       if (process.getuid?.() !== 0) this.skip();
