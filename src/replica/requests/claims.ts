@@ -63,10 +63,14 @@ interface Claim {
   isEnding: boolean;
   /** Index that the leader's last reply named. Once it is applied here, all tasks assigned to this claim are known. */
   afterIndex: LogIndex | undefined;
+  /** Rises when the replies to earlier reports no longer say that. */
+  round: number;
 }
 
 /** How long a claim waits for the leader's reply after its own wait is over. */
 const graceMs = 5000;
+/** How long it may ask the leader again in that time, because other claims of its agent got tasks first. */
+const askAgainMs = 1000;
 /** Open claims at one node. Beyond it, each agent may still open one, so a few agents can't shut out the others. */
 const defaultClaims = 10_000;
 /** Limit of open claims of one agent at one node, because each assignment scans them all. */
@@ -127,7 +131,8 @@ export class Claims {
       return () => {};
     }
     const waitUntilMs = this.#context.clock.monotonicMs() + request.waitMs;
-    const claim: Claim = { number: this.#opened++, request, done, waitUntilMs, isEnding: request.waitMs === 0, afterIndex: undefined };
+    const isEnding = request.waitMs === 0;
+    const claim: Claim = { number: this.#opened++, request, done, waitUntilMs, isEnding, afterIndex: undefined, round: 0 };
     this.#claims.set(request.agent, [...this.#of(request.agent), claim]);
     this.#byDeadline.add(claim);
     this.#countTypes(request, 1);
@@ -155,7 +160,8 @@ export class Claims {
 
   /** Reports all claims to a new leader, which doesn't know them. */
   resend(): void {
-    for (const agent of this.#claims.keys()) this.#tellOf(agent);
+    for (const claim of this.#byDeadline) nextRound(claim);
+    this.#endAndTell(new Set(this.#claims.keys()), this.#context.clock.monotonicMs());
   }
 
   /** Fails all claims, because this node can't serve them. Another one may. */
@@ -175,10 +181,14 @@ export class Claims {
       const isNews = event.kind === 'agent' || (event.kind === 'task' && event.state === 'assigned');
       if (isNews && event.agent !== undefined && this.#claims.has(event.agent)) agents.add(event.agent);
     }
-    // The leader needs to hear how many slots are still open. For a lost agent, its reply gives the reason.
-    for (const agent of agents) if (!this.#deliver(agent)) this.#tellOf(agent);
+    for (const agent of agents) this.#deliver(agent);
     for (const event of events) if (event.kind === 'task') this.#deliveries.onEvent(event);
-    this.onTick();
+    // The leader needs to hear how many slots are still open. For a lost agent, its reply gives the reason.
+    // The claims wait for that reply, because it may assign tasks to them.
+    const nowMs = this.#context.clock.monotonicMs();
+    for (const agent of agents) for (const claim of this.#of(agent)) if (nowMs < claim.waitUntilMs + askAgainMs) nextRound(claim);
+    this.#endAndTell(agents, nowMs);
+    this.#deliveries.onTick(nowMs);
   }
 
   /** Reports all claims after a snapshot has replaced the state, because no events report what it changed. */
@@ -192,22 +202,31 @@ export class Claims {
    */
   onTick(): void {
     const nowMs = this.#context.clock.monotonicMs();
+    this.#endAndTell(new Set(), nowMs);
+    this.#deliveries.onTick(nowMs);
+  }
+
+  /**
+   * Ends the claims whose wait is over, and then reports what is left of these agents and theirs. A report in between
+   * would count claims that are about to end, and the leader would assign tasks to them.
+   */
+  #endAndTell(agents: Set<AgentId>, nowMs: number): void {
     this.#noteTs(nowMs);
     for (const claim of this.#due(nowMs)) {
       if (!claim.isEnding) {
         // A task may be on its way. The leader's reply says how far this node must apply the log to know.
         claim.isEnding = true;
-        claim.afterIndex = undefined;
-        this.#tellLeader(claim.request);
+        nextRound(claim);
+        agents.add(claim.request.agent);
       }
       const isHeard = this.#isHeard(claim);
       if ((!isHeard && nowMs < claim.waitUntilMs + graceMs) || !this.#remove(claim)) continue;
-      this.#tellOf(claim.request.agent);
+      agents.add(claim.request.agent);
       claim.done(
         isHeard ? { ok: true, value: [] } : { ok: false, failure: failure('no_leader', 'no leader answered the claim in time; try again') },
       );
     }
-    this.#deliveries.onTick(nowMs);
+    for (const agent of agents) this.#tellOf(agent);
   }
 
   #noteTs(nowMs: number): void {
@@ -261,22 +280,19 @@ export class Claims {
       waitMs,
       applied: this.#context.applier.index,
     };
+    const rounds = claims.map(({ round }) => round);
     this.#questions.ask({ kind: 'claim', ...question }, (reply) => {
       if (reply.kind === 'claim') {
-        for (const claim of claims) claim.afterIndex = reply.index;
+        for (const [at, claim] of claims.entries()) if (claim.round === rounds[at]) claim.afterIndex = reply.index;
       } else if (reply.kind === 'failure') {
         for (const claim of claims) if (this.#remove(claim)) claim.done({ ok: false, failure: reply.failure });
       }
     });
   }
 
-  /**
-   * Answers the agent's claims with the tasks that were just assigned, and tells the leader which are left. Returns
-   * false if there were none for any claim.
-   */
-  #deliver(agent: AgentId): boolean {
+  /** Answers the agent's claims with the tasks that were just assigned. */
+  #deliver(agent: AgentId): void {
     const open = [...this.#context.applier.state.tasks.assignedTo(agent)].filter((task) => this.#deliveries.isOpen(task));
-    let isAnswered = false;
     // The newest first, because the connection of an earlier one may be broken without a sign.
     for (const claim of this.#of(agent).toReversed()) {
       const { generation, max, types } = claim.request;
@@ -291,11 +307,8 @@ export class Claims {
       }
       if (tasks.length === 0 || !this.#remove(claim)) continue;
       const handed = tasks.map((task) => claimed(task, this.#ts, this.#context.applier.state.tasks));
-      this.#tellOf(agent);
       this.#deliveries.deliver(tasks, (fences) => claim.done({ ok: true, value: handed.filter(({ fence }) => fences.has(fence)) }));
-      isAnswered = true;
     }
-    return isAnswered;
   }
 
   /**
@@ -343,6 +356,11 @@ export class Claims {
     else this.#claims.set(agent, rest);
     return true;
   }
+}
+
+function nextRound(claim: Claim): void {
+  claim.round++;
+  claim.afterIndex = undefined;
 }
 
 type Registration = Pick<ClaimRequest, 'agent' | 'generation'>;

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { calmPlan, type Plan } from '../../../sim/plan/plan.ts';
 import { World } from '../../../sim/world/world.ts';
+import type { ClaimRequest } from '../../../src/replica/requests/claims.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { a1, registration, submission, t1, t2, t3 } from '../../state/support.ts';
 import { withholdEntries } from '../support.ts';
@@ -43,8 +44,8 @@ class Cluster {
     this.world.replica(this.world.leader ?? 0)?.requests.submit(command, undefined, 5000, () => {});
   }
 
-  claim(node: number, { max = 1, types }: { readonly max?: number; readonly types?: readonly string[] } = {}): void {
-    const request = { agent: a1, generation: this.#generation, max, waitMs: 30_000, types };
+  claim(node: number, { max = 1, types, waitMs = 30_000 }: Partial<ClaimRequest> = {}): void {
+    const request = { agent: a1, generation: this.#generation, max, waitMs, types };
     this.world.replica(node)?.requests.claim(request, (answer) => {
       if (!answer.ok) return this.failed.push(answer.failure.code);
       if (answer.value.length > 0) this.servedBy.push(node);
@@ -90,6 +91,44 @@ describe('node: claims of one agent at several nodes', () => {
       expect(cluster.tasks).to.deep.equal([t1]);
       for (const task of [t2, t3]) expect(cluster.world.replica(0)?.state.tasks.get(task)).to.include({ state: 'pending', fence: 0 });
     });
+
+  for (const [where, step] of [
+    ['the same node', 0],
+    ['another node', 1],
+  ] as const)
+    it(`get a task without waiting, also while an assignment to a claim at ${where} is on its way`, () => {
+      const cluster = new Cluster();
+      const { world, follower } = cluster;
+      for (const task of [t1, t2]) cluster.submit(submission({ task }));
+      cluster.pass(500);
+      const { end } = world.machine(world.leader ?? 0);
+
+      cluster.claim(follower, { waitMs: 0 });
+      cluster.passUntil(() => world.machine(world.leader ?? 0).end.index > end.index);
+      cluster.claim((follower + step) % 3, { waitMs: 0 });
+      cluster.pass(1000);
+
+      const states = world
+        .replica(0)
+        ?.state.tasks.get(t2)
+        ?.history.map(({ state }) => state);
+      expect(states).to.deep.equal(['pending', 'assigned']);
+      expect(cluster.tasks).to.deep.equal([t1, t2]);
+    });
+
+  it('leave no slot open when one assignment answers all of them', () => {
+    const cluster = new Cluster();
+    for (const node of [cluster.follower, cluster.follower]) cluster.claim(node);
+    cluster.pass(500);
+    for (const task of [t1, t2]) cluster.submit(submission({ task }));
+    cluster.pass(500);
+
+    cluster.submit(submission({ task: t3 }));
+    cluster.pass(500);
+
+    expect(cluster.tasks).to.deep.equal([t1, t2]);
+    expect(cluster.world.replica(0)?.state.tasks.get(t3)).to.include({ state: 'pending', fence: 0 });
+  });
 
   it('are served from the newest on, because the connection of an earlier one may be broken without a sign', () => {
     const cluster = new Cluster();
