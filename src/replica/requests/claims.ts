@@ -294,7 +294,9 @@ export class Claims {
   #deliver(agent: AgentId): void {
     const open = [...this.#context.applier.state.tasks.assignedTo(agent)].filter((task) => this.#deliveries.isOpen(task));
     // The newest first, because the connection of an earlier one may be broken without a sign.
-    for (const claim of this.#of(agent).toReversed()) {
+    // But those for all types come last, as the leader has counted them (`takeSlot`).
+    const claims = this.#of(agent).toReversed();
+    for (const claim of claims.toSorted((a, b) => Number(a.request.types === undefined) - Number(b.request.types === undefined))) {
       const { generation, max, types } = claim.request;
       const tasks: Task[] = [];
       let text = 0;

@@ -130,6 +130,19 @@ describe('node: claims of one agent at several nodes', () => {
     expect(cluster.world.replica(0)?.state.tasks.get(t3)).to.include({ state: 'pending', fence: 0 });
   });
 
+  it('leave a task to the claim that names its type, so that one for all types has room for another', () => {
+    const cluster = new Cluster();
+    cluster.claim(0, { types: ['build'] });
+    cluster.claim(0);
+    cluster.pass(500);
+
+    cluster.submit(submission({ task: t1 }));
+    cluster.submit(submission({ task: t2, type: 'other' }));
+    cluster.pass(500);
+
+    expect(cluster.tasks).to.have.members([t1, t2]);
+  });
+
   it('are served from the newest on, because the connection of an earlier one may be broken without a sign', () => {
     const cluster = new Cluster();
     const nodes = [0, 1, 2, 1, 0];
