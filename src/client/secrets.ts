@@ -2,7 +2,7 @@ import { faultTolerance } from '../byzantine/quorum.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { commitOf } from '../crypto/sealed-records.ts';
 import { bytesOfText, maxValueBytes, openValue, sealValue, textOfBytes } from '../crypto/sealed-value.ts';
-import { systemTimers } from '../core/system-time.ts';
+import { systemClock, systemTimers } from '../core/system-time.ts';
 import { createSealKey } from '../crypto/sealing.ts';
 import { isOwnKey, type SealedSecret, type SealKeyRecord } from '../state/secrets.ts';
 import { epochsOf, type FileText, foundingOf } from '../verify/chain.ts';
@@ -147,10 +147,7 @@ export async function askForSecret(connection: Connection, name: string, openFor
  */
 export async function readSecret(connection: Connection, request: SecretRequest, waitMs = 0): Promise<string> {
   const { name, vote, payload, publicKey, privateKey } = request;
-  let decision = await decisionOf(connection, vote, 0);
-  for (let leftMs = waitMs; leftMs > 0 && decision.state === 'open'; leftMs -= voteWaitMs)
-    decision = await decisionOf(connection, vote, Math.min(leftMs, voteWaitMs));
-  const { state, outcome, certificate } = decision;
+  const { state, outcome, certificate } = await decisionWithin(connection, vote, waitMs);
   if (state === 'open') throw refused('locked', `the members have not decided yet whether ${name} may be read: vote ${vote}`);
   if (outcome !== 'approve') throw refused('locked', `the members did not approve that ${name} is read: ${outcome ?? 'no result'}`);
   await connection.request('POST', '/v1/decisions', { body: { certificate, subject: `secret:${name}`, payload }, isRepeatable: true });
@@ -179,3 +176,15 @@ interface Decision {
 
 const decisionOf = (connection: Connection, vote: string, waitMs: number): Promise<Decision> =>
   ask(connection, 'GET', `/v1/votes/${encodeURIComponent(vote)}`, { waitMs });
+
+/** Counts the wait by the clock, because a node that stops answers early. */
+async function decisionWithin(connection: Connection, vote: string, waitMs: number): Promise<Decision> {
+  const endMs = systemClock.monotonicMs() + waitMs;
+  const leftMs = (): number => Math.max(0, endMs - systemClock.monotonicMs());
+  let decision = await decisionOf(connection, vote, 0);
+  while (decision.state === 'open' && leftMs() > 0) {
+    decision = await decisionOf(connection, vote, Math.min(Math.ceil(leftMs()), voteWaitMs));
+    if (decision.state === 'open') await pause(systemTimers, Math.min(Math.ceil(leftMs()), pauseMs));
+  }
+  return decision;
+}

@@ -151,3 +151,24 @@ describe('client: reading a secret at a node that may lie', () => {
     expect(await read('c'.repeat(43))).to.have.property('code', 'locked');
   });
 });
+
+describe('client: waiting for the vote on a secret', () => {
+  const request = { name: 's', vote: 'v', payload: '', publicKey: '', privateKey: '' };
+
+  it('waits on after a node has answered early, as one does that stops', async () => {
+    const answers = [{ state: 'open' }, { state: 'open' }, { state: 'decided', outcome: 'reject' }];
+
+    const error = await readSecret({ request: async () => answers.shift() }, request, 20_000).catch((why: unknown) => why);
+
+    expect(error).to.have.property('message').that.includes('did not approve');
+  });
+
+  it('ends when its time is over, and asks a node that never waits only a few times', async () => {
+    let count = 0;
+
+    const error = await readSecret({ request: async () => ({ state: 'open', at: count++ }) }, request, 50).catch((why: unknown) => why);
+
+    expect(error).to.have.property('message').that.includes('not decided yet');
+    expect(count).to.be.at.most(5);
+  });
+});
