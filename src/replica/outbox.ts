@@ -109,6 +109,7 @@ function sizeOf(message: RaftMessage): number {
 /** Estimated size: 100 bytes, plus the fields that can be large, such as the tasks of an agent that holds thousands. */
 function bytesOf(reply: Reply): number {
   if (reply.kind === 'beat') return 100 + reply.cancelled.join('').length;
+  if (reply.kind === 'failure') return 100 + reply.failure.detail.length + JSON.stringify(reply.failure.data ?? {}).length;
   return 100 + (reply.kind === 'state' ? reply.data.length : 0);
 }
 

@@ -1,6 +1,8 @@
 import { expect } from 'chai';
+import { failure } from '../../src/core/errors.ts';
 import { nodeId, type NodeId } from '../../src/core/ids.ts';
 import { FrameOutbox } from '../../src/replica/outbox.ts';
+import { maxFrameBytes } from '../../src/wire/limits.ts';
 
 const [n1, n2] = ['n1', 'n2'].map(nodeId) as [NodeId, NodeId];
 
@@ -35,6 +37,18 @@ describe('node: what a node sends', () => {
     outbox.flush();
 
     expect(calls).to.deep.equal([n1, n2, 'flush']);
+  });
+
+  it('has room in each frame for failures, which may quote what a client has sent', () => {
+    const sizes: number[] = [];
+    const clock = { monotonicMs: () => 0, unixMs: () => 0 };
+    const outbox = new FrameOutbox(1, { clock, send: (_to, frame) => void sizes.push(frame.length) });
+    const missing = failure('not_found', `there is no key ${JSON.stringify('\u0001'.repeat(256))}`);
+    for (let id = 0; id < 6000; id++) outbox.reply(n1, id, { kind: 'failure', failure: missing });
+
+    outbox.flushReplies();
+
+    expect(Math.max(...sizes)).to.be.within(1, maxFrameBytes);
   });
 
   it('sends large entries in frames of their own, because a follower on a slow link hears its leader by whole frames', () => {

@@ -198,6 +198,8 @@ export class Questions {
 /** Estimated size: 100 bytes, plus the fields that can be large. */
 export function bytesOf(question: Question): number {
   if (question.kind === 'enact') return 100 + question.certificate.length + question.action.payload.length;
+  if (question.kind === 'members') return 100 * (1 + question.change.changes.length) + question.change.context.length;
+  if (question.kind === 'upgrade') return 100 + question.without.join('').length;
   if (question.kind === 'ttl') return 100 + 3 * question.key.length;
   if (question.kind === 'taskBeat') return 100 + (question.note?.length ?? 0);
   if (question.kind !== 'claim') return 100;

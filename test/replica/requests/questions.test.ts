@@ -56,6 +56,22 @@ describe('node: questions to the leader', () => {
       expect(frames.flatMap(idsIn)).to.have.length.above(1200);
     });
 
+  const large: readonly Question[] = [
+    { kind: 'members', change: { transition: 'auto', changes: [{ type: 'remove', node: n1 }], context: 'A'.repeat(60_000) } },
+    { kind: 'upgrade', knows: 5, holds: false, finish: true, without: Array.from({ length: 64 }, () => nodeId('n'.repeat(52))) },
+  ];
+  for (const question of large)
+    it(`each frame has room for large questions of the kind ${question.kind}`, () => {
+      const frames: Uint8Array[] = [];
+      const questions = new Questions(contextOf({ send: (_to, frame) => frames.push(frame) }), 1);
+
+      for (let i = 0; i < 3000; i++) questions.ask(question, () => {});
+      questions.flush(n2, 0);
+
+      for (const frame of frames) expect(frame.length).to.be.lessThan(maxFrameBytes);
+      expect(frames.flatMap(idsIn)).to.have.length.above(200);
+    });
+
   it('one client can neither spend all that the leader does for this node, nor delay the questions of others', () => {
     let nowMs = 0;
     const frames: Uint8Array[] = [];
