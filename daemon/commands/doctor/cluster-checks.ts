@@ -122,11 +122,21 @@ function majorityElsewhere(asked: Status, views: readonly MemberView[]): string 
   );
 }
 
+/** A voter that missed a joining refuses the new node, until a voter that it knows tells it. All those may be gone. */
+function missedJoining(asked: Status, views: readonly MemberView[]): string | undefined {
+  const own = asked.members.find(({ nodeId }) => nodeId === asked.nodeId);
+  if (own === undefined || asked.leader !== null) return undefined;
+  const hasMissed = ({ appliedIndex, members }: Status): boolean =>
+    appliedIndex < asked.appliedIndex && members.every(({ nodeId }) => nodeId !== asked.nodeId);
+  const name = views.find(({ voter, status }) => voter && status !== undefined && hasMissed(status))?.name;
+  return name && `${name} has missed that ${asked.name} joined: restart ${name} with \`--join ${own.http}\`, without a token`;
+}
+
 /** Checks whether the cluster serves, as far as the asked node knows. */
 function serviceChecks(asked: Status, views: readonly MemberView[]): readonly Check[] {
   const leader = asked.members.find(({ nodeId }) => nodeId === asked.leader?.nodeId);
   const lost = lostStores(asked, views);
-  const elsewhere = majorityElsewhere(asked, views);
+  const elsewhere = majorityElsewhere(asked, views) ?? missedJoining(asked, views);
   const member: Check = {
     name: 'member',
     ok: !asked.removed,

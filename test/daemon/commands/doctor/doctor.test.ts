@@ -245,6 +245,18 @@ describe('daemon: health of a cluster', () => {
       expect(check.next).to.contain('node-1 leads the others: restore the links of node-3');
   });
 
+  it('says how to introduce a new node to a voter that missed its joining, not that a majority is lost', () => {
+    const alone = { leader: null, partition: { state: 'minority', reachable: [] } };
+    const asked = statusOf('node-3', { ...alone, appliedIndex: 5 });
+    const advice = (appliedIndex: number): string | undefined => {
+      const seen = views({ 'node-1': undefined, 'node-2': { ...alone, appliedIndex, members: members.slice(0, 2) }, 'node-3': asked });
+      return healthChecks(asked, seen).find(({ name }) => name === 'quorum')?.next;
+    };
+
+    expect(advice(4)).to.equal('node-2 has missed that node-3 joined: restart node-2 with `--join http://node-3:7401`, without a token');
+    expect(advice(6), 'it has seen a removal').not.to.contain('--join');
+  });
+
   it('is unavailable without a leader, though a member is missing too', () => {
     const asked = statusOf('node-2', { leader: null });
     const checks = healthChecks(asked, views({ 'node-1': undefined, 'node-2': asked }));
