@@ -27,7 +27,7 @@ export interface TransportStats {
   readonly framesReceived: number;
   readonly bytesSent: number;
   readonly bytesReceived: number;
-  /** Frames dropped because a peer's queue was full. */
+  /** Frames dropped because a peer's queue was full, or they were too large. */
   readonly framesDropped: number;
   /** Connections refused because the peer is not a member. */
   readonly strangersRefused: number;
@@ -119,9 +119,16 @@ export class PeerLink {
 
   /** Queues a frame. It is sent at the end of this turn of the event loop, in one write with all others of the turn. */
   send(frame: Uint8Array): void {
-    assert(frame.length > 0 && frame.length <= this.#parts.limits.maxFrameBytes, 'a frame has 1 to maxFrameBytes bytes');
+    const { peer, limits, counters, logger } = this.#parts;
+    assert(frame.length > 0, 'a frame is not empty');
     if (this.#outgoing === undefined) return;
-    this.#parts.counters.framesDropped += this.#queue.push(frame);
+    // Senders estimate sizes, which clients influence. So a wrong estimate must not end the node.
+    if (frame.length > limits.maxFrameBytes) {
+      counters.framesDropped++;
+      logger.error({ peer, bytes: frame.length }, 'dropped a frame that is too large to send; this is a bug');
+      return;
+    }
+    counters.framesDropped += this.#queue.push(frame);
     this.#scheduleFlush();
   }
 

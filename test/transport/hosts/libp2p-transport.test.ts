@@ -92,6 +92,18 @@ describe('transport: links of libp2p', () => {
     expect(rests[1]).to.be.above(20);
   });
 
+  it('drop a frame that is too large, and say so, because the requests of clients decide its size', async () => {
+    const [from, to] = await cluster.startLinked(2);
+    if (from === undefined || to === undefined) throw new Error('two nodes');
+
+    from.transport.send(to.id, new Uint8Array(8 * 1024 * 1024 + 1));
+    from.transport.send(to.id, Uint8Array.of(1));
+    await eventually(() => to.recorder.frames.length === 1, 'the next frame');
+
+    expect(from.transport.stats.framesDropped).to.equal(1);
+    expect(from.log.lines.filter(({ level }) => level === 'error')).to.have.length(1);
+  });
+
   it('are retried without end, and come up when the peer appears after many failures', async () => {
     const [first, second] = await seatsOf(2);
     const members = [first.member, second.member];
