@@ -4,7 +4,7 @@ import { type HttpsOptions, secureFetch } from '../../src/client/secure-fetch.ts
 import { pause as pauseBy } from '../../src/client/timers.ts';
 import { systemTimers } from '../../src/core/system-time.ts';
 import { isDistrust } from '../../src/core/connect-errors.ts';
-import { adviceOf, CliError, exitCodeOf, interrupted, usageError } from './errors.ts';
+import { adviceOf, CliError, exitCodeOf, exitCodes, interrupted, usageError } from './errors.ts';
 
 /** A failed request: an answer other than 2xx, or no answer. */
 export class ApiError extends CliError {
@@ -45,6 +45,8 @@ export interface HttpSettings {
   readonly onMissing?: (cell: number, detail: string) => void;
 }
 
+const [outageMs, retryMs] = [60_000, 250];
+
 const missingSchema = z.object({ missingCells: z.array(z.object({ cell: z.number(), detail: z.string() })) });
 const cellsSchema = z.object({ endpoints: z.array(z.array(z.string())) });
 
@@ -70,6 +72,21 @@ export class Http {
     if (onMissing !== undefined && typeof answer === 'object' && answer !== null && 'missingCells' in answer)
       for (const each of missingSchema.parse(answer).missingCells) onMissing(each.cell, each.detail);
     return answer;
+  }
+
+  /**
+   * A read that waits. If no node can answer, as during a restart, it is repeated without its wait: for `outageMs`, and
+   * at most until `endMs`.
+   */
+  async awaited(path: string, { waitMs, ...init }: RequestOptions & { readonly waitMs: number }, endMs: number): Promise<unknown> {
+    for (let untilMs: number | undefined; ; await pause(retryMs, this.#settings.signal)) {
+      try {
+        return await this.request('GET', path, untilMs === undefined ? { ...init, waitMs } : init);
+      } catch (error) {
+        untilMs ??= Math.min(endMs, performance.now() + outageMs);
+        if (!(error instanceof CliError) || error.exitCode !== exitCodes.unavailable || performance.now() >= untilMs) throw error;
+      }
+    }
   }
 
   get cell(): number | undefined {

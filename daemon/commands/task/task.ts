@@ -7,7 +7,6 @@ import { askedCell } from '../../cli/cells.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
 import { factLines, gateLines, pairsText } from '../../cli/facts.ts';
-import { pause } from '../../cli/http.ts';
 import { readText } from '../../cli/payload.ts';
 import { byFlag, personOf } from '../../cli/person.ts';
 import { openSession, type Session } from '../../cli/session.ts';
@@ -215,39 +214,29 @@ function addList(task: Command, context: Context): void {
 const isCutOff = (error: unknown): error is CliError =>
   error instanceof CliError && (error.exitCode === exitCodes.interrupted || error.exitCode === exitCodes.timeout);
 
-const isUnavailable = (error: unknown): error is CliError => error instanceof CliError && error.exitCode === exitCodes.unavailable;
-
 const terminal: ReadonlySet<string> = new Set(['succeeded', 'dead', 'cancelled', 'expired']);
 
-/** Waits until a task has ended, and prints it. Without --timeout, only `outageMs` without a node end the wait. */
+/** Waits until a task has ended, and prints it. Waits forever without --timeout, unless no node answers for long. */
 async function waitFor(id: string, { http, printer, settings }: Session): Promise<void> {
   const endMs = performance.now() + (settings.givenTimeoutMs ?? Infinity);
   const answer = await ended(id, { http, settings }, endMs).catch((error: unknown) => {
-    throw isCutOff(error) || isUnavailable(error) ? withStep(error, `keep waiting with \`quorate task wait ${id}\``) : error;
+    const isOpen = isCutOff(error) || (error instanceof CliError && error.exitCode === exitCodes.unavailable);
+    throw isOpen ? withStep(error, `keep waiting with \`quorate task wait ${id}\``) : error;
   });
   const task = taskSchema.parse(answer);
   printer.value(answer, () => describe(task));
   if (task.state !== 'succeeded') throw new CliError(exitCodes.error, `task ${id} is ${task.state}`, `see \`quorate task get ${id}\``);
 }
 
-/** How long a wait goes on while no node can answer, as during a restart, and the pause between its tries. */
-const [outageMs, retryMs] = [60_000, 250];
-
 async function ended(id: string, { http, settings: { consistency } }: Pick<Session, 'http' | 'settings'>, endMs: number): Promise<unknown> {
-  const ask = (wait: { readonly waitMs?: number }) => http.request('GET', taskPath(id), { query: { consistency }, ...wait });
-  // A request without a wait shows at once that a node answers.
-  const askAgain = async (error: unknown, untilMs: number): Promise<unknown> => {
-    if (!isUnavailable(error) || performance.now() >= untilMs) throw error;
-    await pause(retryMs);
-    return await ask({}).catch((again: unknown) => askAgain(again, untilMs));
-  };
-  for (let answer = await ask({}); ; ) {
-    const { state } = taskSchema.parse(answer);
-    if (terminal.has(state)) return answer;
+  // The first request doesn't wait, and so shows at once that a node answers.
+  let answer = await http.request('GET', taskPath(id), { query: { consistency } });
+  for (let { state } = taskSchema.parse(answer); !terminal.has(state); { state } = taskSchema.parse(answer)) {
     if (performance.now() >= endMs) throw new CliError(exitCodes.timeout, `task ${id} is still ${state}`);
     const waitMs = Math.max(1, Math.min(30_000, Math.ceil(endMs - performance.now())));
-    answer = await ask({ waitMs }).catch((error: unknown) => askAgain(error, Math.min(endMs, performance.now() + outageMs)));
+    answer = await http.awaited(taskPath(id), { query: { consistency }, waitMs }, endMs);
   }
+  return answer;
 }
 
 function describe({ id, type, state, attempt, agent, progress, note, result, error }: TaskAnswer): string {

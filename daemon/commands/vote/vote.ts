@@ -155,7 +155,7 @@ function addReading(vote: Command, context: Context): void {
     });
 }
 
-/** Waits until the vote has ended. Waits forever without --timeout. */
+/** Waits until the vote has ended. Waits forever without --timeout, unless no node answers for long. */
 export async function decided(answer: unknown, { http, settings, printer }: Session): Promise<unknown> {
   const endMs = performance.now() + (settings.givenTimeoutMs ?? Number.POSITIVE_INFINITY);
   let latest = answer;
@@ -167,7 +167,7 @@ export async function decided(answer: unknown, { http, settings, printer }: Sess
         `the vote ${vote.id} is still open`,
         `see \`quorate vote get ${vote.id}\`; it may still be decided`,
       );
-    latest = await http.request('GET', pathOf(vote.id), { waitMs: leftMs });
+    latest = await http.awaited(pathOf(vote.id), { waitMs: leftMs }, endMs);
     const { id } = voteSchema.parse(latest);
     if (id !== vote.id)
       printer.note(`Membership changed before ${vote.id} was decided. The vote continues as ${id}; cast your ballots again.`);
