@@ -1,2 +1,2 @@
 #!/usr/bin/env node
-import '../dist/bundle/main.js';
+await import(process.argv[2] === 'start' ? '../dist/bundle/launch.js' : '../dist/bundle/main.js');

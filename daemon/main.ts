@@ -5,4 +5,5 @@ import { createProgram } from './program.ts';
 process.on('uncaughtExceptionMonitor', (error) => {
   error.stack = inSources(error.stack ?? '');
 });
-await runProgram((context) => createProgram(context, process.argv.slice(2)));
+// Not awaited, because this file also becomes a script (`launch.ts`).
+void runProgram((context) => createProgram(context, process.argv.slice(2)));

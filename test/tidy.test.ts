@@ -55,7 +55,7 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   yaml: ['daemon'],
   'node:fs': ['src/storage', 'src/transport', 'src/api', 'src/client', 'src/node', 'daemon', 'sim', 'tools'],
   'node:crypto': ['src/mcp', 'src/crypto', 'src/api', 'src/client', 'src/node', 'daemon', 'sim/testing'],
-  'node:zlib': ['src/storage', 'src/wire'],
+  'node:zlib': ['src/storage', 'src/wire', 'daemon'],
   'node:': [
     'src/mcp',
     'src/storage',

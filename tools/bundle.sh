@@ -3,7 +3,7 @@
 # Commands are loaded lazily, so each gets a file of its own (--splitting). Packages with native code stay outside.
 set -e
 rm -rf dist/bundle
-esbuild daemon/main.ts daemon/commands/bench/gossip-hosts.ts daemon/commands/bench/idle-agents.ts \
+esbuild daemon/main.ts daemon/launch.ts daemon/commands/bench/gossip-hosts.ts daemon/commands/bench/idle-agents.ts \
   daemon/commands/bench/queue-worker.ts daemon/node/faults/reviver.ts \
   --bundle --splitting --format=esm --platform=node --target=node20.19 \
   --external:level --external:msgpackr \
@@ -11,6 +11,16 @@ esbuild daemon/main.ts daemon/commands/bench/gossip-hosts.ts daemon/commands/ben
   --banner:js="const require=process.getBuiltinModule('module').createRequire(import.meta.url);" \
   --sourcemap --sources-content=false \
   --entry-names=[name] --outdir=dist/bundle --log-level=warning
+# The same as one function, which daemon/launch.ts calls.
+esbuild daemon/main.ts \
+  --bundle --format=cjs --platform=node --target=node20.19 --supported:dynamic-import=false \
+  --external:level --external:msgpackr \
+  --minify-syntax --minify-whitespace \
+  --legal-comments=external \
+  --define:import.meta.url=bundleUrl --define:import.meta.resolve=resolveImport \
+  --banner:js='(function(require,bundleUrl,resolveImport){' --footer:js='})' \
+  --sourcemap --sources-content=false \
+  --outfile=dist/bundle/daemon.js --log-level=warning
 # The dashboard. The names of its files have a hash of their content, so that browsers may keep them.
 rm -rf dist/ui
 esbuild ui/main.tsx ui/style.css --bundle --format=esm --target=es2023 --minify \

@@ -1,3 +1,4 @@
+import { channel } from 'node:diagnostics_channel';
 import { rm } from 'node:fs/promises';
 import type { Server } from 'node:http';
 import { availableParallelism, totalmem } from 'node:os';
@@ -24,6 +25,7 @@ import { createLogger, logLines } from './logger.ts';
 import { unusedFile } from './moved-aside.ts';
 import { checkRecovered } from './new-cluster.ts';
 import { asOwner, deniedCodes, readKey } from './node-key.ts';
+import { startedChannel } from './started.ts';
 import { reachOf, Succession } from './succession.ts';
 import { readTelemetry } from './telemetry.ts';
 import { readTls, renewOnHangup } from './tls.ts';
@@ -98,6 +100,7 @@ export async function runNode(
       onLeft: (why) => end.stop(why),
       onPromotion: succession.take,
     });
+    channel(startedChannel).publish({});
     logger.info(addressesOf(settings, api.port), 'ready');
     const stopFaults = devFaults ? followFaults((links) => chaos.partition(links), join(dataDir, faultsFile), logger) : () => {};
     if (joining !== undefined && !isNew) await findMembers(node, joining.url, ask, context.interrupt, logger);

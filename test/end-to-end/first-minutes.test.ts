@@ -37,7 +37,7 @@ describe('end to end: the package, installed in an empty folder', function () {
     const files = await run('sh', '-c', 'cd node_modules/quorate && find . -type f');
 
     expect(files).to.include('./bin/quorate.js').and.include('./README.md').and.include('./dist/src/client/index.d.ts');
-    expect(files).to.not.match(/\/test\//);
+    expect(files).to.not.match(/\/test\/|\.cache/);
   });
 
   it('runs by npx, and has the client for Python', async () => {
@@ -70,6 +70,7 @@ describe('end to end: the package, installed in an empty folder', function () {
     expect(readme).to.include(`npx quorate task submit count --requires text --payload '"to be or not to be"' --wait`);
     expect(done).to.match(/succeeded[^]*result\s+6/);
     expect(status).to.match(/node-1 .*no answer/);
+    expect(await run('ls', 'node_modules/quorate/dist/bundle')).to.match(/^daemon\.js\.\d+\.cache$/m);
   });
 
   it('gives programs a client', async () => {
