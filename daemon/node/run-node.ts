@@ -100,7 +100,6 @@ export async function runNode(
       onLeft: (why) => end.stop(why),
       onPromotion: succession.take,
     });
-    channel(startedChannel).publish({});
     logger.info(addressesOf(settings, api.port), 'ready');
     const stopFaults = devFaults ? followFaults((links) => chaos.partition(links), join(dataDir, faultsFile), logger) : () => {};
     if (joining !== undefined && !isNew) await findMembers(node, joining.url, ask, context.interrupt, logger);
@@ -207,6 +206,7 @@ async function serveClients(
   const api = await startApi(node.service, { ...where, ...names, ...parts, ...access }).catch((error: unknown) => {
     throw cannotListen(error, settings);
   });
+  channel(startedChannel).publish({});
   if (tls === undefined) return api;
   const endRenewals = renewOnHangup(
     () => readTls(dataDir, settings),
