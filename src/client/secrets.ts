@@ -1,5 +1,5 @@
 import { faultTolerance } from '../byzantine/quorum.ts';
-import { failure, QuorateError } from '../core/errors.ts';
+import { codeOf, failure, QuorateError } from '../core/errors.ts';
 import { commitOf } from '../crypto/sealed-records.ts';
 import { bytesOfText, maxValueBytes, openValue, sealValue, textOfBytes } from '../crypto/sealed-value.ts';
 import { systemClock, systemTimers } from '../core/system-time.ts';
@@ -7,6 +7,7 @@ import { createSealKey } from '../crypto/sealing.ts';
 import { isOwnKey, type SealedSecret, type SealKeyRecord } from '../state/secrets.ts';
 import { epochsOf, type FileText, foundingOf } from '../verify/chain.ts';
 import type { Method, RequestOptions } from './http.ts';
+import { mayPass } from './session.ts';
 import { pause } from './timers.ts';
 
 /** Sends a request to the cluster and returns the answer's JSON. */
@@ -177,13 +178,19 @@ interface Decision {
 const decisionOf = (connection: Connection, vote: string, waitMs: number): Promise<Decision> =>
   ask(connection, 'GET', `/v1/votes/${encodeURIComponent(vote)}`, { waitMs });
 
-/** Counts the wait by the clock, because a node that stops answers early. */
+const outages: ReadonlySet<string> = new Set([...mayPass, 'overloaded']);
+
+/** Counts the wait by the clock, because a node that stops answers early. The wait outlasts that node's restart. */
 async function decisionWithin(connection: Connection, vote: string, waitMs: number): Promise<Decision> {
   const endMs = systemClock.monotonicMs() + waitMs;
   const leftMs = (): number => Math.max(0, endMs - systemClock.monotonicMs());
   let decision = await decisionOf(connection, vote, 0);
   while (decision.state === 'open' && leftMs() > 0) {
-    decision = await decisionOf(connection, vote, Math.min(Math.ceil(leftMs()), voteWaitMs));
+    try {
+      decision = await decisionOf(connection, vote, Math.min(Math.ceil(leftMs()), voteWaitMs));
+    } catch (error) {
+      if (!outages.has(codeOf(error)) || leftMs() <= pauseMs) throw error;
+    }
     if (decision.state === 'open') await pause(systemTimers, Math.min(Math.ceil(leftMs()), pauseMs));
   }
   return decision;

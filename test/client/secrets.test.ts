@@ -5,7 +5,7 @@ import { encodeConfiguration } from '../../src/byzantine/encoding/encoding.ts';
 import { peerIdOf, publicKeyOf } from '../../src/byzantine/encoding/peer-id.ts';
 import { putSecret, readSecret } from '../../src/client/secrets.ts';
 import { defined } from '../../src/core/assert.ts';
-import { QuorateError } from '../../src/core/errors.ts';
+import { failure, QuorateError } from '../../src/core/errors.ts';
 import { nodeId } from '../../src/core/ids.ts';
 import { nodeHashes, signingKey } from '../../src/crypto/node.ts';
 import { commitOf, type SealedValue } from '../../src/crypto/sealed-records.ts';
@@ -161,6 +161,24 @@ describe('client: waiting for the vote on a secret', () => {
     const error = await readSecret({ request: async () => answers.shift() }, request, 20_000).catch((why: unknown) => why);
 
     expect(error).to.have.property('message').that.includes('did not approve');
+  });
+
+  const down = (): Promise<never> => Promise.reject(new QuorateError(failure('unavailable', 'no node answers')));
+
+  it('waits on while its only node restarts', async () => {
+    const answers = [{ state: 'open' }, undefined, { state: 'decided', outcome: 'reject' }];
+
+    const error = await readSecret({ request: async () => answers.shift() ?? down() }, request, 20_000).catch((why: unknown) => why);
+
+    expect(error).to.have.property('message').that.includes('did not approve');
+  });
+
+  it('says that no node answers if none is back in time', async () => {
+    const answers = [{ state: 'open' }];
+
+    const error = await readSecret({ request: async () => answers.shift() ?? down() }, request, 50).catch((why: unknown) => why);
+
+    expect(error).to.have.property('code', 'unavailable');
   });
 
   it('ends when its time is over, and asks a node that never waits only a few times', async () => {
