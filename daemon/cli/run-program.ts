@@ -141,6 +141,7 @@ const context: Context = {
 
 /** Runs the command that the arguments name, and ends the process with its exit code. */
 export async function runProgram(create: (context: Context) => Command | Promise<Command>): Promise<void> {
+  process.once('beforeExit', failUnfinished);
   const program = await create(context);
   try {
     await program.parseAsync(process.argv);
@@ -148,6 +149,13 @@ export async function runProgram(create: (context: Context) => Command | Promise
   } catch (error) {
     end(reportFailure(error, program, process.argv.slice(2), context));
   }
+}
+
+/** Node.js ends a process that has nothing left to do with 0, even if its command still waits. */
+function failUnfinished(): void {
+  if (process.exitCode !== undefined) return;
+  context.err('quorate: the command has stopped before its end; this is a bug\n');
+  process.exitCode = exitCodes.error;
 }
 
 /** Ends the process when its output is written: a pipe takes 64 KiB, and then waits for its reader. */
