@@ -33,9 +33,9 @@ export const maxSharedBeats = 64;
 export const snapshotChunkBytes = 256 * 1024;
 /**
  * Larger than a chunk's usual size, because one large record makes a larger chunk. A follower that can't read a chunk
- * never gets the state.
+ * never gets the state. The largest command may triple: each byte that isn't UTF-8 is read as U+FFFD.
  */
-export const maxChunkBytes = 12 * snapshotChunkBytes;
+export const maxChunkBytes = 14 * snapshotChunkBytes;
 /** Limit of chunks, which is 256 GiB, so that an endless snapshot can't fill a follower's disk. */
 export const maxSnapshotChunks = 2 ** 20;
 /** Limit of a message to a swarm, as JSON text. */

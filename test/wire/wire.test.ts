@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
 import { agentId, nodeId, taskId } from '../../src/core/ids.ts';
+import { maxKeyLength, maxValueLength } from '../../src/state/bounds.ts';
 import type { Command, SessionCommand } from '../../src/state/commands.ts';
 import type { CommandResult } from '../../src/state/results.ts';
 import { Flaw } from '../../src/state/field.ts';
@@ -17,6 +18,7 @@ import {
 } from '../../src/wire/commands.ts';
 import { linkVersions } from '../../src/core/link-versions.ts';
 import { decodeFrame, encodeFrame, type Frame, maxHeads } from '../../src/wire/frames.ts';
+import { snapshotChunkBytes } from '../../src/wire/limits.ts';
 import { pack } from '../../src/wire/pack.ts';
 import { decodeSnapshot, encodeSnapshot } from '../../src/wire/snapshot.ts';
 import { submission } from '../state/support.ts';
@@ -338,6 +340,20 @@ describe('wire: snapshots', () => {
     const frame = { kind: 'raft', unixMs: 1, messages: messages.map((m) => (m.type === 'InstallSnapshot' ? { ...m, data } : m)) } as const;
 
     expect(decodeFrame(7, encodeFrame(7, frame))).to.be.an('object');
+  });
+
+  it('sends a follower a full chunk with a value whose bytes were not UTF-8, and so have tripled', () => {
+    const command: Command = { op: 'PutKey', key: '~'.repeat(maxKeyLength), value: '~'.repeat(maxValueLength), ifVersion: undefined };
+    const bytes = encodeSessionCommand({ session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command });
+    const sent = decodeSessionCommand(bytes.map((byte) => (byte === 0x7e ? 0xff : byte)));
+    const state = new ClusterState();
+    if (!(sent instanceof Flaw)) state.apply(1, 1, sent, []);
+    const before = ['key', 'k', 'v'.repeat(snapshotChunkBytes - 1024)];
+    const [data = new Uint8Array()] = encodeSnapshot([before, ...state.snapshot()], snapshotChunkBytes);
+    const chunks = messages.flatMap((message) => (message.type === 'InstallSnapshot' ? [{ ...message, data }] : []));
+
+    expect(data.length).to.be.greaterThan(snapshotChunkBytes + 3 * maxValueLength);
+    expect(decodeFrame(1, encodeFrame(1, { kind: 'raft', unixMs: 0, messages: chunks }))).to.not.equal('malformed');
   });
 
   it('refuses a chunk that was cut or has more', () => {

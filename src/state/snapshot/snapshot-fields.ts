@@ -9,8 +9,8 @@ import type { Amounts, TaskState } from '../../tasks/task.ts';
 export type SnapshotValue = null | boolean | number | string | readonly SnapshotValue[];
 
 /**
- * One record of a snapshot: its kind, then its fields by position. At most about 1.3 MiB of UTF-8 (a key with its
- * value, or a task with payload and result); most are far below 1 KiB.
+ * One record of a snapshot: its kind, then its fields by position. At most about 3 MiB of UTF-8 (a key with its
+ * value, see `maxChunkBytes`); most are far below 1 KiB.
  */
 export type SnapshotRecord = readonly SnapshotValue[];
 
