@@ -1,4 +1,4 @@
-import { isNoticed, type ToldEvent } from '../replica/event-log.ts';
+import { isNewAfter, isNoticed, type ToldEvent } from '../replica/event-log.ts';
 import type { NodeService } from '../node/service.ts';
 import { encodeEvents, sizeOf } from '../wire/stream.ts';
 import { followInTurns } from './new-events.ts';
@@ -86,9 +86,7 @@ export class EventFeed {
   /** A client that comes from another node may be ahead of this one, so earlier events are not sent again. */
   #wanted(events: readonly ToldEvent[]): readonly ToldEvent[] {
     return events.filter(
-      (event) =>
-        (event.index > this.#from || isNoticed(event)) &&
-        (this.#kinds.length === 0 || event.kind === 'gap' || this.#kinds.includes(event.kind)),
+      (event) => isNewAfter(event, this.#from) && (this.#kinds.length === 0 || event.kind === 'gap' || this.#kinds.includes(event.kind)),
     );
   }
 }

@@ -95,6 +95,13 @@ export const isNoticed = ({ kind }: { readonly kind: ToldEvent['kind'] }): boole
   kind === 'vote' || kind === 'partition' || kind === 'divergence' || kind === 'autopilot';
 
 /**
+ * Whether an event that happens now is new to a reader that began after `index`. A node that lags behind reaches events
+ * that the reader has from another one. Progress writes no entry, so in a quiet cluster all of it has the same index.
+ */
+export const isNewAfter = (event: ToldEvent, index: LogIndex): boolean =>
+  event.index > index || isNoticed(event) || (event.index === index && event.kind === 'task' && event.progress !== undefined);
+
+/**
  * Limit of events kept for watchers that reconnect: a few seconds of full load, or hours of normal use. A vote counts
  * once for each of its items, and a note once more for each 256 characters.
  */

@@ -1,6 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { expect } from 'chai';
 import { eventRoutes } from '../../src/api/routes/events.ts';
+import { EventFeed } from '../../src/api/stream-events.ts';
+import { eventTurns } from '../../src/api/stream-room.ts';
 import type { ToldEvent } from '../../src/replica/event-log.ts';
 import { Http } from '../../src/client/http.ts';
 import { systemTimers } from '../../src/core/system-time.ts';
@@ -54,6 +56,33 @@ describe('api: readers of events', () => {
 
     expect(idle.some(({ isCutOff }) => isCutOff)).to.equal(true);
     expect(late.isCutOff).to.equal(false);
+  });
+
+  it('get the progress that is reported at the index after which they began, and nothing else up to it', () => {
+    const listeners: ((events: readonly ToldEvent[]) => void)[] = [];
+    const subscribe = (listener: (typeof listeners)[number]): (() => void) => {
+      listeners.push(listener);
+      return () => {};
+    };
+    const node = { onRemoved() {}, subscribe, eventsAfter: () => [] } as unknown as NodeService;
+    const [overHttp, overStream]: [string[], string[]] = [[], []];
+    const connection = new AbortController();
+    const raw = Object.assign(new IdleReader(), { write: (text: string) => overHttp.push(text) });
+    const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
+    const context = { header: () => undefined, by: 'reader', check() {}, signal: connection.signal, reply } as never;
+    void eventRoutes(node)[0]?.handle({ params: {}, query: { from: '7' }, body: undefined }, context);
+    const send = (bytes: Uint8Array): void => void overStream.push(Buffer.from(bytes).toString());
+    new EventFeed(node, eventTurns(systemTimers), { from: 7, ts: 0, kinds: [] }, send).goOn();
+
+    const events = [
+      { kind: 'task', index: 6, task: 'task-earlier', progress: 0.1 },
+      { kind: 'task', index: 7, task: 'task-logged' },
+      { kind: 'task', index: 7, task: 'task-reported', progress: 0.2 },
+    ] as unknown as ToldEvent[];
+    for (const listener of listeners) listener(events);
+    connection.abort();
+
+    for (const got of [overHttp, overStream]) expect(got.join().match(/task-[a-z]+/g)).to.eql(['task-reported']);
   });
 
   it('have a limit, of which one client may use half', () => {

@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { systemTimers } from '../../core/system-time.ts';
-import { isNoticed, type ToldEvent } from '../../replica/event-log.ts';
+import { isNewAfter, isNoticed, type ToldEvent } from '../../replica/event-log.ts';
 import { Room } from '../../intake/room.ts';
 import type { NodeService } from '../../node/service.ts';
 import { sourceOf } from '../client-port.ts';
@@ -58,10 +58,7 @@ export function eventRoutes(node: NodeService): Route[] {
         const asked = new Set<string>(kinds);
         // A node that lags behind reaches events that the reader already has from another node.
         const wantedOf = (events: readonly ToldEvent[]): readonly ToldEvent[] =>
-          events.filter(
-            (event) =>
-              (asked.size === 0 || event.kind === 'gap' || asked.has(event.kind)) && (event.index > (start ?? 0) || isNoticed(event)),
-          );
+          events.filter((event) => (asked.size === 0 || event.kind === 'gap' || asked.has(event.kind)) && isNewAfter(event, start ?? 0));
         /** Returns false if the reader leaves too much unread, or would if it got all of these. */
         const send = (wanted: readonly ToldEvent[]): boolean => {
           if (wanted.length === 0) return true;
