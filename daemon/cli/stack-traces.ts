@@ -10,7 +10,7 @@ export function inSources(text: string): string {
   return text.replace(/(file:[^\s"()]+\.js):(\d+):(\d+)/g, (place: string, file: string, line: string, column: string) => {
     if (!maps.has(file)) maps.set(file, readMap(file));
     const map = maps.get(file);
-    const [source = -1, sourceLine = 0, sourceColumn = 0] = map === undefined ? [] : placeOf(map.mappings, Number(line), Number(column));
+    const [source = -1, sourceLine = 0, sourceColumn = 0] = map === undefined ? [] : placeOf(map, Number(line), Number(column));
     const path = map?.sources[source];
     return path === undefined ? place : `${new URL(path, file).href}:${sourceLine + 1}:${sourceColumn + 1}`;
   });
@@ -19,11 +19,13 @@ export function inSources(text: string): string {
 interface SourceMap {
   readonly sources: readonly string[];
   readonly mappings: string;
+  /** Where the lines begin that were read so far, so that a trace with many places reads the mappings only once. */
+  readonly lines: { readonly at: number; readonly fields: readonly number[] }[];
 }
 
 function readMap(file: string): SourceMap | undefined {
   try {
-    return JSON.parse(readFileSync(new URL(`${file}.map`), 'utf8'));
+    return { ...JSON.parse(readFileSync(new URL(`${file}.map`), 'utf8')), lines: [] };
   } catch {
     return undefined;
   }
@@ -34,20 +36,24 @@ const digitOf = Uint8Array.from({ length: 128 }, (_, code) => digits.indexOf(Str
 
 /**
  * Returns source, line and column, counted from 0, of a place whose line and column count from 1. Reads the mappings
- * (ECMA-426) only up to that line and keeps nothing. The class `SourceMap` of Node.js takes 0.5 s and 45 MB for the
- * largest file.
+ * (ECMA-426) only up to that line. The class `SourceMap` of Node.js takes 0.5 s and 45 MB for a file of 2 MB.
  */
-function placeOf(mappings: string, line: number, column: number): readonly number[] {
+function placeOf({ mappings, lines }: SourceMap, line: number, column: number): readonly number[] {
   let found: readonly number[] = [];
+  const first = Math.max(1, Math.min(line, lines.length));
+  const start = (lines[first - 1] ??= { at: 0, fields: [0, 0, 0, 0, 0] });
   // Column in the bundle, then source, line, column and name. Each is relative to the one before.
-  const fields = [0, 0, 0, 0, 0];
-  for (let at = 0, atLine = 1, field = 0, value = 0, shift = 0; at < mappings.length; at++) {
+  const fields = [...start.fields];
+  for (let at = start.at, atLine = first, field = 0, value = 0, shift = 0; at < mappings.length; at++) {
     const code = mappings.charCodeAt(at);
     const isEndOfLine = code === 59;
     if (isEndOfLine || code === 44) {
       field = 0;
       if (isEndOfLine && atLine++ === line) break;
-      if (isEndOfLine) fields[0] = 0;
+      if (isEndOfLine) {
+        fields[0] = 0;
+        lines[atLine - 1] = { at: at + 1, fields: [...fields] };
+      }
       continue;
     }
     const digit = digitOf[code] ?? 0;

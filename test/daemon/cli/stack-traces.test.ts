@@ -26,6 +26,15 @@ describe('daemon: stack traces', () => {
     );
   });
 
+  it("name the same places in the daemon's script together as one by one", () => {
+    const places = [300, 2, 900, 300, 301, 0, 99_999, 600].map((line) => `at ${new URL('daemon.js', bundle).href}:${line}:5000`);
+
+    const told = inSources(places.join('\n')).split('\n');
+
+    expect(told).to.deep.equal(places.map(inSources));
+    expect(told).to.not.deep.equal(places);
+  });
+
   it('keep places that no map has', () => {
     const text = 'at run (file:///nowhere/a.js:1:2)\n    at node:net:1:2';
 
