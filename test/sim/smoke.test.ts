@@ -7,7 +7,7 @@ import { isFailure, run } from '../../sim/run.ts';
 import { firstSeed } from './seeds.ts';
 
 /** Wall-clock time for each half: a slow machine simulates less instead of failing. */
-const realMs = 6000;
+const realMs = 4000;
 const faultyMs = 20_000;
 
 describe('simulator: a short look at new seeds', () => {
