@@ -1,4 +1,4 @@
-import { isNewAfter, isNoticed, type ToldEvent } from '../replica/event-log.ts';
+import { type EventPlace, isNewAfter, placeAfter, type ToldEvent } from '../replica/event-log.ts';
 import type { NodeService } from '../node/service.ts';
 import { encodeEvents, sizeOf } from '../wire/stream.ts';
 import { followInTurns } from './new-events.ts';
@@ -24,8 +24,7 @@ export class EventFeed {
   readonly #turns: FairTurns;
   readonly #kinds: readonly string[];
   readonly #send: (events: Uint8Array) => void;
-  #from: number;
-  #ts: number;
+  #place: EventPlace;
   #unsubscribe = (): void => {};
   /** True until it has sent all past events, or was ended. */
   isBehind = true;
@@ -38,15 +37,14 @@ export class EventFeed {
   ) {
     this.#node = node;
     this.#turns = turns;
-    this.#from = from;
-    this.#ts = ts;
+    this.#place = { index: from, ts };
     this.#kinds = kinds;
     this.#send = send;
   }
 
   /** Sends the next part of the past and returns its approximate size. */
   goOn(): number {
-    const past = this.#wanted(this.#node.eventsAfter(this.#from, this.#ts));
+    const past = this.#wanted(this.#node.eventsAfter(this.#place.index, this.#place.ts));
     let [count, bytes] = [0, 0];
     for (const event of past) {
       const next = past[++count];
@@ -54,11 +52,8 @@ export class EventFeed {
       if (bytes > partBytes && isLastOfId(event, next)) break;
     }
     const part = past.slice(0, count);
-    const last = part.at(-1);
-    if (last !== undefined) {
-      this.#send(encodeEvents(part));
-      [this.#from, this.#ts] = [last.index, isNoticed(last) && 'ts' in last ? last.ts : 0];
-    }
+    if (part.length > 0) this.#send(encodeEvents(part));
+    for (const event of part) this.#place = placeAfter(this.#place, event);
     this.isBehind = part.length < past.length;
     if (!this.isBehind)
       this.#unsubscribe = followInTurns(this.#node, this.#turns, (events) => {
@@ -86,7 +81,8 @@ export class EventFeed {
   /** A client that comes from another node may be ahead of this one, so earlier events are not sent again. */
   #wanted(events: readonly ToldEvent[]): readonly ToldEvent[] {
     return events.filter(
-      (event) => isNewAfter(event, this.#from) && (this.#kinds.length === 0 || event.kind === 'gap' || this.#kinds.includes(event.kind)),
+      (event) =>
+        isNewAfter(event, this.#place.index) && (this.#kinds.length === 0 || event.kind === 'gap' || this.#kinds.includes(event.kind)),
     );
   }
 }

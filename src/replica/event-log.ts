@@ -101,6 +101,18 @@ export const isNoticed = ({ kind }: { readonly kind: ToldEvent['kind'] }): boole
 export const isNewAfter = (event: ToldEvent, index: LogIndex): boolean =>
   event.index > index || isNoticed(event) || (event.index === index && event.kind === 'task' && event.progress !== undefined);
 
+/** Where a reader goes on: after `index`, and after `ts` among the events that were noticed at that index. */
+export interface EventPlace {
+  readonly index: LogIndex;
+  readonly ts: number;
+}
+
+/** The place of a reader that has got one more event. */
+export function placeAfter(place: EventPlace, event: ToldEvent): EventPlace {
+  if (isNoticed(event) && 'ts' in event) return { index: event.index, ts: event.ts };
+  return event.index === place.index ? place : { index: event.index, ts: 0 };
+}
+
 /**
  * Limit of events kept for watchers that reconnect: a few seconds of full load, or hours of normal use. A vote counts
  * once for each of its items, and a note once more for each 256 characters.
@@ -169,12 +181,9 @@ export class EventLog {
    * begins with a gap if events were dropped that the reader has not seen.
    */
   after(index: LogIndex, ts = 0): readonly (NodeEvent | EventGap)[] {
-    let from = firstIndex(this.#events.length, (at) => (this.#events[at]?.index ?? 0) > index);
-    for (; from > 0; from--) {
-      const before = this.#events[from - 1];
-      if (before === undefined || before.index < index || !isNoticed(before) || before.ts <= ts) break;
-    }
-    const events = this.#events.slice(from);
+    const from = firstIndex(this.#events.length, (at) => (this.#events[at]?.index ?? 0) >= index);
+    // Progress and changes of members may stand between the noticed events of an index.
+    const events = this.#events.slice(from).filter((event) => event.index > index || (isNoticed(event) && event.ts > ts));
     return index >= this.#completeAfter ? events : [{ kind: 'gap', index: this.#completeAfter }, ...events];
   }
 

@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { eventRoutes } from '../../src/api/routes/events.ts';
 import { EventFeed } from '../../src/api/stream-events.ts';
 import { eventTurns } from '../../src/api/stream-room.ts';
-import type { ToldEvent } from '../../src/replica/event-log.ts';
+import { EventLog, type NodeEvent, type ToldEvent, toldOf } from '../../src/replica/event-log.ts';
 import { Http } from '../../src/client/http.ts';
 import { systemTimers } from '../../src/core/system-time.ts';
 import type { NodeService } from '../../src/node/service.ts';
@@ -83,6 +83,34 @@ describe('api: readers of events', () => {
     connection.abort();
 
     for (const got of [overHttp, overStream]) expect(got.join().match(/task-[a-z]+/g)).to.eql(['task-reported']);
+  });
+
+  it('get each event that the node noticed exactly once, although progress follows it at the same index', () => {
+    const log = new EventLog(0);
+    const eventsAfter = (index: number, ts: number): unknown => toldOf(log.after(index, ts));
+    const node = { onRemoved() {}, subscribe: log.subscribe.bind(log), eventsAfter } as unknown as NodeService;
+    const happen = (ts: number): void => {
+      log.note({ kind: 'divergence', index: 7, ts, odd: 'self', differing: [], detail: `noticed-${ts}` });
+      log.append([{ kind: 'task', index: 7, progress: 0.1 } as NodeEvent]);
+    };
+    let text = 'id: 7\n';
+    const read = (meanwhile: () => void): void => {
+      const connection = new AbortController();
+      const raw = Object.assign(new IdleReader(), { write: (more: string) => (text += more) });
+      const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
+      const header = (): string | undefined => text.match(/(?<=^id: ).*/gm)?.at(-1);
+      const context = { header, by: 'reader', check() {}, signal: connection.signal, reply } as never;
+      void eventRoutes(node)[0]?.handle({ params: {}, query: {}, body: undefined }, context);
+      meanwhile();
+      connection.abort();
+    };
+
+    read(() => happen(100));
+    happen(200);
+    read(() => happen(300));
+    read(() => {});
+
+    expect(text.match(/noticed-\d+/g)).to.eql(['noticed-100', 'noticed-200', 'noticed-300']);
   });
 
   it('have a limit, of which one client may use half', () => {

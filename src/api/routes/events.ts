@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { systemTimers } from '../../core/system-time.ts';
-import { isNewAfter, isNoticed, type ToldEvent } from '../../replica/event-log.ts';
+import { type EventPlace, isNewAfter, isNoticed, placeAfter, type ToldEvent } from '../../replica/event-log.ts';
 import { Room } from '../../intake/room.ts';
 import type { NodeService } from '../../node/service.ts';
 import { sourceOf } from '../client-port.ts';
@@ -47,6 +47,8 @@ export function eventRoutes(node: NodeService): Route[] {
         if (node.isRemoved) throw new QuorateError(failure('unavailable', 'this node was removed from the cluster; use another node'));
         const last = /^(\d{1,16})(?:\.(\d{1,16}))?$/.exec(header('last-event-id') ?? '');
         const start = last === null ? from : Number(last[1]);
+        let place =
+          start === undefined ? { index: node.status().appliedIndex, ts: Date.now() } : { index: start, ts: Number(last?.[2] ?? 0) };
         const own = reply();
         const client = by ?? sourceOf(own.request.ip);
         if (!readers.fits(client, 0))
@@ -66,7 +68,8 @@ export function eventRoutes(node: NodeService): Route[] {
           let [text, count] = ['', 0];
           for (const event of wanted) {
             const next = wanted[++count];
-            text += textOf(event, next);
+            place = placeAfter(place, event);
+            text += textOf(event, next, place);
             if (text.length > maxBytes && isLastOfId(event, next)) break;
           }
           const bytes = Buffer.byteLength(text);
@@ -76,8 +79,8 @@ export function eventRoutes(node: NodeService): Route[] {
         };
         raw.write(': quorate\n\n');
         // A reader that loses this node before the first event misses nothing: it continues from here at another one.
-        if (start === undefined) raw.write(`id: ${node.status().appliedIndex}.${Date.now()}\n\n`);
-        else if (!send(wantedOf(node.eventsAfter(start, Number(last?.[2] ?? 0))))) {
+        if (start === undefined) raw.write(`${idLine(place)}\n`);
+        else if (!send(wantedOf(node.eventsAfter(start, place.ts)))) {
           // It reads this part and asks for the next. If it were disconnected at once, it would ask for the same again.
           signal.addEventListener('abort', () => unsent.leave(raw));
           // Until it has read it, it holds memory like any other reader.
@@ -141,13 +144,15 @@ const texts = new WeakMap<ToldEvent, string>();
 /**
  * A reader that reconnects resumes after the last id it received. So only the last event of an index has an id. For an
  * event that the node noticed by itself, the id includes the time, because the index may not change between such
- * events.
+ * events. Progress that follows at the same index keeps that time.
  */
-function textOf(event: ToldEvent, next: ToldEvent | undefined): string {
+function textOf(event: ToldEvent, next: ToldEvent | undefined, place: EventPlace): string {
   const text = texts.get(event) ?? `event: ${event.kind}\ndata: ${JSON.stringify(event)}\n\n`;
   texts.set(event, text);
-  return isLastOfId(event, next) ? `id: ${idOf(event)}\n${text}` : text;
+  return isLastOfId(event, next) ? idLine(place) + text : text;
 }
+
+const idLine = ({ index, ts }: EventPlace): string => (ts === 0 ? `id: ${index}\n` : `id: ${index}.${ts}\n`);
 
 /** Whether a reader that got this event, and not the next, can go on after it. */
 export const isLastOfId = (event: ToldEvent, next: ToldEvent | undefined): boolean => next === undefined || idOf(next) !== idOf(event);
