@@ -75,10 +75,10 @@ export class Http {
   }
 
   /**
-   * A read that waits. If no node can answer, as during a restart, it is repeated without its wait: for `outageMs`, and
-   * at most until `endMs`.
+   * A read that waits or follows. If no node can answer, as during a restart, it is repeated without its wait: for
+   * `outageMs`, and at most until `endMs`.
    */
-  async awaited(path: string, { waitMs, ...init }: RequestOptions & { readonly waitMs: number }, endMs: number): Promise<unknown> {
+  async awaited(path: string, { waitMs, ...init }: RequestOptions, endMs = Infinity): Promise<unknown> {
     for (let untilMs: number | undefined; ; await pause(retryMs, this.#settings.signal)) {
       try {
         return await this.request('GET', path, untilMs === undefined ? { ...init, waitMs } : init);

@@ -89,8 +89,9 @@ export function addAuditCommands(program: Command, context: Context): void {
  * @throws CliError when interrupted.
  */
 async function* partsOf(http: Http, from: number, follows: boolean, interrupt: AbortSignal): AsyncGenerator {
-  for (let after = from; ; ) {
-    const answer = await http.request('GET', '/v1/audit', { query: { after } });
+  for (let after = from, isPatient = false; ; isPatient = follows) {
+    const init = { query: { after } };
+    const answer = await (isPatient ? http.awaited('/v1/audit', init) : http.request('GET', '/v1/audit', init));
     const part = partSchema.parse(answer);
     if (part.after.index > after && after > 0)
       throw new CliError(exitCodes.error, `the node has the log only after entry ${part.after.index}`, 'leave out --from');

@@ -24,7 +24,9 @@ export function addOutput(task: Command, context: Context, terminal: ReadonlySet
       const path = `/v1/tasks/${encodeURIComponent(id)}/output`;
       for (let last: Output | undefined; ; await pause(followMs, context.interrupt)) {
         const query = { consistency: settings.consistency, from: last?.end, fence: last?.fence };
-        const output = outputSchema.parse(await http.request('GET', path, { query }));
+        const output = outputSchema.parse(
+          await (last === undefined ? http.request('GET', path, { query }) : http.awaited(path, { query })),
+        );
         const isLast = !follow || terminal.has(output.state);
         if (printer.format === 'table') show(session, output, last);
         else if (!follow) printer.value(output, () => '');

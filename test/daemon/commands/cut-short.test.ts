@@ -1,5 +1,6 @@
 import { createServer } from 'node:http';
 import { expect } from 'chai';
+import { localNode } from '../../api/local-node.ts';
 import { runWith } from '../run.ts';
 
 type Answer = readonly [status: number, body: unknown] | 'hang' | 'interrupt';
@@ -79,6 +80,31 @@ describe('task wait at a node that restarts', () => {
 
   it('fails at once if the node has never answered', async () => {
     expect(await against(() => starting, 'task', 'wait', 'a')).to.include({ code: 4 });
+  });
+});
+
+describe('--follow at a node that restarts', () => {
+  const starting: Answer = [503, { code: 'unavailable' }];
+  const output = (state: string, text: string): Answer => [200, { state, fence: 1, offset: 0, end: 1, text }];
+
+  it('goes on with the output of a task', async () => {
+    const answers = [output('running', 'a'), starting, output('succeeded', '')];
+
+    expect(await against((_asked, before) => answers[before] ?? starting, 'task', 'output', 'a', '-f')).to.include({ code: 0 });
+  });
+
+  it('goes on with the audit log', async () => {
+    const local = await localNode();
+    const part: unknown = await (await fetch(`${local.base}/v1/audit`)).json();
+    await local.stop();
+    const answers: Answer[] = [[200, part], starting];
+
+    expect(await against((_asked, before) => answers[before] ?? 'interrupt', 'audit', 'tail', '-f')).to.include({ code: 130 });
+  });
+
+  it('fails at once if the node has never answered', async () => {
+    expect(await against(() => starting, 'task', 'output', 'a', '-f')).to.include({ code: 4 });
+    expect(await against(() => starting, 'audit', 'tail', '-f')).to.include({ code: 4 });
   });
 });
 
