@@ -1,6 +1,25 @@
 import { Cron } from 'croner';
 import { dateAt } from '../core/dates.ts';
 
+/** The longest time between dates of a pattern without years: 29 February on one day of the week. */
+const maxGapYears = 40;
+
+/**
+ * The first date after `ts` of a pattern that a client gave; undefined if there is none.
+ *
+ * @throws Error if the pattern or the time zone is not valid.
+ */
+export function firstDateOf(given: { readonly cron: string; readonly tz: string }, ts: number): number | undefined {
+  const dates = new CronDates(given);
+  const fields = given.cron.trim().split(/\s+/);
+  // A name, such as @daily.
+  if (fields.length < 5) return dates.after(ts);
+  // If no day fits, croner goes through up to 8,000 years, which takes seconds.
+  const year = dateAt(ts).getUTCFullYear();
+  const soon = [...(fields.length === 5 ? ['0'] : []), ...fields.slice(0, 6), `${year}-${year + maxGapYears}`].join(' ');
+  return new CronDates({ cron: soon, tz: 'UTC' }).after(ts) === undefined ? undefined : dates.after(ts);
+}
+
 /** The dates of a schedule. Time zones differ between versions of Node, so `apply` never computes one. */
 export class CronDates {
   readonly #cron: Cron;

@@ -3,7 +3,7 @@ import type { NodeService } from '../../node/service.ts';
 import { hasDefault } from '../../state/admission.ts';
 import type { Schedule } from '../../state/schedules.ts';
 import { queuedFields } from '../../state/work-fields.ts';
-import { CronDates } from '../../tasks/cron.ts';
+import { firstDateOf } from '../../tasks/cron.ts';
 import { indexAnswer } from '../answers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { noQuery, readQuery } from '../schemas.ts';
@@ -81,7 +81,7 @@ function firstDate({ cron, tz }: Pick<Schedule, 'cron' | 'tz'>, ts: number): num
     new QuorateError(failure('invalid_argument', `body ${path}: ${what}`, { path, in: 'body' }));
   const dateOr = (path: string, given: Pick<Schedule, 'cron' | 'tz'>): number | undefined => {
     try {
-      return new CronDates(given).after(ts);
+      return firstDateOf(given, ts);
     } catch (error) {
       throw invalid(path, error instanceof Error ? error.message : String(error));
     }

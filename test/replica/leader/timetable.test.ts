@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { Timetable } from '../../../src/replica/leader/timetable.ts';
 import type { Command, CommandOf } from '../../../src/state/commands.ts';
-import { CronDates } from '../../../src/tasks/cron.ts';
+import { CronDates, firstDateOf } from '../../../src/tasks/cron.ts';
 import { settings, work, WorkLog } from '../../state/work-log.ts';
 
 const hourMs = 3_600_000;
@@ -74,6 +74,18 @@ describe('replica: schedules', () => {
     put();
 
     expect(pass(0)).to.deep.equal(['s@2026-12-18T01:00Z']);
+  });
+
+  it('have a first date also if that is far, and are refused at once if they have none', () => {
+    const first = (cron: string) => firstDateOf({ cron, tz: 'UTC' }, Date.parse('2088-03-01'));
+    const before = process.cpuUsage();
+
+    expect(first('0 0 0 15W * +1#1 2027-9999')).to.equal(undefined);
+
+    expect(process.cpuUsage(before).user).to.be.below(1_000_000);
+    expect(['0 0 29 2 +0', '0 0 0 1 1 * 2500', '@yearly'].map(first)).to.deep.equal(
+      ['2128-02-29', '2500-01-01', '2089-01-01'].map((date) => Date.parse(date)),
+    );
   });
 
   it('follow their time zone, once a night also when its clocks go back', () => {
