@@ -97,6 +97,16 @@ describe('api: queues, gates and groups', () => {
       expect((await call(method, path, body)).body).to.include({ status: 400, path: at });
     });
 
+  it('refuses rules that take long to compile before they reach the log', async () => {
+    const put = async (...texts: readonly string[]) =>
+      (await call('PUT', '/v1/routes', { rules: texts.map((re, i) => ({ id: `r${i}`, when: { type: { re } }, to: 'none' })) })).body;
+    const [empty, letters] = ['()'.repeat(100), `[${'\\PL'.repeat(80)}]`];
+
+    for (const texts of [[`(${empty}){0,1000}`], [`(${empty})\\Q\\E{999,}`], ['a{1000}'.repeat(36)], [letters, letters]])
+      expect(await put(...texts)).to.include({ status: 400, path: 'rules' });
+    expect((await put('[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}', letters)).detail).to.contain('there is no queue none');
+  });
+
   it('a task gets its queue from the rules and its defaults from the queue, and is the same through both doors', async () => {
     await client.queues.set('acme', { task: { maxAttempts: 7 } });
     const { version } = await client.routes.set([{ id: 'acme', when: { tenant: 'acme' }, to: 'acme' }], { ifVersion: 0 });

@@ -79,6 +79,14 @@ describe('node: applier', () => {
     expect(jobs).to.have.length(1);
   });
 
+  it('gets no command after rules with regular expressions in the same entry', () => {
+    const rules = [{ id: 'r', when: { a: { re: 'a+' } }, to: 'default', by: undefined }];
+    const put = { op: 'PutRoutes', rules, ifVersion: undefined } as const;
+    const sent = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: put };
+
+    expect(batchOf(new Bench().applier.state, Infinity, () => ({ sent, bytes: encodeSessionCommand(sent) }))).to.have.length(1);
+  });
+
   it('applies what is committed at once, and a great deal of it in slices', () => {
     const bench = new Bench();
 

@@ -6,6 +6,7 @@ import { burstOf, type Rate } from '../../tasks/bucket.ts';
 import { accountsOf, periodEndTs } from '../../tasks/gates/budget.ts';
 import { queueReasonsOf } from '../../tasks/gates/explain.ts';
 import type { Queue } from '../../tasks/queues.ts';
+import { excessOf } from '../../tasks/routing.ts';
 import { indexAnswer } from '../answers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { noQuery, readQuery } from '../schemas.ts';
@@ -94,6 +95,8 @@ export const queueRoutes = (node: NodeService): Route[] => [
     answers: { 200: routesAnswer },
     handle: async ({ body, idempotencyKey, submit }) => {
       const rules = body.rules.map((rule) => ({ ...rule, by: rule.by }));
+      const excess = excessOf(rules);
+      if (excess !== undefined) throw new QuorateError(failure('invalid_argument', excess, { path: 'rules', in: 'body' }));
       const { index } = resultOf(await submit({ op: 'PutRoutes', rules, ifVersion: body.ifVersion }, idempotencyKey));
       return { headers: indexHeader(index), body: { rules, version: index } };
     },
