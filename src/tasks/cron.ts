@@ -1,11 +1,11 @@
-import { Cron } from 'croner';
+import { Cron, CronPattern } from 'croner';
 import { dateAt } from '../core/dates.ts';
 
 /** The longest time between dates of a pattern without years: 29 February on one day of the week. */
 const maxGapYears = 40;
 
 /**
- * The first date after `ts` of a pattern that a client gave; undefined if there is none.
+ * The first date after `ts` of a pattern that a client gave; undefined if the next 40 of its years have none.
  *
  * @throws Error if the pattern or the time zone is not valid.
  */
@@ -14,10 +14,12 @@ export function firstDateOf(given: { readonly cron: string; readonly tz: string 
   const fields = given.cron.trim().split(/\s+/);
   // A name, such as @daily.
   if (fields.length < 5) return dates.after(ts);
-  // If no day fits, croner goes through up to 8,000 years, which takes seconds.
-  const year = dateAt(ts).getUTCFullYear();
-  const soon = [...(fields.length === 5 ? ['0'] : []), ...fields.slice(0, 6), `${year}-${year + maxGapYears}`].join(' ');
-  return new CronDates({ cron: soon, tz: 'UTC' }).after(ts) === undefined ? undefined : dates.after(ts);
+  // If no day fits, croner goes through up to 8,000 years, which takes seconds. In the west it may still be last year.
+  const lastYear = dateAt(ts).getUTCFullYear() - 1;
+  const years = new CronPattern(given.cron).year.flatMap((isNamed, year) => (isNamed && year >= lastYear ? [year] : []));
+  if (years.length === 0) return undefined;
+  const soon = [...(fields.length === 5 ? ['0'] : []), ...fields.slice(0, 6), years.slice(0, maxGapYears + 2).join()].join(' ');
+  return new CronDates({ cron: soon, tz: given.tz }).after(ts);
 }
 
 /** The dates of a schedule. Time zones differ between versions of Node, so `apply` never computes one. */

@@ -81,6 +81,8 @@ describe('replica: schedules', () => {
     const before = process.cpuUsage();
 
     expect(first('0 0 0 15W * +1#1 2027-9999')).to.equal(undefined);
+    // Only its years keep this one from a date.
+    expect(first(`0 0 0 ${Array.from({ length: 28 }, (_, i) => `${i + 1}W,`).join('')}29 2 +0 2027-9999/2`)).to.equal(undefined);
 
     expect(process.cpuUsage(before).user).to.be.below(1_000_000);
     expect(['0 0 29 2 +0', '0 0 0 1 1 * 2500', '@yearly'].map(first)).to.deep.equal(
