@@ -101,8 +101,10 @@ describe('api: queues, gates and groups', () => {
     const put = async (...texts: readonly string[]) =>
       (await call('PUT', '/v1/routes', { rules: texts.map((re, i) => ({ id: `r${i}`, when: { type: { re } }, to: 'none' })) })).body;
     const [empty, letters] = ['()'.repeat(100), `[${'\\PL'.repeat(80)}]`];
+    // Nothing fits these, so they have almost no instructions.
+    const dead = Array.from({ length: 32 }, () => `${'a{0,1000}'.repeat(9)}[^\\s\\S]`);
 
-    for (const texts of [[`(${empty}){0,1000}`], [`(${empty})\\Q\\E{999,}`], ['a{1000}'.repeat(36)], [letters, letters]])
+    for (const texts of [[`(${empty}){0,1000}`], [`(${empty})\\Q\\E{999,}`], ['a{1000}'.repeat(36)], [letters, letters], dead])
       expect(await put(...texts)).to.include({ status: 400, path: 'rules' });
     expect((await put('[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}', letters)).detail).to.contain('there is no queue none');
   });
