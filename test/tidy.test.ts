@@ -39,7 +39,7 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   libp2p: ['src/transport', 'tools'],
   '@libp2p/': ['src/transport', 'tools'],
   '@chainsafe/': ['src/transport'],
-  '@noble/hashes': ['src/state', 'sim', 'ui/sim'],
+  '@noble/hashes': ['src/state', 'src/tasks', 'sim', 'ui/sim'],
   '@hpke/': ['src/crypto'],
   '@noble/curves': ['src/crypto', 'ui/sim'],
   fastify: ['src/api'],

@@ -22,6 +22,7 @@ const minEnded = 1024;
 
 /** Pending tasks of one queue that the same agents can do: one type, one swarm and one set of required capabilities. */
 export interface PendingGroup {
+  readonly signature: string;
   readonly queue: string;
   readonly type: string;
   readonly requires: readonly string[];
@@ -173,7 +174,8 @@ export class PendingTasks {
   #addToLane(task: StoredTask): void {
     let group = this.#groups.get(task.signature);
     if (group === undefined) {
-      group = { queue: task.queue, type: task.type, requires: task.requires, swarm: task.swarm, lanes: new Map(), size: 0 };
+      const { signature, queue, type, requires, swarm } = task;
+      group = { signature, queue, type, requires, swarm, lanes: new Map(), size: 0 };
       this.#groups.set(task.signature, group);
     }
     let lane = group.lanes.get(task.priority);

@@ -14,9 +14,9 @@ import type { Queue } from './queues.ts';
 import { type QueueTurns, SchedulerMemory } from './scheduler-memory.ts';
 import { strategies } from './strategies/all.ts';
 import type { Strategy } from './strategies/strategy.ts';
-import { byTurn, isSuspect, type StoredTask, type Task } from './task.ts';
+import { byTurn, isSuspect, needsOf, type StoredTask, type Task } from './task.ts';
 import { hasSlot, takeSlot } from './typed-slots.ts';
-import { type Demand, maxCrowds, needsOf, type RoundFacts, Workers } from './workers.ts';
+import { type Demand, maxCrowds, type RoundFacts, Workers } from './workers.ts';
 
 /** A waiting task gains one step of priority per interval, so that no task waits forever. */
 const agingMs = 30_000;

@@ -7,6 +7,7 @@ import type { PendingGroup } from './pending-tasks.ts';
 import { type FreeAgent, Pool } from './pool.ts';
 import type { SchedulerMemory } from './scheduler-memory.ts';
 import { strategies, type StrategyName } from './strategies/all.ts';
+import { needsOf } from './task.ts';
 import type { TypedSlots } from './typed-slots.ts';
 
 /** Limit of requirements for which one round remembers the free agents: each may take a list of all of them. */
@@ -42,8 +43,6 @@ type Asking = FreeAgent & Pick<DemandEntry, 'types'>;
  * groups with these requirements and the same strategy share them.
  */
 type Crowd = ReadonlyMap<string | undefined, Pool>;
-
-export const needsOf = ({ requires, swarm }: PendingGroup): string => JSON.stringify([swarm ?? null, ...requires]);
 
 /**
  * The agents with open claims, during one round. Each is examined only when a task that it can do has its turn, because

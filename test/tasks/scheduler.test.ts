@@ -27,6 +27,22 @@ describe('tasks: scheduler', () => {
     expect(choose(log, demand([a1, 9]), nothing, 1)).to.deep.equal(['t2→a1']);
   });
 
+  it('tells the longest requirements apart by short keys, because V8 hashes long ones by their length', () => {
+    const log = new Log();
+    const shared = Array.from({ length: 63 }, (_, k) => `${k}`.padEnd(128, '"'));
+    const [one, other] = [
+      [...shared, '~1'],
+      [...shared, '~2'],
+    ];
+    log.must(registration({ capabilities: one }));
+    log.must(registration({ agent: a2, capabilities: other }));
+    log.must(submission({ task: t1, requires: other }));
+    log.must(submission({ task: t2, requires: one }));
+
+    expect(log.state.tasks.record(t1)?.signature.length).to.be.below(4096);
+    expect(choose(log, demand([a1, 9], [a2, 9]))).to.deep.equal(['t1→a2', 't2→a1']);
+  });
+
   it('gives a task that was often returned only to a free handler, and lets no later task come ahead of it', () => {
     const log = new Log();
     log.must(registration({ concurrency: 1, ahead: 8 }));
