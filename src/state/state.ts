@@ -130,7 +130,8 @@ export class ClusterState {
   enact(index: LogIndex, ts: number, command: GuardedCommand, events: StateEvent[]): CommandResult {
     this.#advance(index, ts);
     const machine = this.#machine(events);
-    return this.#resultOf(machine, enact(machine, command));
+    const moves = this.#movesOfNext;
+    return this.#resultOf(machine, enact(machine, command), moves);
   }
 
   /** Reason why a guarded command would be rejected at present. */
@@ -243,7 +244,8 @@ export class ClusterState {
     const forbidden = by === undefined || by === operatorId ? undefined : this.#refusalOf(by, command);
     if (forbidden !== undefined) return { ok: false, index: this.#index, failure: forbidden };
     const machine = this.#machine(events, by);
-    const result = this.#resultOf(machine, execute(machine, command));
+    const moves = command.op === 'Tick' ? maxMovesPerCommand : this.#movesOfNext;
+    const result = this.#resultOf(machine, execute(machine, command), moves);
     if (by !== undefined) events.push(...events.splice(before).map((event) => ({ ...event, by })));
     return result;
   }
@@ -300,9 +302,14 @@ export class ClusterState {
     };
   }
 
+  /** Successors that earlier commands have left are for Ticks, because one entry may have thousands of commands. */
+  get #movesOfNext(): number {
+    return this.#version >= 5 && this.tasks.graph.due !== undefined ? 0 : maxMovesPerCommand;
+  }
+
   /** The successors of a task go on in the command that ends it. */
-  #resultOf(machine: Machine, outcome: CommandOutcome): CommandResult {
-    if (outcome.ok) passOnEnds(machine, maxMovesPerCommand);
+  #resultOf(machine: Machine, outcome: CommandOutcome, moves: number): CommandResult {
+    if (outcome.ok) passOnEnds(machine, moves);
     const index = this.#index;
     return outcome.ok ? { ok: true, index, value: outcome.value } : { ok: false, index, failure: outcome.failure };
   }

@@ -17,3 +17,16 @@ describe('tasks with many predecessors', () => {
       expect(log.state.tasks.counts().blocked).to.equal(0);
     });
 });
+
+describe('a task with many successors', () => {
+  it('leaves the rest of them to Ticks, so that a batch of other commands stays quick', () => {
+    const log = new WorkLog();
+    log.submit('root');
+    for (let k = 0; k < 300; k++) log.submit(`s${k}`, { after: ['root'], afterFailure: 'cancel' });
+    log.must({ op: 'CancelTask', task: taskId('root') });
+    log.submit('other');
+    expect(log.state.tasks.counts().blocked).to.equal(200);
+    log.must({ op: 'Tick' });
+    expect(log.state.tasks.counts().blocked).to.equal(0);
+  });
+});
