@@ -96,7 +96,8 @@ async function* partsOf(http: Http, from: number, follows: boolean, interrupt: A
     if (part.after.index > after && after > 0)
       throw new CliError(exitCodes.error, `the node has the log only after entry ${part.after.index}`, 'leave out --from');
     yield answer;
-    after = part.entries.at(-1)?.index ?? part.after.index;
+    // A node that lags behind, or has just started, names an earlier end than the one that was printed.
+    after = part.entries.at(-1)?.index ?? (isPatient ? Math.max(after, part.after.index) : part.after.index);
     if (part.entries.length > 0) continue;
     if (!follows) return;
     await pause(followMs, interrupt);

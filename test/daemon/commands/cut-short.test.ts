@@ -21,11 +21,11 @@ const statusAt = (http: string): unknown => ({
 });
 
 /** Runs a command against one node. `answer` is given each request like `GET /v1/status`, and how often it came before. */
-async function against(answer: (asked: string, before: number, url: string) => Answer, ...args: string[]) {
+async function against(answer: (asked: string, before: number, url: string, target: string) => Answer, ...args: string[]) {
   const [stop, requests] = [new AbortController(), new Array<string>()];
   const server = createServer(({ method = '', url = '', headers }, response) => {
     const asked = `${method} ${url.split('?')[0]}`;
-    const given = answer(asked, requests.filter((each) => each === asked).length, `http://${headers.host}`);
+    const given = answer(asked, requests.filter((each) => each === asked).length, `http://${headers.host}`, url);
     requests.push(asked);
     if (given === 'interrupt') stop.abort();
     else if (given !== 'hang') response.writeHead(given[0]).end(JSON.stringify(given[1]));
@@ -78,6 +78,19 @@ describe('task wait at a node that restarts', () => {
     expect(await against((_asked, before) => answers[before] ?? starting, 'task', 'wait', 'a')).to.include({ code: 0 });
   });
 
+  it('keeps its place in the audit log while the node is behind', async () => {
+    const asked: string[] = [];
+    const answer = (_asked: string, before: number, _url: string, target: string): Answer => {
+      const index = [4, 3][before];
+      asked.push(target);
+      return index === undefined ? 'interrupt' : [200, { clusterId: 'c', after: { index, chain: '0'.repeat(64) }, entries: [], heads: [] }];
+    };
+
+    await against(answer, 'audit', 'tail', '-f');
+
+    expect(asked.at(-1)).to.equal('/v1/audit?after=4');
+  });
+
   it('fails at once if the node has never answered', async () => {
     expect(await against(() => starting, 'task', 'wait', 'a')).to.include({ code: 4 });
   });
@@ -100,6 +113,19 @@ describe('--follow at a node that restarts', () => {
     const answers: Answer[] = [[200, part], starting];
 
     expect(await against((_asked, before) => answers[before] ?? 'interrupt', 'audit', 'tail', '-f')).to.include({ code: 130 });
+  });
+
+  it('keeps its place in the audit log while the node is behind', async () => {
+    const asked: string[] = [];
+    const answer = (_asked: string, before: number, _url: string, target: string): Answer => {
+      const index = [4, 3][before];
+      asked.push(target);
+      return index === undefined ? 'interrupt' : [200, { clusterId: 'c', after: { index, chain: '0'.repeat(64) }, entries: [], heads: [] }];
+    };
+
+    await against(answer, 'audit', 'tail', '-f');
+
+    expect(asked.at(-1)).to.equal('/v1/audit?after=4');
   });
 
   it('fails at once if the node has never answered', async () => {
