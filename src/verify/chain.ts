@@ -1,4 +1,4 @@
-import { type EpochLink, followChain, isGuardedByDefault } from '../byzantine/certificates/epoch-chain.ts';
+import { type EpochLink, followChain, isGuardedByDefault, nextConfiguration } from '../byzantine/certificates/epoch-chain.ts';
 import { genesisConfiguration } from '../byzantine/configuration.ts';
 import { decodeConfiguration } from '../byzantine/encoding/encoding.ts';
 import { publicKeyOf } from '../byzantine/encoding/peer-id.ts';
@@ -138,6 +138,22 @@ export function epochsOf(trusted: Founding, { chain, promoted, allowUncertified 
   return chain === undefined
     ? { ok: true, configurations: [configuration] }
     : readChain(chain, configuration, { guardMembership, allowUncertified });
+}
+
+/** Bounds the work that a file with a high epoch causes. A cluster with more renewals needs a chain. */
+const maxRenewals = 100;
+
+/**
+ * The configuration of an epoch. One that is later than the known ones is taken for a renewal of the last: a lost disk
+ * or a late founder begins an epoch with the same members. What they sign there proves as much as before.
+ */
+export function assumedConfiguration(known: readonly EpochConfiguration[], epoch: number): EpochConfiguration | undefined {
+  if (epoch >= known.length + maxRenewals) return undefined;
+  let configuration = known[epoch] ?? known.at(-1);
+  const voters = configuration?.members.map(({ nodeId }) => nodeId) ?? [];
+  while (configuration !== undefined && configuration.epoch < epoch)
+    configuration = nextConfiguration({ hashes: nodeHashes, keyOf: publicKeyOf }, configuration, voters);
+  return configuration;
 }
 
 /**

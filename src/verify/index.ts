@@ -2,8 +2,10 @@ import { checkCertificate, decodeCertificate, flawText, maxCertificateBytes } fr
 import type { VerifySignature } from '../byzantine/crypto.ts';
 import { rememberSignatures } from '../byzantine/certificates/member-notary.ts';
 import { digestOf } from '../byzantine/digest.ts';
+import { configurationDigest } from '../byzantine/encoding/encoding.ts';
 import { nodeHashes, verifySignature } from '../crypto/node.ts';
 import {
+  assumedConfiguration,
   epochsOf,
   type FileText,
   followPromotions,
@@ -84,9 +86,8 @@ const maxFileCharacters = 4 * maxCertificateBytes;
  * `valid` means that the cluster decided this. The decision may be a rejection, or an approval of something else: tools
  * that act on approvals use `verifyApproval`.
  *
- * The genesis file has only the members of epoch 0. Without the chain of epochs, a certificate of a later epoch is
- * rejected as `wrong_epoch`.
- *
+ * The genesis file has only the founders. Without the chain of epochs, a certificate of other members is rejected as
+ * `wrong_epoch`.
  *
  * @param certificate The content of the certificate file.
  * @param genesis The content of the cluster's `genesis.json`, from a source you trust.
@@ -177,7 +178,10 @@ function verdictOn(file: FileText, founding: Founding, verify: VerifySignature, 
   const chain = epochsOf(founding, expected);
   if (!chain.ok) return invalid('bad_chain', `the chain of epochs is invalid: ${chain.detail}`);
   const { configurations } = chain;
-  const configuration = configurations[decoded.attestation.epoch] ?? configurations.at(-1) ?? founding.configuration;
+  const { epoch, configuration: signed } = decoded.attestation;
+  const assumed = assumedConfiguration(configurations, epoch);
+  const isSigned = assumed !== undefined && configurationDigest(nodeHashes, assumed) === signed;
+  const configuration = isSigned ? assumed : (configurations[epoch] ?? configurations.at(-1) ?? founding.configuration);
   const flaws = checkCertificate(decoded, { hashes: nodeHashes, verify, configuration, allowNoFaultTolerance });
   if (flaws.length > 0)
     return { valid: false, objections: flaws.map((flaw) => ({ code: flaw.code, detail: flawText(flaw, configuration) })) };

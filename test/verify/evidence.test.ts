@@ -78,6 +78,17 @@ describe('verify: an evidence file by the genesis alone', () => {
     expect(reason({ chain: JSON.stringify({ links: [{ ...links[0], certificate: null }] }) })).to.equal('bad_chain');
   });
 
+  it('needs no chain after a renewal', () => {
+    const voters = electorate.configuration.members.map(({ nodeId }) => nodeId);
+    const next = nextConfiguration({ hashes: nodeHashes, keyOf: publicKeyOf }, electorate.configuration, voters);
+    const renewed = new Electorate(4, { configuration: defined(next, 'they have keys') });
+    const later = renewed.proposal();
+    const [first, second] = [renewed.ballot(2, later, [0]), renewed.ballot(2, later, [1])];
+    const evidence: Evidence = { kind: 'double_ballot', proposal: later.id, member: 2, first, second };
+
+    expect(reasonOf(evidence, evidenceDocument({ epoch: 1, evidence }, renewed.configuration))).to.equal(undefined);
+  });
+
   it('is malformed when it is anything else, however long', () => {
     for (const text of ['', '[]', 'null', '{"evidence":7}', '{"evidence":"AAAA"}', `{"evidence":"${'A'.repeat(100_000)}"}`])
       expect(verifyEvidence(text, electorate.genesis)).to.include({ proven: false, reason: 'malformed' });

@@ -8,6 +8,7 @@ import { digest } from '../../src/byzantine/digest.ts';
 import { encodeConfiguration } from '../../src/byzantine/encoding/encoding.ts';
 import { nextConfiguration, successionAction } from '../../src/byzantine/certificates/epoch-chain.ts';
 import { publicKeyOf } from '../../src/byzantine/encoding/peer-id.ts';
+import { defined } from '../../src/core/assert.ts';
 import { nodeHashes, verifySignature } from '../../src/crypto/node.ts';
 import { certificateVerifier, type Expectation, type Objection, verifyApproval, verifyCertificate } from '../../src/verify/index.ts';
 import type { FileText } from '../../src/verify/chain.ts';
@@ -254,6 +255,23 @@ describe('verify: certificates of later epochs, by a chain', () => {
     expect(codes(file, {}, before.genesis)).to.deep.equal(['wrong_epoch']);
     expect(codes(file, { chain }, before.genesis)).to.deep.equal([]);
     expect(codes(fileOf(before.certificate(), before.configuration), { chain }, before.genesis)).to.deep.equal([]);
+  });
+
+  it('needs no chain after renewals, which leave the members as they are', () => {
+    const { before, after, chain } = grown(4);
+    const renewedFile = ({ configuration: first, n }: Electorate, times: number): string => {
+      const voters = first.members.map(({ nodeId }) => nodeId);
+      let configuration = first;
+      for (let i = 0; i < times; i++) configuration = defined(nextConfiguration(rules, configuration, voters), 'all have keys');
+      return fileOf(new Electorate(n, { seeds, configuration }).certificate(), configuration);
+    };
+    const check = (file: string, known = {}) => codes(file, known, before.genesis);
+
+    expect([1, 100, 101].map((times) => check(renewedFile(before, times)))).to.deep.equal([[], [], ['wrong_epoch']]);
+    expect(check(renewedFile(after, 1), { chain })).to.deep.equal([]);
+    expect(check(renewedFile(after, 1))).to.deep.equal(['wrong_epoch']);
+    // Members that the chain has replaced can't claim a later epoch.
+    expect([1, 2].map((times) => check(renewedFile(before, times), { chain }))).to.deep.equal([['wrong_configuration'], ['wrong_epoch']]);
   });
 
   it('permits nothing now by the members of an earlier epoch than the last but one, whose keys others may have', () => {

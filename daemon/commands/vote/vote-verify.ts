@@ -42,11 +42,10 @@ export function addVerify(vote: Command, context: Context): void {
       const note = flags.chain === undefined ? ['members   those of the founding; later changes are known only with --chain'] : [];
       printer.value(verdict.valid ? { valid: true, ...verdict.document } : verdict, () => verdictText(verdict, note));
       if (verdict.valid) return;
-      throw new CliError(
-        exitCodes.denied,
-        `${file} is not valid`,
-        'do not act on it; get the certificate again, and check that the genesis is of the same cluster',
-      );
+      const advice = verdict.objections.some(({ code }) => code === 'wrong_epoch')
+        ? 'if the members have changed, run `quorate vote epoch chain.json` and add --chain chain.json'
+        : 'get the certificate again, and check that the genesis is of the same cluster';
+      throw new CliError(exitCodes.denied, `${file} is not valid`, `do not act on it; ${advice}`);
     });
 }
 
