@@ -12,7 +12,7 @@ import type { ClusterState } from '../state/state.ts';
 import { decodeEntry } from '../wire/commands.ts';
 import type { GuardedLog } from './certificates/guarded-log.ts';
 import type { ReplicaCounters } from './replica-options.ts';
-import { ruleStepsOf } from './rule-steps.ts';
+import { stepsOf } from './apply-steps.ts';
 import type { Turns } from './turns.ts';
 
 export interface ApplierParts {
@@ -250,7 +250,7 @@ export class Applier {
         if (command.isNewer) throw new Error(upgradeThis(`apply command ${index} of the log`, command.detail));
         continue;
       }
-      this.#steps += ruleStepsOf(this.#state, command.command);
+      this.#steps += stepsOf(this.#state, command.command);
       const from = events.length;
       this.#listener.onCommand(index, command, this.#state.apply(index, decoded.ts, command, events), events, from);
     }

@@ -34,7 +34,7 @@ export class TaskGraph {
     return this.#size;
   }
 
-  isNamed({ id }: Task): boolean {
+  isNamed({ id }: Pick<Task, 'id'>): boolean {
     return this.#size > 0 && this.#names.has(id);
   }
 

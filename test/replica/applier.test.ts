@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { taskId } from '../../src/core/ids.ts';
 import { Applier } from '../../src/replica/applier.ts';
 import { GuardedLog } from '../../src/replica/certificates/guarded-log.ts';
 import { batchOf } from '../../src/replica/requests/batch.ts';
@@ -6,7 +7,7 @@ import type { Entry } from '../../src/raft/messages.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { encodeEntry, encodeSessionCommand } from '../../src/wire/commands.ts';
-import { work } from '../state/work-log.ts';
+import { work, WorkLog } from '../state/work-log.ts';
 import { contextOf } from './support.ts';
 
 const command = (key: string): Uint8Array =>
@@ -77,6 +78,18 @@ describe('node: applier', () => {
 
     expect(applier.index).to.be.within(100, 250);
     expect(jobs).to.have.length(1);
+  });
+
+  it('gets few commands in one entry that may end tasks with successors, and many others', () => {
+    const log = new WorkLog();
+    log.submit('first');
+    log.submit('last', { after: ['first'] });
+    const lengths = ['first', 'last'].map((task) => {
+      const sent = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: { op: 'CancelTask', task: taskId(task) } } as const;
+      return batchOf(log.state, Infinity, () => ({ sent, bytes: new Uint8Array(1) })).length;
+    });
+
+    expect(lengths).to.deep.equal([100, 4096]);
   });
 
   it('gets no command after rules with regular expressions in the same entry', () => {

@@ -1,0 +1,21 @@
+import { maxRuleSteps } from '../state/bounds.ts';
+import type { Command } from '../state/commands.ts';
+import type { ClusterState } from '../state/state.ts';
+import { maxMovesPerCommand } from '../tasks/limits.ts';
+
+/** Moving a successor on takes as long as so many steps of the rules. */
+const stepsPerMove = 500;
+
+/**
+ * The most steps that routing and successors take when the command is applied. Entries and slices of them end at
+ * `maxRuleSteps`, because a thousand tasks with long labels or many successors would stop every node for seconds.
+ */
+export function stepsOf({ rules, tasks }: Pick<ClusterState, 'rules' | 'tasks'>, command: Command): number {
+  if (command.op === 'SubmitTask') return rules.stepsForOne(command);
+  if ('task' in command && command.op !== 'SendMessage')
+    return tasks.graph.isNamed({ id: command.task }) ? maxMovesPerCommand * stepsPerMove : 0;
+  // Compiling regular expressions may take as long.
+  if (command.op === 'PutRoutes')
+    return command.rules.some(({ when }) => Object.values(when).some((condition) => typeof condition !== 'string')) ? maxRuleSteps : 0;
+  return command.op === 'SubmitTasks' ? command.tasks.reduce((steps, task) => steps + rules.stepsForOne(task), 0) : 0;
+}
