@@ -54,7 +54,10 @@ describe('package', () => {
   });
 
   it('quorate loads no server, and changes nothing global', () => {
-    expect(loadedBy(fileOf('.'))).to.deep.equal({ packages: ['msgpackr', 'ws'], effects: [] });
+    expect(loadedBy(fileOf('.'))).to.deep.equal({
+      packages: ['@noble/hashes/sha2.js', '@noble/hashes/utils.js', 'msgpackr', 'ws'],
+      effects: [],
+    });
     // The same check finds them for a module that does load them.
     expect(loadedBy(fileOf('./node'))).to.satisfy(
       ({ packages, effects }: ReturnType<typeof loadedBy>) => packages.includes('fastify') && effects.includes('./core/polyfill.js'),

@@ -3,10 +3,11 @@ import { afterTaking, burstOf, type Rate, refillMs, tokensIn } from '../tasks/bu
 import { isDecidedBy } from '../tasks/graph.ts';
 import { defaultSettings, type Queue } from '../tasks/queues.ts';
 import { type Routed, targetFor } from '../tasks/rule.ts';
-import { defaultQueue, historyItem, signatureOf, type StoredTask, type Task, type TaskExtras } from '../tasks/task.ts';
+import { signatureOf } from '../tasks/signature.ts';
+import { defaultQueue, historyItem, type StoredTask, type Task, type TaskExtras } from '../tasks/task.ts';
 import { emitTask, noteFill } from '../tasks/transitions.ts';
 import { type CommandOutcome, lackOfRoom, type Machine, refused, unknownQueue } from './machine.ts';
-import type { queuedFields, Submission } from './work-fields.ts';
+import { hasDefault, type queuedFields, type Submission } from './work-fields.ts';
 
 type Routing = Pick<Machine, 'queues' | 'rules' | 'tasks'>;
 
@@ -116,14 +117,6 @@ export function lackInQueue({ tasks, ts }: Pick<Machine, 'tasks' | 'ts'>, queue:
   if (intake === undefined || tokensIn(intake, intakeUs, ts) >= needed(intake)) return undefined;
   const retryAfterMs = refillMs(intake, intakeUs, ts, needed(intake));
   return refused('overloaded', `queue ${name} takes ${intake.count} tasks in ${intake.perMs} ms`, { queue: name, count, retryAfterMs });
-}
-
-/** Whether a submission has the built-in default in this field. */
-export function hasDefault(submission: Pick<Submission, (typeof queuedFields)[number]>, field: (typeof queuedFields)[number]): boolean {
-  const usual = defaultSettings.task;
-  if (field !== 'backoff') return submission[field] === usual[field];
-  const { baseMs, factor, maxMs } = submission.backoff;
-  return baseMs === usual.backoff.baseMs && factor === usual.backoff.factor && maxMs === usual.backoff.maxMs;
 }
 
 /** The task as it is added to a queue, but for its predecessors. `place`: its position among the command's tasks. */

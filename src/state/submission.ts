@@ -2,9 +2,8 @@ import { type Failure, failure } from '../core/errors.ts';
 import type { TaskId } from '../core/ids.ts';
 import { defaultSettings } from '../tasks/queues.ts';
 import type { TaskOptions } from '../tasks/task.ts';
-import { hasDefault } from './admission.ts';
 import type { CommandOf } from './commands.ts';
-import { queuedFields, type Submission } from './work-fields.ts';
+import { hasDefault, queuedFields, type Submission } from './work-fields.ts';
 
 type Optional = (typeof queuedFields)[number] | 'requires' | 'swarm' | 'deadlineMs' | 'delayMs' | 'queue';
 

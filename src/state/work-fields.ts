@@ -185,3 +185,11 @@ export const rulesShape: Field<readonly Rule[]> = where(
   `the limit is ${ruleBounds.expressions} regular expressions`,
 );
 export const rulesField = json(1_000_000, rulesShape);
+
+/** Whether a submission has the built-in default in this field. */
+export function hasDefault(submission: Pick<Submission, (typeof queuedFields)[number]>, field: (typeof queuedFields)[number]): boolean {
+  const usual = defaultSettings.task;
+  if (field !== 'backoff') return submission[field] === usual[field];
+  const { baseMs, factor, maxMs } = submission.backoff;
+  return baseMs === usual.backoff.baseMs && factor === usual.backoff.factor && maxMs === usual.backoff.maxMs;
+}

@@ -1,4 +1,5 @@
-import { namedAgentOf, signatureOf, type StoredTask, type Task } from './task.ts';
+import { signatureOf } from './signature.ts';
+import { namedAgentOf, type StoredTask, type Task } from './task.ts';
 
 const agentPrefix = 'agent:';
 

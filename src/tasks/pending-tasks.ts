@@ -2,7 +2,8 @@ import { AgingMap } from '../core/aging-map.ts';
 import { assert, defined } from '../core/assert.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { KeyLines } from './key-lines.ts';
-import { byTurn, namedAgentOf, type StoredTask, type Task, signatureOf } from './task.ts';
+import { signatureOf } from './signature.ts';
+import { byTurn, namedAgentOf, type StoredTask, type Task } from './task.ts';
 
 /**
  * Limit of delayed tasks that one entry makes ready, so that many tasks due at once don't hold up the log. The next

@@ -14,7 +14,8 @@ import type { Queue } from './queues.ts';
 import { type QueueTurns, SchedulerMemory } from './scheduler-memory.ts';
 import { strategies } from './strategies/all.ts';
 import type { Strategy } from './strategies/strategy.ts';
-import { byTurn, isSuspect, needsOf, type StoredTask, type Task } from './task.ts';
+import { needsOf } from './signature.ts';
+import { byTurn, isSuspect, type StoredTask, type Task } from './task.ts';
 import { hasSlot, takeSlot } from './typed-slots.ts';
 import { type Demand, maxCrowds, type RoundFacts, Workers } from './workers.ts';
 

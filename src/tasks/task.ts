@@ -1,5 +1,3 @@
-import { sha256 } from '@noble/hashes/sha2.js';
-import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../core/ids.ts';
 import { maxHistory } from './limits.ts';
 import { textHash } from './text-hash.ts';
@@ -197,30 +195,6 @@ export function needsLength({ requires, extras }: Pick<Task, 'requires' | 'extra
 
 /** The same with its error. */
 export const otherTextOf = (task: Pick<Task, 'requires' | 'extras' | 'error'>): number => needsLength(task) + (task.error?.length ?? 0);
-
-/**
- * Longer needs stand in a signature as their digest. V8 hashes a text of more than 16,383 characters by its length
- * alone, so a map would compare such a key with all others.
- */
-const maxNeedsLength = 2048;
-
-/** Equal for tasks of one queue that the same agents can take at any moment. */
-export function signatureOf(task: Pick<Task, 'queue' | 'type' | 'requires' | 'swarm' | 'extras'>): string {
-  const whole = JSON.stringify([task.type, task.swarm ?? null, ...[...new Set(task.requires)].toSorted()]);
-  const needs = whole.length > maxNeedsLength ? digested(whole, task.type) : whole;
-  const isPlain = task.queue === defaultQueue && task.extras?.key === undefined && !isSuspect(task) && namedAgentOf(task) === undefined;
-  return isPlain ? needs : JSON.stringify([task.queue, task.extras?.key !== undefined, isSuspect(task), namedAgentOf(task)]) + needs;
-}
-
-/** The type, and the digest of the rest on a line of its own. */
-function digested(needs: string, type: string): string {
-  const head = `[${JSON.stringify(type)}`;
-  return `${head}\n${bytesToHex(sha256(utf8ToBytes(needs.slice(head.length))))}`;
-}
-
-/** A short text that is equal only for tasks with the same requirements and swarm. */
-export const needsOf = ({ signature, requires, swarm }: Pick<StoredTask, 'signature' | 'requires' | 'swarm'>): string =>
-  signature.split('\n')[1] ?? JSON.stringify([swarm ?? null, ...new Set(requires)]);
 
 /** Appends a step to the history, and drops the oldest one if it is full. */
 export function extended(history: readonly HistoryItem[], item: HistoryItem): readonly HistoryItem[] {

@@ -6,19 +6,9 @@ import { queueGates } from './gates/all.ts';
 import { earlierExclusionMs, maxExcluded, maxReturns } from './limits.ts';
 import { unnamed } from './passing.ts';
 import { deadDueTs, tooMany } from './retention.ts';
+import { signatureOf } from './signature.ts';
 import { emitQueue, type TaskMachine } from './task-machine.ts';
-import {
-  byCreation,
-  extended,
-  hasBegun,
-  historyItem,
-  isHeld,
-  isWaiting,
-  namedAgentOf,
-  signatureOf,
-  type StoredTask,
-  type TaskState,
-} from './task.ts';
+import { byCreation, extended, hasBegun, historyItem, isHeld, isWaiting, namedAgentOf, type StoredTask, type TaskState } from './task.ts';
 import { settleUsage } from './usage.ts';
 
 type Changes = Partial<Omit<StoredTask, 'id' | 'createdIndex' | 'queue' | 'state' | 'history'>>;

@@ -7,7 +7,7 @@ import type { PendingGroup } from './pending-tasks.ts';
 import { type FreeAgent, Pool } from './pool.ts';
 import type { SchedulerMemory } from './scheduler-memory.ts';
 import { strategies, type StrategyName } from './strategies/all.ts';
-import { needsOf } from './task.ts';
+import { needsOf } from './signature.ts';
 import type { TypedSlots } from './typed-slots.ts';
 
 /** Limit of requirements for which one round remembers the free agents: each may take a list of all of them. */

@@ -1,8 +1,7 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
-import { hasDefault } from '../../state/admission.ts';
 import type { Schedule } from '../../state/schedules.ts';
-import { queuedFields } from '../../state/work-fields.ts';
+import { hasDefault, queuedFields } from '../../state/work-fields.ts';
 import { firstDateOf } from '../../tasks/cron.ts';
 import { indexAnswer } from '../answers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';

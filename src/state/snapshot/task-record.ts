@@ -1,5 +1,6 @@
 import { agentId, nodeId, taskId } from '../../core/ids.ts';
-import { defaultQueue, historyItem, signatureOf, type StoredTask, type TaskExtras } from '../../tasks/task.ts';
+import { signatureOf } from '../../tasks/signature.ts';
+import { defaultQueue, historyItem, type StoredTask, type TaskExtras } from '../../tasks/task.ts';
 import type { Orphan } from '../../tasks/task-table.ts';
 import { json } from '../json-field.ts';
 import { optionsShape } from '../work-fields.ts';
