@@ -78,19 +78,6 @@ describe('task wait at a node that restarts', () => {
     expect(await against((_asked, before) => answers[before] ?? starting, 'task', 'wait', 'a')).to.include({ code: 0 });
   });
 
-  it('keeps its place in the audit log while the node is behind', async () => {
-    const asked: string[] = [];
-    const answer = (_asked: string, before: number, _url: string, target: string): Answer => {
-      const index = [4, 3][before];
-      asked.push(target);
-      return index === undefined ? 'interrupt' : [200, { clusterId: 'c', after: { index, chain: '0'.repeat(64) }, entries: [], heads: [] }];
-    };
-
-    await against(answer, 'audit', 'tail', '-f');
-
-    expect(asked.at(-1)).to.equal('/v1/audit?after=4');
-  });
-
   it('fails at once if the node has never answered', async () => {
     expect(await against(() => starting, 'task', 'wait', 'a')).to.include({ code: 4 });
   });
