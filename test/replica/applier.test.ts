@@ -5,8 +5,10 @@ import { GuardedLog } from '../../src/replica/certificates/guarded-log.ts';
 import { batchOf } from '../../src/replica/requests/batch.ts';
 import type { Entry } from '../../src/raft/messages.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
+import type { Command } from '../../src/state/commands.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { encodeEntry, encodeSessionCommand } from '../../src/wire/commands.ts';
+import { a1, a2, registration } from '../state/support.ts';
 import { work, WorkLog } from '../state/work-log.ts';
 import { contextOf } from './support.ts';
 
@@ -90,6 +92,25 @@ describe('node: applier', () => {
     });
 
     expect(lengths).to.deep.equal([100, 4096]);
+  });
+
+  it('gets few commands in one entry that may end such tasks by taking them from their agent', () => {
+    const log = new WorkLog();
+    log.submit('first');
+    log.submit('last', { after: ['first'] });
+    log.starts('first');
+    const commands: readonly Command[] = [
+      { op: 'DeregisterAgent', agent: a1, generation: undefined },
+      registration({ agent: a1 }),
+      { op: 'RequeueTasks', tasks: [{ ...log.holding('first'), wasSent: true }] },
+      registration({ agent: a2 }),
+    ];
+    const lengths = commands.map((each) => {
+      const sent = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: each };
+      return batchOf(log.state, Infinity, () => ({ sent, bytes: new Uint8Array(1) })).length;
+    });
+
+    expect(lengths).to.deep.equal([100, 100, 100, 4096]);
   });
 
   it('gets no command after rules with regular expressions in the same entry', () => {
