@@ -9,10 +9,11 @@ import { Flaw } from '../state/field.ts';
 import { upgradeThis } from '../state/versions.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import type { ClusterState } from '../state/state.ts';
+import { maxMovesPerEntry } from '../tasks/limits.ts';
 import { decodeEntry } from '../wire/commands.ts';
 import type { GuardedLog } from './certificates/guarded-log.ts';
 import type { ReplicaCounters } from './replica-options.ts';
-import { stepsOf } from './apply-steps.ts';
+import { ruleStepsOf } from './rule-steps.ts';
 import type { Turns } from './turns.ts';
 
 export interface ApplierParts {
@@ -242,6 +243,7 @@ export class Applier {
       return;
     }
     let index = entry.index - entry.count;
+    let beginsEntry = true;
     for (const read of decoded.commands) {
       const command = knownVersion === undefined ? read : asKnown(read, knownVersion);
       index++;
@@ -250,10 +252,12 @@ export class Applier {
         if (command.isNewer) throw new Error(upgradeThis(`apply command ${index} of the log`, command.detail));
         continue;
       }
-      this.#steps += stepsOf(this.#state, command.command);
+      this.#steps += ruleStepsOf(this.#state, command.command);
       const from = events.length;
-      this.#listener.onCommand(index, command, this.#state.apply(index, decoded.ts, command, events), events, from);
+      this.#listener.onCommand(index, command, this.#state.apply(index, decoded.ts, command, events, beginsEntry), events, from);
+      beginsEntry = false;
     }
+    this.#steps += (this.#state.movesInEntry / maxMovesPerEntry) * maxRuleSteps;
   }
 }
 

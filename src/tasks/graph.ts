@@ -34,7 +34,7 @@ export class TaskGraph {
     return this.#size;
   }
 
-  isNamed({ id }: Pick<Task, 'id'>): boolean {
+  isNamed({ id }: Task): boolean {
     return this.#size > 0 && this.#names.has(id);
   }
 

@@ -23,12 +23,16 @@ export function approve(machine: TaskMachine, task: StoredTask, note: string | u
 export const movesOfEnd = ({ version }: TaskMachine, { extras }: Task): number =>
   version < 4 ? 1 : 1 + Math.floor((extras?.after?.length ?? 0) / 16);
 
-/** Tells at most `limit` tasks that a predecessor has ended, the oldest first. The rest stays due for a `Tick`. */
-export function passOnEnds(machine: TaskMachine, limit: number): void {
+/**
+ * Tells at most `limit` tasks that a predecessor has ended, the oldest first. The rest stays due for a `Tick`. Returns
+ * the number of moves.
+ */
+export function passOnEnds(machine: TaskMachine, limit: number): number {
   const { tasks } = machine;
-  for (let moved = 0; moved < limit; moved++) {
+  let moved = 0;
+  for (; moved < limit; moved++) {
     const edge = tasks.graph.due;
-    if (edge === undefined) return;
+    if (edge === undefined) break;
     const { before, task } = edge;
     if (before.state !== 'succeeded' && task.extras?.afterFailure === 'cancel') {
       end(machine, task, 'cancelled', {}, 'predecessor_failed', before.id);
@@ -38,4 +42,5 @@ export function passOnEnds(machine: TaskMachine, limit: number): void {
       if (!isBlocked(machine, task)) onGateOpened(machine, task, 'unblocked');
     }
   }
+  return moved;
 }

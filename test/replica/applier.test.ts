@@ -8,8 +8,7 @@ import type { StateEvent } from '../../src/tasks/events.ts';
 import type { Command } from '../../src/state/commands.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { encodeEntry, encodeSessionCommand } from '../../src/wire/commands.ts';
-import { a1, a2, registration } from '../state/support.ts';
-import { work, WorkLog } from '../state/work-log.ts';
+import { work } from '../state/work-log.ts';
 import { contextOf } from './support.ts';
 
 const command = (key: string): Uint8Array =>
@@ -82,35 +81,24 @@ describe('node: applier', () => {
     expect(jobs).to.have.length(1);
   });
 
-  it('gets few commands in one entry that may end tasks with successors, and many others', () => {
-    const log = new WorkLog();
-    log.submit('first');
-    log.submit('last', { after: ['first'] });
-    const lengths = ['first', 'last'].map((task) => {
-      const sent = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: { op: 'CancelTask', task: taskId(task) } } as const;
-      return batchOf(log.state, Infinity, () => ({ sent, bytes: new Uint8Array(1) })).length;
-    });
+  it('moves a limited number of successors in one entry, and applies one such entry at a time', () => {
+    const { applier, jobs } = new Bench();
+    const entryOf = (commands: readonly Command[], index: number): Entry => {
+      const encoded = commands.map((each) =>
+        encodeSessionCommand({ session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: each }),
+      );
+      return { term: 1, index, count: commands.length, kind: 'command', data: encodeEntry(1, encoded) };
+    };
+    // Each successor waits for all roots, so that no move makes an event.
+    const roots = Array.from({ length: 120 }, (_, i) => `root${i}`);
+    const successors = Array.from({ length: 100 }, (_, i) => work(`s${i}`, { after: roots, afterFailure: 'run' }));
+    const cancels = roots.map((root) => ({ op: 'CancelTask', task: taskId(root) }) as const);
+    applier.take([entryOf([...roots.map((root) => work(root)), ...successors], 220)]);
 
-    expect(lengths).to.deep.equal([100, 4096]);
-  });
+    applier.take([entryOf(cancels.slice(0, 60), 280), entryOf(cancels.slice(60), 340)]);
 
-  it('gets few commands in one entry that may end such tasks by taking them from their agent', () => {
-    const log = new WorkLog();
-    log.submit('first');
-    log.submit('last', { after: ['first'] });
-    log.starts('first');
-    const commands: readonly Command[] = [
-      { op: 'DeregisterAgent', agent: a1, generation: undefined },
-      registration({ agent: a1 }),
-      { op: 'RequeueTasks', tasks: [{ ...log.holding('first'), wasSent: true }] },
-      registration({ agent: a2 }),
-    ];
-    const lengths = commands.map((each) => {
-      const sent = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: each };
-      return batchOf(log.state, Infinity, () => ({ sent, bytes: new Uint8Array(1) })).length;
-    });
-
-    expect(lengths).to.deep.equal([100, 100, 100, 4096]);
+    expect(applier.state.tasks.get(taskId('s0'))?.extras?.waitsFor).to.have.length(70);
+    expect([applier.index, jobs.length]).to.deep.equal([280, 1]);
   });
 
   it('gets no command after rules with regular expressions in the same entry', () => {

@@ -2,11 +2,11 @@ import { maxRuleSteps } from '../../state/bounds.ts';
 import type { SessionCommand } from '../../state/commands.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { maxCommandsPerEntry } from '../../wire/limits.ts';
-import { stepsOf } from '../apply-steps.ts';
+import { ruleStepsOf } from '../rule-steps.ts';
 
-/** Takes as many commands as fit, and at least one. `state` says what they will cost. */
+/** Takes as many commands as fit, and at least one. `state` has the rules that will route them. */
 export function batchOf<Item extends { readonly bytes: Uint8Array; readonly sent: SessionCommand }>(
-  state: Pick<ClusterState, 'rules' | 'tasks'>,
+  state: Pick<ClusterState, 'rules'>,
   maxBytes: number,
   take: (isWanted: (item: Item) => boolean) => Item | undefined,
 ): readonly Item[] {
@@ -17,7 +17,7 @@ export function batchOf<Item extends { readonly bytes: Uint8Array; readonly sent
     if (item === undefined) break;
     batch.push(item);
     bytes += item.bytes.length;
-    steps += stepsOf(state, item.sent.command);
+    steps += ruleStepsOf(state, item.sent.command);
   }
   return batch;
 }

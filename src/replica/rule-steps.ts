@@ -1,0 +1,15 @@
+import { maxRuleSteps } from '../state/bounds.ts';
+import type { Command } from '../state/commands.ts';
+import type { ClusterState } from '../state/state.ts';
+
+/**
+ * The most steps that routing takes when the command is applied. Entries and slices of them end at `maxRuleSteps`,
+ * because a thousand tasks with long labels would stop every node for seconds.
+ */
+export function ruleStepsOf({ rules }: Pick<ClusterState, 'rules'>, command: Command): number {
+  if (command.op === 'SubmitTask') return rules.stepsForOne(command);
+  // Compiling regular expressions may take as long.
+  if (command.op === 'PutRoutes')
+    return command.rules.some(({ when }) => Object.values(when).some((condition) => typeof condition !== 'string')) ? maxRuleSteps : 0;
+  return command.op === 'SubmitTasks' ? command.tasks.reduce((steps, task) => steps + rules.stepsForOne(task), 0) : 0;
+}
