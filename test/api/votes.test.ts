@@ -71,6 +71,26 @@ describe('api: votes, asked wrongly or of too few', function () {
     expect(answer?.body).to.have.property('cursor', 'x');
   });
 
+  for (const [method, path, parts] of [
+    ['POST', '/v1/votes', { query: {}, body: { subject: 'web', wait: 1000 } }],
+    ['POST', '/v1/votes', { query: {}, body: [{ subject: 'web', wait: 1000 }] }],
+    ['GET', '/v1/votes/:id', { query: { wait: '1s' }, body: undefined }],
+  ] as const)
+    it(`wait for a turn before they show the certificate that all waited for: ${method} ${JSON.stringify(parts)}`, async () => {
+      const id = '0'.repeat(64);
+      const calls: string[] = [];
+      const view = (): unknown => {
+        calls.push('view');
+        return { id, proposal: id };
+      };
+      const node = { votes: { view }, openVote: async () => ({ id, proposal: id, item: 0 }), waitForVote: async () => calls.push('wait') };
+      const found = voteRoutes(node as never).find((each) => each.method === method && each.path === path);
+
+      await found?.handle({ params: { id }, ...parts }, { read: async () => {}, turn: async () => calls.push('turn') } as never);
+
+      expect(calls.slice(-3)).to.deep.equal(['wait', 'turn', 'view']);
+    });
+
   it('list nothing, have no evidence, and are in the OpenAPI document', async () => {
     const openApi = await call('GET', '/openapi.json');
 

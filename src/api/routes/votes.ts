@@ -1,9 +1,9 @@
 import { failure, QuorateError } from '../../core/errors.ts';
-import type { Interruption, NodeService, VoteService } from '../../node/service.ts';
+import type { NodeService, VoteService } from '../../node/service.ts';
 import { certificateDocument, type CertificateDocument, type DecidedItem, evidenceDocument } from '../../verify/document.ts';
 import type { OpenedVote, VoteState, VoteView } from '../../voting/vote-views.ts';
 import { byVoter } from '../by-voter.ts';
-import { route, type Route } from '../route.ts';
+import { route, type Route, type RouteContext } from '../route.ts';
 import { ballotBody, noQuery, viewQuery, type VoteBody, voteParams, voteQuery, votesBody, votesQuery } from '../schemas.ts';
 import { fitting } from '../views.ts';
 import { evidenceAnswer, openedVotesAnswer, voteAnswer, votesAnswer } from '../vote-answers.ts';
@@ -27,11 +27,15 @@ const sharedRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: votesBody,
     answers: { 200: openedVotesAnswer, 201: voteAnswer },
-    handle: async ({ body, idempotencyKey, by, signal }) => {
+    handle: async ({ body, idempotencyKey, by, signal, turn }) => {
       votesOf(node);
-      if (Array.isArray(body)) return { body: await openMany(node, body, { signal, idempotencyKey, by }) };
+      if (Array.isArray(body)) return { body: await openMany(node, body, { signal, turn, idempotencyKey, by }) };
       const { id } = await open(node, body, { idempotencyKey, by });
-      if (body.wait !== undefined) await node.waitForVote(id, body.wait, signal);
+      if (body.wait !== undefined) {
+        await node.waitForVote(id, body.wait, signal);
+        // Thousands may wait for one bundle, and each answer has its whole certificate.
+        await turn();
+      }
       return { status: 201, headers: { location: `/v1/votes/${id}` }, body: viewOf(votesOf(node), id) };
     },
   }),
@@ -72,11 +76,13 @@ const sharedRoutes = (node: NodeService): Route[] => [
     params: voteParams,
     query: voteQuery,
     answers: { 200: voteAnswer },
-    handle: async ({ params: { id }, query: { consistency, wait }, read, signal }) => {
+    handle: async ({ params: { id }, query: { consistency, wait }, read, signal, turn }) => {
       await read(consistency);
       const votes = votesOf(node);
-      if (votes.view(id) === undefined) await node.waitForVote(id, seekMs, signal);
+      const isSought = votes.view(id) === undefined;
+      if (isSought) await node.waitForVote(id, seekMs, signal);
       if (votes.view(id) !== undefined && wait !== undefined) await node.waitForVote(id, wait, signal);
+      if (isSought || wait !== undefined) await turn();
       return { body: viewOf(votesOf(node), id) };
     },
   }),
@@ -125,7 +131,7 @@ function open(node: NodeService, body: VoteBody, { idempotencyKey, by }: Opener)
 async function openMany(
   node: NodeService,
   bodies: readonly VoteBody[],
-  { signal, idempotencyKey: key, by }: Opener & { readonly signal: Interruption },
+  { signal, turn, idempotencyKey: key, by }: Opener & Pick<RouteContext, 'signal' | 'turn'>,
 ) {
   const opened = await Promise.all(
     bodies.map((body, i) => open(node, body, { idempotencyKey: key && `${key}/${i}`, by }).catch(refusalOf)),
@@ -134,6 +140,7 @@ async function openMany(
   for (const [i, each] of opened.entries())
     if ('id' in each) waits.set(each.proposal, Math.max(waits.get(each.proposal) ?? 0, bodies[i]?.wait ?? 0));
   await Promise.all([...waits].filter(([, wait]) => wait > 0).map(([id, wait]) => node.waitForVote(id, wait, signal)));
+  await turn();
   const votes = votesOf(node);
   const found = new Map<string, { readonly proposal: string; readonly document: CertificateDocument | undefined }>();
   for (const asked of waits.keys()) {
