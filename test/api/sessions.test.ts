@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { sessionRoutes } from '../../src/api/routes/sessions.ts';
 import { createClient, type QuorateClient } from '../../src/index.ts';
 import { run, runWith } from '../daemon/run.ts';
 import { until } from '../end-to-end/dev-cluster.ts';
@@ -138,5 +139,31 @@ describe('api: sessions, and reads with maxAge', () => {
     expect(await until('the third line', () => lines[2])).to.equal('e  does not exist\n');
     interrupt.abort();
     expect((await watching).code).to.equal(130);
+  });
+});
+
+describe('api: a large session', () => {
+  it('is parsed only after the leader has answered, and in a turn of its own', async () => {
+    const calls: string[] = [];
+    const entry = {
+      key: 'sessions/s',
+      version: 1,
+      ttlMs: 1000,
+      get value(): string {
+        calls.push('value');
+        return JSON.stringify('x'.repeat(100_000));
+      },
+    };
+    const node = { state: () => ({ keys: { get: () => entry } }), timeToLive: async () => ({ expiresInMs: calls.push('leader') }) };
+    const found = sessionRoutes(node as never).find(({ method, path }) => method === 'GET' && path === '/v1/sessions/:id');
+
+    await found?.handle({ params: { id: 's' }, query: {}, body: undefined }, {
+      check: () => {},
+      read: async () => {},
+      turn: async () => calls.push('turn'),
+    } as never);
+
+    expect(calls[0]).to.equal('leader');
+    expect(calls.slice(-2)).to.deep.equal(['turn', 'value']);
   });
 });

@@ -90,7 +90,7 @@ export const sessionRoutes = (node: NodeService): Route[] => [
     params,
     query: keyQuery,
     answers: { 200: sessionAnswer },
-    handle: async ({ params: { id }, query: { consistency, index: seen, wait }, read, check, signal, by }) => {
+    handle: async ({ params: { id }, query: { consistency, index: seen, wait }, read, check, signal, by, turn }) => {
       const key = sessionPrefix + id;
       check({ keys: [key] });
       await read(consistency);
@@ -100,8 +100,11 @@ export const sessionRoutes = (node: NodeService): Route[] => [
       }
       const entry = node.state().keys.get(key);
       if (entry === undefined) throw missing(id);
-      const isAsked = consistency !== 'local' && entry.ttlMs !== undefined;
-      return { body: { ...viewOf(entry), expiresInMs: isAsked ? await leftMs(node, key, signal, by) : undefined } };
+      if (consistency === 'local' || entry.ttlMs === undefined) return { body: viewOf(entry) };
+      // Parsed data may take 20 times its text, so it must not wait for the leader. Its answers arrive together.
+      const left = await leftMs(node, key, signal, by);
+      await turn();
+      return { body: { ...viewOf(entry), expiresInMs: left } };
     },
   }),
   route({
