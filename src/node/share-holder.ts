@@ -67,6 +67,12 @@ const everyMs = 1000;
 const maxMoving = 8;
 /** After so many steps without success, members try the splits of other nodes. */
 const patience = 5;
+/** After so many steps, a secret that hasn't moved leaves its place to the next. A client may have sealed nonsense. */
+const stepsToMove = 10;
+/** Most of these are tried once in so many steps. No multiple of `patience`, so that only some try other splits. */
+const stepsToRetry = 31;
+/** Limit of the parts that the splits of such secrets may have, some 50 MB. */
+const maxStuckParts = 2 ** 18;
 
 /** An approval that was carried out here, until its time is up. */
 interface Approval {
@@ -88,6 +94,8 @@ export class ShareHolder {
   readonly #unsubscribe: () => void;
   #approvals: readonly Approval[] = [];
   #steps = 0;
+  /** The step in which each secret began to move. */
+  readonly #began = new Map<string, number>();
   #isWorking = false;
   #cancel: () => void = () => {};
   #isStopped = false;
@@ -185,12 +193,19 @@ export class ShareHolder {
     const members = secrets.holdersAmong(new Set(voters));
     if (members.length < voters.length - liars) return;
     this.#steps += 1;
-    let [moving, areChecked] = [0, false];
+    for (const name of this.#began.keys()) if (secrets.sealed(name) === undefined) this.#began.delete(name);
+    let [moving, stuck, areChecked] = [0, 0, false];
     for (const { name } of secrets.all()) {
       const secret = secrets.sealed(name);
       if (secret === undefined || secrets.ableFor(secret) < secret.value.commits.length) continue;
       const isBehind = !haveSameHolders(secret.value.shares, members);
+      if (!isBehind) this.#began.delete(name);
+      else if (!this.#began.has(name)) this.#began.set(name, this.#steps);
       if (!isBehind && secret.splits.length === 0) continue;
+      const isStuck = this.#steps - (this.#began.get(name) ?? this.#steps) >= stepsToMove;
+      if (isStuck) stuck += 1;
+      if (isStuck && stuck > maxMoving && (this.#steps + stuck) % stepsToRetry !== 0) continue;
+      if (isBehind && !isStuck && stuck * members.length ** 2 > maxStuckParts) return;
       // The state may come from a dishonest node, with keys of its own.
       areChecked ||= members.every(isOwnKey);
       if (!areChecked) return;
@@ -202,7 +217,7 @@ export class ShareHolder {
       );
       if (move !== undefined) await this.#submit(move);
       await this.#answerReaders();
-      if (isBehind) moving += 1;
+      if (isBehind && !isStuck) moving += 1;
       if (moving === maxMoving) return;
     }
   }

@@ -1,6 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { expect } from 'chai';
 import { peerIdOf } from '../../src/byzantine/encoding/peer-id.ts';
 import { defined } from '../../src/core/assert.ts';
@@ -24,6 +25,8 @@ class Holders {
   readonly submitted: Command['op'][] = [];
   readonly #events = new EventLog(0);
   readonly #holders: ShareHolder[] = [];
+  /** The next steps of the holders that have finished theirs. */
+  readonly #due: (() => void)[] = [];
   #waiting: { readonly count: number; readonly resolve: () => void } | undefined;
 
   static async start(): Promise<Holders> {
@@ -54,7 +57,11 @@ class Holders {
           },
         },
       };
-      const holder = new ShareHolder({ clusterId: 'c', key, sign, replica, timers: { after: () => () => {} }, logger: silentLogger });
+      const after = (_ms: number, step: () => void): (() => void) => {
+        all.#due.push(step);
+        return () => {};
+      };
+      const holder = new ShareHolder({ clusterId: 'c', key, sign, replica, timers: { after }, logger: silentLogger });
       all.#holders.push(holder);
       holder.start();
     }
@@ -68,6 +75,12 @@ class Holders {
       if (this.submitted.length >= count) resolve();
       else this.#waiting = { count, resolve };
     });
+  }
+
+  /** Lets each holder take a step, and resolves when all have finished it. */
+  async step(): Promise<void> {
+    for (const step of this.#due.splice(0)) step();
+    while (this.#due.length < this.#holders.length) await setImmediate();
   }
 
   get secret(): SealedSecret {
@@ -151,6 +164,16 @@ describe('node: shares of secrets', () => {
 
     expect(all.secret.splits.map(({ commits }) => commits.length)).to.deep.equal([2, 2, 2]);
   });
+
+  it('moves a secret behind eight whose shares no node can open', async () => {
+    const value = await sealValue('hush', place, [...all.log.state.secrets.keys()].slice(1), 2);
+    // Shares are bound to the name of their secret.
+    for (const name of 'abcdefghs') all.log.must({ op: 'SealSecret', name, after: 0, ...value });
+
+    for (let step = 0; step < 20 && all.secret.value.shares.length < 4; step++) await all.step();
+
+    expect(all.secret.value.shares).to.have.length(4);
+  }).timeout(30_000);
 });
 
 describe('node: the seal key', () => {
