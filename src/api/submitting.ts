@@ -26,13 +26,15 @@ export interface Submitter {
   readonly signal: Interruption;
 }
 
-export async function submitOne(submitter: Submitter, body: TaskRequest): Promise<RouteAnswer> {
+export async function submitOne(submitter: Submitter, body: TaskRequest, turn: () => Promise<void>): Promise<RouteAnswer> {
   const { node, key } = submitter;
   const command = withContext(submitter, submissionFor(node, body, key));
   const { index, value } = resultOf(await submitTask(submitter, body, command, key));
   const { task: id, state, created } = value.kind === 'task' ? value : { task: command.task, state: 'pending', created: true };
   const headers = { ...indexHeader(index), ...fillHeader(node, [id]) };
   if (created) return { status: 201, headers: { ...headers, location: encodeURI(`/v1/tasks/${id}`) }, body: { id, state, index } };
+  // One entry may have thousands of small repeats, and each answer has the task's result.
+  if (node.state().tasks.get(id)?.result !== undefined) await turn();
   const task = node.state().tasks.get(id);
   return { status: 200, headers, body: task === undefined ? { id, state, index } : { ...taskView(node, task), index: task.createdIndex } };
 }

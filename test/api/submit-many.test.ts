@@ -1,10 +1,12 @@
 import { expect } from 'chai';
 import { FirstAnswers } from '../../src/api/first-answers.ts';
-import { submitMany } from '../../src/api/submitting.ts';
-import { tasksBody } from '../../src/api/schemas.ts';
+import { submitMany, submitOne } from '../../src/api/submitting.ts';
+import { taskBody, tasksBody } from '../../src/api/schemas.ts';
 import { type FailureCode, failure, QuorateError } from '../../src/core/errors.ts';
+import type { Command } from '../../src/state/commands.ts';
 import type { CommandResult } from '../../src/state/results.ts';
 import { ClusterState } from '../../src/state/state.ts';
+import { WorkLog } from '../state/work-log.ts';
 
 const bodies = [tasksBody.parse([{ type: 'work' }, { type: 'work' }, { type: 'work' }])].flat();
 
@@ -79,4 +81,28 @@ describe('api: many tasks in one request', () => {
 
       expect(error).to.be.instanceOf(QuorateError).and.to.include({ code: 'overloaded' });
     });
+});
+
+describe('api: a repeated submission', () => {
+  it('waits for a turn before it shows the result, because one entry may have thousands of repeats', async () => {
+    const log = new WorkLog();
+    let turns = 0;
+    const submitter = {
+      node: { ...node, state: () => log.state },
+      submit: async (command: Command) => log.apply(command),
+      key: undefined,
+      header: () => undefined,
+      waitMs: 0,
+      signal: new AbortController().signal,
+    };
+    const repeat = () => submitOne(submitter, taskBody.parse({ id: 't', type: 'work' }), async () => void turns++);
+    await repeat();
+    log.starts('t');
+    log.complete('t');
+
+    const { body } = await repeat();
+
+    expect(body).to.include({ state: 'succeeded', result: 1 });
+    expect(turns).to.equal(1);
+  });
 });

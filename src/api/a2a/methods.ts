@@ -88,7 +88,7 @@ function taskNamed(node: NodeService, id: string): Task {
   );
 }
 
-async function sendMessage(node: NodeService, params: unknown, { by, header, submit, read, signal }: Call): Promise<unknown> {
+async function sendMessage(node: NodeService, params: unknown, { by, header, submit, read, turn, signal }: Call): Promise<unknown> {
   const { message, configuration, metadata: outer } = parsePart(sendParams, params, 'params');
   if (configuration.taskPushNotificationConfig !== undefined) throw noPushes();
   if (message.taskId !== '') {
@@ -116,6 +116,8 @@ async function sendMessage(node: NodeService, params: unknown, { by, header, sub
   resultOf(await submit(command, key));
   if (configuration.returnImmediately === false && !waitsForApproval(taskNamed(node, command.task)))
     await node.waitForTask(command.task, maxWaitMs, signal);
+  // Thousands of repeats may get here together, and each answer has the task's result.
+  await turn();
   return { task: a2aTask(taskNamed(node, command.task), { history: configuration.historyLength !== 0, artifacts: true }) };
 }
 

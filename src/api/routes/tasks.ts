@@ -36,9 +36,9 @@ export const taskRoutes = (node: NodeService): Route[] => [
     query: submitQuery,
     body: tasksBody,
     answers: { 200: submittedAnswer, 201: taskChangeAnswer },
-    handle: ({ body, query: { wait = 0 }, idempotencyKey, header, submit, by, signal }) => {
+    handle: ({ body, query: { wait = 0 }, idempotencyKey, header, submit, by, signal, turn }) => {
       const submitter = { node, submit, by, key: idempotencyKey, header, waitMs: wait, signal };
-      return Array.isArray(body) ? submitMany(submitter, body) : submitOne(submitter, body);
+      return Array.isArray(body) ? submitMany(submitter, body) : submitOne(submitter, body, turn);
     },
   }),
   route({
