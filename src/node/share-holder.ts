@@ -71,7 +71,7 @@ const patience = 5;
 const stepsToMove = 10;
 /** Most of these are tried once in so many steps. No multiple of `patience`, so that only some try other splits. */
 const stepsToRetry = 31;
-/** Limit of the parts that the splits of such secrets may have, some 50 MB. */
+/** No further secret begins to move while the splits of such secrets have more parts, some 50 MB. */
 const maxStuckParts = 2 ** 18;
 
 /** An approval that was carried out here, until its time is up. */
@@ -194,18 +194,21 @@ export class ShareHolder {
     if (members.length < voters.length - liars) return;
     this.#steps += 1;
     for (const name of this.#began.keys()) if (secrets.sealed(name) === undefined) this.#began.delete(name);
-    let [moving, stuck, areChecked] = [0, 0, false];
+    let [moving, stuck, stuckParts, areChecked] = [0, 0, 0, false];
     for (const { name } of secrets.all()) {
       const secret = secrets.sealed(name);
       if (secret === undefined || secrets.ableFor(secret) < secret.value.commits.length) continue;
       const isBehind = !haveSameHolders(secret.value.shares, members);
       if (!isBehind) this.#began.delete(name);
-      else if (!this.#began.has(name)) this.#began.set(name, this.#steps);
+      else if (!this.#began.has(name)) {
+        if (stuckParts > maxStuckParts) continue;
+        this.#began.set(name, this.#steps);
+      }
       if (!isBehind && secret.splits.length === 0) continue;
       const isStuck = this.#steps - (this.#began.get(name) ?? this.#steps) >= stepsToMove;
       if (isStuck) stuck += 1;
+      if (isStuck) for (const { shares } of secret.splits) stuckParts += shares.length;
       if (isStuck && stuck > maxMoving && (this.#steps + stuck) % stepsToRetry !== 0) continue;
-      if (isBehind && !isStuck && stuck * members.length ** 2 > maxStuckParts) return;
       // The state may come from a dishonest node, with keys of its own.
       areChecked ||= members.every(isOwnKey);
       if (!areChecked) return;

@@ -174,6 +174,23 @@ describe('node: shares of secrets', () => {
 
     expect(all.secret.value.shares).to.have.length(4);
   }).timeout(30_000);
+
+  it('begins no move while the splits of stuck secrets take too much room, however long that lasts', async () => {
+    const { secrets } = all.log.state;
+    const value = await sealValue('hush', place, [...secrets.keys()].slice(1), 2);
+    all.log.must({ op: 'SealSecret', name: 'a', after: 0, ...value });
+    const part = defined(value.shares[0], 'a share');
+    secrets.addTo('a', { splits: [{ node: part.node, commits: [], shares: Array.from({ length: 2 ** 18 + 1 }, () => part) }] });
+    for (let step = 0; step < 12; step++) await all.step();
+    all.log.must({ op: 'SealSecret', name: 's', after: 0, ...value });
+
+    for (let step = 0; step < 12; step++) await all.step();
+    expect(all.submitted).not.to.include('SplitShare');
+
+    secrets.delete('a');
+    for (let step = 0; step < 3; step++) await all.step();
+    expect(all.secret.value.shares).to.have.length(4);
+  }).timeout(30_000);
 });
 
 describe('node: the seal key', () => {
