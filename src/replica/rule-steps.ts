@@ -3,11 +3,18 @@ import type { Command } from '../state/commands.ts';
 import type { ClusterState } from '../state/state.ts';
 
 /**
+ * A message to a swarm may have a thousand recipients, which take some 3 ms. Their number is known only when it is
+ * applied.
+ */
+const swarmMessageSteps = maxRuleSteps / 16;
+
+/**
  * The most steps that routing takes when the command is applied. Entries and slices of them end at `maxRuleSteps`,
- * because a thousand tasks with long labels would stop every node for seconds.
+ * because a thousand tasks with long labels would stop every node for seconds. Other slow commands count as steps too.
  */
 export function ruleStepsOf({ rules }: Pick<ClusterState, 'rules'>, command: Command): number {
   if (command.op === 'SubmitTask') return rules.stepsForOne(command);
+  if (command.op === 'SendMessage') return command.kind === 'swarm' ? swarmMessageSteps : 0;
   // Compiling regular expressions may take as long.
   if (command.op === 'PutRoutes')
     return command.rules.some(({ when }) => Object.values(when).some((condition) => typeof condition !== 'string')) ? maxRuleSteps : 0;

@@ -109,6 +109,17 @@ describe('node: applier', () => {
     expect(batchOf(new Bench().applier.state, Infinity, () => ({ sent, bytes: encodeSessionCommand(sent) }))).to.have.length(1);
   });
 
+  it('gets few messages to swarms in one entry, because each may have a thousand recipients', () => {
+    const countOf = (kind: 'agent' | 'swarm'): number => {
+      const message = { op: 'SendMessage', kind, to: 'x', from: undefined, text: 'hello', task: undefined } as const;
+      const sent = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: message };
+      const item = { sent, bytes: encodeSessionCommand(sent) };
+      return batchOf(new Bench().applier.state, Infinity, () => item).length;
+    };
+
+    expect([countOf('swarm'), countOf('agent')]).to.deep.equal([16, 4096]);
+  });
+
   it('applies what is committed at once, and a great deal of it in slices', () => {
     const bench = new Bench();
 
