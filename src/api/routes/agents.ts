@@ -270,9 +270,11 @@ export const agentRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: swarmDrainBody,
     answers: { 200: drainedAnswer },
-    handle: async ({ params: { name }, body: { withinMs }, check, submit, signal }) => {
+    handle: async ({ params: { name }, body: { withinMs }, check, submit, turn, signal }) => {
       check({ swarms: [name] });
       let { index } = await node.readPoint('linearizable', { signal });
+      // Thousands of requests may get their read point together.
+      await turn();
       const { registry } = node.state();
       const all = [...registry.inSwarm(name)].filter((agent) => registry.get(agent)?.state !== 'down').toSorted();
       for (const agent of all) check({ agent });

@@ -67,7 +67,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
     summary: 'Delete all dead tasks, or those of one type or queue; requires `state=dead`',
     query: purgeQuery,
     answers: { 200: purgedAnswer },
-    handle: async ({ query, submit, signal }) => ({ body: { purged: await purgeDead(node, submit, query, signal) } }),
+    handle: async ({ query, submit, turn, signal }) => ({ body: { purged: await purgeDead(node, submit, query, signal, turn) } }),
   }),
   route({
     method: 'GET',
@@ -241,10 +241,13 @@ async function purgeDead(
   submit: Submit,
   { type, queue }: { readonly type?: string | undefined; readonly queue?: string | undefined },
   signal: Interruption,
+  turn: () => Promise<void>,
 ): Promise<number> {
   const { index } = await node.readPoint('linearizable', { signal });
   let purged = 0;
   for (let after: number | undefined = 0; after !== undefined && after < index + 1; ) {
+    // Thousands of requests may get their read point together, and a page without a match waits for nothing else.
+    await turn();
     const { items, next } = node.state().tasks.list({ state: 'dead', type, queue, agent: undefined }, after, purgedAtOnce);
     const old = items.filter(({ createdIndex }) => createdIndex <= index);
     const results = await Promise.all(old.map(({ id }) => submit({ op: 'PurgeTask', task: id }).catch(withoutIndex)));
