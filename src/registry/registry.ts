@@ -12,6 +12,9 @@ const minKeptSorted = 256;
 
 const byId = (a: AgentId, b: AgentId): number => (a < b ? -1 : a > b ? 1 : 0);
 
+const rankOf = ({ breaker, role }: Agent): number => 2 * Number(breaker?.trialTs !== undefined) + Number(role !== 'primary');
+const byClaimToSeat = (a: Agent, b: Agent): number => rankOf(a) - rankOf(b) || a.registeredIndex - b.registeredIndex || byId(a.id, b.id);
+
 /**
  * The agents that the log knows, by id, capability and swarm. It holds only facts from the log, not the agents' current
  * activity. All results are ordered by id, so they are the same on every node. Only `apply` may call `register`,
@@ -30,7 +33,7 @@ export class Registry {
   /** Number of primaries that are up, by group. */
   readonly #primaries = new Map<string, number>();
   /** The agents that are up, by group. */
-  readonly #groups = new Map<string, Set<Agent>>();
+  readonly #groups = new Map<string, SortedList<Agent>>();
   /** Number of agents that are up and have an open breaker. */
   #broken = 0;
   #text = 0;
@@ -94,7 +97,10 @@ export class Registry {
     return this.#primaries.has(group);
   }
 
-  /** The members of a group that are up, in any order. */
+  /**
+   * The members of a group that are up: first those without an open breaker, among them the primaries, and among them
+   * the longest registered.
+   */
   upIn(group: string): Iterable<Agent> {
     return this.#groups.get(group) ?? [];
   }
@@ -188,7 +194,10 @@ export class Registry {
     const agent = this.#record(id);
     this.#keep(agent);
     this.#countBroken(agent, -1);
+    const members = this.#groups.get(agent.group ?? '');
+    const isMember = members?.delete(agent) === true;
     agent.breaker = breaker;
+    if (isMember) members.add(agent);
     this.#countBroken(agent, 1);
   }
 
@@ -240,7 +249,10 @@ export class Registry {
     this.#upIndex.add(agent);
     this.#countPrimary(agent, 1);
     this.#countBroken(agent, 1);
-    if (agent.group !== undefined) this.#groups.set(agent.group, (this.#groups.get(agent.group) ?? new Set<Agent>()).add(agent));
+    if (agent.group === undefined) return;
+    const members = this.#groups.get(agent.group) ?? new SortedList(byClaimToSeat);
+    members.add(agent);
+    this.#groups.set(agent.group, members);
   }
 
   #unlink(agent: Agent): void {

@@ -16,11 +16,12 @@ export function fillSeat(machine: TaskMachine, group: string | undefined, heirs:
   const holder = seat?.holder === undefined ? undefined : registry.get(seat.holder);
   const isHeld = holder?.state === 'up' && holder.generation === seat?.generation;
   if (isHeld && !isBroken(holder)) return;
-  const rank = (agent: Agent): number => 4 * Number(isBroken(agent)) + 2 * Number(!heirs.has(agent.id)) + Number(agent.role !== 'primary');
-  let heir: Agent | undefined;
-  for (const agent of registry.upIn(group))
-    if (heir === undefined || (rank(agent) - rank(heir) || agent.registeredIndex - heir.registeredIndex) < 0) heir = agent;
-  if (isHeld && (heir === undefined || isBroken(heir))) return;
+  // Without a look at all members: each of a thousand commands may take the seat from one of 100,000.
+  const members = registry.upIn(group);
+  const [first] = members;
+  if (isHeld && (first === undefined || isBroken(first))) return;
+  const isHeir = (agent: Agent): boolean => heirs.has(agent.id) && first !== undefined && isBroken(agent) === isBroken(first);
+  const heir = (heirs.size === 0 ? undefined : [...members].find(isHeir)) ?? first;
   if (heir !== undefined || seat?.holder !== undefined) giveSeat(machine, group, heir);
 }
 
