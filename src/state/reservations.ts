@@ -1,5 +1,6 @@
 import type { AgentId } from '../core/ids.ts';
 import { SortedList } from '../registry/sorted-list.ts';
+import { type PrefixEntry, meetBelow, oldestIn, type PrefixTree, withEntry, withoutEntry } from './prefix-tree.ts';
 
 /** An agent's lease on the files that a pattern names. */
 export interface Reservation {
@@ -30,21 +31,13 @@ export function prefixOf(path: string): string {
   return wildcard < 0 ? plain : plain.slice(0, wildcard);
 }
 
-interface Entry {
-  readonly reservation: Reservation;
-  readonly prefix: string;
-}
-
-const byPrefix = (a: Entry, b: Entry): number =>
-  a.prefix === b.prefix ? a.reservation.fence - b.reservation.fence : a.prefix < b.prefix ? -1 : 1;
-
 /** The reservations of all agents. They are replaced, never changed. */
 export class Reservations {
   /** In order of their fences. */
-  readonly #byFence = new Map<number, Entry>();
+  readonly #byFence = new Map<number, PrefixEntry<Reservation>>();
   /** For conflicts. To compare 50 long patterns with all reservations would take seconds. */
-  readonly #sorted = new SortedList<Entry>(byPrefix);
-  readonly #ofPrefix = new Map<string, Set<Entry>>();
+  #sorted: PrefixTree<Reservation>;
+  readonly #ofPrefix = new Map<string, PrefixTree<Reservation>>();
   readonly #byAgent = new Map<AgentId, Map<string, Reservation>>();
   readonly #byEnd = new SortedList<Reservation>((a, b) => a.untilTs - b.untilTs || a.fence - b.fence);
 
@@ -75,16 +68,13 @@ export class Reservations {
   conflictOf({ agent, path, isShared }: Wish): Reservation | undefined {
     const wanted = prefixOf(path);
     let oldest: Reservation | undefined;
-    const meet = ({ reservation }: Entry): void => {
+    const meet = (reservation: Reservation): void => {
       if (reservation.fence > (oldest?.fence ?? Infinity) || (isShared && reservation.isShared)) return;
       if (reservation.agent !== agent) oldest = reservation;
     };
-    for (let length = 0; length < wanted.length; length++) this.#ofPrefix.get(wanted.slice(0, length))?.forEach(meet);
-    const [beyond] = this.#sorted.from(({ prefix }) => prefix < wanted || prefix.startsWith(wanted));
-    for (const entry of this.#sorted.from(({ prefix }) => prefix < wanted)) {
-      if (entry === beyond) break;
-      meet(entry);
-    }
+    for (let length = 0; length < wanted.length; length++)
+      for (const each of oldestIn(this.#ofPrefix.get(wanted.slice(0, length)))) meet(each);
+    meetBelow(this.#sorted, wanted, meet);
     return oldest;
   }
 
@@ -95,8 +85,8 @@ export class Reservations {
     const { fence, agent, path } = reservation;
     const entry = { reservation, prefix: prefixOf(path) };
     this.#unlist(fence);
-    this.#sorted.add(entry);
-    this.#ofPrefix.set(entry.prefix, (this.#ofPrefix.get(entry.prefix) ?? new Set<Entry>()).add(entry));
+    this.#sorted = withEntry(this.#sorted, entry);
+    this.#ofPrefix.set(entry.prefix, withEntry(this.#ofPrefix.get(entry.prefix), entry));
     this.#byEnd.add(reservation);
     this.#byFence.set(fence, entry);
     this.#byAgent.set(agent, (this.#byAgent.get(agent) ?? new Map<string, Reservation>()).set(path, reservation));
@@ -113,8 +103,9 @@ export class Reservations {
     const entry = this.#byFence.get(fence);
     if (entry === undefined) return;
     this.#byEnd.delete(entry.reservation);
-    this.#sorted.delete(entry);
-    const same = this.#ofPrefix.get(entry.prefix);
-    if (same?.delete(entry) === true && same.size === 0) this.#ofPrefix.delete(entry.prefix);
+    this.#sorted = withoutEntry(this.#sorted, entry);
+    const same = withoutEntry(this.#ofPrefix.get(entry.prefix), entry);
+    if (same === undefined) this.#ofPrefix.delete(entry.prefix);
+    else this.#ofPrefix.set(entry.prefix, same);
   }
 }

@@ -30,6 +30,26 @@ describe('state: conflicts of reservations', () => {
     }
   });
 
+  it('are found without a look at all that a pattern covers, or that cover it', () => {
+    const table = new Reservations();
+    let looks = 0;
+    for (let at = 1; at <= 2000; at++)
+      table.put({
+        ...reservationOf(at, `a${at % 7}`, at % 2 === 0 ? `lib/${at}` : `lib/*${at}`, true),
+        get fence() {
+          looks++;
+          return at;
+        },
+      });
+    const found = () => ['**', 'lib/x'].map((path) => table.conflictOf(reservationOf(0, 'a1', path))?.path);
+    found();
+    table.delete(reservationOf(2, 'a2', 'lib/2'));
+    looks = 0;
+
+    expect(found()).to.deep.equal(['lib/*3', 'lib/*3']);
+    expect(looks).to.be.lessThan(1000);
+  });
+
   it('are found without a look at the reservations of other files', () => {
     const table = new Reservations();
     let looks = 0;

@@ -219,6 +219,11 @@ export class LeaderDuties {
     this.#workToDo = true;
   }
 
+  /** Not when it is proposed: thousands may be proposed in one turn. */
+  onReserveApplied(command: CommandOf<'ReservePaths'>, state: ClusterState): void {
+    this.#wantedFiles.onAsked(command, state.reservations);
+  }
+
   onTickApplied(): void {
     this.#tickInFlight = false;
     this.#workToDo = true;
@@ -244,10 +249,7 @@ export class LeaderDuties {
     propose?: (command: Command) => LogIndex | undefined,
   ): void {
     for (const { commands } of proposed)
-      for (const command of commands) {
-        if (command.op === 'ReceiveTasks') this.#onReceived(command, state, nowMs);
-        if (command.op === 'ReservePaths') this.#wantedFiles.onAsked(command, state.reservations);
-      }
+      for (const command of commands) if (command.op === 'ReceiveTasks') this.#onReceived(command, state, nowMs);
     if (propose !== undefined && !this.#demands.isEmpty) this.#assignNew(proposed, state, nowMs, propose);
   }
 

@@ -288,6 +288,8 @@ export class Leader {
   onCommand(command: Command): void {
     // Followers have no leases to name a node for, and would remember every task.
     if (command.op === 'AssignTasks' && this.#context.leader.isServing) this.#duties.onAssignApplied(command, this.#context.applier.state);
+    else if (command.op === 'ReservePaths' && this.#context.leader.isServing)
+      this.#duties.onReserveApplied(command, this.#context.applier.state);
     else if (command.op === 'Tick') this.#duties.onTickApplied();
     else if (command.op === 'SetStateVersion') this.#upgrade.onRaised();
     else if (command.op === 'ForgetMember') this.#membership.onForgotten(command.node);

@@ -30,8 +30,8 @@ function leading(log: WorkLog) {
     apply,
     reserve(id: string, path: string): void {
       const command = { op: 'ReservePaths', ...named(id), paths: [path], ttlMs: 3_600_000, isShared: false, why: undefined } as const;
-      duties.onProposed([{ index: log.index + 1, ts: log.ts, commands: [command] }], log.state, nowMs, apply);
       apply(command);
+      duties.onReserveApplied(command, log.state);
     },
     beat: (id: string, seq?: number) => ask({ kind: 'beat', ...named(id), report: {}, seq }),
     claim: (id: string, slots: number) => ask({ kind: 'claim', ...named(id), slots, types: undefined, waitMs: 60_000, applied: log.index }),
