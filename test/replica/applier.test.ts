@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { taskId } from '../../src/core/ids.ts';
+import { agentId, taskId } from '../../src/core/ids.ts';
 import { Applier } from '../../src/replica/applier.ts';
 import { GuardedLog } from '../../src/replica/certificates/guarded-log.ts';
 import { batchOf } from '../../src/replica/requests/batch.ts';
@@ -107,6 +107,24 @@ describe('node: applier', () => {
     const sent = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: put };
 
     expect(batchOf(new Bench().applier.state, Infinity, () => ({ sent, bytes: encodeSessionCommand(sent) }))).to.have.length(1);
+  });
+
+  it('gets few long patterns in one entry, and some hundred changes of agents, which may have 128 tags each', () => {
+    const agent = agentId('a');
+    const paths = Array.from({ length: 50 }, (_, i) => `${i}`.padEnd(500, 'x'));
+    const commands = [
+      { op: 'ReservePaths', agent, generation: 1, paths, ttlMs: 1000, isShared: false, why: undefined },
+      { op: 'DeregisterAgent', agent },
+      { op: 'DrainAgent', agent },
+    ] as const;
+
+    const counts = commands.map((each) => {
+      const sent = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: each };
+      const item = { sent, bytes: encodeSessionCommand(sent) };
+      return batchOf(new Bench().applier.state, Infinity, () => item).length;
+    });
+
+    expect(counts).to.deep.equal([4, 250, 250]);
   });
 
   it('gets few messages to swarms in one entry, because each may have a thousand recipients', () => {
