@@ -150,10 +150,9 @@ async function readThroughDatabase({ dataDir, genesis, nodeId, logger }: StorePl
 function applyEntry(state: ClusterState, entry: Entry, guard: Guard): void {
   if (entry.kind === 'command') {
     const batch = decodeEntry(entry.data);
-    const first = batch?.commands.findIndex((command) => !(command instanceof Flaw));
     batch?.commands.forEach((command, i) => {
       if (command instanceof Flaw && command.isNewer) throw new Error(upgradeThis('read the log', command.detail));
-      if (!(command instanceof Flaw)) state.apply(entry.index - entry.count + 1 + i, batch.ts, command, [], i === first);
+      if (!(command instanceof Flaw)) state.apply(entry.index - entry.count + 1 + i, batch.ts, command, []);
     });
   } else if (entry.kind === 'guarded') {
     const judged = guard.judge(entry.data, state.epochs.current);

@@ -2,23 +2,21 @@ import { assert, defined } from '../core/assert.ts';
 import type { LogIndex, Term } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
 import type { Entry } from '../raft/messages.ts';
-import { maxRuleSteps } from '../state/bounds.ts';
 import { notYetKnown, type SessionCommand } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import { Flaw } from '../state/field.ts';
 import { upgradeThis } from '../state/versions.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import type { ClusterState } from '../state/state.ts';
-import { maxMovesPerEntry } from '../tasks/limits.ts';
 import { decodeEntry } from '../wire/commands.ts';
 import type { GuardedLog } from './certificates/guarded-log.ts';
-import type { ReplicaCounters } from './replica-options.ts';
-import { ruleStepsOf } from './rule-steps.ts';
+import type { ReplicaCounters, ReplicaPorts } from './replica-options.ts';
 import type { Turns } from './turns.ts';
 
 export interface ApplierParts {
   readonly guarded: GuardedLog;
   readonly turns: Turns;
+  readonly clock: ReplicaPorts['clock'];
   readonly counters: ReplicaCounters;
   readonly logger: Logger;
   readonly snapshotBytes: number;
@@ -43,6 +41,8 @@ export interface ApplierListener {
  * milliseconds.
  */
 const maxPerSlice = 1_000;
+/** Limit of the time for these commands, because some take a thousand times as long as others. */
+const sliceMs = 20;
 /** Memory that an entry takes beside its data. */
 const entryBytes = 128;
 /** Limit of the memory of the entries that wait, as a multiple of `snapshotBytes`. */
@@ -70,8 +70,6 @@ export class Applier {
   /** Entries after this index wait. */
   #limit: LogIndex = Infinity;
   #isDeferred = false;
-  /** Steps of the rules in this slice. */
-  #steps = 0;
   /** The commands of this leader's own entries, by their data. */
   readonly #proposed = new WeakMap<Uint8Array, readonly SessionCommand[]>();
 
@@ -193,14 +191,14 @@ export class Applier {
 
   #applySome(): void {
     if (!this.#hasNext || this.#isHeld) return;
-    const { guarded, turns } = this.#parts;
+    const { guarded, turns, clock } = this.#parts;
     const { members } = this.#state;
     const { version } = members;
     const events: StateEvent[] = [];
     let commands = 0;
     let membersChanged = false;
-    this.#steps = 0;
-    while (this.#hasNext && Math.max(commands, events.length) < maxPerSlice && this.#steps < maxRuleSteps) {
+    const endMs = clock.monotonicMs() + sliceMs;
+    do {
       const entry = defined(this.#backlog[this.#next], 'there is a next entry');
       assert(entry.index - entry.count === this.#index, 'entries are applied in order, each once');
       this.#next++;
@@ -217,7 +215,7 @@ export class Applier {
       this.#index = entry.index;
       this.#term = entry.term;
       this.#listener.onEntry(entry);
-    }
+    } while (this.#hasNext && Math.max(commands, events.length) < maxPerSlice && clock.monotonicMs() < endMs);
     if (2 * this.#next >= this.#backlog.length) {
       this.#backlog = this.#backlog.slice(this.#next);
       this.#next = 0;
@@ -243,7 +241,6 @@ export class Applier {
       return;
     }
     let index = entry.index - entry.count;
-    let beginsEntry = true;
     for (const read of decoded.commands) {
       const command = knownVersion === undefined ? read : asKnown(read, knownVersion);
       index++;
@@ -252,12 +249,9 @@ export class Applier {
         if (command.isNewer) throw new Error(upgradeThis(`apply command ${index} of the log`, command.detail));
         continue;
       }
-      this.#steps += ruleStepsOf(this.#state, command.command);
       const from = events.length;
-      this.#listener.onCommand(index, command, this.#state.apply(index, decoded.ts, command, events, beginsEntry), events, from);
-      beginsEntry = false;
+      this.#listener.onCommand(index, command, this.#state.apply(index, decoded.ts, command, events), events, from);
     }
-    this.#steps += (this.#state.movesInEntry / maxMovesPerEntry) * maxRuleSteps;
   }
 }
 

@@ -100,7 +100,7 @@ export class Replica {
     this.room = new DiskRoom({ ...ports, raft, links: this.links });
     const turns = new Turns(ports, () => this.#turn());
     this.#guarded = new GuardedLog({ ...ports, guard, raft });
-    this.#applier = new Applier({ ...options, guarded: this.#guarded, turns, counters, logger }, this.#listener(), state, start);
+    this.#applier = new Applier({ ...options, guarded: this.#guarded, turns, clock, counters, logger }, this.#listener(), state, start);
     const context: Context = {
       ...options,
       ...ports,

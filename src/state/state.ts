@@ -6,7 +6,7 @@ import type { LogIndex } from '../core/ids.ts';
 import { Registry } from '../registry/registry.ts';
 import { Seats } from '../registry/seats.ts';
 import type { StateEvent } from '../tasks/events.ts';
-import { defaultLimits, maxMovesPerCommand, maxMovesPerEntry, type StateLimits } from '../tasks/limits.ts';
+import { defaultLimits, maxMovesPerCommand, type StateLimits } from '../tasks/limits.ts';
 import { Queues } from '../tasks/queues.ts';
 import { nextDeadDueTs, nextForgotten } from '../tasks/retention.ts';
 import { RuleTable } from '../tasks/routing.ts';
@@ -77,8 +77,6 @@ export class ClusterState {
   readonly decisions: Decisions;
   #version: number;
   #ts = 0;
-  /** Not in snapshots, which are taken between entries. */
-  #movesInEntry = 0;
   #index: LogIndex = 0;
 
   constructor(limits: Partial<StateLimits> = {}, version = newestVersion) {
@@ -110,19 +108,11 @@ export class ClusterState {
     return this.#index;
   }
 
-  /** Successors that the commands of the newest entry have moved. */
-  get movesInEntry(): number {
-    return this.#movesInEntry;
-  }
-
   /**
    * Applies one command; `ts` is its entry's timestamp. If a session's command or an idempotency key is repeated, the
    * result is the first one and nothing changes. The resulting events are appended to `events`.
-   *
-   * @param beginsEntry False for the later commands of an entry, which share a limit with the first.
    */
-  apply(index: LogIndex, ts: number, entry: SessionCommand, events: StateEvent[], beginsEntry = true): CommandResult {
-    if (beginsEntry) this.#movesInEntry = 0;
+  apply(index: LogIndex, ts: number, entry: SessionCommand, events: StateEvent[]): CommandResult {
     this.#advance(index, ts);
     if (entry.session === 0) return this.#applyOnce(entry, events);
     const numbered = this.#version < 2 ? { ...entry, checksum: undefined } : entry;
@@ -138,7 +128,6 @@ export class ClusterState {
    * nothing.
    */
   enact(index: LogIndex, ts: number, command: GuardedCommand, events: StateEvent[]): CommandResult {
-    this.#movesInEntry = 0;
     this.#advance(index, ts);
     const machine = this.#machine(events);
     const moves = this.#movesOfNext;
@@ -313,15 +302,14 @@ export class ClusterState {
     };
   }
 
-  /** One entry may have thousands of commands. So what they leave, or can't move within its limit, is for Ticks. */
+  /** Successors that earlier commands have left are for Ticks, because one entry may have thousands of commands. */
   get #movesOfNext(): number {
-    const isEnough = this.#movesInEntry >= maxMovesPerEntry || this.tasks.graph.due !== undefined;
-    return this.#version >= 5 && isEnough ? 0 : maxMovesPerCommand;
+    return this.#version >= 5 && this.tasks.graph.due !== undefined ? 0 : maxMovesPerCommand;
   }
 
   /** The successors of a task go on in the command that ends it. */
   #resultOf(machine: Machine, outcome: CommandOutcome, moves: number): CommandResult {
-    if (outcome.ok) this.#movesInEntry += passOnEnds(machine, moves);
+    if (outcome.ok) passOnEnds(machine, moves);
     const index = this.#index;
     return outcome.ok ? { ok: true, index, value: outcome.value } : { ok: false, index, failure: outcome.failure };
   }

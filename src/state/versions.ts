@@ -44,8 +44,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * `PutAutopilot` sets the policy of autopilot, and `RecordExchange` keeps what it has done.
  * A node that could not send a task doesn't release it once its agent has begun.
  * The id of a task may have braces, and a schedule whose task has its name in braces makes such ids (docs/cells.md).
- * While the end of a task has yet to reach some successors, only a `Tick` moves any. The same holds once
- * the commands of an entry have moved `maxMovesPerEntry`.
+ * While the end of a task has yet to reach some successors, only a `Tick` moves any.
  */
 export const newestVersion = 5;
 

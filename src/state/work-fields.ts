@@ -188,8 +188,7 @@ export const rulesField = json(1_000_000, rulesShape);
 
 /** Whether a submission has the built-in default in this field. */
 export function hasDefault(submission: Pick<Submission, (typeof queuedFields)[number]>, field: (typeof queuedFields)[number]): boolean {
-  const usual = defaultSettings.task;
-  if (field !== 'backoff') return submission[field] === usual[field];
+  if (field !== 'backoff') return submission[field] === usual.task[field];
   const { baseMs, factor, maxMs } = submission.backoff;
-  return baseMs === usual.backoff.baseMs && factor === usual.backoff.factor && maxMs === usual.backoff.maxMs;
+  return baseMs === usual.task.backoff.baseMs && factor === usual.task.backoff.factor && maxMs === usual.task.backoff.maxMs;
 }

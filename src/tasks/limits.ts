@@ -151,8 +151,6 @@ export const releaseCharge = Math.floor(maxReturns / maxReleases);
 export const earlierMaxDead = 10_000;
 /** Successors that a command moves itself. The others follow with the next `Tick`. */
 export const maxMovesPerCommand = 100;
-/** The same for all commands of one entry, which may be thousands: some 50 ms. */
-export const maxMovesPerEntry = 5000;
 /** Units of a budget, and of the usage of an attempt. */
 export const maxUnits = 4;
 /** Priorities are 0 to 9 and select the queue's lane. */

@@ -23,16 +23,12 @@ export function approve(machine: TaskMachine, task: StoredTask, note: string | u
 export const movesOfEnd = ({ version }: TaskMachine, { extras }: Task): number =>
   version < 4 ? 1 : 1 + Math.floor((extras?.after?.length ?? 0) / 16);
 
-/**
- * Tells at most `limit` tasks that a predecessor has ended, the oldest first. The rest stays due for a `Tick`. Returns
- * the number of moves.
- */
-export function passOnEnds(machine: TaskMachine, limit: number): number {
+/** Tells at most `limit` tasks that a predecessor has ended, the oldest first. The rest stays due for a `Tick`. */
+export function passOnEnds(machine: TaskMachine, limit: number): void {
   const { tasks } = machine;
-  let moved = 0;
-  for (; moved < limit; moved++) {
+  for (let moved = 0; moved < limit; moved++) {
     const edge = tasks.graph.due;
-    if (edge === undefined) break;
+    if (edge === undefined) return;
     const { before, task } = edge;
     if (before.state !== 'succeeded' && task.extras?.afterFailure === 'cancel') {
       end(machine, task, 'cancelled', {}, 'predecessor_failed', before.id);
@@ -42,5 +38,4 @@ export function passOnEnds(machine: TaskMachine, limit: number): number {
       if (!isBlocked(machine, task)) onGateOpened(machine, task, 'unblocked');
     }
   }
-  return moved;
 }

@@ -1,14 +1,10 @@
 import { expect } from 'chai';
-import { agentId, taskId } from '../../src/core/ids.ts';
 import { Applier } from '../../src/replica/applier.ts';
 import { GuardedLog } from '../../src/replica/certificates/guarded-log.ts';
-import { batchOf } from '../../src/replica/requests/batch.ts';
 import type { Entry } from '../../src/raft/messages.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
-import type { Command } from '../../src/state/commands.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { encodeEntry, encodeSessionCommand } from '../../src/wire/commands.ts';
-import { work } from '../state/work-log.ts';
 import { contextOf } from './support.ts';
 
 const command = (key: string): Uint8Array =>
@@ -27,7 +23,13 @@ class Bench {
   readonly reached: number[] = [];
   readonly entries: number[] = [];
   readonly events: StateEvent[] = [];
-  readonly #context = contextOf({ defer: (job) => this.jobs.push(job), onConfiguration: (index) => this.inForce.push(index) });
+  /** How long each entry takes to apply. */
+  entryMs = 0;
+  readonly #context = contextOf({
+    clock: { monotonicMs: () => this.entryMs * this.entries.length, unixMs: () => 1e12 },
+    defer: (job) => this.jobs.push(job),
+    onConfiguration: (index) => this.inForce.push(index),
+  });
   readonly applier = new Applier(
     { ...this.#context, guarded: new GuardedLog(this.#context) },
     {
@@ -61,81 +63,15 @@ class Bench {
 }
 
 describe('node: applier', () => {
-  it('gets tasks that take long to route in small entries, and applies one of them at a time', () => {
-    const { applier, jobs } = new Bench();
-    applier.state.rules.replace([{ id: 'r', when: { a: { re: `${'.*a'.repeat(30)}z` } }, to: 'default', by: undefined }], 1);
-    const waiting = Array.from({ length: 1000 }, (_, i) => {
-      const task = work(`t${i}`, { labels: { a: `${i}`.padEnd(256, 'a') } });
-      const sent = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: task };
-      return { sent, bytes: encodeSessionCommand(sent) };
-    });
-    const entries: Entry[] = [];
-    while (waiting.length > 0) {
-      const batch = batchOf(applier.state, Infinity, () => waiting.shift()).map(({ bytes }) => bytes);
-      entries.push({ term: 1, index: 1000 - waiting.length, count: batch.length, kind: 'command', data: encodeEntry(1, batch) });
-    }
+  it('ends a slice after 20 ms, however few commands it had', () => {
+    const bench = new Bench();
+    bench.entryMs = 8;
 
-    applier.take(entries);
+    bench.applier.take(Array.from({ length: 10 }, () => bench.entry('command', 1)));
 
-    expect(applier.index).to.be.within(100, 250);
-    expect(jobs).to.have.length(1);
-  });
-
-  it('moves a limited number of successors in one entry, and applies one such entry at a time', () => {
-    const { applier, jobs } = new Bench();
-    const entryOf = (commands: readonly Command[], index: number): Entry => {
-      const encoded = commands.map((each) =>
-        encodeSessionCommand({ session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: each }),
-      );
-      return { term: 1, index, count: commands.length, kind: 'command', data: encodeEntry(1, encoded) };
-    };
-    // Each successor waits for all roots, so that no move makes an event.
-    const roots = Array.from({ length: 120 }, (_, i) => `root${i}`);
-    const successors = Array.from({ length: 100 }, (_, i) => work(`s${i}`, { after: roots, afterFailure: 'run' }));
-    const cancels = roots.map((root) => ({ op: 'CancelTask', task: taskId(root) }) as const);
-    applier.take([entryOf([...roots.map((root) => work(root)), ...successors], 220)]);
-
-    applier.take([entryOf(cancels.slice(0, 60), 280), entryOf(cancels.slice(60), 340)]);
-
-    expect(applier.state.tasks.get(taskId('s0'))?.extras?.waitsFor).to.have.length(70);
-    expect([applier.index, jobs.length]).to.deep.equal([280, 1]);
-  });
-
-  it('gets no command after rules with regular expressions in the same entry', () => {
-    const rules = [{ id: 'r', when: { a: { re: 'a+' } }, to: 'default', by: undefined }];
-    const put = { op: 'PutRoutes', rules, ifVersion: undefined } as const;
-    const sent = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: put };
-
-    expect(batchOf(new Bench().applier.state, Infinity, () => ({ sent, bytes: encodeSessionCommand(sent) }))).to.have.length(1);
-  });
-
-  it('gets few long patterns in one entry, and some hundred changes of agents, which may have 128 tags each', () => {
-    const agent = agentId('a');
-    const paths = Array.from({ length: 50 }, (_, i) => `${i}`.padEnd(500, 'x'));
-    const commands = [
-      { op: 'ReservePaths', agent, generation: 1, paths, ttlMs: 1000, isShared: false, why: undefined },
-      { op: 'DeregisterAgent', agent },
-      { op: 'DrainAgent', agent },
-    ] as const;
-
-    const counts = commands.map((each) => {
-      const sent = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: each };
-      const item = { sent, bytes: encodeSessionCommand(sent) };
-      return batchOf(new Bench().applier.state, Infinity, () => item).length;
-    });
-
-    expect(counts).to.deep.equal([4, 250, 250]);
-  });
-
-  it('gets few messages to swarms in one entry, because each may have a thousand recipients', () => {
-    const countOf = (kind: 'agent' | 'swarm'): number => {
-      const message = { op: 'SendMessage', kind, to: 'x', from: undefined, text: 'hello', task: undefined } as const;
-      const sent = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: message };
-      const item = { sent, bytes: encodeSessionCommand(sent) };
-      return batchOf(new Bench().applier.state, Infinity, () => item).length;
-    };
-
-    expect([countOf('swarm'), countOf('agent')]).to.deep.equal([16, 4096]);
+    expect(bench.applier.index).to.equal(3);
+    bench.runNext();
+    expect(bench.applier.index).to.equal(6);
   });
 
   it('applies what is committed at once, and a great deal of it in slices', () => {

@@ -2,7 +2,7 @@ import { maxRuleSteps } from '../../state/bounds.ts';
 import type { SessionCommand } from '../../state/commands.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { maxCommandsPerEntry } from '../../wire/limits.ts';
-import { ruleStepsOf } from '../rule-steps.ts';
+import { stepsOf } from './command-steps.ts';
 
 /** Takes as many commands as fit, and at least one. `state` has the rules that will route them. */
 export function batchOf<Item extends { readonly bytes: Uint8Array; readonly sent: SessionCommand }>(
@@ -17,7 +17,7 @@ export function batchOf<Item extends { readonly bytes: Uint8Array; readonly sent
     if (item === undefined) break;
     batch.push(item);
     bytes += item.bytes.length;
-    steps += ruleStepsOf(state, item.sent.command);
+    steps += stepsOf(state, item.sent.command);
   }
   return batch;
 }

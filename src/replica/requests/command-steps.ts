@@ -1,25 +1,27 @@
-import { maxRuleSteps } from '../state/bounds.ts';
-import type { Command } from '../state/commands.ts';
-import type { ClusterState } from '../state/state.ts';
+import { maxRuleSteps } from '../../state/bounds.ts';
+import type { Command } from '../../state/commands.ts';
+import type { ClusterState } from '../../state/state.ts';
 
+/** In a large state, a command may take a millisecond. An entry has at most 64, unless they are known to be quick. */
+const usualSteps = maxRuleSteps / 64;
 /**
  * A message to a swarm may have a thousand recipients, which take some 3 ms. Their number is known only when it is
  * applied.
  */
 const swarmMessageSteps = maxRuleSteps / 16;
-/** An agent may have 128 capabilities and swarms to add to the indexes, or to take from them. */
-const agentSteps = maxRuleSteps / 250;
 /** Each beginning of a pattern is looked up. */
 const patternSteps = (path: string): number => 1000 + 50 * path.length;
 
 /**
- * The most steps that routing takes when the command is applied. Entries and slices of them end at `maxRuleSteps`,
- * because a thousand tasks with long labels would stop every node for seconds. Other slow commands count as steps too.
+ * How long the command may take to apply, in steps of the routing rules. An entry ends at `maxRuleSteps`, because every
+ * node applies it without a pause.
  */
-export function ruleStepsOf({ rules }: Pick<ClusterState, 'rules'>, command: Command): number {
+export const stepsOf = (state: Pick<ClusterState, 'rules'>, command: Command): number =>
+  command.op === 'PutKey' ? 0 : Math.max(usualSteps, knownStepsOf(state, command));
+
+function knownStepsOf({ rules }: Pick<ClusterState, 'rules'>, command: Command): number {
   if (command.op === 'SubmitTask') return rules.stepsForOne(command);
   if (command.op === 'SendMessage') return command.kind === 'swarm' ? swarmMessageSteps : 0;
-  if (command.op === 'RegisterAgent' || command.op === 'DrainAgent' || command.op === 'DeregisterAgent') return agentSteps;
   if (command.op === 'ReservePaths') return command.paths.reduce((steps, path) => steps + patternSteps(path), 0);
   // Compiling regular expressions may take as long.
   if (command.op === 'PutRoutes')
