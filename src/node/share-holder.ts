@@ -71,7 +71,7 @@ const patience = 5;
 const stepsToMove = 10;
 /** Most of these are tried once in so many steps. No multiple of `patience`, so that only some try other splits. */
 const stepsToRetry = 31;
-/** No further secret begins to move while the splits of such secrets have more parts, some 50 MB. */
+/** No later secret begins to move while the splits of such secrets have more parts, some 50 MB. */
 const maxStuckParts = 2 ** 18;
 
 /** An approval that was carried out here, until its time is up. */
