@@ -44,7 +44,7 @@ import { Turns } from './turns.ts';
  * One node's part in the cluster, without its sockets, files and clocks: Raft, the replicated state machine, and the
  * requests that wait for them.
  *
- * It works in turns that never overlap. A turn reads the frames that have arrived, proposes new commands as one entry,
+ * It works in turns that never overlap. A turn reads the frames that have arrived, proposes new commands in batches,
  * and sends the messages that need no disk write. Then it starts one synced write and applies committed entries while
  * the disk works. Votes and acknowledgements leave when the write is done; frames that arrive meanwhile wait for the
  * next turn. Everything here is synchronous, so the simulator runs the same code.
