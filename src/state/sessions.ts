@@ -4,6 +4,7 @@ import { TransientMap } from '../core/transient-map.ts';
 import { Former, type Frozen } from '../registry/former.ts';
 import type { StateLimits } from '../tasks/limits.ts';
 import type { CommandResult } from './results.ts';
+import { Heap } from '../tasks/heap.ts';
 
 /** A session moves to the end of the order of use at most once per interval, so that a busy session costs nothing. */
 const touchMs = 1_000;
@@ -51,6 +52,8 @@ export class Sessions {
   readonly #sessions = new Map<number, Session>();
   readonly #byNonce = new Map<string, Session>();
   readonly #former = new Former<Session, Session>();
+  /** The numbers of the results of those sessions whose client has skipped some. Derived. */
+  readonly #numbers = new WeakMap<Session, Heap<number>>();
   #results = 0;
 
   constructor(limits: StateLimits) {
@@ -147,8 +150,7 @@ export class Sessions {
   remember({ session: id, seq, checksum }: Numbered, result: CommandResult): void {
     const session = this.#sessions.get(id);
     if (session === undefined) return;
-    session.results.set(seq, { result, checksum });
-    this.#results += 1;
+    this.#add(session, seq, { result, checksum });
     if (this.#results > this.#limits.maxResults) this.#dropOldest(session);
   }
 
@@ -180,9 +182,14 @@ export class Sessions {
     }
     const detail = `the session has ${most} results that its client did not acknowledge`;
     const refusal: CommandResult = { ok: false, index, failure: failure('overloaded', detail, { maxSessionResults: most }) };
-    session.results.set(seq, { result: refusal, checksum });
-    this.#results += 1;
+    this.#add(session, seq, { result: refusal, checksum });
     return refusal;
+  }
+
+  #add(session: Session, seq: number, answered: Answered): void {
+    session.results.set(seq, answered);
+    this.#numbers.get(session)?.push(seq);
+    this.#results += 1;
   }
 
   #keep(session: Session): void {
@@ -199,14 +206,24 @@ export class Sessions {
   #acknowledge(session: Session, acked: number): void {
     if (!Number.isSafeInteger(acked) || acked <= session.acked) return;
     const before = session.results.size;
-    if (acked - session.acked <= before) {
-      for (let seq = session.acked + 1; seq <= acked; seq++) session.results.delete(seq);
-    } else {
-      // The client skipped numbers, and the gap may be of any length, so this visits only existing results.
-      for (const seq of session.results.keys()) if (seq <= acked) session.results.delete(seq);
-    }
+    let seq = session.acked + 1;
+    while (seq <= acked && session.results.delete(seq)) seq++;
+    if (seq <= acked || this.#numbers.has(session)) this.#forgetUpTo(session, acked);
     session.acked = acked;
     this.#results -= before - session.results.size;
+  }
+
+  /** A client may leave a gap of any length with each command, so this visits neither it nor the results that stay. */
+  #forgetUpTo(session: Session, acked: number): void {
+    const known = this.#numbers.get(session);
+    const numbers = known ?? new Heap<number>((a, b) => a < b);
+    if (known === undefined) for (const seq of session.results.keys()) numbers.push(seq);
+    for (let seq = numbers.first; seq !== undefined && seq <= acked; seq = numbers.first) {
+      session.results.delete(seq);
+      numbers.pop();
+    }
+    if (numbers.first === undefined) this.#numbers.delete(session);
+    else this.#numbers.set(session, numbers);
   }
 
   #dropOldest(except: Session | undefined): void {
