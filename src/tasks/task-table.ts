@@ -259,7 +259,7 @@ export class TaskTable {
   move(task: StoredTask, changes: Partial<Omit<StoredTask, 'id' | 'createdIndex' | 'queue'>>): void {
     const wasLive = !isTerminal(task.state);
     this.#former.keep(task, () => ({ ...task }));
-    this.#unlink(task);
+    this.#unlink(task, isHeld(changes.state ?? task.state));
     Object.assign(task, changes);
     this.#link(task);
     if (wasLive === isTerminal(task.state)) this.#setLive(task, !wasLive);
@@ -360,7 +360,8 @@ export class TaskTable {
     }
   }
 
-  #unlink(task: StoredTask): void {
+  /** A task that `staysHeld` keeps its key: a free one would bring up to 64 tasks into the lanes for that moment. */
+  #unlink(task: StoredTask, staysHeld = false): void {
     assert(this.#byState[task.state].delete(task), 'a task is in the list of its state');
     this.of(task.queue).count(task.state, -1);
     if (task.state === 'pending') this.#pending.remove(task);
@@ -369,7 +370,7 @@ export class TaskTable {
       const held = defined(this.#byAgent.get(agent), 'a held task is in the list of its agent');
       assert(held.delete(task), 'a held task is in the list of its agent');
       if (held.size === 0) this.#byAgent.delete(agent);
-      if (task.extras?.key !== undefined) this.#pending.keys.setHeld(task, false);
+      if (task.extras?.key !== undefined && !staysHeld) this.#pending.keys.setHeld(task, false);
     }
     if (isTerminal(task.state)) {
       this.#keepEnded(task, -1);

@@ -12,6 +12,19 @@ describe('state: tasks that have arrived', () => {
     expect(log.task()).to.include({ state: 'assigned', fence, agent: a1, via: undefined });
   });
 
+  it('keep their keys all the while, so that the tasks behind them are not moved', () => {
+    const log = new Log();
+    log.must(registration());
+    for (const task of [t1, t2]) log.must(submission({ task, options: { key: 'k' } }));
+    const fence = log.assign();
+    let looks = 0;
+    Object.defineProperty(log.task(t2), 'priority', { get: () => Math.min(0, looks++) });
+
+    log.must({ op: 'ReceiveTasks', tasks: [{ task: t1, fence }] });
+
+    expect(looks).to.equal(0);
+  });
+
   it('arrive together or not at all', () => {
     const log = new Log();
     log.must(registration({ concurrency: 2 }));

@@ -6,7 +6,7 @@ import { stepsOf } from './command-steps.ts';
 
 /** Takes as many commands as fit, and at least one. `state` has the rules that will route them. */
 export function batchOf<Item extends { readonly bytes: Uint8Array; readonly sent: SessionCommand }>(
-  state: Pick<ClusterState, 'rules'>,
+  state: Pick<ClusterState, 'rules' | 'registry'>,
   maxBytes: number,
   take: (isWanted: (item: Item) => boolean) => Item | undefined,
 ): readonly Item[] {

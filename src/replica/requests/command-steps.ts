@@ -9,6 +9,8 @@ const usualSteps = maxRuleSteps / 64;
  * applied.
  */
 const swarmMessageSteps = maxRuleSteps / 16;
+/** A command may change thousands of tasks that an agent holds. */
+const taskSteps = 1000;
 /** Each beginning of a pattern is looked up. */
 const patternSteps = (path: string): number => 1000 + 50 * path.length;
 
@@ -16,12 +18,14 @@ const patternSteps = (path: string): number => 1000 + 50 * path.length;
  * How long the command may take to apply, in steps of the routing rules. An entry ends at `maxRuleSteps`, because every
  * node applies it without a pause.
  */
-export const stepsOf = (state: Pick<ClusterState, 'rules'>, command: Command): number =>
+export const stepsOf = (state: Pick<ClusterState, 'rules' | 'registry'>, command: Command): number =>
   command.op === 'PutKey' ? 0 : Math.max(usualSteps, knownStepsOf(state, command));
 
-function knownStepsOf({ rules }: Pick<ClusterState, 'rules'>, command: Command): number {
+function knownStepsOf({ rules, registry }: Pick<ClusterState, 'rules' | 'registry'>, command: Command): number {
   if (command.op === 'SubmitTask') return rules.stepsForOne(command);
   if (command.op === 'SendMessage') return command.kind === 'swarm' ? swarmMessageSteps : 0;
+  if (command.op === 'ReceiveTasks' || command.op === 'RequeueTasks') return taskSteps * command.tasks.length;
+  if (command.op === 'RegisterAgent' || command.op === 'DeregisterAgent') return taskSteps * (registry.get(command.agent)?.load ?? 0);
   if (command.op === 'ReservePaths') return command.paths.reduce((steps, path) => steps + patternSteps(path), 0);
   // Compiling regular expressions may take as long.
   if (command.op === 'PutRoutes')

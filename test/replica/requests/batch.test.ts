@@ -3,6 +3,7 @@ import { agentId, taskId } from '../../../src/core/ids.ts';
 import { batchOf } from '../../../src/replica/requests/batch.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
+import { Log, registration } from '../../state/support.ts';
 import { work } from '../../state/work-log.ts';
 
 /** How many of these commands one entry gets. */
@@ -35,6 +36,15 @@ describe('node: one entry, which is applied without a pause', () => {
     const rules = [{ id: 'r', when: { a: { re: 'a+' } }, to: 'default', by: undefined }];
 
     expect(countOf({ op: 'PutRoutes', rules, ifVersion: undefined })).to.equal(1);
+  });
+
+  it('has few commands that change thousands of held tasks', () => {
+    const log = new Log();
+    log.must(registration({ agent }));
+    for (let i = 0; i < 10_000; i++) log.state.registry.changeLoad(agent, 1);
+    const tasks = Array.from({ length: 4096 }, () => ({ task: taskId('t'), fence: 1 }));
+
+    expect([countOf({ op: 'ReceiveTasks', tasks }), countOf({ op: 'DeregisterAgent', agent }, log.state)]).to.deep.equal([2, 1]);
   });
 
   it('has few long patterns', () => {
