@@ -34,14 +34,17 @@ function isBefore(a: Place, b: Place): boolean {
  */
 export class Pool {
   readonly #strategy: Strategy;
+  readonly #stays: ((member: FreeAgent) => boolean) | undefined;
   readonly #heap = new Heap<Place>(isBefore);
   /** Agents that were compared and not chosen, the first one last. They keep their places at no cost. */
   readonly #front: Place[] = [];
   #ring: Place[] = [];
   #next = 0;
 
-  constructor(strategy: Strategy) {
+  /** An agent for which `stays` is false when it has its turn leaves the pool for good. */
+  constructor(strategy: Strategy, stays?: (member: FreeAgent) => boolean) {
     this.#strategy = strategy;
+    this.#stays = stays;
   }
 
   add(member: FreeAgent): void {
@@ -88,6 +91,7 @@ export class Pool {
       for (const pool of pools) first = earlier(first, earlier(pool.#front.at(-1), earlier(pool.#ring[pool.#next], pool.#heap.first)));
       if (first === undefined) return undefined;
       first.pool.#remove(first);
+      if (first.pool.#stays?.(first.member) === false) continue;
       if (first.load === first.member.load && first.member.free > 0) return first;
       // Meanwhile it got a task through another pool. Its order has only risen, so no agent was passed over.
       first.pool.#enter(first);

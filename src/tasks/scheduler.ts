@@ -1,7 +1,6 @@
 import type { AgentId, TaskId } from '../core/ids.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { Registry } from '../registry/registry.ts';
-import { holdsSuspect, isForOther } from './gates/agent.ts';
 import { closedGates, roomIn } from './gates/all.ts';
 import type { GateTables } from './gates/gate.ts';
 import { hasOutage } from './gates/outage.ts';
@@ -104,9 +103,8 @@ class Round {
   readonly #facts: RoundFacts;
   readonly #workers: Workers;
   readonly #lines = new Map<string, Line>();
-  /** The keys, and the agents of suspects, that assignments in flight or of this round will take. */
+  /** The keys that assignments in flight or of this round will take. */
   readonly #takenKeys = new Set<string>();
-  readonly #withSuspect = new Set<AgentId>();
   #coming: Map<string, number> | undefined;
 
   constructor(facts: RoundFacts, groups: readonly PendingGroup[]) {
@@ -168,7 +166,7 @@ class Round {
 
   #noteTaken(task: Task, agent: AgentId): void {
     if (task.extras?.key !== undefined) this.#takenKeys.add(keyOf(task));
-    if (isSuspect(task)) this.#withSuspect.add(agent);
+    if (isSuspect(task)) this.#workers.onSuspect(agent);
   }
 
   /** Adds the lane's next task to the heads. */
@@ -201,8 +199,7 @@ class Round {
     let wasAvoided = false;
     const chosen = this.#take(line, task, group, (worker) => {
       const { agent, byType } = worker;
-      if (isForOther(work, task, agent) || (byType !== undefined && !hasSlot(byType, task.type))) return false;
-      if (isSuspect(task) && (this.#withSuspect.has(agent.id) || holdsSuspect(work, agent))) return false;
+      if (byType !== undefined && !hasSlot(byType, task.type)) return false;
       const isAvoided = mayAvoid && isPassedOver(task, agent, ts, takers);
       wasAvoided ||= isAvoided;
       if (isAvoided || !needsSlot || worker.load < agent.concurrency) return !isAvoided;
@@ -226,7 +223,7 @@ class Round {
     const isScored = strategy.score !== undefined && (strategy.learns !== true || turns.guard.mayLearn);
     const knowledge = { weights, learning: memory.learning, reportOf: memory.reportOf };
     const score = isScored ? (worker: FreeAgent): number => strategy.score?.(worker, task, knowledge) ?? 0 : undefined;
-    return Pool.choose((group.pools ??= this.#workers.poolsFor(group.pending, name)), accepts, score, ({ agent, byType }) => {
+    return Pool.choose((group.pools ??= this.#workers.poolsFor(group.pending, task, name)), accepts, score, ({ agent, byType }) => {
       if (byType !== undefined) takeSlot(byType, task.type);
       const given = memory.ofAgent(agent.id);
       given.turn = ++memory.choices;

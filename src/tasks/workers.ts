@@ -1,6 +1,6 @@
 import type { AgentId, TaskId } from '../core/ids.ts';
 import type { Agent } from '../registry/agent.ts';
-import { isAble, isBackup, mayWorkIn, roomAt } from './gates/agent.ts';
+import { awaitedFor, holdsSuspect, isAble, isBackup, mayWorkIn, roomAt } from './gates/agent.ts';
 import type { GateTables } from './gates/gate.ts';
 import { maxExcluded } from './limits.ts';
 import type { PendingGroup } from './pending-tasks.ts';
@@ -9,6 +9,7 @@ import type { SchedulerMemory } from './scheduler-memory.ts';
 import { strategies, type StrategyName } from './strategies/all.ts';
 import { needsOf } from './signature.ts';
 import type { TypedSlots } from './typed-slots.ts';
+import { isSuspect, type Task } from './task.ts';
 
 /** Limit of requirements for which one round remembers the free agents: each may take a list of all of them. */
 export const maxCrowds = 32;
@@ -55,6 +56,8 @@ export class Workers {
   /** Number of tasks in flight to each agent. */
   readonly #coming = new Map<AgentId, number>();
   readonly #known = new Map<AgentId, Asking | undefined>();
+  /** Whether an agent holds a suspect, or is about to get one. */
+  readonly #withSuspect = new Map<AgentId, boolean>();
   readonly #crowds = new Map<string, Crowd>();
   /** All free agents, by type. Tells which types none of them takes, once there are many different requirements. */
   #asked: Crowd | undefined;
@@ -83,22 +86,49 @@ export class Workers {
     worker.free = 0;
   }
 
-  /** The free agents that can do the group's tasks. */
-  poolsFor(group: PendingGroup, strategy: StrategyName): readonly Pool[] {
+  /** The agent is about to get a suspect. */
+  onSuspect(id: AgentId): void {
+    this.#withSuspect.set(id, true);
+  }
+
+  readonly #takesSuspect = ({ agent }: FreeAgent): boolean => {
+    const holds = this.#withSuspect.get(agent.id) ?? holdsSuspect(this.#facts.work, agent);
+    this.#withSuspect.set(agent.id, holds);
+    return !holds;
+  };
+
+  /**
+   * The free agents that may get the tasks of the group, of which `task` is one. With any others in the pools, each of
+   * thousands of lanes would ask thousands of agents without success.
+   */
+  poolsFor(group: PendingGroup, task: Task, strategy: StrategyName): readonly Pool[] {
     const { type, requires, swarm } = group;
+    const stays = isSuspect(task) ? this.#takesSuspect : undefined;
+    const awaited = awaitedFor(this.#facts.work, task);
+    if (awaited !== undefined) {
+      const [worker, pool] = [this.#of(awaited), new Pool(strategies[strategy], stays)];
+      if (worker !== undefined && worker.types?.has(type) !== false && isAble(this.#facts.work, group, worker.agent)) pool.add(worker);
+      return [pool];
+    }
     if (this.#crowds.size >= maxCrowds) {
       this.#crowds.clear();
       this.#asked ??= this.#crowdOf([], undefined, 'least-used', () => true);
     }
     if (this.#asked !== undefined && !this.#asked.has(type) && !this.#asked.has(undefined)) return [];
-    const name = `${strategy} ${needsOf(group)}`;
+    const name = `${strategy} ${isSuspect(task)} ${needsOf(group)}`;
     const admit = ({ agent }: Asking): boolean => mayWorkIn(this.#facts.work, swarm, agent);
-    const crowd = this.#crowds.get(name) ?? this.#crowdOf(requires, swarm, strategy, admit);
+    const crowd = this.#crowds.get(name) ?? this.#crowdOf(requires, swarm, strategy, admit, stays);
     this.#crowds.set(name, crowd);
     return [type, undefined].flatMap((each) => crowd.get(each) ?? []);
   }
 
-  #crowdOf(requires: readonly string[], swarm: string | undefined, strategy: StrategyName, admit: (worker: Asking) => boolean): Crowd {
+  #crowdOf(
+    requires: readonly string[],
+    swarm: string | undefined,
+    strategy: StrategyName,
+    admit: (worker: Asking) => boolean,
+    stays?: (worker: FreeAgent) => boolean,
+  ): Crowd {
     const { work, demand } = this.#facts;
     const crowd = new Map<string | undefined, Pool>();
     const able = work.registry.rarest(requires, swarm);
@@ -107,7 +137,7 @@ export class Workers {
       if (worker === undefined || worker.free === 0 || !work.registry.satisfies(id, requires, swarm) || !admit(worker)) continue;
       for (const type of worker.types ?? [undefined]) {
         if (type !== undefined && !this.#wanted.has(type)) continue;
-        const pool = crowd.get(type) ?? new Pool(strategies[strategy]);
+        const pool = crowd.get(type) ?? new Pool(strategies[strategy], stays);
         crowd.set(type, pool);
         pool.add(worker);
       }

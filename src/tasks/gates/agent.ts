@@ -1,4 +1,4 @@
-import { agentId } from '../../core/ids.ts';
+import { type AgentId, agentId } from '../../core/ids.ts';
 import { type Agent, capacityOf } from '../../registry/agent.ts';
 import { isSuspect, namedAgentOf, type Task } from '../task.ts';
 import type { GateTables } from './gate.ts';
@@ -38,14 +38,17 @@ export const mayWorkIn = ({ tokens }: Pick<GateTables, 'tokens'>, swarm: string 
 export const isAble = (tables: GateTables, { requires, swarm }: Pick<Task, 'requires' | 'swarm'>, agent: Agent): boolean =>
   mayWorkIn(tables, swarm, agent) && tables.registry.satisfies(agent.id, requires, swarm);
 
-/** Whether the task was passed to another agent. It waits only for one that can take it: others may never do so. */
-export function isForOther(tables: GateTables, task: Task, { id }: Agent): boolean {
+/** The agent to which the task was passed. It waits only for one that can take it: others may never do so. */
+export function awaitedFor(tables: GateTables, task: Task): AgentId | undefined {
   const named = namedAgentOf(task);
-  if (named === undefined || named === id) return false;
+  if (named === undefined) return undefined;
   const heir = tables.registry.get(agentId(named));
-  if (tables.version >= 5 && heir !== undefined && isBackup(tables, heir)) return false;
-  return tables.version < 4 || (heir?.state === 'up' && isAble(tables, task, heir));
+  if (tables.version >= 5 && heir !== undefined && isBackup(tables, heir)) return undefined;
+  return tables.version < 4 || (heir?.state === 'up' && isAble(tables, task, heir)) ? agentId(named) : undefined;
 }
+
+/** Whether the task waits for another agent. */
+export const isForOther = (tables: GateTables, task: Task, { id }: Agent): boolean => (awaitedFor(tables, task) ?? id) !== id;
 
 /** Whether the agent can't take the task now. */
 export const isAgentClosed = (tables: GateTables, task: Task, agent: Agent, ts: number, isPlain: boolean): boolean =>
