@@ -142,6 +142,11 @@ export class Demands {
     });
   }
 
+  /** Whether the slots have neither expired nor been used by an assignment. */
+  isUnused(agent: AgentId, open: OpenSlots, nowMs: number): boolean {
+    return open.applied >= (this.#assignedAt.get(agent) ?? 0) && nowMs < open.expiresMs;
+  }
+
   /** Whether the slots were reported after the node had applied the agent's newest assignment, and have not expired. */
   #isCounted(node: NodeId, open: OpenSlots, agent: AgentId, nowMs: number): boolean {
     return open.applied >= (this.#assignedAt.get(agent) ?? 0) && nowMs < open.expiresMs && this.#links.isReachable(node, nowMs);

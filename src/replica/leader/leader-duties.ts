@@ -22,7 +22,7 @@ import { beatReply } from '../pulse.ts';
 import type { Pipeline, Proposed } from '../requests/pipeline.ts';
 import type { TaskProgress } from '../task-progress.ts';
 import { Demands, type OpenSlots } from './demands.ts';
-import { heirsOf, ordersFor } from './orders.ts';
+import { heirsOf, ordersFor, refusalOfAgent } from './orders.ts';
 import { WantedFiles } from './wanted-files.ts';
 
 type Respond = (reply: Reply) => void;
@@ -73,6 +73,8 @@ export interface DutiesParts {
 const maxPerCommand = 1024;
 /** Limit of agents that one tick examines, so that it takes a few milliseconds. The next tick continues. */
 const maxLooks = 4096;
+/** Limits of one turn: each round of the scheduler passes all assignments in flight. Their apply brings the next. */
+const [maxRounds, maxInFlight] = [16, 8192];
 /** Shortest time between two entries with the usage of one running task. */
 const usageMs = 10_000;
 /** Time for a task to reach its agent, however short its lease. Otherwise it could be dead before any agent saw it. */
@@ -108,6 +110,7 @@ export class LeaderDuties {
   #beganAt: LogIndex = 0;
   #asked: AskedClaim[] = [];
   #workToDo = true;
+  #isCut = false;
   #tickInFlight = false;
   /** Whether any lease was soft. If not, no patrol looks for such leases. */
   #hasSoft = false;
@@ -155,7 +158,7 @@ export class LeaderDuties {
   ): void {
     switch (question.kind) {
       case 'beat': {
-        const refused = refusalOf(question, state);
+        const refused = refusalOfAgent(question, state);
         if (refused !== undefined) return respond(refused);
         this.#liveness.beat(question.agent, question.generation, {
           atMs: nowMs,
@@ -171,7 +174,7 @@ export class LeaderDuties {
       case 'taskBeat':
         return this.#taskBeat(question, from, state, nowMs, respond);
       case 'claim': {
-        const refused = refusalOf(question, state);
+        const refused = refusalOfAgent(question, state);
         if (refused !== undefined) return respond(refused);
         // A report without slots may mean that the agent is gone.
         if (question.slots > 0) this.#liveness.beat(question.agent, question.generation, { atMs: nowMs, by: from });
@@ -233,9 +236,14 @@ export class LeaderDuties {
   schedule(state: ClusterState, ts: number, nowMs: number, propose: (command: Command) => LogIndex | undefined): void {
     // The end of a task may have thousands of successors to reach.
     if (!this.#tickInFlight && state.tasks.graph.due !== undefined) this.#tickInFlight = propose({ op: 'Tick' }) !== undefined;
-    if (this.#workToDo && hasWork(state)) this.#assign(state, state.tasks, ts, nowMs, propose);
+    if (this.#workToDo) this.#isCut = hasWork(state) && this.#assign(state, state.tasks, ts, nowMs, propose);
     this.#workToDo = false;
-    for (const { agent, from, ending, respond } of this.#asked.splice(0)) {
+    // A claim that doesn't wait must not end before the scheduler has got to it.
+    const stays = ({ agent, ending }: AskedClaim): boolean =>
+      this.#isCut && ending !== undefined && this.#demands.isUnused(agent, ending, nowMs);
+    const answered = this.#asked.filter((asked) => !stays(asked));
+    this.#asked = this.#asked.filter(stays);
+    for (const { agent, from, ending, respond } of answered) {
       if (ending !== undefined) this.#demands.end(agent, from, ending);
       respond({ kind: 'claim', index: this.#demands.assignedAt(agent) ?? this.#beganAt });
     }
@@ -289,28 +297,29 @@ export class LeaderDuties {
     if (coming.size > 0) this.#assign(state, { pending, get: (id) => coming.get(id) }, latestTs, nowMs, propose);
   }
 
-  /** Assigns tasks until no open claim or no task is left. */
+  /** Assigns tasks until no open claim or no task is left. Returns true if it has stopped at a limit before that. */
   #assign(
     state: ClusterState,
     tasks: Pick<ClusterState['tasks'], 'pending' | 'get'>,
     ts: number,
     nowMs: number,
     propose: (command: Command) => LogIndex | undefined,
-  ): void {
-    for (;;) {
+  ): boolean {
+    for (let round = 0; round < maxRounds && this.#inFlight.size < maxInFlight; round++) {
       const assignments = schedule(state, this.#demands.at(nowMs), ts, this.#inFlight, maxAssignmentsPerCommand, {
         memory: this.#memory,
         pending: tasks.pending,
       });
-      if (assignments.length === 0) return;
+      if (assignments.length === 0) return false;
       const nodes = state.version < 2 ? {} : { nodes: this.#demands.nodesFor(assignments, (id) => tasks.get(id)?.type, nowMs) };
       const index = propose({ op: 'AssignTasks', assignments, ...nodes });
-      if (index === undefined) return;
+      if (index === undefined) return false;
       for (const { task, agent } of assignments) {
         this.#inFlight.set(task, agent);
         this.#demands.onProposed(agent, index);
       }
     }
+    return true;
   }
 
   /**
@@ -469,21 +478,6 @@ export class LeaderDuties {
       waiting: [],
     });
   }
-}
-
-function refusalOf(
-  { agent, generation }: { readonly agent: AgentId; readonly generation: number },
-  state: ClusterState,
-): Reply | undefined {
-  const known = state.registry.get(agent);
-  if (known === undefined)
-    return { kind: 'failure', failure: failure('unknown_agent', `agent ${agent} is not registered; register it first`) };
-  if (known.generation === generation && known.state !== 'down') return undefined;
-  const detail =
-    known.state === 'down'
-      ? `agent ${agent} was marked down after ${known.ttlMs / 1000} s without a heartbeat; register it again`
-      : `agent ${agent} has registered again since; use the new generation`;
-  return { kind: 'failure', failure: failure('stale_generation', detail, { generation: known.generation, state: known.state }) };
 }
 
 /**

@@ -1,3 +1,4 @@
+import { failure } from '../../core/errors.ts';
 import type { AgentId } from '../../core/ids.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { ClusterState } from '../../state/state.ts';
@@ -39,4 +40,20 @@ export function heirsOf(
     // If all have the same state, the rule of the seat decides.
     return best.length === members.length ? [] : best.slice(0, maxHeirs).map((member) => ({ agent: member.id }));
   });
+}
+
+/** The answer to an agent whose registration doesn't hold. */
+export function refusalOfAgent(
+  { agent, generation }: { readonly agent: AgentId; readonly generation: number },
+  state: ClusterState,
+): Reply | undefined {
+  const known = state.registry.get(agent);
+  if (known === undefined)
+    return { kind: 'failure', failure: failure('unknown_agent', `agent ${agent} is not registered; register it first`) };
+  if (known.generation === generation && known.state !== 'down') return undefined;
+  const detail =
+    known.state === 'down'
+      ? `agent ${agent} was marked down after ${known.ttlMs / 1000} s without a heartbeat; register it again`
+      : `agent ${agent} has registered again since; use the new generation`;
+  return { kind: 'failure', failure: failure('stale_generation', detail, { generation: known.generation, state: known.state }) };
 }
