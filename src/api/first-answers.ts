@@ -23,14 +23,25 @@ export class FirstAnswers {
   readonly #running = new Map<string, Set<() => void>>();
   #text = 0;
 
-  /** `request`: the client's key and the whole request. Errors aren't stored: a repeat executes the request again. */
-  async give(request: readonly unknown[], answer: () => Promise<RouteAnswer> | RouteAnswer, signal?: Interruption): Promise<RouteAnswer> {
+  /**
+   * `request`: the client's key and the whole request. Errors aren't stored: a repeat executes the request again.
+   * Repeats that have waited go on in their `turn`, because thousands may wake together.
+   */
+  async give(
+    request: readonly unknown[],
+    answer: () => Promise<RouteAnswer> | RouteAnswer,
+    signal?: Interruption,
+    turn = (): Promise<void> => Promise.resolve(),
+  ): Promise<RouteAnswer> {
     const name = nameOf(request);
-    for (let others = this.#running.get(name); others !== undefined; others = this.#running.get(name)) await waitAmong(others, signal);
+    for (let others = this.#running.get(name); others !== undefined; others = this.#running.get(name)) {
+      await waitAmong(others, signal);
+      await turn();
+    }
     const kept = this.#kept.get(name);
-    const again = kept?.again === undefined ? kept : await kept.again();
+    const again = kept?.again === undefined ? kept : await kept.again(turn);
     // Meanwhile the answer may have been undone, or another repeat may have begun.
-    if (kept?.again !== undefined && this.#kept.get(name) !== kept) return await this.give(request, answer, signal);
+    if (kept?.again !== undefined && this.#kept.get(name) !== kept) return await this.give(request, answer, signal, turn);
     if (again !== undefined) return again;
     this.forget(request);
     const first = Promise.resolve().then(answer);

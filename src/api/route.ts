@@ -60,7 +60,7 @@ export interface RouteAnswer {
   /** Called when the response has ended. */
   readonly onEnded?: (sent: Sent) => void;
   /** The answer to a repeat with the same key, if it may differ. Undefined: the repeat is executed again. */
-  readonly again?: () => Promise<RouteAnswer | undefined>;
+  readonly again?: (turnOfRepeat: () => Promise<void>) => Promise<RouteAnswer | undefined>;
 }
 
 export interface Route {

@@ -386,7 +386,7 @@ async function serve(
   // The token was admitted with the headers, and the body may have come much later.
   check();
   const isKept = each.method === 'POST' && key !== undefined && each.isStream !== true;
-  const answer = isKept ? await firstAnswers.give(asked, handle, signal) : await handle();
+  const answer = isKept ? await firstAnswers.give(asked, handle, signal, turn) : await handle();
   const { onEnded } = answer;
   // The token may have been revoked while the request waited. An answer to a write says what has happened.
   const refused = each.isWait && answer.body !== undefined ? refusal() : undefined;

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { expect } from 'chai';
 import { FirstAnswers } from '../../src/api/first-answers.ts';
+import { agentRoutes } from '../../src/api/routes/agents.ts';
 import { QuorateError } from '../../src/core/errors.ts';
 
 /** A request that waits until `fail` is called. Each repeat resolves with its answer or the code of its error. */
@@ -41,5 +42,41 @@ describe('api: repeats of a request that still waits', () => {
     fail();
 
     expect((await Promise.all(repeats)).slice(63)).to.deep.equal(['executed', 'overloaded']);
+  });
+});
+
+describe('api: repeats that go on together', () => {
+  it('wait for a turn after the first request has failed, because each may be costly', async () => {
+    const [answers, calls] = [new FirstAnswers(), ['first']];
+    const first = answers.give(['key'], () => Promise.reject(new Error('lost'))).catch(() => {});
+
+    await answers.give(
+      ['key'],
+      () => ({ body: calls.push('repeat') }),
+      undefined,
+      async () => void calls.push('turn'),
+    );
+    await first;
+
+    expect(calls).to.deep.equal(['first', 'turn', 'repeat']);
+  });
+
+  it('wait for their own turn after the read point of a claim, because each may build an answer of 4 MiB', async () => {
+    const calls: string[] = [];
+    const node = {
+      claim: async () => [{ taskId: 't', fence: 1, payload: '1' }],
+      readPoint: async () => calls.push('point'),
+      state: () => ({ index: 1, version: 1, tasks: { get: () => ({ fence: 1, state: 'running' }) } }),
+    };
+    const found = agentRoutes(node as never).find(({ path }) => path === '/v1/agents/:id/claims');
+    const parts = { params: { id: 'a' }, query: {}, body: { generation: 1 } };
+    const claim = async () =>
+      (await found?.handle(parts, { check: () => {}, reserve: () => true, turn: async () => {} } as never)) ?? { body: '' };
+    const answers = new FirstAnswers();
+    await answers.give(['key'], claim);
+
+    await answers.give(['key'], claim, undefined, async () => void calls.push('turn'));
+
+    expect(calls).to.deep.equal(['point', 'turn']);
   });
 });

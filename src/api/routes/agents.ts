@@ -213,9 +213,10 @@ export const agentRoutes = (node: NodeService): Route[] => [
         body: JSON.stringify({ items: tasks.map(handedView) }),
       });
       // Without this, a repeat would give the agent a task that it has finished, or that another one has.
-      const again = async (): Promise<RouteAnswer | undefined> => {
+      const again = async (turnOfRepeat: () => Promise<void>): Promise<RouteAnswer | undefined> => {
         // A node that is cut off or was frozen doesn't know what became of them.
         if (items.length > 0) await node.readPoint('linearizable');
+        await turnOfRepeat();
         const { tasks } = node.state();
         const kept = items.filter(({ taskId, fence }) => {
           const task = tasks.get(taskId);
