@@ -8,5 +8,5 @@ export function addSdkCommand(program: Command, context: Context): void {
     .command('sdk')
     .description('print a client and a worker for another language, as one file without dependencies')
     .addArgument(new Argument('<language>').choices(['python']))
-    .action(async () => context.out(await pythonSdk()));
+    .action(() => context.out(pythonSdk()));
 }

@@ -1,6 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
-import type { FastifyInstance } from 'fastify';
+import { Readable } from 'node:stream';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { failure, QuorateError } from '../core/errors.ts';
 import type { BrowserRules } from './access.ts';
 
@@ -29,19 +30,25 @@ const places = ['ui', 'ui/sim'] as const;
  * request for it. The files need no token, because they hold no data: the dashboard asks the same routes as any other
  * client, and the simulator asks nothing.
  */
-export function serveDashboard(app: FastifyInstance, { ui = 'on' }: BrowserRules): void {
+export function serveDashboard(app: FastifyInstance, { ui = 'on' }: BrowserRules, turn: (request: FastifyRequest) => Promise<void>): void {
   for (const place of places) {
-    let files: ReadonlyMap<string, Buffer> | undefined;
+    // A promise, so that requests that come together share one reading.
+    let files: Promise<ReadonlyMap<string, Buffer>> | undefined;
     const load = async (): Promise<ReadonlyMap<string, Buffer>> => {
       if (ui === 'off') throw new QuorateError(failure('not_found', 'the dashboard of this node is off; set ui = "on" or "read-only"'));
-      return (files ??= await readFiles(place));
+      files ??= readFiles(place).catch((error: unknown) => {
+        files = undefined;
+        throw error;
+      });
+      return await files;
     };
     app.get(`/${place}`, async (_request, reply) => {
       await load();
       // Relative, like all addresses of the page, so that a proxy may serve the node under a path.
       return reply.redirect(`${basename(place)}/`);
     });
-    app.get<{ Params: { '*': string } }>(`/${place}/*`, async ({ params: { '*': name } }, reply) => {
+    app.get<{ Params: { '*': string } }>(`/${place}/*`, async (request, reply) => {
+      const name = request.params['*'];
       const all = await load();
       void reply.headers(guarding);
       if (name === '' || name === 'index.html')
@@ -52,8 +59,26 @@ export function serveDashboard(app: FastifyInstance, { ui = 'on' }: BrowserRules
       const file = all.get(name);
       if (file === undefined) throw new QuorateError(failure('not_found', `the dashboard has no such file; its page is /${place}/`));
       const type = name.endsWith('.css') ? 'text/css' : 'text/javascript';
-      return reply.header('cache-control', 'max-age=31536000, immutable').type(`${type}; charset=utf-8`).send(file);
+      void reply.headers({ 'cache-control': 'max-age=31536000, immutable', 'content-length': file.length }).type(`${type}; charset=utf-8`);
+      // Fastify would go on reading a stream after the answer, where no limit counts it.
+      if (request.method === 'HEAD') return reply.send(file);
+      return reply.send(
+        Readable.from(
+          piecesOf(file, () => turn(request)),
+          { objectMode: false, highWaterMark: 1 },
+        ),
+      );
     });
+  }
+}
+
+const pieceBytes = 64 * 1024;
+
+/** TLS encrypts all that is written at once, and keeps that copy until the client has read it. */
+async function* piecesOf(file: Buffer, turn: () => Promise<void>): AsyncGenerator<Buffer> {
+  for (let at = 0; at < file.length; at += pieceBytes) {
+    await turn();
+    yield file.subarray(at, at + pieceBytes);
   }
 }
 

@@ -209,7 +209,7 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
       },
     });
   }
-  serveDashboard(app, rules);
+  serveDashboard(app, rules, turn);
   answerStrays(app, node, routes, logger);
   const { server } = app;
   const closeStreams = attachStream(server, node, { guard, access, drain }, logger);

@@ -107,7 +107,7 @@ const sdkRoute = route({
   summary: 'A client and a worker for Python, in one file without dependencies',
   query: noQuery,
   answers: { 200: 'text/x-python' },
-  handle: async () => ({ body: await pythonSdk(), contentType: 'text/x-python; charset=utf-8' }),
+  handle: () => ({ body: pythonSdk(), contentType: 'text/x-python; charset=utf-8' }),
 });
 
 /** Most downloads at a time. Each holds up to a megabyte of the snapshot until its client has read it. */
