@@ -87,9 +87,13 @@ export class Registry {
     return this.#index.rarest(requires, swarm);
   }
 
-  /** The agents that are up and satisfy the requirements. */
-  *able(requires: readonly string[], swarm: string | undefined): Generator<AgentId, void, undefined> {
-    for (const id of this.#upIndex.rarest(requires, swarm) ?? this.#up) if (this.#upIndex.satisfies(id, requires, swarm)) yield id;
+  /** The agents that are up and satisfy the requirements. Searches that share a `budget` end when it is used up. */
+  *able(requires: readonly string[], swarm: string | undefined, budget = { lookups: Infinity }): Generator<AgentId, void, undefined> {
+    for (const id of this.#upIndex.rarest(requires, swarm) ?? this.#up) {
+      if (budget.lookups <= 0) return;
+      budget.lookups -= 1 + requires.length;
+      if (this.#upIndex.satisfies(id, requires, swarm)) yield id;
+    }
   }
 
   /** True if the group has a primary that is up. */

@@ -134,7 +134,12 @@ export const defaultLimits: StateLimits = {
 export const maxHistory = 32;
 /** Limit of agents that a task avoids because they lost it. */
 export const maxExcluded = 3;
-/** How long a task avoids them in state version 1, in place of `exclusionMs`. */
+/**
+ * Limit of what one round of the scheduler, or one request, looks up to find other agents for such tasks. Beyond it,
+ * they avoid no agent: thousands of kinds of tasks would each look at thousands of agents that never take them.
+ */
+export const maxTakerLookups = 2 ** 17;
+/** How long a task avoids these agents in state version 1, in place of `exclusionMs`. */
 export const earlierExclusionMs = 30_000;
 /** How long a task avoids a soft agent that released it to anyone. Its colleagues ask seldom. */
 export const handOverMs = 30_000;

@@ -37,6 +37,8 @@ export class SchedulerMemory {
   readonly reportOf: (agent: Agent) => SelfReport | undefined;
   /** Number of choices so far. */
   choices = 0;
+  /** Number of lookups of agents so far: a measure of the time that rounds take. */
+  lookups = 0;
   /** The place among the overdue soft leases at which the search for agents goes on. */
   nextOverdue = 0;
   /** Agents that get nothing ahead, because a task waits for a free slot of theirs. */

@@ -16,7 +16,7 @@ import type { Strategy } from './strategies/strategy.ts';
 import { needsOf } from './signature.ts';
 import { byTurn, isSuspect, type StoredTask, type Task } from './task.ts';
 import { hasSlot, takeSlot } from './typed-slots.ts';
-import { type Demand, maxCrowds, type RoundFacts, Workers } from './workers.ts';
+import { type Demand, type RoundFacts, Workers } from './workers.ts';
 
 /** A waiting task gains one step of priority per interval, so that no task waits forever. */
 const agingMs = 30_000;
@@ -126,7 +126,7 @@ class Round {
     const waiting = [...this.#lines.values()].filter(({ heads }) => heads.first !== undefined);
     closeGaps(waiting);
     for (const line of waiting) lines.push(line);
-    while (chosen.length < limit && !this.#workers.areFull) {
+    while (chosen.length < limit && !this.#workers.areFull && !(chosen.length > 0 && this.#workers.areSpent)) {
       const line = lines.pop();
       const head = line?.heads.pop();
       if (line === undefined || head === undefined) break;
@@ -269,7 +269,7 @@ function affordable(groups: Iterable<PendingGroup>, registry: Registry, demand: 
     const able = registry.rarest(pending.requires, pending.swarm)?.size ?? Infinity;
     if (able === 0) continue;
     const need = needsOf(pending);
-    if (needs.size >= maxCrowds || !needs.has(need)) lookups += Math.min(able, demand.size) * (1 + pending.requires.length);
+    if (!needs.has(need)) lookups += Math.min(able, demand.size) * (1 + pending.requires.length);
     if (lookups > maxLookups && all.length > 0) return { all, isCut: true };
     needs.add(need);
     all.push(pending);

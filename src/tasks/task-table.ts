@@ -13,6 +13,7 @@ import { QueueTally } from './queue-tally.ts';
 import {
   byCreation,
   isHeld,
+  isSuspect,
   isTerminal,
   type JsonText,
   ordinalOf,
@@ -73,6 +74,8 @@ export class TaskTable {
   readonly #byState: Readonly<Record<TaskState, SortedList<StoredTask>>>;
   /** Held tasks by agent. Agents without tasks are absent. */
   readonly #byAgent = new Map<AgentId, Set<StoredTask>>();
+  /** How many of these are suspects. Agents without any are absent. */
+  readonly #suspects = new Map<AgentId, number>();
   /** Every unfinished task with a timer, ordered by time and id. */
   readonly #timers: SortedList<StoredTask>;
   /** Tasks with a correlation, ordered by it. */
@@ -175,6 +178,10 @@ export class TaskTable {
   /** Tasks that the agent holds: assigned, running and cancelling ones. */
   assignedTo(agent: AgentId): Iterable<Task> {
     return this.#byAgent.get(agent) ?? [];
+  }
+
+  holdsSuspect(agent: AgentId): boolean {
+    return this.#suspects.has(agent);
   }
 
   /** All held tasks. A new leader restarts their leases. */
@@ -349,6 +356,7 @@ export class TaskTable {
       const held = this.#byAgent.get(agent);
       if (held === undefined) this.#byAgent.set(agent, new Set([task]));
       else held.add(task);
+      if (isSuspect(task)) this.#countSuspect(agent, 1);
       if (task.extras?.key !== undefined) this.#pending.keys.setHeld(task, true);
     }
     if (isTerminal(task.state)) {
@@ -370,6 +378,7 @@ export class TaskTable {
       const held = defined(this.#byAgent.get(agent), 'a held task is in the list of its agent');
       assert(held.delete(task), 'a held task is in the list of its agent');
       if (held.size === 0) this.#byAgent.delete(agent);
+      if (isSuspect(task)) this.#countSuspect(agent, -1);
       if (task.extras?.key !== undefined && !staysHeld) this.#pending.keys.setHeld(task, false);
     }
     if (isTerminal(task.state)) {
@@ -379,6 +388,12 @@ export class TaskTable {
       this.#liveOtherText -= otherTextOf(task);
       if (this.#timerOf(task) !== Infinity) assert(this.#timers.delete(task), 'a task that time will move has its timer');
     }
+  }
+
+  #countSuspect(agent: AgentId, change: 1 | -1): void {
+    const count = (this.#suspects.get(agent) ?? 0) + change;
+    if (count === 0) this.#suspects.delete(agent);
+    else this.#suspects.set(agent, count);
   }
 
   /** When the task's timer is due: its retry or its deadline; Infinity if it has none. */

@@ -2,7 +2,7 @@ import type { AgentId, TaskId } from '../core/ids.ts';
 import type { Agent } from '../registry/agent.ts';
 import { awaitedFor, holdsSuspect, isAble, isBackup, mayWorkIn, roomAt } from './gates/agent.ts';
 import type { GateTables } from './gates/gate.ts';
-import { maxExcluded } from './limits.ts';
+import { maxExcluded, maxTakerLookups } from './limits.ts';
 import type { PendingGroup } from './pending-tasks.ts';
 import { type FreeAgent, Pool } from './pool.ts';
 import type { SchedulerMemory } from './scheduler-memory.ts';
@@ -11,8 +11,14 @@ import { needsOf } from './signature.ts';
 import type { TypedSlots } from './typed-slots.ts';
 import { isSuspect, type Task } from './task.ts';
 
-/** Limit of requirements for which one round remembers the free agents: each may take a list of all of them. */
-export const maxCrowds = 32;
+/** From so many different requirements on, a round first finds out which types any free agent takes. */
+const manyCrowds = 32;
+/** Places in pools after which a round is spent, unless it has examined so many agents that one crowd needs more. */
+const maxPooled = 2 ** 18;
+/** The most types that the claims of an agent name at one node. */
+const maxTypes = 64;
+
+const anyType = [undefined];
 
 /** An agent's demand for tasks. */
 export interface DemandEntry {
@@ -37,13 +43,20 @@ export interface RoundFacts {
   readonly memory: SchedulerMemory;
 }
 
-type Asking = FreeAgent & Pick<DemandEntry, 'types'>;
+interface Asking extends FreeAgent {
+  /** The wanted types that it accepts; undefined stands for all types. */
+  readonly types: readonly (string | undefined)[];
+}
 
-/**
- * The free agents that satisfy the same requirements, by the types that they accept; undefined means all types. All
- * groups with these requirements and the same strategy share them.
- */
-type Crowd = ReadonlyMap<string | undefined, Pool>;
+/** Free agents by the types that they accept. */
+type Members = ReadonlyMap<string | undefined, readonly Asking[]>;
+
+/** The free agents that satisfy the same requirements. All groups with these requirements share them. */
+interface Crowd {
+  readonly members: Members;
+  /** By strategy and type. Each is made when the first such task has its turn. */
+  readonly pools: Map<string, Pool>;
+}
 
 /**
  * The agents with open claims, during one round. Each is examined only when a task that it can do has its turn, because
@@ -56,13 +69,16 @@ export class Workers {
   /** Number of tasks in flight to each agent. */
   readonly #coming = new Map<AgentId, number>();
   readonly #known = new Map<AgentId, Asking | undefined>();
-  /** Whether an agent holds a suspect, or is about to get one. */
-  readonly #withSuspect = new Map<AgentId, boolean>();
+  /** Agents that are about to get a suspect. */
+  readonly #withSuspect = new Set<AgentId>();
+  readonly #forTakers = { lookups: maxTakerLookups };
+  /** None is dropped during the round: `schedule` allows for making each once. */
   readonly #crowds = new Map<string, Crowd>();
   /** All free agents, by type. Tells which types none of them takes, once there are many different requirements. */
-  #asked: Crowd | undefined;
+  #asked: Members | undefined;
   /** Total of free slots of the known workers. */
   #free = 0;
+  #pooled = 0;
 
   constructor(facts: RoundFacts, wanted: ReadonlySet<string>) {
     this.#facts = facts;
@@ -72,6 +88,11 @@ export class Workers {
 
   get areFull(): boolean {
     return this.#free === 0 && this.#known.size === this.#facts.demand.size;
+  }
+
+  /** True once so many pools were made that the other tasks should wait for the next round. */
+  get areSpent(): boolean {
+    return this.#pooled > Math.max(maxPooled, (maxTypes + 1) * this.#known.size);
   }
 
   /** One of the free slots was taken. */
@@ -88,14 +109,10 @@ export class Workers {
 
   /** The agent is about to get a suspect. */
   onSuspect(id: AgentId): void {
-    this.#withSuspect.set(id, true);
+    this.#withSuspect.add(id);
   }
 
-  readonly #takesSuspect = ({ agent }: FreeAgent): boolean => {
-    const holds = this.#withSuspect.get(agent.id) ?? holdsSuspect(this.#facts.work, agent);
-    this.#withSuspect.set(agent.id, holds);
-    return !holds;
-  };
+  readonly #takesSuspect = ({ agent }: FreeAgent): boolean => !this.#withSuspect.has(agent.id) && !holdsSuspect(this.#facts.work, agent);
 
   /**
    * The free agents that may get the tasks of the group, of which `task` is one. With any others in the pools, each of
@@ -107,42 +124,43 @@ export class Workers {
     const awaited = awaitedFor(this.#facts.work, task);
     if (awaited !== undefined) {
       const [worker, pool] = [this.#of(awaited), new Pool(strategies[strategy], stays)];
-      if (worker !== undefined && worker.types?.has(type) !== false && isAble(this.#facts.work, group, worker.agent)) pool.add(worker);
+      if (worker?.types.some((each) => (each ?? type) === type) === true && isAble(this.#facts.work, group, worker.agent)) pool.add(worker);
       return [pool];
     }
-    if (this.#crowds.size >= maxCrowds) {
-      this.#crowds.clear();
-      this.#asked ??= this.#crowdOf([], undefined, 'least-used', () => true);
-    }
+    if (this.#crowds.size >= manyCrowds) this.#asked ??= this.#membersOf([], undefined, () => true);
     if (this.#asked !== undefined && !this.#asked.has(type) && !this.#asked.has(undefined)) return [];
-    const name = `${strategy} ${isSuspect(task)} ${needsOf(group)}`;
-    const admit = ({ agent }: Asking): boolean => mayWorkIn(this.#facts.work, swarm, agent);
-    const crowd = this.#crowds.get(name) ?? this.#crowdOf(requires, swarm, strategy, admit, stays);
+    const name = `${isSuspect(task)} ${needsOf(group)}`;
+    const admit = (worker: Asking): boolean => mayWorkIn(this.#facts.work, swarm, worker.agent) && stays?.(worker) !== false;
+    const crowd = this.#crowds.get(name) ?? { members: this.#membersOf(requires, swarm, admit), pools: new Map() };
     this.#crowds.set(name, crowd);
-    return [type, undefined].flatMap((each) => crowd.get(each) ?? []);
+    return [type, undefined].flatMap((each) => this.#poolOf(crowd, each, strategy, stays) ?? []);
   }
 
-  #crowdOf(
-    requires: readonly string[],
-    swarm: string | undefined,
-    strategy: StrategyName,
-    admit: (worker: Asking) => boolean,
-    stays?: (worker: FreeAgent) => boolean,
-  ): Crowd {
-    const { work, demand } = this.#facts;
-    const crowd = new Map<string | undefined, Pool>();
+  #poolOf(crowd: Crowd, type: string | undefined, strategy: StrategyName, stays?: (worker: FreeAgent) => boolean): Pool | undefined {
+    const members = crowd.members.get(type);
+    if (members === undefined) return undefined;
+    const name = type === undefined ? strategy : `${strategy} ${type}`;
+    const known = crowd.pools.get(name);
+    if (known !== undefined) return known;
+    const pool = new Pool(strategies[strategy], stays);
+    for (const worker of members) pool.add(worker);
+    crowd.pools.set(name, pool);
+    this.#pooled += members.length;
+    this.#facts.memory.lookups += members.length;
+    return pool;
+  }
+
+  #membersOf(requires: readonly string[], swarm: string | undefined, admit: (worker: Asking) => boolean): Members {
+    const { work, demand, memory } = this.#facts;
+    const members = new Map<string | undefined, Asking[]>();
     const able = work.registry.rarest(requires, swarm);
     for (const id of able === undefined || able.size > demand.size ? demand.keys() : able) {
       const worker = this.#of(id);
+      memory.lookups += 1 + (worker?.types.length ?? 0);
       if (worker === undefined || worker.free === 0 || !work.registry.satisfies(id, requires, swarm) || !admit(worker)) continue;
-      for (const type of worker.types ?? [undefined]) {
-        if (type !== undefined && !this.#wanted.has(type)) continue;
-        const pool = crowd.get(type) ?? new Pool(strategies[strategy], stays);
-        crowd.set(type, pool);
-        pool.add(worker);
-      }
+      for (const type of worker.types) if (members.get(type)?.push(worker) === undefined) members.set(type, [worker]);
     }
-    return crowd;
+    return members;
   }
 
   #of(id: AgentId): Asking | undefined {
@@ -161,7 +179,7 @@ export class Workers {
     const free = memory.reserved.has(id) ? 0 : Math.max(0, Math.min(asked.slots, roomAt(work, agent, ts, true) - coming));
     return {
       agent,
-      types: asked.types,
+      types: asked.types === undefined ? anyType : [...asked.types].filter((type) => this.#wanted.has(type)),
       load: agent.load + coming,
       free,
       byType: asked.byType && new Map(asked.byType),
@@ -182,12 +200,14 @@ export class Workers {
   takersFor(group: PendingGroup): readonly AgentId[] {
     const { registry, version } = this.#facts.work;
     const takers: AgentId[] = [];
-    for (const id of registry.able(group.requires, group.swarm)) {
+    const before = this.#forTakers.lookups;
+    for (const id of registry.able(group.requires, group.swarm, version < 2 ? undefined : this.#forTakers)) {
       const agent = registry.get(id);
       // `mayAssign` of version 1 counts them all.
       if (version < 2 || (agent !== undefined && this.#takes(agent, group))) takers.push(id);
       if (takers.length > maxExcluded) break;
     }
+    this.#facts.memory.lookups += before - this.#forTakers.lookups;
     return takers;
   }
 }

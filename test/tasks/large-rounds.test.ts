@@ -1,6 +1,7 @@
 import { expect } from 'chai';
-import { agentId, taskId } from '../../src/core/ids.ts';
+import { type AgentId, agentId, taskId } from '../../src/core/ids.ts';
 import { schedule } from '../../src/tasks/scheduler.ts';
+import type { DemandEntry } from '../../src/tasks/workers.ts';
 import { a1, a2, Log, registration, submission } from '../state/support.ts';
 
 const names = Array.from({ length: 40 }, (_, i) => `n${i}`);
@@ -59,5 +60,65 @@ describe('tasks: many lanes that none of many free agents may take', () => {
 
     expect(assigned).to.equal(0);
     expect(looks).to.be.below(200);
+  });
+});
+
+describe('tasks: a round over many kinds of tasks and many agents', () => {
+  const numbered = (prefix: string, length: number): string[] => Array.from({ length }, (_, i) => `${prefix}${i}`);
+
+  it('looks at a limited number of agents for tasks that avoid the only one that asks', () => {
+    const log = new Log();
+    for (const agent of numbered('idle', 1000).map(agentId)) log.must(registration({ agent }));
+    log.must(registration({ concurrency: 300 }));
+    for (const task of numbered('t', 300).map(taskId)) {
+      log.must(submission({ task, type: task }));
+      log.must({ op: 'StartTask', task, fence: log.assign(task) });
+    }
+    log.must(registration({ concurrency: 300 }));
+    const demand = new Map([[a1, { slots: 300, types: undefined }]]);
+    let looks = 0;
+    const get = demand.get.bind(demand);
+    demand.get = (id) => {
+      looks++;
+      return get(id);
+    };
+
+    expect(schedule(log.state, demand, log.ts, new Map(), 512)).to.have.length(300);
+    expect(looks).to.be.below(150_000);
+  });
+
+  it('looks for the agents of each requirement once, in whatever order the tasks come', () => {
+    const log = new Log();
+    const capabilities = numbered('c', 40);
+    for (const agent of names.map(agentId)) log.must(registration({ agent, capabilities }));
+    log.must(registration({ capabilities: [] }));
+    for (const type of numbered('y', 10))
+      for (const need of capabilities) log.must(submission({ task: taskId(`${type}-${need}`), type, requires: [need] }));
+    const demand = new Map<AgentId, DemandEntry>(names.map((name) => [agentId(name), { slots: 1, types: new Set(['other']) }]));
+    demand.set(a1, { slots: 1, types: undefined });
+    const { registry } = log.state;
+    let looks = 0;
+    const satisfies = registry.satisfies.bind(registry);
+    registry.satisfies = (...wanted) => {
+      looks++;
+      return satisfies(...wanted);
+    };
+
+    expect(schedule(log.state, demand, log.ts, new Map(), 512)).to.have.length(0);
+    expect(looks).to.be.below(2 * capabilities.length * names.length);
+  });
+
+  it('ends early, with the oldest tasks, if each of them needs a pool of all agents', () => {
+    const log = new Log();
+    const [capabilities, types, agents] = [numbered('c', 8), numbered('y', 64), numbered('w', 600).map(agentId)];
+    for (const agent of agents) log.must(registration({ agent, capabilities }));
+    for (const type of types)
+      for (const need of capabilities) log.must(submission({ task: taskId(`${type}-${need}`), type, requires: [need] }));
+    const demand = new Map(agents.map((agent) => [agent, { slots: 1, types: new Set(types) }]));
+
+    const assigned = schedule(log.state, demand, log.ts, new Map(), 512);
+
+    expect(assigned.length).to.be.within(400, 450);
+    expect(assigned[0]?.task).to.equal('y0-c0');
   });
 });

@@ -6,6 +6,7 @@ import type { Agent } from '../../registry/agent.ts';
 import { claimed, maxHandedLength } from '../../replica/requests/claims.ts';
 import { closedGates } from '../../tasks/gates/all.ts';
 import { isAble, isAgentClosed } from '../../tasks/gates/agent.ts';
+import { maxTakerLookups } from '../../tasks/limits.ts';
 import { passedOn, unnamed } from '../../tasks/passing.ts';
 import { isPassedOver } from '../../tasks/scheduler.ts';
 import { leaseMsAt } from '../../tasks/soft-leases.ts';
@@ -106,11 +107,12 @@ function readyFor(node: NodeService, agent: Agent, upMs: number): string | undef
   const [state, ts] = [node.state(), node.logTs()];
   const { registry, tasks, queues } = state;
   const { items } = tasks.list({ state: 'pending', type: undefined, agent: undefined }, 0, maxSearched);
+  const budget = { lookups: maxTakerLookups };
   const isAvoided = ({ id }: Task): boolean => {
     const task = tasks.record(id);
-    return task !== undefined && isPassedOver(task, agent, ts, () => registry.able(task.requires, task.swarm));
+    return task !== undefined && isPassedOver(task, agent, ts, () => registry.able(task.requires, task.swarm, budget));
   };
-  const open = items.find((task) => isAble(state, task, agent) && !isAvoided(task) && closedGates(state, task, agent, ts).length === 0);
+  const open = items.find((task) => isAble(state, task, agent) && closedGates(state, task, agent, ts).length === 0 && !isAvoided(task));
   if (open !== undefined) return open.id;
   // A soft lease ends only when someone claims. Only the leader knows it, so the holder's silence stands for it.
   const isAbandoned = (task: Task): boolean => {

@@ -74,7 +74,7 @@ const maxPerCommand = 1024;
 /** Limit of agents that one tick examines, so that it takes a few milliseconds. The next tick continues. */
 const maxLooks = 4096;
 /** Limits of one turn: each round of the scheduler passes all assignments in flight. Their apply brings the next. */
-const [maxRounds, maxInFlight] = [16, 8192];
+const [maxRounds, maxInFlight, maxLookups] = [16, 8192, 2 ** 18];
 /** Shortest time between two entries with the usage of one running task. */
 const usageMs = 10_000;
 /** Time for a task to reach its agent, however short its lease. Otherwise it could be dead before any agent saw it. */
@@ -305,7 +305,8 @@ export class LeaderDuties {
     nowMs: number,
     propose: (command: Command) => LogIndex | undefined,
   ): boolean {
-    for (let round = 0; round < maxRounds && this.#inFlight.size < maxInFlight; round++) {
+    const lastLookup = this.#memory.lookups + maxLookups;
+    for (let round = 0; round < maxRounds && this.#inFlight.size < maxInFlight && this.#memory.lookups < lastLookup; round++) {
       const assignments = schedule(state, this.#demands.at(nowMs), ts, this.#inFlight, maxAssignmentsPerCommand, {
         memory: this.#memory,
         pending: tasks.pending,

@@ -25,10 +25,7 @@ export function roomAt(tables: Tables, agent: Agent, ts: number, isPlain: boolea
 }
 
 /** A task that crashes its agents takes its neighbours along. So no agent holds two that may be such tasks. */
-export function holdsSuspect({ tasks }: Pick<GateTables, 'tasks'>, { id }: Agent): boolean {
-  for (const task of tasks.assignedTo(id)) if (isSuspect(task)) return true;
-  return false;
-}
+export const holdsSuspect = ({ tasks }: Pick<GateTables, 'tasks'>, { id }: Agent): boolean => tasks.holdsSuspect(id);
 
 /** An agent whose token is for one swarm gets no tasks that are of no swarm. */
 export const mayWorkIn = ({ tokens }: Pick<GateTables, 'tokens'>, swarm: string | undefined, { by }: Agent): boolean =>
