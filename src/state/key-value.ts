@@ -1,5 +1,6 @@
 import { defined } from '../core/assert.ts';
 import type { LogIndex } from '../core/ids.ts';
+import { SteadyMap } from '../core/steady-map.ts';
 import { Former, type Frozen } from '../registry/former.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 
@@ -18,10 +19,10 @@ export interface KeyEntry {
  * deleted key also changes the ordered list. `apply` limits the number of keys and their size.
  */
 export class KeyValue {
-  readonly #entries = new Map<string, KeyEntry>();
+  readonly #entries = new SteadyMap<string, KeyEntry>();
   readonly #order = new SortedList<string>((a, b) => (a < b ? -1 : a > b ? 1 : 0));
   readonly #former = new Former<string, KeyEntry>();
-  readonly #expiring = new Set<string>();
+  readonly #expiring = new SteadyMap<string, true>();
   #text = 0;
 
   get size(): number {
@@ -34,7 +35,7 @@ export class KeyValue {
   }
 
   /** The keys with a time to live, in an order that differs between nodes. */
-  get expiring(): ReadonlySet<string> {
+  get expiring(): Pick<SteadyMap<string, true>, 'size' | 'keys'> {
     return this.#expiring;
   }
 
@@ -79,7 +80,7 @@ export class KeyValue {
       this.#former.keep(key, () => before);
     }
     this.#entries.set(key, ttlMs === undefined ? { key, value, version } : { key, value, version, ttlMs });
-    if (ttlMs !== undefined) this.#expiring.add(key);
+    if (ttlMs !== undefined) this.#expiring.set(key, true);
     else if (before?.ttlMs !== undefined) this.#expiring.delete(key);
   }
 

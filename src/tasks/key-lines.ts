@@ -1,3 +1,4 @@
+import { SteadyMap } from '../core/steady-map.ts';
 import { byText } from '../core/text-order.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { byCreation, byTurn, type StoredTask, type Task } from './task.ts';
@@ -30,13 +31,13 @@ interface Lanes {
  */
 export class KeyLines {
   readonly #lanes: Lanes;
-  readonly #holders = new Map<string, Task>();
+  readonly #holders = new SteadyMap<string, Task>();
   readonly #live = new SortedList<StoredTask>((a, b) => byKey(a, b) || byCreation(a, b));
   /** Tasks that only their key keeps from starting, without and with `inOrder`. */
   readonly #ready = new SortedList<StoredTask>((a, b) => byKind(a, b) || byTurn(a, b));
   readonly #readyInOrder = new Set<StoredTask>();
   /** Those that are in the lanes, by key. */
-  readonly #offered = new Map<string, Offer>();
+  readonly #offered = new SteadyMap<string, Offer>();
 
   constructor(lanes: Lanes) {
     this.#lanes = lanes;

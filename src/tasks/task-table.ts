@@ -1,5 +1,6 @@
 import { assert, defined } from '../core/assert.ts';
 import type { AgentId, LogIndex, TaskId } from '../core/ids.ts';
+import { SteadyMap } from '../core/steady-map.ts';
 import { AgingMap } from '../core/aging-map.ts';
 import { byText } from '../core/text-order.ts';
 import { Former, type Frozen } from '../registry/former.ts';
@@ -73,9 +74,9 @@ export class TaskTable {
   readonly #all = new SortedList<StoredTask>(byCreation);
   readonly #byState: Readonly<Record<TaskState, SortedList<StoredTask>>>;
   /** Held tasks by agent. Agents without tasks are absent. */
-  readonly #byAgent = new Map<AgentId, Set<StoredTask>>();
+  readonly #byAgent = new SteadyMap<AgentId, Set<StoredTask>>();
   /** How many of these are suspects. Agents without any are absent. */
-  readonly #suspects = new Map<AgentId, number>();
+  readonly #suspects = new SteadyMap<AgentId, number>();
   /** Every unfinished task with a timer, ordered by time and id. */
   readonly #timers: SortedList<StoredTask>;
   /** Tasks with a correlation, ordered by it. */

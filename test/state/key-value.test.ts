@@ -42,7 +42,7 @@ describe('tasks: keys', () => {
         { key: 'kept', value: '2', version: 5 },
         { key: 'written', value: '2', version: 4, ttlMs: 2000 },
       ]);
-      expect([...keys.expiring]).to.deep.equal(['written']);
+      expect([...keys.expiring.keys()]).to.deep.equal(['written']);
     }
   });
 

@@ -1,5 +1,6 @@
 import { failure } from '../../core/errors.ts';
 import type { LogIndex } from '../../core/ids.ts';
+import { SteadyMap } from '../../core/steady-map.ts';
 import { SortedList } from '../../registry/sorted-list.ts';
 import { maxExpiredKeys } from '../../state/bounds.ts';
 import type { Command } from '../../state/commands.ts';
@@ -31,7 +32,7 @@ const clockMargin = 1.001;
 export class KeyTimers {
   readonly #context: Context;
   readonly #reads: Pick<Reads, 'add'>;
-  readonly #timers = new Map<string, Timer>();
+  readonly #timers = new SteadyMap<string, Timer>();
   #byEnd = byEnd();
   /** Keys whose expiry is proposed. They have no timer. */
   readonly #ending = new Set<string>();
@@ -45,7 +46,7 @@ export class KeyTimers {
   }
 
   begin(): void {
-    this.#unseen = this.#context.applier.state.keys.expiring.values();
+    this.#unseen = this.#context.applier.state.keys.expiring.keys();
   }
 
   /** Leadership is over. Nodes ask the next leader what is unanswered. */
