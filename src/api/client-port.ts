@@ -22,6 +22,8 @@ interface PortLimits {
   readonly checkMs: number;
   /** Tiny chunks in a second that all connections together may send beyond their own limits. */
   readonly sharedChunks: number;
+  /** Tiny chunks in a second that all connections together may send within their own limits. */
+  readonly ownChunks: number;
 }
 
 /** Certificate and key of the client port, in PEM. */
@@ -39,7 +41,15 @@ export function renewTls(server: Server | SecureServer, tls: Tls): void {
   if ('setSecureContext' in server) server.setSecureContext(contextOf(tls));
 }
 
-const defaults = { requestMs: 60_000, headersMs: 20_000, handshakeMs: 10_000, silenceMs: 120_000, checkMs: 5_000, sharedChunks: 65_536 };
+const defaults = {
+  requestMs: 60_000,
+  headersMs: 20_000,
+  handshakeMs: 10_000,
+  silenceMs: 120_000,
+  checkMs: 5_000,
+  sharedChunks: 65_536,
+  ownChunks: 65_536,
+};
 const maxConnections = 16_384;
 /** Connections that the system keeps until the node accepts them: thousands of agents may come together. */
 export const backlog = 4096;
@@ -91,29 +101,41 @@ function cutOff(socket: Socket & { readonly parser?: { onIncoming: () => number 
  * turn, also of bodies that no one wants.
  */
 const [maxTinyChunks, tinyChunkBytes] = [4096, 64];
-const tinyChunks = new WeakMap<Duplex | Server, { readonly second: number; count: number }>();
+/** Tiny chunks that a body may have whatever other connections send: a small body is often a single one. */
+const freeChunks = 8;
+const tinyChunks = new WeakMap<object, { readonly second: number; count: number }>();
 
 /** Counts a tiny chunk. Returns their number in this second. */
-function countChunk(owner: Duplex | Server): number {
+function countChunk(owner: object): number {
   const second = Math.floor(systemClock.monotonicMs() / 1000);
   let tiny = tinyChunks.get(owner);
   if (tiny?.second !== second) tinyChunks.set(owner, (tiny = { second, count: 0 }));
   return ++tiny.count;
 }
 
+/** Tiny chunks that all connections of a server draw on. */
+interface ChunkPool {
+  readonly perSecond: number;
+}
+
+const takeChunk = (pool: ChunkPool): boolean => countChunk(pool) <= pool.perSecond;
+
 /**
  * Closes the connection if it exceeds that limit, unless the server has some to spare: an encoder that streams JSON
- * may send a chunk for each token.
+ * may send a chunk for each token. Thousands of connections within their limits would take many seconds, so these
+ * chunks have a pool too.
  */
-function boundChunks(request: IncomingMessage, response: ServerResponse, takeShared: () => boolean): void {
+function boundChunks(request: IncomingMessage, response: ServerResponse, pools: Readonly<Record<'own' | 'shared', ChunkPool>>): void {
   const { socket } = request;
+  let count = 0;
   const push = request.push.bind(request);
   // A listener for data would take the body from its handler.
   request.push = (chunk: Buffer | null): boolean => {
     // Node parses the rest of the packet. With its large chunks and its end, a body with holes would pass for complete.
     if (socket.destroyed) return false;
     if (chunk === null || chunk.length >= tinyChunkBytes) return push(chunk);
-    if (countChunk(socket) > maxTinyChunks && !takeShared()) cutOff(socket);
+    const isOwn = countChunk(socket) <= maxTinyChunks && (++count <= freeChunks || takeChunk(pools.own));
+    if (!isOwn && !takeChunk(pools.shared)) cutOff(socket);
     return push(chunk);
   };
   // Node would drop the chunks of an unread body where they can't be counted.
@@ -136,6 +158,7 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
     silenceMs,
     checkMs,
     sharedChunks,
+    ownChunks,
     connections = connectionsWithin(processLimits()),
   } = { ...defaults, ...limits };
   const options = {
@@ -146,9 +169,10 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
     // Node would refuse such requests itself, thousands in one packet. So `serve` does it.
     requireHostHeader: false,
   };
+  const pools = { own: { perSecond: ownChunks }, shared: { perSecond: sharedChunks } };
   const listener: RequestListener = (request, response) => {
     const { socket } = request;
-    if (request.headers['transfer-encoding'] !== undefined) boundChunks(request, response, () => countChunk(server) <= sharedChunks);
+    if (request.headers['transfer-encoding'] !== undefined) boundChunks(request, response, pools);
     const serve = (): void => {
       answers.set(socket, response);
       if (request.headers.host === undefined && request.httpVersion === '1.1') refuseNameless(response);

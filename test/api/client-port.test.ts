@@ -71,6 +71,8 @@ describe('api: clients that misbehave', () => {
     [4000, { sharedChunks: 0 }, true],
     [40_000, { sharedChunks: 1000 }, false],
     [60_000, {}, true],
+    [3000, { sharedChunks: 0, ownChunks: 1000 }, false],
+    [8, { sharedChunks: 0, ownChunks: 0 }, true],
   ] as const)
     it(`${isServed ? 'goes on' : 'closes'} after an unwanted body in ${count} tiny chunks`, async () => {
       server = clientServer((request, response) => response.end(`${request.url}.`), limits);
