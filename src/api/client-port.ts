@@ -143,6 +143,17 @@ function boundChunks(request: IncomingMessage, response: ServerResponse, pools: 
   response.once('finish', () => request.resume());
 }
 
+/** Limit on a request's headers, and on the fields of its query. Thousands fit into 16 KiB, and take 200 KB parsed. */
+const maxFields = 128;
+
+/** Why a request has too many fields, if it has. */
+function excessOf({ rawHeaders, url = '' }: IncomingMessage): Problem | undefined {
+  if (rawHeaders.length > 2 * maxFields) return problem(431, 'too_large', `the request has more than ${maxFields} headers`);
+  const query = url.length > maxFields ? url.slice(url.search(/[?#]|$/)) : '';
+  if (query.split('&', maxFields + 1).length <= maxFields) return undefined;
+  return problem(400, 'invalid_argument', `the query has more than ${maxFields} fields`);
+}
+
 /** Whether a request of this connection is unanswered. */
 export const isAnswering = (socket: Duplex): boolean => newest.get(socket)?.closed === false;
 
@@ -172,17 +183,20 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
   const pools = { own: { perSecond: ownChunks }, shared: { perSecond: sharedChunks } };
   const listener: RequestListener = (request, response) => {
     const { socket } = request;
-    if (request.headers['transfer-encoding'] !== undefined) boundChunks(request, response, pools);
+    const excess = excessOf(request);
+    // Node has dropped the headers beyond the limit, and this one may be among them.
+    if (excess !== undefined || request.headers['transfer-encoding'] !== undefined) boundChunks(request, response, pools);
     const serve = (): void => {
       answers.set(socket, response);
-      if (request.headers.host === undefined && request.httpVersion === '1.1') refuseNameless(response);
+      if (excess !== undefined) refuse(response, excess);
+      else if (request.headers.host === undefined && request.httpVersion === '1.1') refuse(response, nameless);
       else handler(request, response);
     };
     const before = newest.get(socket);
     newest.set(socket, response);
     if (before === undefined || before.closed) return serve();
     const count = waiting.get(socket) ?? 0;
-    if (count === maxWaiting) return cutOff(socket);
+    if (count === maxWaiting || excess !== undefined) return cutOff(socket);
     waiting.set(socket, count + 1);
     // The socket is not paused, because only a read shows that the client has left. A large body pauses it by itself.
     before.once('close', () => {
@@ -205,6 +219,8 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
   server.prependListener('tlsClientError', (_error: Error, socket: Duplex) => socket.destroy());
   server.keepAliveTimeout = 72_000;
   server.timeout = silenceMs;
+  // One more, so that an excess shows.
+  server.maxHeadersCount = maxFields + 1;
   server.maxConnections = connections;
   boundAddresses(server, Math.max(1, Math.floor(connections * maxAddressShare)));
   return server;
@@ -234,9 +250,11 @@ export function closeIfUnread(response: ServerResponse): void {
 }
 
 /** HTTP/1.1 demands a `Host` (RFC 9112 §3.2). */
-function refuseNameless(response: ServerResponse): void {
-  response.writeHead(400, { connection: 'close', 'content-type': 'application/problem+json' });
-  response.end(JSON.stringify(problem(400, 'invalid_argument', 'the request has no header Host')));
+const nameless = problem(400, 'invalid_argument', 'the request has no header Host');
+
+function refuse(response: ServerResponse, why: Problem): void {
+  response.writeHead(why.status, { connection: 'close', 'content-type': 'application/problem+json' });
+  response.end(JSON.stringify(why));
 }
 
 /**
@@ -286,12 +304,14 @@ function boundAddresses(server: Server, max: number): void {
  * Serves a request that offers another protocol, such as the `h2c` of Java's HTTP client, as if it had not (RFC 9110
  * §7.8). Node's server stops handling such a connection, so the request is put back without the offer.
  */
-export function declineUpgrade(
-  server: Server,
-  { method, url, httpVersion, rawHeaders }: IncomingMessage,
-  socket: Duplex,
-  head: Buffer,
-): void {
+export function declineUpgrade(server: Server, request: IncomingMessage, socket: Duplex, head: Buffer): void {
+  const { method, url, httpVersion, rawHeaders } = request;
+  const excess = excessOf(request);
+  // It can't be put back without the headers that Node has dropped.
+  if (excess !== undefined) {
+    socket.on('error', () => {}).end(rawProblem(excess), () => socket.destroy());
+    return;
+  }
   const lines = [`${method} ${url} HTTP/${httpVersion}`];
   for (let at = 0; at < rawHeaders.length; at += 2) {
     const name = rawHeaders[at] ?? '';

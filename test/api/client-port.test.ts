@@ -53,6 +53,8 @@ describe('api: clients that misbehave', () => {
     ['a body that never ends', `${head}\r\n{"a"`, /^HTTP\/1.1 408 .*"code":"timeout"/s],
     ['headers that never end', head, /^HTTP\/1.1 408 .*"code":"timeout"/s],
     ['headers of 20 KiB', `${head}X: ${'x'.repeat(20_000)}\r\n\r\n`, /^HTTP\/1.1 431 .*"code":"too_large"/s],
+    ['129 headers', `${head}Connection: close\r\n${'X: x\r\n'.repeat(126)}\r\n`, /^HTTP\/1.1 431 .*more than 128 headers/s],
+    ['a query of 129 fields', `GET /?${'a&'.repeat(128)}a HTTP/1.1\r\n\r\n`, /^HTTP\/1.1 400 .*more than 128 fields/s],
     ['a request without a host', 'GET / HTTP/1.1\r\n\r\n', /^HTTP\/1.1 400 .*"code":"invalid_argument"/s],
     ['what is no HTTP', 'hello\r\n\r\n', /^HTTP\/1.1 400 .*"code":"invalid_argument"/s],
   ];
