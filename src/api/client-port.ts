@@ -5,6 +5,7 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import { systemClock } from '../core/system-time.ts';
+import { Room, Share } from '../intake/room.ts';
 import { problem, rawProblem, type Problem } from './problem.ts';
 
 /** Limits on what clients may cost a node. */
@@ -24,6 +25,8 @@ interface PortLimits {
   readonly sharedChunks: number;
   /** Tiny chunks in a second that all connections together may send within their own limits. */
   readonly ownChunks: number;
+  /** Memory of all requests that wait for an earlier one of their connection. */
+  readonly waitingBytes: number;
 }
 
 /** Certificate and key of the client port, in PEM. */
@@ -49,6 +52,7 @@ const defaults = {
   checkMs: 5_000,
   sharedChunks: 65_536,
   ownChunks: 65_536,
+  waitingBytes: 64 * 1024 * 1024,
 };
 const maxConnections = 16_384;
 /** Connections that the system keeps until the node accepts them: thousands of agents may come together. */
@@ -94,6 +98,48 @@ const waiting = new WeakMap<Duplex, number>();
 function cutOff(socket: Socket & { readonly parser?: { onIncoming: () => number } | null }): void {
   if (socket.parser) socket.parser.onIncoming = () => 2;
   socket.destroy();
+}
+
+/** Approximate memory of a waiting request, of each name or value of a header, and of a chunk, besides their text. */
+const [requestBytes, textBytes, chunkBytes] = [2500, 32, 200];
+/** So much may wait on a connection whatever the others have. */
+const minWaitingBytes = 8 * 1024;
+const shares = new WeakMap<Duplex, Share<string>>();
+
+function shareOf(socket: Socket, room: Room<string>): Share<string> {
+  const known = shares.get(socket);
+  if (known !== undefined) return known;
+  const share = new Share(room, sourceOf(socket.remoteAddress), minWaitingBytes);
+  shares.set(socket, share);
+  if (socket.destroyed) share.leave();
+  else socket.once('close', () => share.leave());
+  return share;
+}
+
+/**
+ * Counts the memory of a waiting request until the returned function is called, and closes its connection if there is
+ * no room. Node reads the headers and some of the body of each, which is a megabyte for a connection.
+ */
+function holdWaiting(request: IncomingMessage, room: Room<string>): () => void {
+  const { socket, rawHeaders, url = '' } = request;
+  const share = shareOf(socket, room);
+  let [isWaiting, heldBytes, heldItems] = [true, 0, 0];
+  const hold = (bytes: number): void => {
+    if (!share.take(bytes)) return cutOff(socket);
+    heldBytes += bytes;
+    heldItems++;
+    return undefined;
+  };
+  hold(rawHeaders.reduce((sum, text) => sum + text.length + textBytes, requestBytes + url.length));
+  const push = request.push.bind(request);
+  request.push = (chunk: Buffer | null): boolean => {
+    if (isWaiting && chunk !== null) hold(chunk.length + chunkBytes);
+    return push(chunk);
+  };
+  return () => {
+    isWaiting = false;
+    share.free(heldBytes, heldItems);
+  };
 }
 
 /**
@@ -157,31 +203,14 @@ function excessOf({ rawHeaders, url = '' }: IncomingMessage): Problem | undefine
 /** Whether a request of this connection is unanswered. */
 export const isAnswering = (socket: Duplex): boolean => newest.get(socket)?.closed === false;
 
-/**
- * An HTTP server that slow, silent or numerous clients can't exhaust. It serves the requests of one connection one
- * after another, because a single packet may hold requests for hundreds of large responses.
- */
-export function clientServer(handler: RequestListener, limits: Partial<PortLimits> = {}, tls?: Tls): Server {
-  const {
-    requestMs,
-    headersMs,
-    handshakeMs,
-    silenceMs,
-    checkMs,
-    sharedChunks,
-    ownChunks,
-    connections = connectionsWithin(processLimits()),
-  } = { ...defaults, ...limits };
-  const options = {
-    requestTimeout: requestMs,
-    headersTimeout: headersMs,
-    connectionsCheckingInterval: checkMs,
-    keepAlive: true,
-    // Node would refuse such requests itself, thousands in one packet. So `serve` does it.
-    requireHostHeader: false,
-  };
+/** Passes on the requests that are within the limits, each once its connection has answered the one before. */
+function oneByOne(
+  handler: RequestListener,
+  { ownChunks, sharedChunks, waitingBytes }: Pick<PortLimits, 'ownChunks' | 'sharedChunks' | 'waitingBytes'>,
+): RequestListener {
   const pools = { own: { perSecond: ownChunks }, shared: { perSecond: sharedChunks } };
-  const listener: RequestListener = (request, response) => {
+  const room = new Room<string>(Infinity, waitingBytes);
+  return (request, response) => {
     const { socket } = request;
     const excess = excessOf(request);
     // Node has dropped the headers beyond the limit, and this one may be among them.
@@ -198,14 +227,41 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
     const count = waiting.get(socket) ?? 0;
     if (count === maxWaiting || excess !== undefined) return cutOff(socket);
     waiting.set(socket, count + 1);
+    const free = holdWaiting(request, room);
     // The socket is not paused, because only a read shows that the client has left. A large body pauses it by itself.
     before.once('close', () => {
       waiting.set(socket, (waiting.get(socket) ?? 1) - 1);
+      free();
       // After the last answer of a connection, Node would neither send nor close another one.
       if (socket.writable) serve();
     });
     return undefined;
   };
+}
+
+/**
+ * An HTTP server that slow, silent or numerous clients can't exhaust. It serves the requests of one connection one
+ * after another, because a single packet may hold requests for hundreds of large responses.
+ */
+export function clientServer(handler: RequestListener, limits: Partial<PortLimits> = {}, tls?: Tls): Server {
+  const {
+    requestMs,
+    headersMs,
+    handshakeMs,
+    silenceMs,
+    checkMs,
+    connections = connectionsWithin(processLimits()),
+    ...rest
+  } = { ...defaults, ...limits };
+  const options = {
+    requestTimeout: requestMs,
+    headersTimeout: headersMs,
+    connectionsCheckingInterval: checkMs,
+    keepAlive: true,
+    // Node would refuse such requests itself, thousands in one packet. So `oneByOne` does it.
+    requireHostHeader: false,
+  };
+  const listener = oneByOne(handler, rest);
   const server =
     tls === undefined
       ? createServer(options, listener)

@@ -213,6 +213,28 @@ describe('api: clients that misbehave', () => {
     });
   }
 
+  for (const [what, rest] of [
+    ['headers', `X: ${'x'.repeat(10_000)}\r\n\r\n`],
+    ['bodies', `Content-Length: 10000\r\n\r\n${'x'.repeat(10_000)}`],
+  ])
+    it(`closes a connection whose waiting ${what} have no room, and frees what it held`, async () => {
+      server = clientServer((request, response) => request.url === '/wait' || response.end('done'), {
+        waitingBytes: 100_000,
+        silenceMs: 1000,
+      });
+      let count = 0;
+      server.on('request', () => count++);
+      const closed = new Promise((resolve) => server?.once('connection', (socket: Socket) => socket.once('close', resolve)));
+      await new Promise<void>((resolve) => server?.listen(0, '127.0.0.1', resolve));
+      const [get, large] = [' HTTP/1.1\r\nHost: x\r\n', `POST / HTTP/1.1\r\nHost: x\r\n${rest}`];
+
+      await say(`GET /wait${get}\r\n${large.repeat(32)}`).catch(() => '');
+      await closed;
+
+      expect(count).to.be.within(5, 8);
+      expect((await say(`GET /${get}\r\n${large.repeat(3)}GET /${get}Connection: close\r\n\r\n`)).match(/done/g)).to.have.length(5);
+    });
+
   it('takes no more connections than it may', async () => {
     await listen({ connections: 1 });
     const first = say('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
