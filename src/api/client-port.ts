@@ -91,12 +91,36 @@ const newest = new WeakMap<Duplex, ServerResponse>();
 const maxWaiting = 32;
 const waiting = new WeakMap<Duplex, number>();
 
+/** The parts of Node's HTTP parser that `cutOff` needs. Its callbacks have numbers. */
+interface Parser {
+  readonly constructor: { readonly kOnBody: number };
+  onIncoming: () => number;
+  [callback: number]: unknown;
+}
+
+const cut = new WeakSet<Duplex>();
+
 /**
  * Closes a connection without serving the rest of its last packet. Node has no public method for that: its parser stops
  * at a request that changes the protocol, which is number 2.
  */
-function cutOff(socket: Socket & { readonly parser?: { onIncoming: () => number } | null }): void {
-  if (socket.parser) socket.parser.onIncoming = () => 2;
+function cutOff(socket: Socket & { readonly parser?: Parser | null }): void {
+  const { parser } = socket;
+  if (parser && !cut.has(socket)) {
+    cut.add(socket);
+    // Each further chunk would cost a call, and a packet may hold 10,000.
+    const { kOnBody } = parser.constructor;
+    const onBody = parser[kOnBody];
+    parser[kOnBody] = null;
+    // Node gives the parser to another connection after this one has closed or changed its protocol.
+    const restore = (): void => void (parser[kOnBody] = onBody);
+    socket.prependOnceListener('close', restore);
+    parser.onIncoming = () => {
+      socket.off('close', restore);
+      restore();
+      return 2;
+    };
+  }
   socket.destroy();
 }
 

@@ -97,6 +97,33 @@ describe('api: clients that misbehave', () => {
     expect(await Promise.all(bodies)).to.deep.equal(['broken']);
   });
 
+  for (const [what, next] of [
+    ['nothing', ''],
+    ['an upgrade', 'GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: x\r\n\r\n'],
+  ])
+    it(`skips the chunks of a connection that it has closed, with ${what} behind them, but not those of the next`, async () => {
+      let pushed = 0;
+      const limits = { sharedChunks: 0, ownChunks: 0 };
+      server = clientServer((request, response) => {
+        const push = request.push.bind(request);
+        request.push = (chunk: unknown) => ++pushed > 0 && push(chunk);
+        textOf(request).then(
+          (body) => response.end(`${body}.`),
+          () => {},
+        );
+      }, limits);
+      const closed = new Promise((resolve) => server?.once('connection', (socket: Socket) => socket.once('close', resolve)));
+      await new Promise<void>((resolve) => server?.listen(0, '127.0.0.1', resolve));
+
+      await say(`PUT / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n${'1\r\na\r\n'.repeat(1000)}0\r\n\r\n${next}`).catch(
+        () => '',
+      );
+      await closed;
+
+      expect(pushed).to.be.below(20);
+      expect(await say(`${head}Connection: close\r\n\r\nnine here`)).to.include('nine here.');
+    });
+
   it('serves a request that offers another protocol as if it had not', async () => {
     server = clientServer((request, response) => {
       void textOf(request).then((body) => response.end(`${request.method} ${request.url} ${body}.`));
