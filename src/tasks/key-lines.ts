@@ -38,6 +38,8 @@ export class KeyLines {
   readonly #readyInOrder = new Set<StoredTask>();
   /** Those that are in the lanes, by key. */
   readonly #offered = new SteadyMap<string, Offer>();
+  /** Number of pending tasks by key, also of delayed ones. */
+  readonly #pending = new SteadyMap<string, number>();
 
   constructor(lanes: Lanes) {
     this.#lanes = lanes;
@@ -54,6 +56,18 @@ export class KeyLines {
       if (byKey(each, task) > 0) return;
       yield each;
     }
+  }
+
+  /** Whether a task with this task's key is pending. */
+  isAwaited(task: Task): boolean {
+    return this.#pending.has(keyOf(task));
+  }
+
+  countPending(task: Task, change: 1 | -1): void {
+    const key = keyOf(task);
+    const count = (this.#pending.get(key) ?? 0) + change;
+    if (count === 0) this.#pending.delete(key);
+    else this.#pending.set(key, count);
   }
 
   setLive(task: StoredTask, isLive: boolean): void {

@@ -133,6 +133,7 @@ export class PendingTasks {
 
   add(task: StoredTask, nowTs: number): void {
     this.#countPassed(task, 1);
+    if (task.extras?.key !== undefined) this.keys.countPending(task, 1);
     if (task.requires.includes('person')) this.#questions.add(task);
     if (task.notBeforeTs > nowTs) this.#delayed.add(task);
     else this.#addReady(task);
@@ -140,6 +141,7 @@ export class PendingTasks {
 
   remove(task: StoredTask): void {
     this.#countPassed(task, -1);
+    if (task.extras?.key !== undefined) this.keys.countPending(task, -1);
     if (this.#questions.size > 0) this.#questions.delete(task);
     if (this.#delayed.size > 0 && this.#delayed.delete(task)) return;
     if (task.extras?.key === undefined) this.#removeFromLane(task);

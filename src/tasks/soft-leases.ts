@@ -91,7 +91,7 @@ export function wantedOf(
   const holdsUpOthers = (task: Task): boolean => {
     const [queue, tally, freed] = [tables.queues.of(task), tables.tasks.of(task.queue), placesFreed.get(task.queue) ?? 0];
     if (queue.pause !== undefined) return false;
-    if (task.extras?.key !== undefined) for (const other of tables.tasks.keys.lineOf(task)) if (other.state === 'pending') return true;
+    if (task.extras?.key !== undefined && tables.tasks.keys.isAwaited(task)) return true;
     const isFull = [runningGate, budgetGate].some((gate) => gate.room(queue, tally.held, ts) < 1 && gate.room(queue, 0, ts) >= 1);
     if (!isFull || (tally.byState.get('pending') ?? 0) <= freed) return false;
     placesFreed.set(task.queue, freed + 1);

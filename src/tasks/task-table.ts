@@ -218,7 +218,7 @@ export class TaskTable {
     return this.#pending;
   }
 
-  get keys(): Pick<KeyLines, 'holderOf' | 'lineOf'> {
+  get keys(): Pick<KeyLines, 'holderOf' | 'lineOf' | 'isAwaited'> {
     return this.#pending.keys;
   }
 

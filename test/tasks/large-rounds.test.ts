@@ -1,6 +1,8 @@
 import { expect } from 'chai';
 import { type AgentId, agentId, taskId } from '../../src/core/ids.ts';
+import { SchedulerMemory } from '../../src/tasks/scheduler-memory.ts';
 import { schedule } from '../../src/tasks/scheduler.ts';
+import { wantedOf } from '../../src/tasks/soft-leases.ts';
 import type { DemandEntry } from '../../src/tasks/workers.ts';
 import { a1, a2, Log, registration, submission } from '../state/support.ts';
 
@@ -120,5 +122,30 @@ describe('tasks: a round over many kinds of tasks and many agents', () => {
 
     expect(assigned.length).to.be.within(400, 450);
     expect(assigned[0]?.task).to.equal('y0-c0');
+  });
+});
+
+describe('tasks: a soft lease that has run out', () => {
+  it('is wanted while a task with its key is pending, which is known without a walk along the line', () => {
+    const log = new Log();
+    const [held, next] = [taskId('held'), taskId('next')];
+    log.must(registration({ soft: true }));
+    log.must(submission({ task: held, options: { key: 'k' } }));
+    log.assign(held);
+    log.must(submission({ task: taskId('blocked'), options: { key: 'k', after: [held] } }));
+    const wanted = (): number => {
+      const { keys } = log.state.tasks;
+      const lineOf = keys.lineOf.bind(keys);
+      keys.lineOf = () => expect.fail('the line may have a million tasks');
+      const { length } = wantedOf(log.state, [log.task(held)], new Map(), log.ts, new SchedulerMemory());
+      keys.lineOf = lineOf;
+      return length;
+    };
+
+    expect(wanted()).to.equal(0);
+    log.must(submission({ task: next, delayMs: 60_000, options: { key: 'k' } }));
+    expect(wanted()).to.equal(1);
+    log.must({ op: 'CancelTask', task: next });
+    expect(wanted()).to.equal(0);
   });
 });
