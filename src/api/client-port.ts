@@ -175,9 +175,11 @@ const [maxTinyChunks, tinyChunkBytes] = [4096, 64];
 const freeChunks = 8;
 const tinyChunks = new WeakMap<object, { readonly second: number; count: number }>();
 
+const currentSecond = (): number => Math.floor(systemClock.monotonicMs() / 1000);
+
 /** Counts a tiny chunk. Returns their number in this second. */
 function countChunk(owner: object): number {
-  const second = Math.floor(systemClock.monotonicMs() / 1000);
+  const second = currentSecond();
   let tiny = tinyChunks.get(owner);
   if (tiny?.second !== second) tinyChunks.set(owner, (tiny = { second, count: 0 }));
   return ++tiny.count;
@@ -190,6 +192,16 @@ interface ChunkPool {
 
 const takeChunk = (pool: ChunkPool): boolean => countChunk(pool) <= pool.perSecond;
 
+const chunkRooms = new WeakMap<ChunkPool, { readonly second: number; readonly room: Room<string> }>();
+
+/** Takes a chunk from the address's share of the pool, so that its flood leaves some for the others. */
+function takeChunkFor(source: string, pool: ChunkPool): boolean {
+  const second = currentSecond();
+  let current = chunkRooms.get(pool);
+  if (current?.second !== second) chunkRooms.set(pool, (current = { second, room: new Room(pool.perSecond, Infinity) }));
+  return current.room.take(source, 0);
+}
+
 /**
  * Closes the connection if it exceeds that limit, unless the server has some to spare: an encoder that streams JSON
  * may send a chunk for each token. Thousands of connections within their limits would take many seconds, so these
@@ -197,6 +209,7 @@ const takeChunk = (pool: ChunkPool): boolean => countChunk(pool) <= pool.perSeco
  */
 function boundChunks(request: IncomingMessage, response: ServerResponse, pools: Readonly<Record<'own' | 'shared', ChunkPool>>): void {
   const { socket } = request;
+  const source = sourceOf(socket.remoteAddress);
   let count = 0;
   const push = request.push.bind(request);
   // A listener for data would take the body from its handler.
@@ -204,7 +217,7 @@ function boundChunks(request: IncomingMessage, response: ServerResponse, pools: 
     // Node parses the rest of the packet. With its large chunks and its end, a body with holes would pass for complete.
     if (socket.destroyed) return false;
     if (chunk === null || chunk.length >= tinyChunkBytes) return push(chunk);
-    const isOwn = countChunk(socket) <= maxTinyChunks && (++count <= freeChunks || takeChunk(pools.own));
+    const isOwn = countChunk(socket) <= maxTinyChunks && (++count <= freeChunks || takeChunkFor(source, pools.own));
     if (!isOwn && !takeChunk(pools.shared)) cutOff(socket);
     return push(chunk);
   };

@@ -97,6 +97,19 @@ describe('api: clients that misbehave', () => {
     expect(await Promise.all(bodies)).to.deep.equal(['broken']);
   });
 
+  it('takes a body in tiny chunks while another address floods it with them', async () => {
+    server = clientServer((request, response) => request.resume().on('end', () => response.end('done')), {
+      sharedChunks: 0,
+      ownChunks: 1000,
+    });
+    await new Promise<void>((resolve) => server?.listen(0, '127.0.0.1', resolve));
+    const put = (count: number): string =>
+      `PUT / HTTP/1.1\r\nHost: x\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n${'1\r\na\r\n'.repeat(count)}0\r\n\r\n`;
+
+    expect(await say(put(3000), '127.0.0.2').catch(() => '')).to.equal('');
+    expect(await say(put(200))).to.include('done');
+  });
+
   for (const [what, next] of [
     ['nothing', ''],
     ['an upgrade', 'GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: x\r\n\r\n'],
