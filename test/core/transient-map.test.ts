@@ -35,4 +35,37 @@ describe('core: a map for entries that come and go', () => {
 
     expect(seen).to.deep.equal([1, 3]);
   });
+
+  it('treats numbers that are far apart like all others, also in a new table', () => {
+    const keys = [1, 2 ** 40, 0.5, 2, -(2 ** 30)];
+    const map = new TransientMap<number, string>(keys.map((key) => [key, 'first']));
+
+    map.set(2 ** 40, 'second');
+    map.delete(1);
+    for (let key = 2 ** 40 + 1; key < 2 ** 40 + 3000; key++) {
+      map.set(key, 'passing');
+      map.delete(key);
+    }
+
+    expect([...map.keys()]).to.deep.equal(keys.slice(1));
+    expect(keys.map((key) => map.get(key))).to.deep.equal([undefined, 'second', 'first', 'first', 'first']);
+    expect([map.delete(2 ** 40), map.delete(2 ** 40), map.has(2), map.oldest, map.size]).to.deep.equal([true, false, true, 0.5, 3]);
+  });
+
+  it('stays quick with numbers that V8 would put into one chain', () => {
+    const keys = Array.from({ length: 60_000 }, (_, at) => withHash(at << 15));
+    const before = process.cpuUsage();
+
+    const map = new TransientMap(keys.map((key) => [key, true]));
+
+    expect(map.size).to.equal(keys.length);
+    expect(process.cpuUsage(before).user / 1000).to.be.below(1000);
+  });
 });
+
+/** Undoes `ComputeUnseededHash` of V8, step by step. */
+function withHash(hash: number): number {
+  const unshifted = (value: number, bits: number): number => (bits >= 32 ? value : unshifted(value ^ (value >>> bits), 2 * bits));
+  const [by2057, by5, by32767] = [0xc8de0639, 0xcccccccd, 0xbfff7fff];
+  return Math.imul(unshifted(Math.imul(unshifted(Math.imul(unshifted(hash, 16), by2057), 4), by5), 12) + 1, by32767);
+}
