@@ -72,6 +72,7 @@ export class HttpDoor {
         signal,
         turn: async () => {},
         reserve: () => true,
+        keep: () => {},
         read: async (consistency) => void (await this.#node.readPoint(consistency, { signal })),
         reply: () => {
           throw new Error('only streams write their answers themselves');

@@ -4,7 +4,7 @@ import type { FastifyReply } from 'fastify';
 import type { Clock } from '../core/clock.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { systemClock } from '../core/system-time.ts';
-import { Room } from '../intake/room.ts';
+import { Room, Share } from '../intake/room.ts';
 import type { Interruption } from '../node/service.ts';
 import { problemOf, type Problem } from './problem.ts';
 
@@ -64,6 +64,8 @@ export class OpenRequests {
   readonly #room: Room<string>;
   /** Responses that have their room. */
   readonly #reserved = new WeakSet<object>();
+  /** The room that each request keeps, by its response. */
+  readonly #kept = new WeakMap<object, Share<string>>();
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   /** When the requests of this turn have had their time; undefined before the first. */
   #turnEndsMs: number | undefined;
@@ -107,11 +109,13 @@ export class OpenRequests {
     });
   }
 
-  /** Counts what a body takes once it is parsed, for a request that may keep it for long. @throws QuorateError */
+  /** Counts what a request may keep for long, such as its parsed body. @throws QuorateError */
   keep(client: string, { raw }: Pick<FastifyReply, 'raw'>, bytes: number): void {
     if (bytes <= smallBodyBytes || raw.destroyed) return;
-    if (!this.#room.take(client, bytes)) throw full();
-    raw.once('close', () => this.#room.free(client, bytes));
+    const share = this.#kept.get(raw) ?? new Share(this.#room, client);
+    if (!share.take(bytes)) throw full();
+    if (!this.#kept.has(raw)) raw.once('close', () => share.leave());
+    this.#kept.set(raw, share);
   }
 
   /** Reserves room for a response until the client has read it, once. Returns false if there is none. */

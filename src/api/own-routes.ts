@@ -7,8 +7,10 @@ import type { NodeService } from '../node/service.ts';
 import type { ToldEvent } from '../replica/event-log.ts';
 import { type Access, bearerOf, rightsOf } from './callers.ts';
 import { followInTurns } from './new-events.ts';
+import { smallBodyBytes } from './open-requests.ts';
 import type { Route, RouteAnswer, RouteContext } from './route.ts';
 import { eventTurns } from './stream-room.ts';
+import { parsedBytesOf } from './text.ts';
 
 const problemSchema = z.looseObject({ code: z.string(), detail: z.string() });
 
@@ -34,9 +36,18 @@ export class OwnRoutes {
 
   /** The cluster as the sender of this request may use it. */
   clusterFor(outer: RouteContext): McpCluster {
+    const kept = new WeakMap<object, number>();
     return {
       request: (method, path, request) => this.#request(outer, method, path, request),
       follow: (from, kinds, signal, tell) => this.#follow(outer, from, new Set([...kinds, 'gap']), signal, tell),
+      // A call holds what it has read while it waits, be it only for its next turn. Each has a copy of its own.
+      keep(kind, value) {
+        const text = JSON.stringify(value);
+        const [bytes, before] = [Buffer.byteLength(text) + parsedBytesOf(text), kept.get(kind) ?? 0];
+        if (bytes - before <= smallBodyBytes) return;
+        outer.keep(bytes - before);
+        kept.set(kind, bytes);
+      },
     };
   }
 

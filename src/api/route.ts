@@ -34,6 +34,8 @@ interface Request<Params, Query, Body> {
   readonly turn: () => Promise<void>;
   /** Reserves room for an answer of this size before an effect that needs it. Returns false if there is none. */
   readonly reserve: (bytes: number) => boolean;
+  /** Counts memory that the request holds until it is answered. @throws QuorateError if its client has no room. */
+  readonly keep: (bytes: number) => void;
   /** Aborted when the client disconnects or the node stops. */
   readonly signal: Interruption;
   /** The reply object, for handlers that write the response themselves. */
@@ -110,7 +112,7 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
     body,
     answers,
     // A literal, because a spread of so many fields takes microseconds.
-    handle(parts, { header, idempotencyKey, by, submit, check, read, turn, reserve, signal, reply, target }) {
+    handle(parts, { header, idempotencyKey, by, submit, check, read, turn, reserve, keep, signal, reply, target }) {
       // A condition in the body of a DELETE would be ignored otherwise, and the request carried out without it.
       if (body === undefined && parts.body !== undefined) parsePart(emptyBody, parts.body, 'body');
       const aged = hasMaxAge(parts.query) && isReadQuery(query) ? agedRead(parts.query) : undefined;
@@ -124,6 +126,7 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
         read: aged === undefined ? read : () => read(aged.freshness),
         turn,
         reserve,
+        keep,
         signal,
         reply,
         target,

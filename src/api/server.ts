@@ -197,15 +197,9 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
           }
         : {}),
       handler: (request, reply) => {
-        open.keep(clientOf(request), reply, parsedBytes.get(request) ?? 0);
-        return serve(each, request, reply, {
-          node,
-          open,
-          turn: () => turn(request),
-          reserve: (bytes) => open.answer(clientOf(request), reply, bytes),
-          firstAnswers,
-          caller: callers.get(request) ?? anyone,
-        });
+        const [client, caller] = [clientOf(request), callers.get(request) ?? anyone];
+        open.keep(client, reply, parsedBytes.get(request) ?? 0);
+        return serve(each, request, reply, { node, open, turn: () => turn(request), client, firstAnswers, caller });
       },
     });
   }
@@ -312,7 +306,8 @@ interface Served {
   readonly node: NodeService;
   readonly open: OpenRequests;
   readonly turn: () => Promise<void>;
-  readonly reserve: (bytes: number) => boolean;
+  /** Whose room the request takes. */
+  readonly client: string;
   readonly firstAnswers: FirstAnswers;
   readonly caller: Caller;
 }
@@ -357,7 +352,7 @@ async function serve(
   each: Route,
   request: FastifyRequest,
   reply: FastifyReply,
-  { node, open, turn, reserve, firstAnswers, caller }: Served,
+  { node, open, turn, client, firstAnswers, caller }: Served,
 ): Promise<unknown> {
   const signal = open.signalOf(reply.raw, each.isWait);
   if (each.path === '/v1/agents/:id/claims') closeIfUnread(reply.raw);
@@ -374,11 +369,13 @@ async function serve(
     // Thousands of reads may be confirmed together, for example of a key that many clients watch.
     await turn();
   };
+  const reserve = (bytes: number): boolean => open.answer(client, reply, bytes);
+  const keep = (bytes: number): void => open.keep(client, reply, bytes);
   const { idempotencyKey, refusal, check, submit } = rightsOf(each, caller, key, node, signal);
   const handle = (): Promise<RouteAnswer> | RouteAnswer =>
     each.handle(
       { params, query, body },
-      { header, idempotencyKey, by: caller.id, submit, check, read, turn, reserve, signal, reply: () => reply },
+      { header, idempotencyKey, by: caller.id, submit, check, read, turn, reserve, keep, signal, reply: () => reply },
     );
   const asked = [request.url, key, header('authorization'), body];
   // Thousands of small requests may arrive together, too. Without its answer to a liveness probe, a node is restarted.

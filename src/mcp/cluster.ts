@@ -24,6 +24,8 @@ export interface McpCluster {
   request(method: McpMethod, path: string, request: McpRequest): Promise<unknown>;
   /** Passes on the events after a log index, until the signal aborts. @throws QuorateError */
   follow(from: number, kinds: readonly string[], signal: AbortSignal, tell: (event: unknown) => void): Promise<void>;
+  /** Counts what the call has read, in the place of the last value of this kind. @throws QuorateError without room */
+  keep?(kind: object, value: unknown): void;
 }
 
 /** How long a request is repeated while the cluster elects a leader. A model would spend a turn on each error. */
@@ -66,8 +68,10 @@ export class Asker {
     this.signal = signal;
   }
 
-  get<T>(answer: z.ZodType<T>, path: string, query: McpRequest['query'] = {}): Promise<T> {
-    return this.#ask(answer, 'GET', path, { query });
+  async get<T>(answer: z.ZodType<T>, path: string, query: McpRequest['query'] = {}): Promise<T> {
+    const value = await this.#ask(answer, 'GET', path, { query });
+    this.cluster.keep?.(answer, value);
+    return value;
   }
 
   /** Sends a write that is harmless if it is carried out twice. */

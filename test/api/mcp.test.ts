@@ -59,6 +59,21 @@ describe('api: MCP', () => {
   });
 
   describe('work', () => {
+    it('counts the payload that each waiting call has read, until the call ends', async () => {
+      const hal = await able('hal', 'heavy');
+      // 256 KB of text, and 8 MB as lists.
+      const payload: unknown = JSON.parse(`[${`${'['.repeat(50)}${']'.repeat(50)},`.repeat(2500)}0]`);
+      await submit('heavy', { id: 'heavy', payload });
+      await hal('take_work');
+
+      const waits = Array.from({ length: 18 }, () => hal('wait', { for: ['message'], seconds: 10 }));
+      expect(await Promise.race(waits)).to.include({ code: 'overloaded' });
+      await post(`${local.base}/v1/agents/hal/messages`, { text: 'enough' });
+      await Promise.all(waits);
+
+      expect(await hal('finish', { work: 'heavy', outcome: 'done' })).to.include({ state: 'succeeded' });
+    });
+
     it('goes to one agent with the results that it waited for, and a repeat of take_work or finish changes nothing', async () => {
       const [ada, bob] = [await able('ada', 'a'), await able('bob', 'a')];
       await submit('a', { id: 'a1', title: 'First', payload: { n: 1 } }, { id: 'a2', after: ['a1'] });

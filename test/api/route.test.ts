@@ -24,6 +24,7 @@ function refusal(schema: z.ZodType, body: unknown): string {
     check: () => {},
     turn: async () => {},
     reserve: () => true,
+    keep: () => {},
     read: () => Promise.resolve(),
     signal: new AbortController().signal,
     reply: () => expect.fail('no reply is needed'),
