@@ -93,6 +93,8 @@ export class OwnRoutes {
     );
     // From here on the agent holds what it has claimed. If its answer is lost, its next call returns the same.
     answer.onEnded?.(signal.aborted ? 'nothing' : 'all');
+    // Thousands of writes may be answered together, and a call may go on with 40,000 events. A read has had its turn.
+    if (method !== 'GET') await outer.turn();
     // The token may have been revoked while the request waited.
     if (route.isWait) check();
     return jsonOf(answer);

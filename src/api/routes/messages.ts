@@ -76,12 +76,14 @@ const sendRoute = (node: NodeService, kind: 'agent' | 'swarm'): Route =>
     query: noQuery,
     body: messageBody,
     answers: { 200: sentAnswer },
-    handle: async ({ params, body: { text, from, task }, by, idempotencyKey, submit, signal }) => {
+    handle: async ({ params, body: { text, from, task }, by, idempotencyKey, submit, turn, signal }) => {
       // The token's rights depend on registrations, which another node may just have taken.
       if (by !== undefined) await node.readPoint('linearizable', { signal });
       const to = 'id' in params ? params.id : params.name;
       const command = { op: 'SendMessage', kind, to, from: from === undefined ? undefined : agentId(from), text, task } as const;
       const { index: number } = resultOf(await submit(command, idempotencyKey));
+      // Thousands of repeats may be answered together, and the swarm may have grown far beyond the limit of a message.
+      if (kind === 'swarm') await turn();
       return { headers: indexHeader(number), body: { number, recipients: kind === 'agent' ? [to] : membersAt(node, command, number) } };
     },
   });
