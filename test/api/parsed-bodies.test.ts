@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { taskRoutes } from '../../src/api/routes/tasks.ts';
 import { localNode } from './local-node.ts';
 
 describe('api: parsed bodies', () => {
@@ -19,5 +20,15 @@ describe('api: parsed bodies', () => {
       leave.abort();
       await local.stop();
     }
+  });
+
+  it('count with the commands of a list of tasks before these are made, because one that waits holds them all', async () => {
+    const found = taskRoutes({} as never).find(({ method, path }) => method === 'POST' && path === '/v1/tasks');
+    const body = Array.from({ length: 1000 }, () => ({ type: 'a' }));
+    const keep = (bytes: number): never => {
+      throw new Error(`no room for ${bytes}`);
+    };
+
+    expect(() => found?.handle({ params: {}, query: {}, body }, { keep } as never)).to.throw('no room for 1000000');
   });
 });

@@ -27,6 +27,9 @@ import { submitMany, submitOne, withoutIndex } from '../submitting.ts';
 import { fitting, taskView } from '../views.ts';
 import { taskOutputRoute } from './task-output.ts';
 
+/** Approximate memory of the command and the result of a task, without its payload. */
+const submissionBytes = 1000;
+
 export const taskRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
@@ -36,7 +39,9 @@ export const taskRoutes = (node: NodeService): Route[] => [
     query: submitQuery,
     body: tasksBody,
     answers: { 200: submittedAnswer, 201: taskChangeAnswer },
-    handle: ({ body, query: { wait = 0 }, idempotencyKey, header, submit, by, signal, turn }) => {
+    handle: ({ body, query: { wait = 0 }, idempotencyKey, header, submit, by, signal, turn, keep }) => {
+      // One task that waits for room keeps the commands and results of all others.
+      if (Array.isArray(body)) keep(body.length * submissionBytes);
       const submitter = { node, submit, by, key: idempotencyKey, header, waitMs: wait, signal };
       return Array.isArray(body) ? submitMany(submitter, body) : submitOne(submitter, body, turn);
     },
