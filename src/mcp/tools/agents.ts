@@ -85,12 +85,13 @@ async function register(
 
 async function welcome(call: ToolCall, me: Me, handle: string, swarm: string | undefined) {
   const { name } = me;
-  const [{ held }, rules, agents] = await Promise.all([
+  // Only the number is kept: hundreds of lists would fill the client's room, and agents would get no handle.
+  const others = agentsSchema.transform(({ items }) => items.filter((agent) => agent.id !== name && agent.status !== 'down').length);
+  const [{ held }, rules, colleagues] = await Promise.all([
     call.renew(me),
     noteAt(call.ask, `rules/${swarm ?? 'default'}`).catch(unless('forbidden')),
-    call.ask.get(agentsSchema, '/v1/agents', { swarm, limit: 1000 }).catch(unless('forbidden')),
+    call.ask.get(others, '/v1/agents', { swarm, limit: 1000 }).catch(unless('forbidden')),
   ]);
-  const colleagues = agents?.items.filter((agent) => agent.id !== name && agent.status !== 'down').length;
   const company = colleagues === undefined ? '' : `, with ${counted(colleagues, 'colleague')}`;
   return {
     text: `You joined as ${name}${company}.${call.identity.usesHandles ? ' Pass `me` to every other tool.' : ''}`,
