@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { failure, QuorateError } from '../core/errors.ts';
-import { type Asker, segment, unless } from './cluster.ts';
+import { type Asker, hasCode, segment, unless } from './cluster.ts';
 
 /** One registration of an agent. */
 export interface Me {
@@ -70,7 +70,10 @@ export const holdingsOf = (
 
 /** Renews the agent's registration and its lease. @throws QuorateError if this registration has ended. */
 export async function renew(ask: Asker, { name, generation }: Me): Promise<AgentStanding> {
-  const { items, ...agent } = await holdingsOf(ask, name);
+  const { items, ...agent } = await holdingsOf(ask, name).catch(async (error: unknown) => {
+    if (ask.cluster.keep !== undefined && hasCode(error, 'overloaded')) await renewLease(ask, { name, generation });
+    throw error;
+  });
   const { state } = agent;
   if (agent.generation !== generation)
     throw new QuorateError(failure('stale_generation', `another session joined as ${name}`, { state, isReplaced: true }));
@@ -84,6 +87,18 @@ export async function renew(ask: Asker, { name, generation }: Me): Promise<Agent
         .catch(unless('stale_fence', 'unknown_task')),
   ]);
   return { ...agent, name, held: task && lease && { ...task, ...lease }, broadcasts };
+}
+
+const fencesSchema = z.object({ generation: z.number(), items: z.array(heldSchema.pick({ taskId: true, fence: true })) });
+
+/** Renews the lease alone, for a call that has no room for the payload. Other agents' calls may have taken the room. */
+async function renewLease(ask: Asker, { name, generation }: Me): Promise<void> {
+  const agent = await ask.get(fencesSchema, `${agentPath(name)}/tasks`);
+  const [task] = agent.items;
+  if (task === undefined || agent.generation !== generation) return;
+  await ask
+    .send(z.unknown(), 'POST', `${workPath(task.taskId)}/heartbeat`, { fence: task.fence })
+    .catch(unless('stale_fence', 'unknown_task'));
 }
 
 /** Renews the registration alone. Returns the broadcasts that came with the answer. */

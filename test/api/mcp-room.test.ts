@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { failure, QuorateError } from '../../src/core/errors.ts';
 import { Asker } from '../../src/mcp/cluster.ts';
+import { renew } from '../../src/mcp/standing.ts';
 import { joinTool } from '../../src/mcp/tools/agents.ts';
 
 const agent = { generation: 1, state: 'up', capabilities: [], swarms: [], index: 1, items: [] };
@@ -34,5 +35,16 @@ describe('api: an MCP call whose client has no room', () => {
     const joined = await joinTool.run({ name: 'a0', capabilities: [] }, { ask, identity, renew: async () => agent } as never);
 
     expect(joined).to.nested.include({ 'data.me': 'handle', 'data.colleagues': 999 });
+  });
+
+  it('renews its lease although it is refused', async () => {
+    const asked: unknown[] = [];
+    const items = [{ taskId: 't', type: 'job', payload: 'x'.repeat(10_000), attempt: 1, fence: 7 }];
+    const ask = askerOf({ '/v1/agents/a/tasks': { ...agent, items } }, asked);
+
+    expect(await renew(ask, { name: 'a', generation: 1 }).catch((error: unknown) => error)).to.include({ code: 'overloaded' });
+    expect(asked).to.deep.equal([['/v1/tasks/t/heartbeat', { fence: 7 }]]);
+    await renew(ask, { name: 'a', generation: 0 }).catch(() => {});
+    expect(asked).to.have.length(1);
   });
 });
