@@ -23,6 +23,7 @@ import type { Pipeline, Proposed } from '../requests/pipeline.ts';
 import type { TaskProgress } from '../task-progress.ts';
 import { Demands, type OpenSlots } from './demands.ts';
 import { heirsOf, ordersFor, refusalOfAgent } from './orders.ts';
+import { Rounds } from './rounds.ts';
 import { WantedFiles } from './wanted-files.ts';
 
 type Respond = (reply: Reply) => void;
@@ -71,7 +72,7 @@ export interface DutiesParts {
 
 /** Limit of leases or agents in one command; the rest follows in the next one. */
 const maxPerCommand = 1024;
-/** Limit of agents that one tick examines, so that it takes a few milliseconds. The next tick continues. */
+/** Limit of agents or leases that one tick examines, so that it takes milliseconds. The next tick continues. */
 const maxLooks = 4096;
 /** Limits of one turn: each round of the scheduler passes all assignments in flight. Their apply brings the next. */
 const [maxRounds, maxInFlight, maxLookups] = [16, 8192, 2 ** 18];
@@ -106,6 +107,8 @@ export class LeaderDuties {
   /** Agents that this leader has proposed to mark down. Their leases can't be renewed any more. */
   readonly #accused = new Set<AgentId>();
   readonly #wantedFiles = new WantedFiles();
+  /** Soft leases that nothing wants stay overdue, and there may be a million. */
+  readonly #overdue = new Rounds(maxLooks);
   /** Index that this leader had applied when it began. Its predecessor may have made assignments up to there. */
   #beganAt: LogIndex = 0;
   #asked: AskedClaim[] = [];
@@ -357,17 +360,22 @@ export class LeaderDuties {
 
   /** The soft leases that have run out and must end, the longest silent first. */
   #wantedOfSoft(state: ClusterState, ts: number, nowMs: number): ReadonlySet<Lease | undefined> {
+    const all: TaskId[] = [];
+    // Until the last ones are back in the queue, the agents that asked for them would count again.
+    let isWaiting = false;
+    for (const [id, { isSoft, isEnding, expiresMs }] of this.#hasSoft ? this.#leases : []) {
+      isWaiting ||= isSoft && isEnding;
+      if (isSoft && !isEnding && nowMs >= expiresMs) all.push(id);
+    }
     const overdue: Task[] = [];
     const wanted = new Set<Lease | undefined>();
-    for (const [id, lease] of this.#hasSoft ? this.#leases : []) {
-      const task = lease.isSoft && !lease.isEnding && nowMs >= lease.expiresMs ? state.tasks.get(id) : undefined;
-      if (task !== undefined && isDrainOver({ registry: state.registry, ts }, task)) wanted.add(lease);
-      else if (task !== undefined) overdue.push(task);
+    for (const id of this.#overdue.partOf(all, this.#memory.nextOverdue === 0)) {
+      const task = state.tasks.get(id);
+      if (task !== undefined && isDrainOver({ registry: state.registry, ts }, task)) wanted.add(this.#leases.get(id));
+      else if (task !== undefined && !isWaiting) overdue.push(task);
     }
-    const expiryOf = ({ id }: Task): number => this.#leases.get(id)?.expiresMs ?? 0;
-    // Until the last ones are back in the queue, the agents that asked for them would count again.
-    const isWaiting = overdue.length > 0 && [...this.#leases.values()].some(({ isSoft, isEnding }) => isSoft && isEnding);
-    const sorted = isWaiting ? [] : overdue.toSorted((a, b) => expiryOf(a) - expiryOf(b));
+    const timed = overdue.map((task) => ({ task, expiresMs: this.#leases.get(task.id)?.expiresMs ?? 0 }));
+    const sorted = timed.toSorted((a, b) => a.expiresMs - b.expiresMs).map(({ task }) => task);
     for (const { id } of wantedOf(state, sorted, this.#demands.takeAsked(nowMs), ts, this.#memory)) wanted.add(this.#leases.get(id));
     return wanted;
   }
@@ -379,7 +387,7 @@ export class LeaderDuties {
   ): void {
     const leases: [TaskId, Lease][] = [];
     // Without a copy of all leases, which would take ten times as long: there may be a million.
-    for (const [task, lease] of this.#leases) if (!lease.isEnding && isOver(lease)) leases.push([task, lease]);
+    for (const [task, lease] of this.#leases) if (!lease.isEnding && isOver(lease) && leases.push([task, lease]) === maxInFlight) break;
     for (let at = 0; at < leases.length; at += maxPerCommand) {
       const some = leases.slice(at, at + maxPerCommand);
       if (propose(some.map(([task, { fence }]) => ({ task, fence }))) === undefined) return;
