@@ -1,3 +1,4 @@
+import { AgingMap } from '../../core/aging-map.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
 import type { Assignment } from '../../tasks/scheduler.ts';
 import { hasSlot, slotsAlike, takeSlot, type TypedSlots } from '../../tasks/typed-slots.ts';
@@ -15,13 +16,22 @@ export interface OpenSlots extends DemandEntry {
 
 /** How long an expired claim still counts. The node withdraws a claim itself, unless it is lost. */
 const claimGraceMs = 1000;
+/** Limit of the types that are remembered beyond their claims. Those of 100,000 agents could fill the heap. */
+const maxTypesText = 2 ** 24;
+
+function textOf(types: Iterable<string> = []): number {
+  let text = 0;
+  for (const type of types) text += 32 + type.length;
+  return text;
+}
 
 /** The open claims of all agents, as their nodes report them to the leader. */
 export class Demands {
   readonly #links: Pick<Links, 'isReachable'>;
   readonly #open = new Map<AgentId, Map<NodeId, OpenSlots>>();
   /** Types that each agent last asked for; undefined means all. A busy agent has no open claim. */
-  readonly #types = new Map<AgentId, ReadonlySet<string> | undefined>();
+  readonly #types = new AgingMap<AgentId, ReadonlySet<string> | undefined>();
+  #typesText = 0;
   /**
    * Id of the question with which each node last reported the agent's claims. Frames may be repeated or overtaken, and
    * an older report must not replace a newer one: the agent would wait for nothing until its claim ends.
@@ -45,11 +55,25 @@ export class Demands {
 
   clear(): void {
     for (const map of [this.#open, this.#types, this.#reports, this.#assignedAt, this.#unserved]) map.clear();
+    this.#typesText = 0;
   }
 
   /** The agent has a new registration, or none. Nodes report its claims again. */
   forget(agent: AgentId): void {
-    for (const map of [this.#open, this.#types, this.#reports, this.#assignedAt, this.#unserved]) map.delete(agent);
+    for (const map of [this.#open, this.#reports, this.#assignedAt, this.#unserved]) map.delete(agent);
+    this.#forgetTypes(agent);
+  }
+
+  #forgetTypes(agent: AgentId): void {
+    this.#typesText -= textOf(this.#types.get(agent));
+    this.#types.delete(agent);
+  }
+
+  /** An agent that is forgotten for lack of room counts as one that has not asked, until it asks again. */
+  #rememberTypes(agent: AgentId, types: ReadonlySet<string> | undefined): void {
+    this.#typesText += textOf(types) - textOf(this.#types.get(agent));
+    this.#types.set(agent, types);
+    while (this.#typesText > maxTypesText) this.#forgetTypes(this.#types.oldest ?? agent);
   }
 
   assignedAt(agent: AgentId): LogIndex | undefined {
@@ -112,7 +136,7 @@ export class Demands {
     const others = [...(this.#open.get(agent) ?? [])].filter(([node]) => node !== from);
     // The newest claims first, because the connection of earlier ones may be broken without a sign.
     this.#open.set(agent, new Map([...others, [from, open] as const].toSorted(([, a], [, b]) => b.expiresMs - a.expiresMs)));
-    this.#types.set(agent, open.types);
+    this.#rememberTypes(agent, open.types);
     return open;
   }
 
