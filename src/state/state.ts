@@ -119,7 +119,7 @@ export class ClusterState {
     const known = this.sessions.admit(numbered, index, this.#ts);
     if (known !== undefined) return known;
     const result = this.#applyOnce(entry, events);
-    this.sessions.remember(numbered, result);
+    this.sessions.remember(numbered, result, this.#version >= 5);
     return result;
   }
 
