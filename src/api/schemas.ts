@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { namePattern, nodeId, taskId, taskIdPattern } from '../core/ids.ts';
+import { objectOf } from '../core/object-of.ts';
 import {
   isReachableKey,
   dayMs,
@@ -122,7 +123,7 @@ export const recordOf = <Value extends z.ZodType>(most: number, what: string, na
       if (Object.keys(given).length > most) context.addIssue(`at most ${most} ${what}`);
       return given;
     },
-    z.record(names, value),
+    z.record(names, value).overwrite((record) => objectOf(Object.entries(record))),
   );
 
 const labels = recordOf(maxTags, 'labels', z.string().min(1).max(maxLabelLength), z.string().max(maxKeyLength));

@@ -1,5 +1,6 @@
 import { assert, defined } from '../core/assert.ts';
 import type { AgentId, LogIndex } from '../core/ids.ts';
+import { objectOf } from '../core/object-of.ts';
 import { type Agent, type AgentState, type Breaker, type Registration, registrationLength } from './agent.ts';
 import { CapabilityIndex, type RegistryQuery } from './capability-index.ts';
 import { Former, type Frozen } from './former.ts';
@@ -158,7 +159,7 @@ export class Registry {
     if (this.#agents.has(id)) this.remove(id);
     // Sorted, because the order of an object's fields must not depend on the node that accepted the request, nor on a
     // restored snapshot.
-    const sorted = Object.fromEntries(Object.entries(labels).toSorted(([a], [b]) => (a < b ? -1 : 1)));
+    const sorted = objectOf(Object.entries(labels).toSorted(([a], [b]) => (a < b ? -1 : 1)));
     const agent: Agent = {
       id,
       generation: index,

@@ -1,4 +1,5 @@
 import { byText } from '../core/text-order.ts';
+import { objectOf } from '../core/object-of.ts';
 import { described, type Field, type Fields, Flaw, group, text, type ValuesOf } from './field.ts';
 
 // Fields for nested values with names, such as settings. The log has them as JSON text.
@@ -86,7 +87,7 @@ export const mapOf = <T>(most: number, name: Field<string>, item: Field<T>): Fie
       if (read instanceof Flaw) return read.in(JSON.stringify(key.slice(0, 64)));
       entries.push([key, read]);
     }
-    return Object.fromEntries(entries);
+    return objectOf(entries);
   });
 
 /** Changes only what the patch names, at any depth; null removes it (RFC 7386). Goes at most `depth` objects deep. */
@@ -96,5 +97,5 @@ export function patched(base: unknown, patch: unknown, depth: number): unknown {
   for (const [name, value] of Object.entries(patch))
     if (value === null) fields.delete(name);
     else fields.set(name, patched(fields.get(name), value, depth - 1));
-  return Object.fromEntries(fields);
+  return objectOf([...fields]);
 }

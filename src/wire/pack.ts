@@ -20,7 +20,7 @@ export function unpack(bytes: Uint8Array, start = 0, end = bytes.length, admits?
   const values = valuesIn(bytes, start, end, most);
   if (values === 0 || admits?.(values) === false) return undefined;
   try {
-    return isNativeAccelerationEnabled ? packr.unpack(bytes, { start, end }) : readPlain(bytes, start);
+    return isNativeAccelerationEnabled && !mayHaveNumberKey ? packr.unpack(bytes, { start, end }) : readPlain(bytes, start);
   } catch {
     return undefined;
   }
@@ -53,6 +53,10 @@ const maxDepth = 128;
 const mapValues = 8;
 /** The number of values that `valuesIn` still expects at each depth. */
 const expected = new Float64Array(maxDepth + 1);
+/** 1 for each depth at which these are the keys and values of a map. */
+const isInMap = new Uint8Array(maxDepth + 1);
+/** Whether `valuesIn` last met a key that may be a number. msgpackr would spend up to 40 KB on its map (`objectOf`). */
+let mayHaveNumberKey = false;
 /**
  * Sizes of what follows the first bytes 0xc0 to 0xdf: of a number, or of the length of a text, bytes, an array or a
  * map. -1: an extension.
@@ -69,6 +73,7 @@ function valuesIn(bytes: Uint8Array, start: number, end: number, most = Infinity
   let depth = 0;
   let values = 0;
   expected[0] = 1;
+  mayHaveNumberKey = false;
   while (depth >= 0) {
     const left = expected[depth] ?? 0;
     if (left === 0) {
@@ -78,6 +83,7 @@ function valuesIn(bytes: Uint8Array, start: number, end: number, most = Infinity
     expected[depth] = left - 1;
     if (at >= end) return 0;
     if (++values > most) return values;
+    if (isInMap[depth] === 1 && left % 2 === 0 && !isWord(bytes, at)) mayHaveNumberKey = true;
     const first = bytes[at++] ?? 0;
     let inner = 0;
     if (first < 0x80 || first >= 0xe0) continue;
@@ -100,8 +106,16 @@ function valuesIn(bytes: Uint8Array, start: number, end: number, most = Infinity
     if (inner === 0) continue;
     if (depth === maxDepth) return 0;
     expected[++depth] = inner;
+    isInMap[depth] = Number(first < 0x90 || first >= 0xde);
   }
   return at === end ? values : 0;
+}
+
+/** True for a short text that begins with a character of ASCII after the digits. */
+function isWord(bytes: Uint8Array, at: number): boolean {
+  const first = bytes[at] ?? 0;
+  const initial = first > 0xa0 && first < 0xc0 ? bytes[at + 1] : first === 0xd9 ? bytes[at + 2] : undefined;
+  return initial !== undefined && initial > 0x39 && initial < 0x80;
 }
 
 // Frames between nodes share a link, and their first bytes tell their kind. Raft's frames (`frames.ts`) are packed

@@ -1,8 +1,11 @@
+import { objectOf } from '../core/object-of.ts';
+
 /**
  * Reads one value of plain msgpack from `start` on. The caller has checked that it is whole and has no extensions.
  *
  * For machines on which msgpackr has no native part. Its JavaScript drops the byte order mark at the beginning of a
  * long text, as in files from Windows. So two nodes that read the same log would have different states.
+ * Also for maps whose keys are numbers.
  *
  * @throws TypeError if a map has a list, a map or bytes as key.
  */
@@ -15,7 +18,7 @@ export function readPlain(bytes: Uint8Array, start: number): unknown {
   const int = (size: number): number => (size === 8 ? int(4) * 2 ** 32 + uint(4) : buffer.readIntBE(pass(size), size));
   const text = (length: number): string => buffer.toString('utf8', pass(length), at);
   const list = (length: number): unknown[] => Array.from({ length }, () => read());
-  const map = (length: number): object => Object.fromEntries(Array.from({ length }, () => [keyOf(read()), read()]));
+  const map = (length: number): object => objectOf(Array.from({ length }, () => [keyOf(read()), read()]));
   const read = (): unknown => {
     const first = uint(1);
     if (first < 0x80) return first;

@@ -1,5 +1,6 @@
 import { copyBytes } from '../core/bytes.ts';
 import { type AgentId, agentId, type NodeId, nodeId, type TaskId, taskId } from '../core/ids.ts';
+import { objectOf } from '../core/object-of.ts';
 import { maxNameLength } from '../state/bounds.ts';
 
 /**
@@ -138,7 +139,7 @@ export class FieldReader {
     if (typeof value === 'object' && value !== null && !Array.isArray(value)) {
       const entries = Object.entries(value);
       const fits = (text: unknown): text is string => typeof text === 'string' && text.length <= maxLength;
-      if (entries.length <= max && entries.every(([key, item]) => fits(key) && fits(item))) return Object.fromEntries(entries);
+      if (entries.length <= max && entries.every(([key, item]) => fits(key) && fits(item))) return objectOf(entries);
     }
     this.#ok = false;
     return {};

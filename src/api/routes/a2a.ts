@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { type FailureCode, QuorateError } from '../../core/errors.ts';
+import { objectOf } from '../../core/object-of.ts';
 import type { NodeService } from '../../node/service.ts';
 import { a2aVersion, agentCard } from '../a2a/card.ts';
 import { a2aMethods, noPushes } from '../a2a/methods.ts';
@@ -86,5 +87,5 @@ function lackOf(method: string): A2aError {
 function withoutNulls(value: unknown, depth = 3): unknown {
   if (depth === 0 || typeof value !== 'object' || value === null || Array.isArray(value)) return value;
   const fields = Object.entries(value).filter(([, field]) => field !== null);
-  return Object.fromEntries(fields.map(([name, field]) => [name, withoutNulls(field, depth - 1)]));
+  return objectOf(fields.map(([name, field]) => [name, withoutNulls(field, depth - 1)]));
 }

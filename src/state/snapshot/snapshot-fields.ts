@@ -1,5 +1,6 @@
 import { type Failure, failureCodes } from '../../core/errors.ts';
 import { type AgentId, agentId, taskId } from '../../core/ids.ts';
+import { objectOf } from '../../core/object-of.ts';
 import { type Field, Flaw } from '../field.ts';
 import type { CommandResult, ResultValue } from '../results.ts';
 import { isTaskState } from '../../tasks/task-table.ts';
@@ -136,7 +137,7 @@ export const asNumber = (fields: RecordFields): number => fields.number();
 export const asAgent = (fields: RecordFields): AgentId => agentId(fields.text());
 export const asAmounts = (fields: RecordFields): Amounts => new Map(fields.each((pair): [string, number] => [pair.text(), pair.number()]));
 export const asLabels = (fields: RecordFields): Readonly<Record<string, string>> =>
-  Object.fromEntries(fields.each((label): [string, string] => [label.text(), label.text()]));
+  objectOf(fields.each((label): [string, string] => [label.text(), label.text()]));
 
 const isList = (value: SnapshotValue): value is readonly SnapshotValue[] => Array.isArray(value);
 

@@ -1,0 +1,14 @@
+/** The highest name that counts as an index of an array. */
+const lastIndex = String(2 ** 32 - 2);
+
+/**
+ * Like `Object.fromEntries`, for names that a client chooses. V8 keeps names that are numbers in an array as long as
+ * the highest, so `1023` and `2500` would take 30 KB. An object that has once had a huge one keeps them in a table.
+ */
+export function objectOf<T>(entries: readonly (readonly [string, T])[]): Record<string, T> {
+  const numbered = entries.find(([name]) => /^\d/.test(name));
+  if (numbered === undefined) return Object.fromEntries(entries);
+  const object = Object.fromEntries([[lastIndex, numbered[1]], ...entries]);
+  if (entries.every(([name]) => name !== lastIndex)) Reflect.deleteProperty(object, lastIndex);
+  return object;
+}

@@ -1,0 +1,34 @@
+import { expect } from 'chai';
+import { taskLabelsBody } from '../../src/api/schemas.ts';
+import { agentId } from '../../src/core/ids.ts';
+import { optionsShape } from '../../src/state/work-fields.ts';
+import { pack, unpack } from '../../src/wire/pack.ts';
+import { collectGarbage } from '../garbage.ts';
+import { Log, registration } from './support.ts';
+
+describe('state: labels whose names are numbers', () => {
+  const labels = { 1023: 'a', 2500: 'b' };
+  const log = new Log();
+  const makers: Readonly<Record<string, (at: number) => unknown>> = {
+    'a task': () => optionsShape.read([{ labels }], 0),
+    'an agent': (at) => log.must(registration({ agent: agentId(`a${at}`), labels })),
+    'a body': () => taskLabelsBody.parse(labels),
+    msgpack: () => unpack(pack(labels)),
+  };
+
+  for (const [name, make] of Object.entries(makers))
+    it(`take little memory in ${name}`, () => {
+      collectGarbage();
+      const before = process.memoryUsage().heapUsed;
+
+      const kept = Array.from({ length: 500 }, (_, at) => make(at));
+      collectGarbage();
+
+      expect((process.memoryUsage().heapUsed - before) / kept.length).to.be.below(10_000);
+    });
+
+  it('keep all their names, in the usual order', () => {
+    for (const given of [labels, { b: '', 7: 'x', 4_294_967_294: 'last', a: '' }])
+      expect(JSON.stringify(unpack(pack(given)))).to.equal(JSON.stringify(given));
+  });
+});
