@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { taskLabelsBody } from '../../src/api/schemas.ts';
 import { agentId } from '../../src/core/ids.ts';
+import { rpcMessageOf } from '../../src/mcp/mcp.ts';
 import { optionsShape } from '../../src/state/work-fields.ts';
 import { pack, unpack } from '../../src/wire/pack.ts';
 import { collectGarbage } from '../garbage.ts';
@@ -13,6 +14,7 @@ describe('state: labels whose names are numbers', () => {
     'a task': () => optionsShape.read([{ labels }], 0),
     'an agent': (at) => log.must(registration({ agent: agentId(`a${at}`), labels })),
     'a body': () => taskLabelsBody.parse(labels),
+    'a request of MCP': () => rpcMessageOf({ jsonrpc: '2.0', id: 1, method: 'tools/call', params: labels }),
     msgpack: () => unpack(pack(labels)),
   };
 
