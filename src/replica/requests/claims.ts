@@ -77,6 +77,8 @@ const defaultClaims = 10_000;
 const maxClaimsOfAgent = 256;
 /** Characters of payloads after which a claim's answer is closed. The agent's next claim gets the rest. */
 const maxClaimText = 4 * 1024 * 1024;
+/** Reports that were lost are repeated at this interval, and so many at once. */
+const [tellAgainMs, maxToldAgain] = [100, 1024];
 /**
  * Open claims of agents at this node. A claim tells the leader that the agent has free slots. The leader's assignments
  * come through the log, and each names the node that delivers the task (`Deliveries`).
@@ -97,6 +99,9 @@ export class Claims {
    */
   readonly #named = new Map<string, Map<string | undefined, number>>();
   readonly #byDeadline = new SortedList<Claim>((a, b) => a.waitUntilMs - b.waitUntilMs || a.number - b.number);
+  /** Generations whose report was lost. Until it hears again, the leader keeps their claims with all their types. */
+  readonly #untold = new Map<AgentId, number>();
+  #tellAgainMs = 0;
   #opened = 0;
   #isBehind = true;
   /** Time of the newest entry, and when it was applied here. */
@@ -203,7 +208,20 @@ export class Claims {
   onTick(): void {
     const nowMs = this.#context.clock.monotonicMs();
     this.#endAndTell(new Set(), nowMs);
+    this.#tellAgain(nowMs);
     this.#deliveries.onTick(nowMs);
+  }
+
+  #tellAgain(nowMs: number): void {
+    if (this.#untold.size === 0 || nowMs < this.#tellAgainMs) return;
+    this.#tellAgainMs = nowMs + tellAgainMs;
+    let left = Math.min(this.#untold.size, maxToldAgain);
+    for (const [agent, generation] of this.#untold) {
+      if (left-- === 0) return;
+      this.#untold.delete(agent);
+      // A claim that was opened since has its own report.
+      if (!this.#named.has(nameOf({ agent, generation }))) this.#tellLeader({ agent, generation });
+    }
   }
 
   /**
@@ -285,6 +303,8 @@ export class Claims {
       if (reply.kind === 'claim') {
         for (const [at, claim] of claims.entries()) if (claim.round === rounds[at]) claim.afterIndex = reply.index;
       } else if (reply.kind === 'failure') {
+        const isLost = reply.failure.code === 'overloaded' || reply.failure.code === 'no_leader';
+        if (isLost && this.#context.applier.state.registry.get(agent)?.generation === generation) this.#untold.set(agent, generation);
         for (const claim of claims) if (this.#remove(claim)) claim.done({ ok: false, failure: reply.failure });
       }
     });
