@@ -12,6 +12,15 @@ export class Heap<T> {
     return this.#items[0];
   }
 
+  get size(): number {
+    return this.#items.length;
+  }
+
+  /** Removes all other items. */
+  keep(isKept: (item: T) => boolean): void {
+    for (const item of this.#items.splice(0)) if (isKept(item)) this.push(item);
+  }
+
   clear(): void {
     this.#items.length = 0;
   }

@@ -408,6 +408,8 @@ export class LeaderDuties {
     const { registry } = state;
     const silent: Agent[] = [];
     this.#restartTimeouts(state, nowMs);
+    // Each registration leaves one for its time to live, and a client may replace millions in that time.
+    if (this.#looks.size > 2 * registry.size) this.#looks.keep(({ agent, generation }) => registry.get(agent)?.generation === generation);
     // All nodes stand still while they take the agents' tasks from them, so the next tick continues after so many.
     let held = 0;
     for (let looked = 0; looked < maxLooks && held < maxPerCommand; looked++) {
