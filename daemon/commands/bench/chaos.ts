@@ -165,7 +165,7 @@ class ChaosRun {
 
   /** Every split must be in the record of a node that lived through it, and no healthy node may have an open record. */
   async #reports({ links, nodes }: Round, number: number, sinceMs: number): Promise<readonly string[]> {
-    const endMs = performance.now() + recordMs;
+    let endMs = performance.now() + recordMs;
     const killed = new Set(nodes.flatMap((fault) => (fault.kind === 'kill' ? fault.nodes : [])));
     const isExpected = links.length > 0 && killed.size < this.#options.nodes;
     for (;;) {
@@ -178,6 +178,8 @@ class ChaosRun {
         return reports;
       }
       await this.#pause(100);
+      // A starved node may begin a new split, whose record is rightly open. Only the time of healthy nodes counts.
+      endMs += (await this.#checks.healed()) ?? 0;
     }
   }
 
