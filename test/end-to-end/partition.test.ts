@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { splitsAnswer } from '../../src/api/partition-answers.ts';
 import { run } from '../daemon/run.ts';
 import { DevCluster, json, until } from './dev-cluster.ts';
 
@@ -17,6 +18,19 @@ const stateOf = async (endpoint: string): Promise<string | undefined> => {
   const status = await json(`${endpoint}/v1/status`);
   return (status?.['partition'] as { state: string } | undefined)?.state;
 };
+
+const splitsOf = async (endpoint: string) =>
+  splitsAnswer.parse(JSON.parse((await run('partition', 'history', '-o', 'json', '--endpoints', endpoint)).out)).items;
+
+/**
+ * The id of the open record, once it has a lost peer and a class. The class can't identify the record: stalls leave
+ * earlier ones without a report, and the links of a starved node flap.
+ */
+const notedSplit = (endpoint: string): Promise<string> =>
+  until(`${endpoint} to note the split`, async () => {
+    const split = (await splitsOf(endpoint)).find(({ endMs }) => endMs === null);
+    return split?.happenings.some(({ kind }) => kind === 'lost') && split.class !== 'none' ? split.id : undefined;
+  });
 
 /** A node that has just lost its leader may first answer `no_leader`, and a leader `outcome_unknown`. */
 const refuses = (endpoint: string, key: string): Promise<true> =>
@@ -83,11 +97,7 @@ describe('end to end: partitions of real processes', function () {
       return out.startsWith(`node-${leader}: minority; it sees a split, complete`) ? out : undefined;
     });
     const asked = ['--endpoints', first];
-    const completeSplit = async (): Promise<Record<string, unknown> | undefined> => {
-      const { items } = JSON.parse((await run('partition', 'history', '-o', 'json', ...asked)).out) as { items: Record<string, unknown>[] };
-      return items.find((split) => split['class'] === 'complete');
-    };
-    await until('the majority to note the split', completeSplit);
+    const [split = ''] = await Promise.all(near.map(notedSplit));
     await heal();
 
     expect(stale?.['code'], 'it was not there before the split').to.equal('not_found');
@@ -97,8 +107,11 @@ describe('end to end: partitions of real processes', function () {
       const { out } = await run('partition', 'status', ...asked);
       return out.startsWith('healthy') ? out : undefined;
     });
-    const report = await until('the report of the heal', async () => (await completeSplit())?.['report'] ?? undefined);
-    const timeline = await run('partition', 'timeline', '--svg', picture, ...asked);
+    const report = await until(
+      'the report of the heal',
+      async () => (await splitsOf(first)).find(({ id }) => id === split)?.report ?? undefined,
+    );
+    const timeline = await run('partition', 'timeline', '--svg', picture, '--split', split, ...asked);
     const record = join(cluster.directory, 'incident.json');
     await run('debug', 'bundle', record, ...asked);
     const scenario = await run('sim', 'import', record);
@@ -106,7 +119,7 @@ describe('end to end: partitions of real processes', function () {
     expect(scenario.out, scenario.err).to.match(new RegExp(`^at .* (split|cut) .*node-${leader}`, 'm'));
     expect(readFileSync(record, 'utf8')).to.contain('"kind": "lost"');
     expect(status).to.match(/^healthy .*\nHEARS → +node-1/);
-    expect(report).to.include({ class: 'complete' });
+    expect(report.class).not.to.equal('none');
     expect(timeline.code, timeline.err).to.equal(0);
     expect(readFileSync(picture, 'utf8'))
       .to.match(/^<svg /)
