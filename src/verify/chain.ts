@@ -145,7 +145,7 @@ const maxRenewals = 100;
 
 /**
  * The configuration of an epoch. One that is later than the known ones is taken for a renewal of the last: a lost disk
- * begins an epoch with the same members. What they sign there proves as much as before.
+ * or a late founder begins an epoch with the same members. What they sign there proves as much as before.
  */
 export function assumedConfiguration(known: readonly EpochConfiguration[], epoch: number): EpochConfiguration | undefined {
   if (epoch >= known.length + maxRenewals) return undefined;
