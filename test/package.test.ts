@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -36,6 +37,14 @@ describe('package', () => {
   const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Manifest;
   const fileOf = (entry: string): string => join(root, exports[entry]?.default ?? '');
   const namesOf = async (specifier: string): Promise<string[]> => Object.keys((await import(specifier)) as object).toSorted();
+
+  it('is built by an install, but not again by each `npx quorate` in a checkout', () => {
+    // Without a PATH, the attempt to build ends with the shell's code for a missing program.
+    const prepare = (command: string): number | null =>
+      spawnSync('/bin/sh', ['tools/prepare.sh'], { cwd: root, env: { npm_command: command, PATH: '/none' } }).status;
+
+    expect(['ci', 'pack', 'exec'].map(prepare)).to.deep.equal([127, 127, 0]);
+  });
 
   it('has five entries', () => {
     expect(Object.keys(exports)).to.deep.equal(['.', './node', './linearizability', './verify', './testing']);
