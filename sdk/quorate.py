@@ -62,6 +62,8 @@ _ANSWER = 3.0
 _REPORT = 60.0
 # Time for a handler to end after it was told to. Then its task is reported without it.
 _PATIENCE = 10.0
+# Time for which a worker that stops waits for the cluster to take its tasks back.
+_LEAVE = 4.0
 # Time between two looks at a flag that a signal handler or the clock changes.
 _LOOK = 0.05
 
@@ -382,6 +384,7 @@ class Context:
         self._lease_ends, self._renewed, self._must_renew = _now() + self._lease, 0.0, False
         self._lock = threading.Lock()
         self._why: str | None = None
+        self._is_reported = False
         self._on_stop: Callable[[], object] = lambda: None
         self._news: dict[str, Any] = {}
         self._output, self._offset, self._has_news = b"", 0, False
@@ -574,13 +577,14 @@ class Worker:
     def _leave(self, grace: float) -> None:
         self._is_stopping = True
         end = _now() + grace
-        # Leaves a second to release the tasks. One that is held when the agent is removed loses an attempt.
         self._patience_ends = end + 1
         self._try("POST", "/drain", {"generation": self._generation})
-        for until in (end, end + 2):
-            while self._held and _now() < until:
-                time.sleep(_LOOK)
-            self._stop_tasks("released")
+        while self._held and _now() < end:
+            time.sleep(_LOOK)
+        self._stop_tasks("released")
+        # A task that is still held when the agent is removed loses an attempt.
+        while _now() < self._patience_ends + _LEAVE and not all(ctx._is_reported for ctx in list(self._held.values())):
+            time.sleep(_LOOK)
         self._has_ended = True
         self._must_beat.set()
         # Requeues what is still held. If no node takes this, the cluster marks the agent down after its ttl.
@@ -716,6 +720,7 @@ class Worker:
                 ctx._renew(self._nodes)
             self._report(ctx, verb, body)
         finally:
+            ctx._is_reported = True
             if handler is not None and handler.is_alive():
                 _log.warning("the handler of task %s ignores ctx.cancelled, and takes up a slot", ctx._task.id)
                 handler.join()

@@ -40,6 +40,11 @@ def refusal(call, *args, **fields):
     return "nothing was refused"
 
 
+def until_removed(agent):
+    """A worker that stops waits only a second for the answer to its removal."""
+    until(lambda: refusal(client.request, "GET", f"/v1/agents/{agent}") == "unknown_agent")
+
+
 def leader_url():
     return until(lambda: client.request("GET", "/v1/status").leader)["http"]
 
@@ -162,7 +167,7 @@ def test_a_worker_reports_results_failures_progress_output_and_usage():
     equal({(task.state, task.attempt) for task in dead}, {("dead", 1)})
     reasons = ["never"] + 2 * ["the result is not JSON"] + 2 * ["the result was rejected"]
     equal([task.error.split(":")[0] for task in dead], reasons)
-    equal(refusal(client.request, "GET", "/v1/agents/a-1"), "unknown_agent")
+    until_removed("a-1")
 
 
 def test_a_handler_is_told_of_a_cancel_and_of_a_drain():
@@ -233,8 +238,13 @@ def test_a_frozen_worker_completes_nothing_and_SIGTERM_returns_its_task():
     equal((client.task(task).state, client.task(task).attempt), ("pending", 0))
 
 
-def test_a_task_whose_handler_blocks_loses_no_attempt_when_the_worker_stops():
-    worker, begun = Worker(name="deaf"), []
+def test_a_task_whose_handler_blocks_loses_no_attempt_when_the_worker_stops_and_its_release_is_slow():
+    class SlowWorker(Worker):
+        def _report(self, *report):
+            time.sleep(1.1)
+            super()._report(*report)
+
+    worker, begun = SlowWorker(name="deaf"), []
     worker.on("deaf")(lambda task, ctx: begun.append(ctx) or time.sleep(60))
     with running(worker, grace=0):
         task = client.submit("deaf", max_attempts=1).id
@@ -280,7 +290,7 @@ def test_a_handler_can_terminate_a_process_that_it_has_forked():
 
 def test_the_twins_for_asyncio_cancel_a_handler_and_keep_the_lease_of_one_that_blocks():
     async def main():
-        worker, begun, ended = AsyncWorker(name="async", concurrency=2, ttl_ms=2000), asyncio.Event(), asyncio.Event()
+        worker, begun, ended = AsyncWorker(name="async", concurrency=2, ttl_ms=5000), asyncio.Event(), asyncio.Event()
 
         @worker.on("endless")
         async def endless(task, ctx):
@@ -292,19 +302,19 @@ def test_the_twins_for_asyncio_cancel_a_handler_and_keep_the_lease_of_one_that_b
 
         @worker.on("blocking")
         async def blocking(task, ctx):
-            return ctx.sleep(2.1)
+            return ctx.sleep(5.1)
 
         work = asyncio.ensure_future(worker.run())
         async with AsyncClient() as twin:
             task = await twin.submit("endless")
             await begun.wait()
             await twin.cancel(task.id)
-            done = await twin.wait((await twin.submit("blocking", lease_ms=2000)).id)
+            done = await twin.wait((await twin.submit("blocking", lease_ms=5000)).id)
             equal((done.result, done.attempt), (True, 1))
             equal(((await twin.wait(task.id)).state, ended.is_set()), ("cancelled", True))
         work.cancel()
         await asyncio.wait([work])
-        equal(refusal(client.request, "GET", "/v1/agents/async"), "unknown_agent")
+        until_removed("async")
 
     asyncio.run(main())
 
