@@ -64,11 +64,13 @@ describe('api: MCP', () => {
       // 256 KB of text, and 8 MB as lists.
       const payload: unknown = JSON.parse(`[${`${'['.repeat(50)}${']'.repeat(50)},`.repeat(2500)}0]`);
       await submit('heavy', { id: 'heavy', payload });
+      // With a cursor, the note also ends a call that begins after it.
+      const { cursor } = await hal('wait', { for: ['note'], seconds: 0 });
       await hal('take_work');
 
-      const waits = Array.from({ length: 18 }, () => hal('wait', { for: ['message'], seconds: 10 }));
+      const waits = Array.from({ length: 18 }, () => hal('wait', { for: ['note'], cursor }));
       expect(await Promise.race(waits)).to.include({ code: 'overloaded' });
-      await post(`${local.base}/v1/agents/hal/messages`, { text: 'enough' });
+      await json(`${local.base}/v1/kv/enough`, { method: 'PUT', body: JSON.stringify({ value: '' }) });
       await Promise.all(waits);
 
       expect(await hal('finish', { work: 'heavy', outcome: 'done' })).to.include({ state: 'succeeded' });

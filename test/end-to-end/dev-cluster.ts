@@ -13,6 +13,9 @@ import { freeRange } from '../../daemon/node/addresses.ts';
 const execute = promisify(execFile);
 export const executable = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));
 
+/** Flags with which a stall of 2 s causes no election. A leader that is killed is still replaced at once. */
+export const steady = ['--election-timeout', '3s'];
+
 export interface Outcome {
   readonly code: number;
   readonly stdout: string;

@@ -13,7 +13,7 @@ import { StreamableHTTPClientTransport as OldHttp } from '@modelcontextprotocol/
 import { ResourceUpdatedNotificationSchema } from '@modelcontextprotocol/sdk/types.js';
 import { expect } from 'chai';
 import { type Caller, joinAs, modernAt, modernOnly, poll, taskOf, tasksAt, type Use, useOf } from '../mcp/clients.ts';
-import { DevCluster, executable, json, post, until } from './dev-cluster.ts';
+import { DevCluster, executable, json, post, steady, until } from './dev-cluster.ts';
 
 describe('end to end: MCP', function () {
   this.timeout(240_000);
@@ -62,7 +62,7 @@ describe('end to end: MCP', function () {
   }
 
   before(async () => {
-    cluster = await DevCluster.up(3);
+    cluster = await DevCluster.up(3, ...steady);
     folder = join(cluster.directory, 'My Shop');
     mkdirSync(folder);
   });
@@ -147,10 +147,11 @@ describe('end to end: MCP', function () {
   it('keeps the lease of a model that never calls again, until its bridge is killed', async () => {
     const [thinker, rival] = [await oldBridge('Thinker'), await joinAs(await modernAt(node(1)), 'rival', { capabilities: ['think'] })];
     expect(await thinker.use('join', { capabilities: ['think'] })).to.include({ name: 'thinker-my-shop' });
-    await submit({ id: 'long', requires: ['think'], leaseMs: 2500, backoff: { baseMs: 0, factor: 1, maxMs: 0 } });
+    // The bridge renews after a third of the lease, so the rest outlasts a stall.
+    await submit({ id: 'long', requires: ['think'], leaseMs: 3600, backoff: { baseMs: 0, factor: 1, maxMs: 0 } });
     await thinker.use('take_work');
 
-    expect((await rival('take_work', { waitSeconds: 3 })).work).to.equal(undefined);
+    expect((await rival('take_work', { waitSeconds: 4 })).work).to.equal(undefined);
     process.kill(thinker.pid, 'SIGKILL');
 
     expect((await rival('take_work')).work).to.include({ id: 'long', attempt: 2 });

@@ -6,10 +6,11 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { run } from '../daemon/run.ts';
-import { executable, freePorts, until } from './dev-cluster.ts';
+import { executable, freePorts, steady, until } from './dev-cluster.ts';
 
 const execute = promisify(execFile);
 const cases = fileURLToPath(new URL('../../../test/end-to-end/python_cases.py', import.meta.url));
+const names = readFileSync(cases, 'utf8').match(/(?<=^def test_)\w+/gm) ?? [];
 
 describe('end to end: quorate.py, with three daemons that ask for tokens', () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-python-'));
@@ -17,20 +18,39 @@ describe('end to end: quorate.py, with three daemons that ask for tokens', () =>
   let daemons: ChildProcess[] = [];
   let endpoints: string[] = [];
   let source = '';
+  const failures = new Map<string, Promise<string | undefined>>();
+
+  function failureOf(name: string): Promise<string | undefined> {
+    const env = {
+      ...process.env,
+      PYTHONPATH: folder,
+      QUORATE_ENDPOINTS: endpoints.join(','),
+      QUORATE_TOKEN_FILE: join(cluster, 'admin.token'),
+      PIDS: daemons.map(({ pid }) => pid).join(','),
+    };
+    // With -S, no installed package can be imported.
+    return execute(process.env['PYTHON'] ?? 'python3', ['-S', cases, `test_${name}`], { env, timeout: 55_000 }).then(
+      () => undefined,
+      String,
+    );
+  }
 
   before(async () => {
     const port = await freePorts(6);
     await run('cluster', 'init', '--nodes', '3', '--dir', cluster, '--http-port', String(port), '--peer-port', String(port + 3));
     endpoints = [0, 1, 2].map((n) => `http://127.0.0.1:${port + n}`);
     daemons = [1, 2, 3].map((n) =>
-      spawn(process.execPath, [executable, 'start', '--data-dir', join(cluster, `node-${n}`), '--auth', 'token'], { stdio: 'ignore' }),
+      spawn(process.execPath, [executable, 'start', '--data-dir', join(cluster, `node-${n}`), '--auth', 'token', ...steady], {
+        stdio: 'ignore',
+      }),
     );
     for (const url of endpoints) await until(url, async () => (await fetch(`${url}/readyz`).catch(() => undefined))?.ok || undefined);
     const headers = { authorization: `Bearer ${readFileSync(join(cluster, 'admin.token'), 'utf8').trim()}` };
     source = await (await fetch(`${endpoints[2]}/sdk/quorate.py`, { headers })).text();
     writeFileSync(join(folder, 'quorate.py'), source);
   });
-  after(() => {
+  after(async () => {
+    await Promise.all(failures.values());
     for (const daemon of daemons) daemon.kill('SIGKILL');
     rmSync(folder, { recursive: true, maxRetries: 5 });
   });
@@ -41,17 +61,12 @@ describe('end to end: quorate.py, with three daemons that ask for tokens', () =>
       .and.to.contain('class AsyncWorker');
   });
 
-  // In the order of the file: the last one kills a node.
-  for (const [, name = ''] of readFileSync(cases, 'utf8').matchAll(/^def test_(\w+)/gm))
+  for (const name of names)
     it(name.replaceAll('_', ' '), async () => {
-      const env = {
-        ...process.env,
-        PYTHONPATH: folder,
-        QUORATE_ENDPOINTS: endpoints.join(','),
-        QUORATE_TOKEN_FILE: join(cluster, 'admin.token'),
-        PIDS: daemons.map(({ pid }) => pid).join(','),
-      };
-      // With -S, no installed package can be imported.
-      await execute(process.env['PYTHON'] ?? 'python3', ['-S', cases, `test_${name}`], { env, timeout: 55_000 });
+      // The cases mostly wait, so they run side by side, but for the last one, which kills a node.
+      if (failures.size === 0) for (const each of names.slice(0, -1)) failures.set(each, failureOf(each));
+
+      const failure = await (failures.get(name) ?? Promise.all(failures.values()).then(() => failureOf(name)));
+      expect(failure, failure).to.equal(undefined);
     });
 });

@@ -15,7 +15,7 @@ import { createClient, createWorker } from '../../src/client/index.ts';
 import { verifySignature } from '../../src/crypto/node.ts';
 import { runWith } from '../daemon/run.ts';
 import { dataOf, joinAs, modernAt } from '../mcp/clients.ts';
-import { DevCluster, executable, freePorts, until } from './dev-cluster.ts';
+import { DevCluster, executable, freePorts, steady, until } from './dev-cluster.ts';
 import { alertRules, namesIn, panelQueries, run, scalingQueries } from './monitoring-files.ts';
 import { type ReceivedSpan, spansIn, WebReceiver } from './web-receiver.ts';
 
@@ -89,7 +89,7 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
     const keys = { auth: 'token', 'notify-secret-file': join(directory, 'secret') };
     const flags = ['--votes-auto-approve', 'routine', '--trace-sample', 'task=0', '--notify-url', `${await hook.start()}/secret-path`];
     // A new leader repeats the last spans and notices, so a stall must cause no election.
-    cluster = await DevCluster.withKeys(keys, 4, ...flags, '--election-timeout', '3s').finally(() => {
+    cluster = await DevCluster.withKeys(keys, 4, ...flags, ...steady).finally(() => {
       for (const name of Object.keys(settings)) Reflect.deleteProperty(process.env, name);
     });
     token = readFileSync(join(cluster.directory, 'admin.token'), 'utf8').trim();

@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { createClient, createWorker, FatalTaskError } from '../../src/client/index.ts';
 import { runWith } from '../daemon/run.ts';
-import { DevCluster, json, post, until } from './dev-cluster.ts';
+import { DevCluster, json, post, steady, until } from './dev-cluster.ts';
 
 describe('end to end: queues, gates and graphs', function () {
   this.timeout(120_000);
@@ -13,7 +13,7 @@ describe('end to end: queues, gates and graphs', function () {
 
   before(async () => {
     // Votes need four members.
-    cluster = await DevCluster.up(4, '--votes-auto-approve', 'task-approve');
+    cluster = await DevCluster.up(4, '--votes-auto-approve', 'task-approve', ...steady);
     base = cluster.endpoints[(await cluster.leader()) % 4] ?? '';
     await until('state version 3', async () => (Number((await json(`${base}/v1/status`))?.['stateVersion']) >= 3 ? true : undefined));
   });

@@ -8,10 +8,11 @@ import * as z from 'zod';
 import { createClient, createWorker, FatalTaskError, type QuorateClient } from '../../src/client/index.ts';
 import { QuorateError } from '../../src/core/errors.ts';
 import { run } from '../daemon/run.ts';
-import { DevCluster, executable, json, post, quorate, until } from './dev-cluster.ts';
+import { DevCluster, executable, json, post, posting, served, servedCommand, until } from './dev-cluster.ts';
 
 const codeOf = (error: unknown): string => (error instanceof QuorateError ? error.code : String(error));
 const healthy = z.object({ partition: z.object({ state: z.literal('healthy') }) });
+const claimed = z.object({ items: z.tuple([z.object({ fence: z.number() })]) });
 const reach = z.object({ partition: z.object({ reachable: z.array(z.string()) }) });
 
 // The tests share one cluster. The last one stops a node for good.
@@ -63,8 +64,8 @@ describe('end to end: clients and workers', function () {
       const versions = (await Promise.all(writes)).map(({ version }) => version);
 
       expect(new Set(versions).size).to.equal(200);
-      const task = await json(`${cluster.endpoints[0]}/v1/tasks/once-7`);
-      expect(task?.['history']).to.have.length(1);
+      const task = await served(`${cluster.endpoints[0]}/v1/tasks/once-7`);
+      expect(task['history']).to.have.length(1);
     });
 
     it('goes on through another node when the one it uses is killed', async () => {
@@ -92,7 +93,7 @@ describe('end to end: clients and workers', function () {
       expect(ended.map(({ result }) => result)).to.deep.equal([2, 4, 6, undefined]);
       expect(ended.at(-1)).to.include({ state: 'dead', error: 'not possible', attempt: 1 });
       await worker.drain();
-      expect((await json(`${cluster.endpoints[0]}/v1/agents/w1`))?.['code']).to.equal('unknown_agent');
+      expect((await served(`${cluster.endpoints[0]}/v1/agents/w1`))['code']).to.equal('unknown_agent');
     });
   });
 
@@ -106,11 +107,7 @@ describe('end to end: clients and workers', function () {
     }
 
     const submit = (id: string, capability: string, more: object = {}) =>
-      json(`${cluster.endpoints[0]}/v1/tasks`, {
-        method: 'POST',
-        headers: { 'content-type': 'application/json' },
-        body: JSON.stringify({ id, type: 'any', requires: [capability], ...more }),
-      });
+      served(`${cluster.endpoints[0]}/v1/tasks`, posting({ id, type: 'any', requires: [capability], ...more }));
 
     const inState = (id: string, state: string, at = cluster.endpoints[0], slowMs = 0): Promise<Record<string, unknown>> =>
       until(`${id} to be ${state}`, async () => {
@@ -147,7 +144,7 @@ describe('end to end: clients and workers', function () {
       await inState('endless', 'running');
       const pid = await pidIn('sleeping');
 
-      await json(`${cluster.endpoints[0]}/v1/tasks/endless`, { method: 'DELETE' });
+      await served(`${cluster.endpoints[0]}/v1/tasks/endless`, { method: 'DELETE' });
 
       expect((await inState('endless', 'cancelled'))['error']).to.equal('cancelled');
       expect(() => process.kill(pid, 0)).to.throw('ESRCH');
@@ -186,16 +183,17 @@ describe('end to end: clients and workers', function () {
 
     it("says which node noticed an agent's silence, and by which measure", async () => {
       const [endpoint = ''] = cluster.endpoints;
-      const headers = { 'content-type': 'application/json' };
-      await json(`${endpoint}/v1/agents/mute`, { method: 'PUT', headers, body: JSON.stringify({ capabilities: ['none'], ttlMs: 1000 }) });
+      await served(`${endpoint}/v1/agents/mute`, { ...posting({ capabilities: ['none'], ttlMs: 1000 }), method: 'PUT' });
+      // A stall may cause an election before or after the agent is marked down.
+      const first = await cluster.leader();
       await until('it to be marked down', async () =>
         (await json(`${endpoint}/v1/agents/mute`))?.['status'] === 'down' ? true : undefined,
       );
       const leader = await cluster.leader();
 
-      const { stdout, stderr } = await quorate('explain', 'agent', 'mute', '--endpoints', cluster.endpoints[leader % 3] ?? '');
+      const { stdout, stderr } = await servedCommand('explain', 'agent', 'mute', '--endpoints', cluster.endpoints[leader % 3] ?? '');
 
-      expect(stdout, stderr).to.match(new RegExp(`^agent mute is down\\n  node-${leader} had not heard from it for \\d+ ms`));
+      expect(stdout, stderr).to.match(new RegExp(`^agent mute is down\\n  node-[${first}${leader}] had not heard from it for \\d+ ms`));
     });
 
     it('finishes its running tasks and deregisters when it is stopped together with the reader of its log', async () => {
@@ -212,7 +210,7 @@ describe('end to end: clients and workers', function () {
 
       expect(await exit).to.equal(0);
       expect((await inState('last', 'succeeded'))['result']).to.equal(2);
-      expect((await json(`${cluster.endpoints[0]}/v1/agents/last`))?.['code']).to.equal('unknown_agent');
+      expect((await served(`${cluster.endpoints[0]}/v1/agents/last`))['code']).to.equal('unknown_agent');
     });
   });
 
@@ -221,6 +219,7 @@ describe('end to end: clients and workers', function () {
 
     const at = (node: number): string => cluster.endpoints[(node - 1) % 3] ?? '';
     const cli = (node: number, ...args: string[]) => run('--endpoints', at(node), ...args);
+    const read = async (node: number, ...args: string[]) => (await servedCommand('--endpoints', at(node), ...args)).stdout;
 
     it('follows the output of a command at another node than that of its agent, to its last words', async () => {
       const go = join(cluster.directory, 'go');
@@ -235,33 +234,36 @@ describe('end to end: clients and workers', function () {
         const output = await client.tasks.output('talk');
         return output.text === '' || output.state === 'assigned' ? undefined : output;
       });
-      const forged = await post(`${at(3)}/v1/tasks/talk/heartbeat`, { fence: first.fence + 1, output: { text: 'forged' } });
+      const forged = await served(`${at(3)}/v1/tasks/talk/heartbeat`, posting({ fence: first.fence + 1, output: { text: 'forged' } }));
       writeFileSync(go, '');
 
       expect(first).to.include({ state: 'running', text: 'first\n' });
       expect(forged).to.include({ code: 'stale_fence' });
       expect(await followed).to.deep.equal({ code: 0, out: 'first\nläst\n', err: '' });
       expect(await client.tasks.output('talk', { after: first })).to.include({ offset: 6, end: 12, text: 'läst\n' });
-      expect(await json(`${at(3)}/v1/tasks/talk/output?from=6&fence=1`), 'from of another attempt').to.include({ offset: 0 });
+      expect(await served(`${at(3)}/v1/tasks/talk/output?from=6&fence=1`), 'from of another attempt').to.include({ offset: 0 });
     });
 
     it('has the numbers of that task at every node, and tells the client of a full queue when to come back', async () => {
       await client.queues.set('narrow', { maxWaiting: 1 });
       await client.tasks.submit({ type: 'any', queue: 'narrow', requires: ['nobody'] });
 
-      const refused = await fetch(`${at(2)}/v1/tasks`, { method: 'POST', body: JSON.stringify({ type: 'any', queue: 'narrow' }) });
-      const [csv, table] = [await cli(3, 'queue', 'stats', '-o', 'csv'), await cli(2, 'queue', 'stats', 'shell')];
-      const stats = await Promise.all([1, 2, 3].map((node) => json(`${at(node)}/v1/queues/shell/stats`)));
+      const refused = await until('an answer of the leader', async () => {
+        const answer = await fetch(`${at(2)}/v1/tasks`, posting({ type: 'any', queue: 'narrow' }));
+        return answer.status === 503 || answer.status === 504 ? undefined : answer;
+      });
+      const [csv, table] = [await read(3, 'queue', 'stats', '-o', 'csv'), await read(2, 'queue', 'stats', 'shell')];
+      const stats = await Promise.all([1, 2, 3].map((node) => served(`${at(node)}/v1/queues/shell/stats`)));
 
       expect([refused.status, refused.headers.get('retry-after')]).to.deep.equal([429, '30']);
-      expect(csv.out).to.match(
+      expect(csv).to.match(
         /^queue,waiting,running,submitted,started,succeeded,.*\ndefault,.*\nnarrow,1,0,1,0,0,0,0,,,,,0,0,0,0\nshell,0,0,1,1,1,/,
       );
-      expect(table.out).to.match(/^MINUTE .*\nsucceeded +- +1\n/s);
+      expect(table).to.match(/^MINUTE .*\nsucceeded +- +1\n/s);
       const { ran } = await client.queues.stats('shell');
       expect(ran.count).to.equal(1);
       for (const each of stats) expect(each).to.deep.include({ ran });
-      expect(await json(`${at(1)}/v1/queue-stats?limit=1`)).to.include({ cursor: 'default' });
+      expect(await served(`${at(1)}/v1/queue-stats?limit=1`)).to.include({ cursor: 'default' });
       expect(await (await fetch(`${at(3)}/metrics`)).text()).to.contain('\nquorate_queue_tasks{queue="narrow",state="pending"} 1\n');
     });
 
@@ -281,16 +283,24 @@ describe('end to end: clients and workers', function () {
       );
       const { generation } = await client.agents.register({ id: 'idle', capabilities: [] });
       const claim = post(`${at(leader)}/v1/agents/idle/claims`, { generation, waitMs: 30_000, types: ['none'] });
+      // The node stays while an agent that uses it holds a task, so the test can't miss that it is not ready.
+      const holder = await client.agents.register({ id: 'holder', capabilities: ['held'], ttlMs: 60_000 });
+      await client.tasks.submit({ id: 'held', type: 'held', requires: ['held'] });
+      const held = await served(`${at(leader)}/v1/agents/holder/claims`, posting({ generation: holder.generation, waitMs: 5000 }));
+      const [{ fence }] = claimed.parse(held).items;
 
       const elsewhere = await post(`${at(leader + 1)}/v1/members/node-${leader}/drain`, {});
       const drain = cli(leader, 'member', 'drain');
       void drain.finally(() => drained.abort());
-      const unready = until('readiness to fail', async () => (await json(`${at(leader)}/readyz`))?.['detail']);
+      const unready = until(
+        'readiness to fail by the drain',
+        async () => /draining/.exec(String((await json(`${at(leader)}/readyz`))?.['detail'])) ?? undefined,
+      ).then(() => served(`${at(leader)}/v1/tasks/held/complete`, posting({ fence })));
       while (!drained.signal.aborted) ids.push((await client.tasks.submit({ type: 'quick', requires: ['w'] })).id);
 
       expect(elsewhere).to.include({ code: 'wrong_state' });
       expect(await claim).to.include({ code: 'unavailable' });
-      expect(await unready).to.contain('draining');
+      expect(await unready).to.include({ state: 'succeeded' });
       expect(await drain).to.include({ code: 0, out: `node-${leader} is drained and stops\n` });
       await until('the node to stop', () => (cluster.logEnd(leader).includes('"stopped"') ? true : undefined));
       for (const id of ids) expect(await client.tasks.result(id), id).to.include({ state: 'succeeded', attempt: 1 });
