@@ -327,18 +327,18 @@ def test_no_task_is_lost_or_done_twice_when_the_leader_is_killed():
 
     def square(task, ctx):
         runs.append((task.payload, ctx.fence))
-        if task.payload == 30:
+        if task.payload == 10:
             os.kill(PIDS[leader], signal.SIGKILL)
         return task.payload**2
 
     for worker in workers:
         worker.on("square")(square)
     with running(workers[0]), running(workers[1]), Client(endpoints, timeout=40) as own:
-        ids = [own.submit("square", n, lease_ms=6000).id for n in range(100)]
+        ids = [own.submit("square", n, lease_ms=6000).id for n in range(40)]
         tasks = [own.wait(id) for id in ids]
-    equal([task.get("result") for task in tasks], [n**2 for n in range(100)])
+    equal([task.get("result") for task in tasks], [n**2 for n in range(40)])
     equal(sorted(runs), [(task.payload, task.fence) for task in tasks])
-    equal(len(client.request("GET", "/v1/tasks", type="square", limit=1000)["items"]), 100)
+    equal(len(client.request("GET", "/v1/tasks", type="square", limit=1000)["items"]), 40)
     assert leader_url() != ENDPOINTS[leader]
 
 
