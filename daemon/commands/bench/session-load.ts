@@ -20,6 +20,9 @@ interface LoadOptions {
   readonly ttlMs: number;
 }
 
+/** Writes of a session to abandon. One stall makes the renewals of all come too late, and leaves none to watch. */
+const maxTries = 3;
+
 /** Calls on some sessions, which check every answer against what the cluster has promised before. */
 export class SessionLoad {
   /** Acknowledged writes that were missing later. */
@@ -57,10 +60,12 @@ export class SessionLoad {
   /** Writes a session, renews it once, and watches it until it ends or the signal aborts. */
   async abandon(signal: AbortSignal): Promise<void> {
     const held = newHeld(`${this.#prefix}abandoned-${this.#abandoned++}`);
-    await this.#call(held, 'write');
-    await pause(this.#ttlMs / 2, signal);
-    await this.#call(held, 'touch');
-    // The renewal came too late, and was judged.
+    for (let tries = 0; tries < maxTries && held.version === 0; tries++) {
+      await this.#call(held, 'write');
+      await pause(this.#ttlMs / 2, signal);
+      await this.#call(held, 'touch');
+    }
+    // Each renewal came too late, and was judged.
     if (held.version === 0) return undefined;
     for await (const found of this.#client.sessions.watch(held.id, { signal })) {
       if (found !== undefined) continue;
