@@ -52,7 +52,7 @@ export function addBenchCommands(program: Command, context: Context): void {
     )
     .addOption(new Option('--beside <system>', 'also measure another system, in turn').choices(['etcd']))
     .option('--rounds <n>', 'how often all is measured, for medians (default 3 with --beside, else 1)', wholeNumber(1, 100))
-    .option('--warm-up <n>', 'seconds of load on each new cluster before it is measured', wholeNumber(0, 3600), 4)
+    .option('--warm-up <n>', 'seconds of load on each new cluster before it is measured; 0 for no warm-up at all', wholeNumber(0, 3600), 4)
     .action(async (flags: Flags<KvBench>, command: Command) => {
       const { benchKv } = await import('./kv.ts');
       const report = table<KvFigures>(command, context, {
@@ -233,7 +233,7 @@ function addSessionBench(bench: Command, context: Context): void {
     .option('--sessions <n>', 'sessions that are kept alive', wholeNumber(1, 100_000), 500)
     .option('--ttl <duration>', 'their time to live in milliseconds, or with a unit', durationFrom('100ms', '1m'), 2000)
     .option('--kills <n>', 'leaders to kill at that rate, each restarted before the next', wholeNumber(0, 1000), 3)
-    .option('--warm-up <n>', 'seconds of load on the new cluster before it is measured', wholeNumber(0, 3600), 4)
+    .option('--warm-up <n>', 'seconds of load on the new cluster before it is measured; 0 for no warm-up at all', wholeNumber(0, 3600), 4)
     .action(async ({ ttl: ttlMs, ...flags }: Omit<Flags<SessionBench>, 'ttlMs'> & { readonly ttl: number }, command: Command) => {
       if (flags.kills > 0 && flags.nodes < 3) throw usageError('fewer than 3 nodes stop without their leader', 'set --kills 0');
       const { benchSession, sessionText } = await import('./session.ts');

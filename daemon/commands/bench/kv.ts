@@ -62,7 +62,7 @@ export async function withTarget(
 
 export type Figures = Pick<KvFigures, 'opsPerSecond' | 'p50Ms' | 'p99Ms' | 'p999Ms' | 'failed'>;
 
-type LoadOptions = Pick<KvBench, 'seconds' | 'valueBytes' | 'interrupt'>;
+type LoadOptions = Pick<KvBench, 'seconds' | 'valueBytes' | 'interrupt'> & { readonly warmUp?: number };
 
 export const warmUp = (target: Target, load: LoadName, options: LoadOptions): Promise<unknown> =>
   measure(target, load, warmUpCalls, options);
@@ -71,12 +71,12 @@ export async function measure(
   target: Target,
   load: LoadName,
   outstanding: number,
-  { seconds, valueBytes, interrupt }: LoadOptions,
+  { seconds, valueBytes, interrupt, warmUp: warmUpSeconds }: LoadOptions,
 ): Promise<Figures> {
   const call = await loads[load].start(target, 'v'.repeat(valueBytes), outstanding);
   // One write at a time reaches all watchers.
   const lanes = load === 'watchers' ? 1 : outstanding;
-  await repeat(call, lanes, 1000, interrupt);
+  if (warmUpSeconds !== 0) await repeat(call, lanes, 1000, interrupt);
   return await repeat(call, lanes, 1000 * seconds, interrupt);
 }
 

@@ -68,7 +68,7 @@ export async function benchSession(options: SessionBench, report: (figures: Sess
       // The same warm-up as in `bench kv`, so that their figures can be compared.
       await closed(warmUpCalls, 1000 * options.warmUp);
       for (const outstanding of options.outstanding) {
-        await closed(outstanding, 1000);
+        if (options.warmUp > 0) await closed(outstanding, 1000);
         report(await closed(outstanding, 1000 * seconds));
       }
       report(await newRun().open('steady', pause(1000 * seconds, interrupt)));
