@@ -23,7 +23,7 @@ import { decodeEntry } from '../../src/wire/commands.ts';
 import { decodeFrame, encodeFrame } from '../../src/wire/frames.ts';
 import { isGossipFrame } from '../../src/wire/gossip.ts';
 import { isPartitionFrame } from '../../src/wire/partition.ts';
-import { type DevCluster, freePorts, inProcess, json, post, until } from '../end-to-end/dev-cluster.ts';
+import { type DevCluster, freePorts, json, post, servedCommand, until } from '../end-to-end/dev-cluster.ts';
 
 type Nodes = Pick<DevCluster, 'directory' | 'endpoints'>;
 
@@ -113,7 +113,7 @@ export class Attacker implements VotingLiar {
   /** Joins as a learner, for which it needs a token and nobody's vote. */
   static async join(cluster: DevCluster, name: string): Promise<Attacker> {
     const [member = ''] = cluster.endpoints;
-    const token = readJoinToken((await inProcess('--endpoints', member, 'member', 'token')).stdout.trim());
+    const token = readJoinToken((await servedCommand('--endpoints', member, 'member', 'token')).stdout.trim());
     if (token === undefined) throw new Error('there is no token');
     const identity = loadIdentity((await createIdentity()).privateKeyBytes);
     const port = await freePorts(2);
