@@ -1,5 +1,5 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
@@ -9,7 +9,7 @@ import { nodeId } from '../../src/core/ids.ts';
 import { uncertainLoss } from '../../src/raft/rejoin.ts';
 import { keepReserve, openNodeStore } from '../../src/storage/node-store.ts';
 import { run } from '../daemon/run.ts';
-import { executable, freePorts, json, post, served, until } from './dev-cluster.ts';
+import { executable, freePorts, json, post, served, until, untilSlowly } from './dev-cluster.ts';
 
 const diskSchema = z.object({ disk: z.object({ freeBytes: z.number() }) });
 const mounts: string[] = [];
@@ -53,6 +53,13 @@ class SmallDisks {
     });
   }
 
+  /** Another program leaves 60 MB of a node's disk, which is a little less than the node needs. */
+  crowd(node: number): void {
+    const store = join(this.#directory, 'cluster', `node-${node}`, 'store');
+    const { bavail, bsize } = statfsSync(store);
+    writeFileSync(join(store, 'other'), new Uint8Array(Math.max(0, bavail * bsize - 60 * 2 ** 20)));
+  }
+
   /** Number of processes that have ended. */
   get ended(): number {
     return this.#children.filter(({ exitCode, signalCode }) => exitCode !== null || signalCode !== null).length;
@@ -65,8 +72,8 @@ class SmallDisks {
   }
 }
 
-function put(endpoint: string, key: string): ReturnType<typeof json> {
-  const body = JSON.stringify({ value: 'x'.repeat(500_000) });
+function put(endpoint: string, key: string, length = 500_000): ReturnType<typeof json> {
+  const body = JSON.stringify({ value: 'x'.repeat(length) });
   return json(`${endpoint}/v1/kv/${key}`, { method: 'PUT', headers: { 'content-type': 'application/json' }, body });
 }
 
@@ -106,19 +113,19 @@ describe('end to end: a full disk', function () {
     // The disks of the two others may be full a moment earlier or later.
     expect(refusal?.['code']).to.be.oneOf(['overloaded', 'unavailable']);
     await until('the name of the node', async () =>
-      /the disk of node-1 has \d+ MB free and needs \d+ MB/.test(String((await put(base, 'key-0'))?.['detail'])) ? true : undefined,
+      /the disk of node-1 has \d+ MB free and needs \d+ MB/.test(String((await put(base, 'key-0', 1))?.['detail'])) ? true : undefined,
     );
     expect(written).to.be.greaterThan(10);
     expect(await served(`${base}/v1/kv/key-0`)).to.have.property('value');
-    for (let number = 0; number < written; number++) {
-      expect(await json(`${base}/v1/kv/key-${number}`, { method: 'DELETE' })).not.to.have.property('status', 429);
-    }
-    await until('room', async () => ((await put(base, 'key-0'))?.['code'] === undefined ? true : undefined));
+    const deletions = Array.from({ length: written }, (_, number) => served(`${base}/v1/kv/key-${number}`, { method: 'DELETE' }));
+    for (const answer of await Promise.all(deletions)) expect(answer).not.to.have.property('status', 429);
+    await untilSlowly('room', async () => (await put(base, 'key-0'))?.['version']);
     expect(disks.ended).to.equal(0);
   });
 
   it('of most nodes is not filled by clients of the one that has room', async () => {
     await disks.enlarge(3);
+    for (const node of [1, 2]) disks.crowd(node);
     const [, , base = ''] = disks.endpoints;
 
     const { refusal } = await fill(base);
