@@ -9,6 +9,8 @@ export async function startBrowser(...flags: string[]): Promise<Browser> {
     .flatMap((name) => folders.map((folder) => join(folder, name)))
     .find((path) => existsSync(path));
   if (executablePath === undefined) throw new Error('no browser on the PATH: install the Debian package chromium');
+  // An emulated graphics card only takes processor time.
+  const args = [...flags, '--disable-gpu', '--disable-software-rasterizer'];
   // Chromium's own sandbox needs a user other than root.
-  return await chromium.launch({ executablePath, args: [...flags, ...(process.getuid?.() === 0 ? ['--no-sandbox'] : [])] });
+  return await chromium.launch({ executablePath, args: [...args, ...(process.getuid?.() === 0 ? ['--no-sandbox'] : [])] });
 }

@@ -13,13 +13,15 @@ describe('end to end: web pages in a browser', function () {
   let pagesPort: number;
 
   before(async () => {
-    browser = await startBrowser('--host-resolver-rules=MAP *.test 127.0.0.1');
     pages = createServer((_, response) => response.setHeader('content-type', 'text/html').end('<!doctype html><title>A page</title>'));
     await new Promise<void>((resolve) => pages.listen(0, '127.0.0.1', resolve));
     const address = pages.address();
     pagesPort = typeof address === 'object' && address !== null ? address.port : 0;
 
-    cluster = await DevCluster.withKeys({ 'http-allowed-origins': `http://friend.test:${pagesPort}` }, 1);
+    [cluster, browser] = await Promise.all([
+      DevCluster.withKeys({ 'http-allowed-origins': `http://friend.test:${pagesPort}` }, 1),
+      startBrowser('--host-resolver-rules=MAP *.test 127.0.0.1'),
+    ]);
     node = cluster.endpoints[0] ?? '';
     await post(`${node}/v1/tasks`, { id: 'private', type: 'x' });
   });

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { quorate } from './dev-cluster.ts';
+import { inProcess, quorate } from './dev-cluster.ts';
 
 interface Line {
   readonly round: number | 'all';
@@ -36,7 +36,7 @@ describe('end to end: real daemons under drawn faults', function () {
   });
 
   it('are rejected when their time does not suffice, with the reason', async () => {
-    const { code, stderr } = await quorate('bench', 'chaos', '--duration', '2h');
+    const { code, stderr } = await inProcess('bench', 'chaos', '--duration', '2h');
 
     expect(code).to.equal(2);
     expect(stderr).to.contain('50 minutes');

@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
@@ -56,16 +56,17 @@ export class Tab {
     return this.page.getByRole('button', { name, exact: true });
   }
 
-  /** Checks the page with axe and for its width, and saves a picture of it in `dist/screenshots`. */
+  /** Checks the page with axe and for its width. With SCREENSHOTS=1, saves a picture in `dist/screenshots`. */
   async check(name: string, ...kinds: (keyof typeof looks)[]): Promise<void> {
     const { page } = this;
-    mkdirSync(screenshots, { recursive: true });
     if (await page.evaluate('window.axe === undefined')) await page.evaluate(axe);
     for (const kind of kinds) {
       const { colorScheme, width } = looks[kind];
       await page.emulateMedia({ colorScheme });
       await page.setViewportSize({ width, height: 720 });
-      await page.screenshot({ path: join(screenshots, `${name}-${kind}.png`), fullPage: true });
+      // The page has followed the new width when the next frame is drawn.
+      await page.evaluate('new Promise((drawn) => requestAnimationFrame(() => setTimeout(drawn)))');
+      if (process.env['SCREENSHOTS'] === '1') await page.screenshot({ path: join(screenshots, `${name}-${kind}.png`), fullPage: true });
       const found = await page.evaluate(`axe.run({ preload: false, resultTypes: ['violations'] }).then(({ violations }) => [
         ...violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => id + ': ' + html)),
         ...(document.documentElement.scrollWidth > innerWidth ? ['wider than the window'] : []),

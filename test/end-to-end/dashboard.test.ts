@@ -1,10 +1,11 @@
+import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import type { Browser } from 'playwright-core';
 import { startBrowser } from '../../tools/browser.ts';
 import { Tab } from './dashboard-tab.ts';
-import { DevCluster, inProcess, json, post, quorate, until } from './dev-cluster.ts';
+import { DevCluster, inProcess, json, post, served, servedCommand, until } from './dev-cluster.ts';
 
 const hostile = '"></title></svg><img src=x onerror=alert(1)>';
 
@@ -18,7 +19,14 @@ describe('end to end: the dashboard in a browser', function () {
   let [leader, own] = [0, 0];
   const urlOf = (node: number): string => cluster.endpoints[node - 1] ?? '';
   const api = (path: string): string => `${urlOf(own)}/v1/${path}`;
-  const put = (path: string, body: unknown) => json(api(path), { method: 'PUT', body: JSON.stringify(body) });
+  /** Carried out once, also across an election. */
+  const write = (path: string, body: unknown, method = 'POST') =>
+    served(api(path), {
+      method,
+      headers: { 'content-type': 'application/json', 'idempotency-key': randomUUID() },
+      body: JSON.stringify(body),
+    });
+  const put = (path: string, body: unknown) => write(path, body, 'PUT');
   const reaches = (id: string, state: string) =>
     until(`${id} to be ${state}`, async () => {
       const task = await json(api(`tasks/${id}`));
@@ -28,8 +36,8 @@ describe('end to end: the dashboard in a browser', function () {
     void expect(await inProcess('dev', ...args, '--dir', cluster.directory)).to.include({ code: 0 });
 
   async function claim(agent: string, task: string): Promise<number> {
-    const { generation } = (await put(`agents/${agent}`, { capabilities: ['code'], labels: { team: hostile }, ttlMs: 300_000 })) ?? {};
-    const claimed = await post(api(`agents/${agent}/claims`), { generation, task });
+    const { generation } = await put(`agents/${agent}`, { capabilities: ['code'], labels: { team: hostile }, ttlMs: 300_000 });
+    const claimed = await write(`agents/${agent}/claims`, { generation, task });
     return (claimed as { items: { fence: number }[] }).items[0]?.fence ?? 0;
   }
 
@@ -58,18 +66,18 @@ describe('end to end: the dashboard in a browser', function () {
   });
 
   it('shows who works on what as it happens, by one stream of events', async () => {
-    await post(api('tasks'), [
+    await write('tasks', [
       { id: 'fix', type: 'code', title: 'Fix the login test', leaseMs: 600_000 },
       { id: 'lint', type: 'code', title: 'Lint the shop', maxAttempts: 1 },
       { id: 'ship', type: 'code', title: 'Ship 1.4', after: ['fix'] },
       { id: 'deploy', type: 'code', title: 'Deploy 1.3', approval: 'person', payload: { to: 'production' } },
       { id: 'ask', type: 'question', title: 'Which database?', requires: ['person'] },
     ]);
-    await post(api('tasks/lint/fail'), { fence: await claim('codex', 'lint'), error: '3 warnings' });
+    await write('tasks/lint/fail', { fence: await claim('codex', 'lint'), error: '3 warnings' });
     const fence = await claim('claude', 'fix');
-    await post(api('tasks/fix/heartbeat'), { fence, progress: 0.25 });
+    await write('tasks/fix/heartbeat', { fence, progress: 0.25 });
     await tab.sees('Fix the login test', '25 %', '1 dead task');
-    await post(api('tasks/fix/heartbeat'), { fence, progress: 0.5, note: 'running the tests', usage: { usd: 0.42 } });
+    await write('tasks/fix/heartbeat', { fence, progress: 0.5, note: 'running the tests', usage: { usd: 0.42 } });
 
     await tab.sees('50 % · running the tests', '$0.42', 'Which database?');
     await tab.check('now', 'light', 'phone');
@@ -122,15 +130,15 @@ describe('end to end: the dashboard in a browser', function () {
   });
 
   it('makes no markup of the texts of tasks, agents, keys and votes', async () => {
-    await post(api('tasks'), { id: 'bad', type: 'code', title: hostile, payload: hostile, labels: { a: hostile }, leaseMs: 600_000 });
-    await post(api('tasks/bad/heartbeat'), {
+    await write('tasks', { id: 'bad', type: 'code', title: hostile, payload: hostile, labels: { a: hostile }, leaseMs: 600_000 });
+    await write('tasks/bad/heartbeat', {
       fence: await claim('mallory', 'bad'),
       progress: 0.1,
       note: hostile,
       output: { text: hostile },
     });
     await put(`kv/${encodeURIComponent(hostile)}`, { value: hostile + 'x'.repeat(500) });
-    const vote = await post(api('votes'), {
+    const vote = await write('votes', {
       subject: hostile,
       kind: hostile,
       options: [hostile, 'no'],
@@ -142,7 +150,7 @@ describe('end to end: the dashboard in a browser', function () {
       ['/tasks?view=table', /Created.*onerror/],
       ['/tasks/bad', /Output.*onerror/],
       ['/agents/mallory', /team=.*onerror/],
-      [`/decisions/${String(vote?.['id'])}`, /Ballots.*<img src=x/],
+      [`/decisions/${String(vote['id'])}`, /Ballots.*<img src=x/],
       [`/keys/${encodeURIComponent(hostile)}`, /characters.*onerror/],
       ['/keys', /Version.*onerror/],
     ] as const;
@@ -155,7 +163,7 @@ describe('end to end: the dashboard in a browser', function () {
   });
 
   it('offers no approval beside a payload that is cut', async () => {
-    await post(api('tasks'), { id: 'padded', type: 'code', approval: 'person', payload: `ls${' '.repeat(400)}; rm -r data` });
+    await write('tasks', { id: 'padded', type: 'code', approval: 'person', payload: `ls${' '.repeat(400)}; rm -r data` });
     await tab.go('/decisions', /padded.*proof: log/);
 
     expect(await tab.button('Approve').count()).to.equal(0);
@@ -165,8 +173,8 @@ describe('end to end: the dashboard in a browser', function () {
   });
 
   it('follows a vote to its certificate, which the command on the page verifies', async () => {
-    const id = String((await post(api('votes'), { subject: 'release:1.4', timeoutMs: 600_000 }))?.['id']);
-    const { stdout } = await quorate('ui', id.slice(0, 8), '--no-open', '--endpoints', urlOf(own));
+    const id = String((await write('votes', { subject: 'release:1.4', timeoutMs: 600_000 }))['id']);
+    const { stdout } = await servedCommand('ui', id.slice(0, 8), '--no-open', '--endpoints', urlOf(own));
     await tab.page.goto(stdout.trim());
     await tab.button('Vote approve').click();
     await tab.sees('has 1, needs');
@@ -179,7 +187,7 @@ describe('end to end: the dashboard in a browser', function () {
     const [download] = await Promise.all([tab.page.waitForEvent('download'), tab.button('Download the certificate').click()]);
     await download.saveAs(join(cluster.directory, download.suggestedFilename()));
     const [, ...words] = (await tab.page.getByText('quorate vote verify').innerText()).split(' ');
-    const verified = await quorate(...words.map((word) => (word.endsWith('.json') ? join(cluster.directory, word) : word)));
+    const verified = await inProcess(...words.map((word) => (word.endsWith('.json') ? join(cluster.directory, word) : word)));
 
     expect(verified, verified.stdout + verified.stderr).to.include({ code: 0 });
     await tab.check('vote', 'light');
@@ -201,11 +209,10 @@ describe('end to end: the dashboard in a browser', function () {
   });
 
   it('goes on when the leader dies', async () => {
-    leader = await cluster.leader();
-    if (leader === own) {
-      await post(api('leader/transfer'), {});
-      leader = await until('another leader', () => cluster.leader().then((found) => (found === own ? undefined : found)));
-    }
+    leader = await until('another leader', async () => {
+      const found = await cluster.leader();
+      return found === own ? void (await post(`${urlOf(own)}/v1/leader/transfer`, {})) : found;
+    });
     await tab.go('/cluster', 'Leaders');
 
     process.kill(cluster.pid(leader), 'SIGKILL');
@@ -228,8 +235,8 @@ describe('end to end: the dashboard in a browser', function () {
         .replace(/^ui = .*$/m, 'ui = "read-only"')
         .replace(/^auth = .*$/m, 'auth = "token"'),
     );
-    await dev('restart', String(own));
-    await until('a write', async () => (await post(api('tasks'), { id: 'later', type: 'code', title: 'After the restart' }))?.['state']);
+    await Promise.all([own, leader].map((node) => dev('restart', String(node))));
+    await write('tasks', { id: 'later', type: 'code', title: 'After the restart' });
 
     await tab.sees('After the restart', `node-${own} · live`);
     expect(tab.streams).to.equal(1);
@@ -237,14 +244,13 @@ describe('end to end: the dashboard in a browser', function () {
 
   it('needs a token if its node does, gets it from `quorate ui`, and changes nothing if it is read-only', async () => {
     const token = readFileSync(join(cluster.directory, 'admin.token'), 'utf8').trim();
-    await cluster.dev('restart', leader);
     await until('the node to be ready', async () => ((await json(`${urlOf(leader)}/readyz`))?.['status'] === 'ok' ? true : undefined));
     await tab.page.close();
     tab = await Tab.open(browser, `${urlOf(leader)}/ui/#token=qt_wrong`);
     await tab.sees('This cluster needs a token', 'unknown, revoked or expired');
     await tab.check('sign-in', 'light');
 
-    const { stdout } = await quorate('ui', 'ship', '--no-open', '--endpoints', urlOf(leader), '--token', token);
+    const { stdout } = await servedCommand('ui', 'ship', '--no-open', '--endpoints', urlOf(leader), '--token', token);
     await tab.page.goto(stdout.trim());
     await tab.sees('Ship 1.4', 'read-only');
     const init = JSON.stringify({ method: 'DELETE', headers: { authorization: `Bearer ${token}` } });
@@ -255,8 +261,8 @@ describe('end to end: the dashboard in a browser', function () {
   });
 
   it('says so if more may wait for a person than the node lists', async () => {
-    await post(
-      api('tasks'),
+    await write(
+      'tasks',
       Array.from({ length: 1000 }, () => ({ type: 'code', approval: 'person' })),
     );
 

@@ -11,7 +11,7 @@ import { readNode } from '../../daemon/node/new-cluster.ts';
 import { createProgram } from '../../daemon/program.ts';
 import { bareContext } from '../../daemon/cli/context.ts';
 import { runWith } from '../daemon/run.ts';
-import { executable, quorate } from './dev-cluster.ts';
+import { executable } from './dev-cluster.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const textOf = (file: string): string => readFileSync(join(root, file), 'utf8');
@@ -70,7 +70,7 @@ describe('deployment files', () => {
       objects = rendered();
       tools = rendered(...valuesOf('region-b'), '--set', 'replicas=0,promote.pod=work-0,promote.step=signed');
       set = objects.find(({ kind }) => kind === 'StatefulSet') as IStatefulSet;
-      secret = parse((await quorate('cluster', 'init', '--nodes', '3', '--release', 'work', '-o', 'k8s-secret')).stdout) as ISecret;
+      secret = parse((await runWith({}, 'cluster', 'init', '--nodes', '3', '--release', 'work', '-o', 'k8s-secret')).out) as ISecret;
       mkdirSync(join(folder, 'etc/quorate/founders'), { recursive: true });
       for (const [name, text] of Object.entries(secret.stringData ?? {})) writeFileSync(join(folder, 'etc/quorate/founders', name), text);
     });

@@ -13,11 +13,11 @@ const hostile = '"></title></svg><img src=x onerror=alert(1)>';
 /** Uses all that a browser lacks: promises that settle between events, the store's checksums, hashes and buffers. */
 const everything = `title ${hostile}
 nodes 4
-seconds 3
+seconds 1.6
 storage level
-clients writers 1 readers 1 agents 1 deciders 1 people 4
-at 0.5s for 1.5s split n1 | others
-at 2.2s for 0.3s crash n2
+clients writers 1 readers 1 agents 1 deciders 1 people 2
+at 0.5s for 0.7s split n1 | others
+at 1.3s for 0.2s crash n2
 `;
 const small = 'nodes 3\nseconds 2\nclients writers 1\nat 0.5s for 1s pause n3\n';
 
@@ -80,7 +80,9 @@ describe("end to end: the simulator's page in a browser", function () {
 
     const link = hashOf({ scenario: everything, seed: '7', at: '2', trace: (await trace())?.slice(0, 8) ?? '' });
     expect(copied).to.equal(`${local.base}/ui/sim/${link}`);
-    expect(await moment()).to.be.above(3000);
+    expect(await moment())
+      .to.be.above(2000)
+      .and.closeTo(Number(await page.getByLabel('Moment').getAttribute('max')), 50);
   });
 
   it('runs an edited text, and warns if a link expects another trace', async () => {
