@@ -87,8 +87,15 @@ async function ask({ url, tls }: Omit<JoinOptions, 'token'>, body: unknown, sign
 
 const nameTaken = 'choose another --name; or, if this node replaces that member, run `quorate member remove NAME` first';
 
-/** Errors of a cluster whose members or leader are changing. The request may be repeated. */
-const passing: ReadonlySet<string> = new Set(['change_pending', 'no_leader', 'outcome_unknown']);
+/** Errors of a cluster whose members or leader are changing, or whose members stall. The request may be repeated. */
+const passing: ReadonlySet<string> = new Set([
+  'change_pending',
+  'no_leader',
+  'no_quorum',
+  'outcome_unknown',
+  'timeout',
+  'would_lose_quorum',
+]);
 
 async function identity(path: string): Promise<ReturnType<typeof loadIdentity>> {
   if (!(await isThere(path))) await createKey(path);

@@ -22,10 +22,13 @@ describe('daemon: joining a cluster', () => {
   let server: Server;
   let asked: unknown;
   let url = '';
+  /** Codes with which the first requests are refused. */
+  let refusals: string[] = [];
 
   beforeEach(async () => {
     folder = mkdtempSync(join(tmpdir(), 'quorate-join-'));
     asked = undefined;
+    refusals = [];
     genesis = founding;
     server = createServer((request, response) => {
       let text = '';
@@ -33,6 +36,8 @@ describe('daemon: joining a cluster', () => {
       request.on('end', () => {
         // The node has its key before it asks the cluster to add it.
         asked = { ...JSON.parse(text), hasKey: existsSync(join(folder, 'n4', 'key')) };
+        const code = refusals.shift();
+        if (code !== undefined) return void response.writeHead(503).end(JSON.stringify({ code }));
         response.end(
           JSON.stringify({
             genesis,
@@ -127,6 +132,13 @@ describe('daemon: joining a cluster', () => {
     node.stop();
 
     expect(error).to.have.property('next').that.contains('another --name').and.contains('quorate member remove');
+  });
+
+  it('asks again while members stall', async () => {
+    refusals = ['no_quorum', 'timeout', 'would_lose_quorum'];
+    const keys = mergedKeys({ env: {}, flags: { name: 'n4', 'peer-port': String(await freeRange(1)) } });
+
+    expect(await joinCluster(join(folder, 'n4'), { url, token }, keys, bareContext({ out: () => {}, err: () => {} }))).to.equal(true);
   });
 
   it('takes no other genesis than that of the token', async () => {
