@@ -14,14 +14,15 @@ describe('end to end: a node that applies a command differently', function () {
   let run: (...args: string[]) => Promise<void>;
 
   before(async () => {
-    const release = new ReleaseCopy(join(directory, 'release'));
+    const release = new ReleaseCopy();
     release.edit('dist/src/replica/audit/state-audit.js', ['dayMs = 24 * 3_600_000', 'dayMs = 3_000']);
     release.edit('dist/src/state/commands/put-key.js', [
       'keys.put(key, value,',
       "keys.put(key, value === 'right' && process.argv.join().includes('node-2') ? 'wrong' : value,",
     ]);
+    const executable = await release.bundle(join(directory, 'release'));
     run = async (...args) => {
-      const { code, err } = await runWith({ executable: release.executable }, 'dev', ...args, '--dir', dir);
+      const { code, err } = await runWith({ executable }, 'dev', ...args, '--dir', dir);
       expect(code, err).to.equal(0);
     };
     const first = await freePorts(6);

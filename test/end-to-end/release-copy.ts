@@ -1,4 +1,4 @@
-import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
@@ -8,45 +8,45 @@ const root = fileURLToPath(new URL('../../..', import.meta.url));
 
 /** A copy of this release that a test modifies: another release, or one with a bug. */
 export class ReleaseCopy {
-  readonly executable: string;
-  readonly #directory: string;
-
-  constructor(directory: string) {
-    this.#directory = directory;
-    // Not the bundle, in which the files to modify are one.
-    this.executable = join(directory, 'dist/daemon/main.js');
-    for (const part of ['package.json', 'dist/src', 'dist/daemon', 'dist/sim', 'sim/scenarios'])
-      cpSync(join(root, part), join(directory, part), { recursive: true });
-    symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
-  }
-
-  write(path: string, source: string): void {
-    writeFileSync(join(this.#directory, path), source);
-  }
+  readonly #edited = new Map<string, string>();
 
   /** Replaces texts that must each occur once. */
   edit(path: string, ...changes: readonly (readonly [before: string, after: string])[]): void {
-    let source = readFileSync(join(this.#directory, path), 'utf8');
+    const file = join(root, path);
+    let source = this.#edited.get(file) ?? readFileSync(file, 'utf8');
     for (const [before, after] of changes) {
       expect(source.split(before), `${path}: ${before}`).to.have.length(2);
       source = source.replace(before, after);
     }
-    this.write(path, source);
+    this.#edited.set(file, source);
   }
 
-  /** Bundles the copy like tools/bundle.sh, which halves the cost of each start. Returns that executable. */
-  async bundle(): Promise<string> {
-    const outdir = join(this.#directory, 'dist/bundle');
+  /** Bundles the copy like tools/bundle.sh, so that its starts share their compiled code. Returns its executable. */
+  async bundle(directory: string): Promise<string> {
+    cpSync(join(root, 'package.json'), join(directory, 'package.json'));
+    symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
+    const outdir = join(directory, 'dist/bundle');
+    const common = { outdir, bundle: true, platform: 'node', target: 'node20.19', minifyWhitespace: true } as const;
+    await build({ ...common, entryPoints: [join(root, 'dist/daemon/launch.js')], format: 'esm' });
     await build({
-      entryPoints: [this.executable],
-      outdir,
-      bundle: true,
-      splitting: true,
-      format: 'esm',
-      platform: 'node',
+      ...common,
+      entryPoints: { daemon: join(root, 'dist/daemon/main.js') },
+      format: 'cjs',
+      supported: { 'dynamic-import': false },
       external: ['level', 'msgpackr'],
-      banner: { js: "const require=process.getBuiltinModule('module').createRequire(import.meta.url);" },
+      define: { 'import.meta.url': 'bundleUrl', 'import.meta.resolve': 'resolveImport' },
+      banner: { js: '(function(require,bundleUrl,resolveImport){' },
+      footer: { js: '})' },
+      plugins: [
+        {
+          name: 'edits',
+          setup: (bundler) => {
+            for (const [file, contents] of this.#edited)
+              bundler.onLoad({ filter: new RegExp(`${file.slice(root.length)}$`) }, () => ({ contents }));
+          },
+        },
+      ],
     });
-    return join(outdir, 'main.js');
+    return join(outdir, 'launch.js');
   }
 }

@@ -8,13 +8,10 @@ import { createClient, type QuorateClient } from '../../src/client/client.ts';
 import { inspectSnapshot } from '../../src/node/snapshot-file.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import { run } from '../daemon/run.ts';
-import { executable, freePorts, json, posting, quorate, served, until } from './dev-cluster.ts';
+import { executable, freePorts, json, posting, quorate, served, servedCommand, until, untilSlowly } from './dev-cluster.ts';
 import { ReleaseCopy } from './release-copy.ts';
 
-const appendKey = `import { accepted } from '../machine.js';
-import { command } from '../command.js';
-import { text } from '../field.js';
-export const appendKey = command({
+const appendKey = `export const appendKey = command({
     op: 'AppendKey',
     number: 1000,
     since: ${newestVersion + 1},
@@ -31,13 +28,13 @@ export const appendKey = command({
  * between nodes. With PLANTED in its environment it has a bug in `apply`.
  */
 function makeLaterRelease(directory: string): Promise<string> {
-  const release = new ReleaseCopy(directory);
-  release.write('dist/src/state/commands/append-key.js', appendKey);
+  const release = new ReleaseCopy();
+  release.edit('dist/src/state/commands/put-key.js', ['export const putKey', `${appendKey}export const putKey`]);
   release.edit('dist/src/state/versions.js', [`newestVersion = ${newestVersion};`, `newestVersion = ${newestVersion + 1};`]);
   release.edit(
     'dist/src/state/commands.js',
     ['    deleteSecret,\n', '    deleteSecret,\n    appendKey,\n'],
-    ['import { deleteSecret }', "import { appendKey } from './commands/append-key.js';\nimport { deleteSecret }"],
+    ['import { putKey }', 'import { appendKey, putKey }'],
   );
   release.edit('dist/src/core/link-versions.js', ['linkVersions = [2];', 'linkVersions = [3, 2];']);
   release.edit(
@@ -53,7 +50,7 @@ function makeLaterRelease(directory: string): Promise<string> {
     'keys.put(key, value,',
     "keys.put(key, key === 'planted' && process.env.PLANTED ? 'wrong' : value,",
   ]);
-  return release.bundle();
+  return release.bundle(directory);
 }
 
 /** Writes continuously, and records which writes were acknowledged. */
@@ -133,13 +130,13 @@ describe('end to end: two releases in one cluster', function () {
     await start(node, release, env);
   }
 
-  const cli = (...args: string[]) => run('--endpoints', founders().join(','), ...args);
+  const cli = (...args: string[]) => servedCommand('--endpoints', founders().join(','), ...args);
 
   /** The number of the node that `upgrade next` names. */
   async function next(...flags: string[]): Promise<number> {
-    const { code, out, err } = await cli('upgrade', 'next', '--wait', '30s', ...flags);
-    expect(code, err).to.equal(0);
-    return Number(/^node-(\d)\n$/.exec(out)?.[1]);
+    const { code, stdout, stderr } = await cli('upgrade', 'next', '--wait', '30s', ...flags);
+    expect(code, stderr).to.equal(0);
+    return Number(/^node-(\d)\n$/.exec(stdout)?.[1]);
   }
 
   const put = (node: number, key: string, value: string): Promise<Record<string, unknown>> =>
@@ -153,7 +150,11 @@ describe('end to end: two releases in one cluster', function () {
     await restart(canary, later, { PLANTED: 'yes' });
     await put(canary, 'planted', 'right');
     // The wrong state is now on its disk, so that a restart alone wouldn't mend it.
-    await (await fetch(`${urlOf(canary)}/v1/snapshot`)).arrayBuffer();
+    await until('a snapshot', async () => {
+      const answer = await fetch(`${urlOf(canary)}/v1/snapshot`);
+      await answer.arrayBuffer();
+      return answer.ok || undefined;
+    });
     const wrong = await valueAt(canary, 'planted');
     const judged = await cli('upgrade', 'check', '--since', '5m');
     const onward = await cli('upgrade', 'next', '--wait', '30s');
@@ -164,12 +165,12 @@ describe('end to end: two releases in one cluster', function () {
     const after = await cli('upgrade', 'check', '--since', '5m', '-o', 'json');
 
     expect(second.code).to.equal(8);
-    expect(second.err).to.contain(`node-${canary} has the permit`);
+    expect(second.stderr).to.contain(`node-${canary} has the permit`);
     expect([judged.code, onward.code]).to.deep.equal([8, 8]);
-    for (const { err } of [judged, onward]) expect(err).to.contain(`the state of node-${canary} differs`);
+    for (const { stderr } of [judged, onward]) expect(stderr).to.contain(`the state of node-${canary} differs`);
     expect([wrong, back, mended]).to.deep.equal(['wrong', canary, 'right']);
     expect(await json(`${urlOf(canary)}/v1/upgrade/vitals`)).to.deep.include({ repairedIndex: 0, crashes: [] });
-    expect(JSON.parse(after.out), after.out).to.have.nested.property('checks[0].verdict', 'ok');
+    expect(JSON.parse(after.stdout), after.stdout).to.have.nested.property('checks[0].verdict', 'ok');
   });
 
   it('goes forward node by node, the leader last and after a hand-over', async () => {
@@ -186,7 +187,7 @@ describe('end to end: two releases in one cluster', function () {
 
     expect([...upgraded, last]).to.have.members([1, 2, 3]);
     expect(roles).to.deep.equal(['follower', 'follower', 'follower']);
-    expect(early.code, early.err).to.equal(5);
+    expect(early.code, early.stderr).to.equal(5);
     expect(await put(upgraded[0] ?? 0, 'append/new', 'a')).to.include({ status: 409, code: 'upgrade_unfinished' });
   });
 
@@ -197,10 +198,10 @@ describe('end to end: two releases in one cluster', function () {
     await start(4, later, {}, '--name', 'node-4', '--join', urlOf(1), '--token', token, '--spare', ...ports);
     upgraded.push(4);
     const succeeded = (...args: string[]) =>
-      until(args.join(' '), () => cli(...args, '-o', 'json').then((outcome) => (outcome.code === 0 ? outcome : pause(200, undefined))));
+      untilSlowly(args.join(' '), () => cli(...args, '-o', 'json').then((outcome) => (outcome.code === 0 ? outcome : undefined)));
 
     await succeeded('member', 'exchange', `node-${old}`, 'node-4', '--learner');
-    const finished = JSON.parse((await succeeded('upgrade', 'finish')).out) as { version: number; members: { name: string }[] };
+    const finished = JSON.parse((await succeeded('upgrade', 'finish')).stdout) as { version: number; members: { name: string }[] };
 
     expect(finished.version).to.equal(newestVersion + 1);
     expect(finished.members.map(({ name }) => name)).to.have.members(upgraded.map((node) => `node-${node}`));
