@@ -19,6 +19,7 @@ import { CliError, exitCodes } from '../daemon/cli/errors.ts';
 const executable = fileURLToPath(new URL('../../bin/quorate.js', import.meta.url));
 
 interface MembersFlags {
+  readonly every: number;
   readonly clients: number;
   readonly seconds: number;
   readonly heartbeat: number;
@@ -36,6 +37,7 @@ function createTools(main: Context): Command {
     .command('members')
     .description('grow from 1 to 3 to 5 nodes and shrink to 1 under load: lost writes and longest pause')
     .option('--clients <n>', 'number of clients with one write in flight each', wholeNumber(1, 256), 8)
+    .option('--every <duration>', 'least time between two writes of a client, in milliseconds', duration, 0)
     .option('--seconds <n>', 'seconds between changes', wholeNumber(1, 3600), 3)
     .option('--heartbeat <duration>', "interval of the leader's heartbeats in milliseconds", duration, 100)
     .option('--election-timeout <duration>', 'time without a heartbeat until an election, in milliseconds', duration, 1000)
@@ -208,14 +210,14 @@ function addComparisons(bench: Command, context: Context, isJson: () => boolean)
 }
 
 async function benchMembers(
-  { clients, seconds, heartbeat: heartbeatMs, electionTimeout: electionTimeoutMs }: MembersFlags,
+  { clients, every: everyMs, seconds, heartbeat: heartbeatMs, electionTimeout: electionTimeoutMs }: MembersFlags,
   json: boolean,
   context: Context,
 ): Promise<void> {
   const members = await import('./members.ts');
   const print = (line: string): void => context.out(`${line}\n`);
   if (!json) print('nodes    seconds    writes  longest wait ms  repeated');
-  const options = { executable, clients, secondsPerPhase: seconds, heartbeatMs, electionTimeoutMs, interrupt: context.interrupt };
+  const options = { executable, clients, everyMs, secondsPerPhase: seconds, heartbeatMs, electionTimeoutMs, interrupt: context.interrupt };
   const total = await members.benchMembers(options, (figures) => {
     const { phase, seconds: took, acknowledged, longestWaitMs, repeated } = figures;
     const cells = [

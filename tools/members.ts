@@ -16,6 +16,8 @@ export interface MembersBench {
   readonly executable: string;
   /** Number of clients with one write in flight each. */
   readonly clients: number;
+  /** Least time from the start of a client's write to the start of its next one. */
+  readonly everyMs: number;
   /** Time between two changes of the cluster's size. */
   readonly secondsPerPhase: number;
   readonly heartbeatMs: number;
@@ -58,7 +60,7 @@ export async function benchMembers(options: MembersBench, report: (figures: Phas
     await cluster.up();
     const [loops, writers] = [new Loops(), new Writers(options.clients)];
     const clients = Array.from({ length: options.clients }, () => createClient({ endpoints: cluster.endpoints, timeoutMs: 5_000 }));
-    writers.start(loops, 0, async ({ lane, key, value }) => clients[lane]?.kv.put(key, value));
+    writers.start(loops, options.everyMs, async ({ lane, key, value }) => clients[lane]?.kv.put(key, value));
     const phase = async (name: string, change: () => Promise<void>): Promise<void> => {
       const [startedMs, acknowledged, repeated] = [performance.now(), writers.acknowledged, loops.repeated];
       await change();
@@ -195,7 +197,7 @@ class GrowingCluster {
       const found = await probe().catch((): false => false);
       if (found !== false) return found;
       if (performance.now() > endMs) throw new CliError(exitCodes.timeout, `waited ${changeMs / 1000} s for ${what}`);
-      await pause(50, this.#options.interrupt);
+      await pause(100, this.#options.interrupt);
       this.#options.interrupt.throwIfAborted();
     }
   }
