@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { AutopilotStatus } from '../../src/node/autopilot-status.ts';
 import { DevCluster, json, served, servedCommand, until } from './dev-cluster.ts';
 
-const flags = ['--heartbeat-ms', '50', '--election-timeout-ms', '1000', '--votes-auto-approve', 'autopilot,spare:*'];
+const flags = ['--votes-auto-approve', 'autopilot,spare:*'];
 
 describe('end to end: autopilot', function () {
   this.timeout(180_000);
@@ -34,8 +34,10 @@ describe('end to end: autopilot', function () {
     await up.votes('node-5', base);
     await up.dev('restart', dead);
     // The reason is the leader's. The roles and the history are the node's own, and it has yet to catch up.
-    const healed = await status('healthy', up.endpoints[dead - 1], ({ members }) =>
-      members.some(({ name, role }) => name === 'node-5' && role === 'voter'),
+    const healed = await status(
+      'healthy',
+      up.endpoints[dead - 1],
+      ({ members, history }) => history.length > 0 && members.some(({ name, role }) => name === 'node-5' && role === 'voter'),
     );
 
     const exchange = { old: `node-${dead}`, new: 'node-5' };

@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { createClient } from '../../src/client/client.ts';
 import { createWorker } from '../../src/client/worker.ts';
-import { DevCluster, json, putKey, quorate, until } from './dev-cluster.ts';
+import { DevCluster, inProcess, json, putKey, until } from './dev-cluster.ts';
 
 /** More kills for a long run: `KILLS=50 npx mocha -g 'kill -9'`. */
 const kills = Number(process.env['KILLS'] ?? '4');
@@ -77,7 +77,7 @@ describe('end to end: a cluster of real processes', function () {
       for (const [payload, id] of ids.entries()) {
         const answer = await until(`${id} of ${endpoint}`, async () => {
           const body = await json(`${endpoint}/v1/tasks/${id}`);
-          return body?.['status'] === 503 ? undefined : body;
+          return body?.['status'] === 503 || body?.['status'] === 504 ? undefined : body;
         });
         const { result, history = [] } = answer as { result?: number; history?: { state: string }[] };
         expect(result, JSON.stringify(answer)).to.equal(payload * 2);
@@ -109,7 +109,7 @@ describe('end to end: a cluster of real processes', function () {
     const file = join(cluster.directory, 'report.json');
     await cluster.dev('kill', 3);
 
-    const written = await quorate('--endpoints', cluster.endpoints[0] ?? '', 'debug', 'bundle', file);
+    const written = await inProcess('--endpoints', cluster.endpoints[0] ?? '', 'debug', 'bundle', file);
 
     expect(written.stdout).to.include(`wrote ${file}: 2 of 3 nodes; no answer from node-3`);
     const { nodes } = JSON.parse(readFileSync(file, 'utf8')) as { nodes: Record<string, Record<string, unknown>>[] };

@@ -9,6 +9,7 @@ import { expectDescribed } from '../api/described.ts';
 import { runWith } from '../daemon/run.ts';
 import { exitCodes } from '../../daemon/cli/errors.ts';
 import { freeRange } from '../../daemon/node/addresses.ts';
+import { codeOf } from '../../src/core/errors.ts';
 
 const execute = promisify(execFile);
 export const executable = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));
@@ -95,6 +96,17 @@ export const servedCommand = (...args: string[]): Promise<Outcome> =>
     const outcome = await inProcess(...args);
     return outcome.code === exitCodes.unavailable || outcome.code === exitCodes.timeout ? undefined : outcome;
   });
+
+const passing: ReadonlySet<string> = new Set(['no_quorum', 'no_leader', 'outcome_unknown']);
+
+/** The same for a call of the library. Also, no vote is opened until the node hears a quorum. */
+export const servedCall = <T>(call: () => Promise<T>): Promise<T> =>
+  until('a call to be served', () =>
+    call().catch((error: unknown) => {
+      if (passing.has(codeOf(error))) return undefined;
+      throw error;
+    }),
+  );
 
 /** Resolves when the node has acknowledged the write. */
 export async function putKey(endpoint: string | undefined, key: string, value: string): Promise<void> {

@@ -7,7 +7,6 @@ import { expect } from 'chai';
 import { Daemons } from './daemons.ts';
 import { DevCluster, freePorts, inProcess, json, putKey, servedCommand, until, untilSlowly } from './dev-cluster.ts';
 
-const fast = ['--heartbeat-ms', '50', '--election-timeout-ms', '500'];
 const benches = fileURLToPath(new URL('../../tools/main.js', import.meta.url));
 
 describe('end to end: members that come, move and go', function () {
@@ -42,7 +41,7 @@ describe('end to end: members that come, move and go', function () {
     const node = names.indexOf(name);
     const host = hosts[node] ?? '';
     const ports = ['--http-port', `${port + node}`, '--peer-port', `${port + 3 + node}`];
-    daemons.start(name, ['--http-host', host, '--peer-host', host, ...ports, ...fast, ...flags]);
+    daemons.start(name, ['--http-host', host, '--peer-host', host, ...ports, ...flags]);
   }
 
   async function joinNode(name: string, through: string): Promise<void> {
@@ -152,7 +151,7 @@ describe('end to end: a node that leaves', function () {
     });
 
   before(async () => {
-    cluster = await DevCluster.up(3, ...fast);
+    cluster = await DevCluster.up(3);
   });
 
   after(() => cluster.down());
@@ -188,7 +187,7 @@ describe('end to end: a node that leaves', function () {
   it('does not keep `dev up` from starting the others again', async () => {
     await inProcess('dev', 'down', '--dir', cluster.directory);
 
-    const up = await inProcess('dev', 'up', '--dir', cluster.directory, '--detach', ...fast);
+    const up = await inProcess('dev', 'up', '--dir', cluster.directory, '--detach');
 
     expect(up.code, up.stderr).to.equal(0);
     expect(up.stdout.match(/^node-\d/gm)).to.deep.equal(rest.map((node) => `node-${node}`));
@@ -199,7 +198,7 @@ describe('end to end: a cluster that grows and shrinks under load', function () 
   this.timeout(120_000);
 
   it('grows from one node to three and five and shrinks to one, and nothing acknowledged is lost', async () => {
-    const load = ['--clients', '4', '--seconds', '1', '--heartbeat', '50', '--election-timeout', '500'];
+    const load = ['--clients', '4', '--every', '100', '--seconds', '1'];
     const { stdout } = await promisify(execFile)(process.execPath, [benches, 'members', ...load, '-o', 'json']);
 
     const phases = stdout

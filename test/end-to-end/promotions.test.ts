@@ -2,9 +2,19 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createClient } from '../../src/client/index.ts';
-import { DevCluster, inProcess, json, type Outcome, post, posting, served, until, untilSlowly } from './dev-cluster.ts';
-
-const fast = ['--heartbeat-ms', '50', '--election-timeout-ms', '500'];
+import {
+  DevCluster,
+  inProcess,
+  json,
+  type Outcome,
+  post,
+  posting,
+  served,
+  servedCall,
+  servedCommand,
+  until,
+  untilSlowly,
+} from './dev-cluster.ts';
 
 interface Vote {
   readonly id: string;
@@ -39,14 +49,14 @@ describe('end to end: nodes that join and leave a guarded cluster whose policies
   let newcomer: string;
 
   before(async () => {
-    cluster = await DevCluster.up(4, ...fast, ...policy);
+    cluster = await DevCluster.up(4, ...policy);
     await cluster.leader();
     base = cluster.endpoints[0] ?? '';
   });
 
   after(() => cluster.down());
 
-  const run = (...args: string[]): Promise<Outcome> => inProcess('--endpoints', cluster.endpoints[1] ?? '', ...args);
+  const run = (...args: string[]): Promise<Outcome> => servedCommand('--endpoints', cluster.endpoints[1] ?? '', ...args);
   const inDirectory = (name: string): string => join(cluster.directory, name);
 
   /** Holds a vote of the members, and writes its certificate to a file. */
@@ -83,17 +93,17 @@ describe('end to end: nodes that join and leave a guarded cluster whose policies
       const opened = await post(`${base}/v1/votes`, { subject: 'deploy:web', timeoutMs: 600_000 });
       return typeof opened?.['id'] === 'string' ? opened['id'] : undefined;
     });
-    const waits = inProcess('--endpoints', base, 'vote', 'get', first, '--wait', '-o', 'json');
+    const waits = servedCommand('--endpoints', base, 'vote', 'get', first, '--wait', '-o', 'json');
 
-    newcomer = await cluster.join('node-5', others[0] ?? '', ...fast, ...policy);
+    newcomer = await cluster.join('node-5', others[0] ?? '', ...policy);
     const second = await until('the vote to go on', async () => {
       const vote = await json(`${others[1]}/v1/votes/${first}`);
       return vote?.['n'] === 5 ? String(vote['id']) : undefined;
     });
     await approveAt([base, ...others], first, second);
     const waited = await waits;
-    await inProcess('--endpoints', newcomer, 'vote', 'epoch', chain);
-    await inProcess('--endpoints', base, 'vote', 'cert', first, cert);
+    await servedCommand('--endpoints', newcomer, 'vote', 'epoch', chain);
+    await servedCommand('--endpoints', base, 'vote', 'cert', first, cert);
     const verified = await inProcess('vote', 'verify', cert, '--genesis', genesis, '--chain', chain, '--option', 'approve');
 
     expect(second).to.not.equal(first);
@@ -105,7 +115,7 @@ describe('end to end: nodes that join and leave a guarded cluster whose policies
   it('it has become a voter by itself, and the members of the next epoch are proven by the chain', async () => {
     await cluster.votes('node-5', newcomer);
     const chain = join(cluster.directory, 'first-chain.json');
-    const epoch = await inProcess('--endpoints', newcomer, 'vote', 'epoch', chain);
+    const epoch = await servedCommand('--endpoints', newcomer, 'vote', 'epoch', chain);
     const certificates = (JSON.parse(readFileSync(chain, 'utf8')) as { links: { certificate: string | null }[] }).links;
 
     expect(epoch.stdout).to.match(/^epoch 1, 5 members/);
@@ -115,7 +125,7 @@ describe('end to end: nodes that join and leave a guarded cluster whose policies
     const { nodeId } = (await json(`${newcomer}/v1/status`)) ?? {};
     await untilSlowly("an audit that counts the newcomer's signature", async () => {
       const log = `${chain}.${performance.now()}`;
-      await inProcess('--endpoints', base, 'audit', 'export', log);
+      await servedCommand('--endpoints', base, 'audit', 'export', log);
       return (await inProcess('audit', 'verify', log, ...trusted)).stdout.includes(String(nodeId)) || undefined;
     });
   });
@@ -123,7 +133,7 @@ describe('end to end: nodes that join and leave a guarded cluster whose policies
   it('a voter goes only by a certificate; the others vote on, and their certificates are verified offline by the chain', async () => {
     const last = String((await json(`${newcomer}/v1/status`))?.['nodeId']);
     const refused = await run('member', 'remove', 'node-5');
-    const wanted = await json(`${base}/v1/members/${last}`, { method: 'DELETE' });
+    const wanted = await served(`${base}/v1/members/${last}`, { method: 'DELETE' });
     const evict = await approve('evict.json', wanted as unknown as Wanted);
 
     const removed = await run('member', 'remove', 'node-5', '--certificate', evict);
@@ -145,7 +155,7 @@ describe('end to end: nodes that join and leave a guarded cluster whose policies
   });
 
   it('rejects an invalid certificate, and says so', async () => {
-    const decide = (body: unknown) => post(`${base}/v1/decisions`, body);
+    const decide = (body: unknown) => served(`${base}/v1/decisions`, posting(body));
 
     expect(await decide({ certificate: 'AAAA' })).to.include({ status: 400, code: 'bad_certificate' });
     expect(await decide({ certificate: '?' })).to.include({ status: 400, code: 'invalid_argument' });
@@ -154,9 +164,10 @@ describe('end to end: nodes that join and leave a guarded cluster whose policies
 
   it('keeps secrets that the members of the new epoch unlock', async () => {
     const client = createClient({ endpoints: cluster.endpoints });
-    await client.secrets.put('db', 'hush');
+    await servedCall(() => client.secrets.put('db', 'hush'));
 
-    const read = await client.secrets.read(await client.secrets.ask('db'), { waitMs: 30_000 });
+    const request = await servedCall(() => client.secrets.ask('db'));
+    const read = await servedCall(() => client.secrets.read(request, { waitMs: 30_000 }));
     client.close();
 
     expect(read).to.equal('hush');
@@ -166,7 +177,7 @@ describe('end to end: nodes that join and leave a guarded cluster whose policies
     const leader = await cluster.leader();
     const lost = (leader % 4) + 1;
     const [leading = '', left] = [cluster.endpoints[leader - 1], cluster.endpoints.filter((_, node) => node !== lost - 1)];
-    const learner = await cluster.join('node-6', leading, ...fast, '--role', 'learner');
+    const learner = await cluster.join('node-6', leading, '--role', 'learner');
     const nodeId = await until('the learner', async () => (await json(`${learner}/v1/status`))?.['nodeId']);
     const promote = (certificate?: unknown) => post(`${leading}/v1/members`, { nodeId, role: 'voter', certificate });
     const certificateFor = async (epoch: number, ask: () => ReturnType<typeof json>): Promise<unknown> => {
@@ -176,7 +187,7 @@ describe('end to end: nodes that join and leave a guarded cluster whose policies
       });
       const vote = await until('a quorum in this epoch', async () => {
         const answer = await post(`${leading}/v1/votes`, { kind, subject, payload, wait: 30_000 });
-        return answer?.['code'] === 'no_quorum' ? undefined : answer;
+        return answer?.['status'] === 503 ? undefined : answer;
       });
       expect(vote, JSON.stringify(vote)).to.include({ outcome: 'approve' });
       return vote['certificate'];
@@ -215,11 +226,11 @@ describe('end to end: a node that joins a guarded cluster without policies', fun
   afterEach(() => cluster?.down());
 
   it("waits for people's ballots if no policy decides; the leader at that time makes the change", async () => {
-    const up = await DevCluster.up(4, ...fast);
+    const up = await DevCluster.up(4);
     cluster = up;
     const first = await up.leader();
     const others = up.endpoints.filter((_, node) => node !== first - 1);
-    const newcomer = await up.join('node-5', others[0] ?? '', ...fast);
+    const newcomer = await up.join('node-5', others[0] ?? '');
     const open = await until('the vote to be open everywhere', async () => {
       const ids = new Set<string>();
       for (const endpoint of others) {
@@ -229,7 +240,7 @@ describe('end to end: a node that joins a guarded cluster without policies', fun
       }
       return ids.size === 1 ? [...ids][0] : undefined;
     });
-    const before = (await json(`${newcomer}/v1/status`))?.['role'];
+    const before = (await served(`${newcomer}/v1/status`))['role'];
 
     await up.dev('kill', first);
     await approveAt(others, open);

@@ -7,7 +7,7 @@ import { expect } from 'chai';
 import { createClient } from '../../src/client/client.ts';
 import { expectDescribed } from '../api/described.ts';
 import { type Ended, runWith } from '../daemon/run.ts';
-import { executable, freePorts, json, posting, putKey, served, until } from './dev-cluster.ts';
+import { executable, freePorts, json, posting, putKey, served, servedCommand, until } from './dev-cluster.ts';
 
 describe('end to end: disaster recovery', function () {
   this.timeout(120_000);
@@ -25,15 +25,14 @@ describe('end to end: disaster recovery', function () {
   const ready = (node: number) => until(`node ${node}`, async () => (await json(`${url(node)}/readyz`))?.['status'] === 'ok' || undefined);
 
   async function ok(...args: string[]): Promise<string> {
-    const { code, out, err } = await cli(...args);
-    expect(code, out + err).to.equal(0);
-    return out.trim();
+    const { code, stdout, stderr } = await servedCommand('--endpoints', url(1), ...args);
+    expect(code, stdout + stderr).to.equal(0);
+    return stdout.trim();
   }
 
   function start(...nodes: number[]): void {
-    const flags = ['--heartbeat-ms', '50', '--election-timeout-ms', '500'];
     for (const node of nodes)
-      daemons.set(node, spawn(process.execPath, [executable, 'start', '--data-dir', dataDir(node), ...flags], { stdio: 'ignore' }));
+      daemons.set(node, spawn(process.execPath, [executable, 'start', '--data-dir', dataDir(node)], { stdio: 'ignore' }));
   }
 
   async function kill(...nodes: number[]): Promise<void> {
@@ -75,14 +74,14 @@ describe('end to end: disaster recovery', function () {
   });
 
   it('check misses a copy until one is saved', async () => {
-    const before = await cli('dr', 'check');
+    const before = await servedCommand('--endpoints', url(1), 'dr', 'check');
     mkdirSync(path('copies'));
     await ok('snapshot', 'save', path('copies', 'z.snap'));
     await putKey(url(1), 'later', 'v');
     const { stateHash } = JSON.parse(await ok('snapshot', 'save', path('copies', 'a.snap'), '-o', 'json'));
 
     expect(before.code).to.equal(8);
-    expect(before.out).to.contain('missing: no copy');
+    expect(before.stdout).to.contain('missing: no copy');
     expect(await ok('dr', 'check')).to.contain(stateHash);
   });
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DevCluster, inProcess, json, served, until } from './dev-cluster.ts';
+import { DevCluster, inProcess, json, served, servedCommand, until } from './dev-cluster.ts';
 
 const put = (url: string, body: unknown) =>
   served(url, { method: 'PUT', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
@@ -34,7 +34,7 @@ describe('end to end: regions', function () {
 
   it('refuses a layout that would not survive, and moves the leader by one that does', async () => {
     const refused = await put(`${at(3)}/v1/layout`, { survive: 'region', voters: { a: 2, b: 1 } });
-    const set = await inProcess('layout', 'set', '--leaders', 'c,b', '--endpoints', at(2));
+    const set = await servedCommand('layout', 'set', '--leaders', 'c,b', '--endpoints', at(2));
 
     expect(refused).to.include({ code: 'invalid_argument' });
     expect(set.stdout).to.contain('survive region, voters a=1,b=1,c=1, leaders c,b');

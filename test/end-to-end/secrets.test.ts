@@ -7,9 +7,9 @@ import { askForSecret, putSecret, readSecret } from '../../src/client/secrets.ts
 import { Http } from '../../src/client/http.ts';
 import { realSurroundings } from '../../src/client/surroundings.ts';
 import { QuorateError } from '../../src/core/errors.ts';
-import { DevCluster, inProcess, json, type Outcome, until } from './dev-cluster.ts';
+import { DevCluster, inProcess, json, type Outcome, served, servedCall, servedCommand, until, untilSlowly } from './dev-cluster.ts';
 
-const flags = ['--heartbeat-ms', '50', '--election-timeout-ms', '500', '--votes-auto-approve', 'secret-unlock'];
+const flags = ['--votes-auto-approve', 'secret-unlock'];
 const value = 'correct horse battery staple';
 
 /** Empty if a running node has deleted or renamed the file meanwhile. */
@@ -38,15 +38,6 @@ const codeOf = (work: Promise<unknown>): Promise<string> =>
     (error: unknown) => (error instanceof QuorateError ? error.code : String(error)),
   );
 
-/** No vote is opened until the node hears a quorum. With one of four members down, that takes all others. */
-const withQuorum = <T>(ask: () => Promise<T>): Promise<T> =>
-  until('a quorum', () =>
-    ask().catch((error: unknown) => {
-      if (error instanceof QuorateError && error.code === 'no_quorum') return undefined;
-      throw error;
-    }),
-  );
-
 describe('end to end: secrets that no node can read', function () {
   this.timeout(180_000);
   let cluster: DevCluster;
@@ -71,16 +62,16 @@ describe('end to end: secrets that no node can read', function () {
 
   const http = (node: number): Http =>
     new Http({ endpoints: [cluster.endpoints[node] ?? ''], timeoutMs: 10_000, surroundings: realSurroundings });
-  const run = (...args: string[]): Promise<Outcome> => inProcess('--endpoints', cluster.endpoints[1] ?? '', ...args);
+  const run = (...args: string[]): Promise<Outcome> => servedCommand('--endpoints', cluster.endpoints[1] ?? '', ...args);
 
   it('puts a value, asks for it, and reads it at another node; it is in no file and no answer of any node', async () => {
     const put = await run('secret', 'put', 'db', `@${join(home, 'value')}`, '--genesis', genesis);
-    const request = await withQuorum(() => askForSecret(http(2), 'db'));
-    const read = await readSecret(http(3), request, 30_000);
+    const request = await servedCall(() => askForSecret(http(2), 'db'));
+    const read = await servedCall(() => readSecret(http(3), request, 30_000));
     const snapshot = await run('snapshot', 'save', join(home, 'backup'));
     const answers = await Promise.all(
       ['/v1/secrets', '/v1/secrets/db', '/v1/decisions', '/v1/votes', '/v1/seal-keys'].map(async (path) =>
-        JSON.stringify(await json(`${cluster.endpoints[0]}${path}`)),
+        JSON.stringify(await served(`${cluster.endpoints[0]}${path}`)),
       ),
     );
 
@@ -95,10 +86,11 @@ describe('end to end: secrets that no node can read', function () {
 
   it('needs only N - F members', async () => {
     const client = createClient({ endpoints: cluster.endpoints.slice(0, 3) });
-    await client.secrets.put('few', value, { genesis: readFileSync(genesis) });
+    await servedCall(() => client.secrets.put('few', value, { genesis: readFileSync(genesis) }));
     await cluster.dev('kill', 4);
 
-    const read = await client.secrets.read(await withQuorum(() => client.secrets.ask('few')), { waitMs: 30_000 });
+    const request = await servedCall(() => client.secrets.ask('few'));
+    const read = await servedCall(() => client.secrets.read(request, { waitMs: 30_000 }));
     client.close();
     await cluster.dev('restart', 4);
     await until('node-4 to serve', async () => (await json(`${cluster.endpoints[3]}/readyz`))?.['status'] === 'ok' || undefined);
@@ -107,13 +99,13 @@ describe('end to end: secrets that no node can read', function () {
   });
 
   it('is refused to a request that the members did not approve, and to one about an older value', async () => {
-    await putSecret(http(0), 'two', value);
-    const request = await askForSecret(http(0), 'two');
-    const other = await askForSecret(http(0), 'few');
-    await putSecret(http(0), 'two', 'another');
+    await servedCall(() => putSecret(http(0), 'two', value));
+    const request = await servedCall(() => askForSecret(http(0), 'two'));
+    const other = await servedCall(() => askForSecret(http(0), 'few'));
+    await servedCall(() => putSecret(http(0), 'two', 'another'));
 
-    expect(await codeOf(readSecret(http(1), request, 30_000))).to.equal('version_mismatch');
-    expect(await codeOf(readSecret(http(1), { ...other, name: 'two' }, 30_000))).to.equal('bad_certificate');
+    expect(await codeOf(servedCall(() => readSecret(http(1), request, 30_000)))).to.equal('version_mismatch');
+    expect(await codeOf(servedCall(() => readSecret(http(1), { ...other, name: 'two' }, 30_000)))).to.equal('bad_certificate');
   });
 
   it('takes a value from a file only, and tells how to read one', async () => {
@@ -134,23 +126,21 @@ describe('end to end: secrets that no node can read', function () {
         return items?.every(({ problem }) => problem === null) || undefined;
       });
 
-    const joined: string[] = [];
-    for (const [newcomer, former] of [
-      ['node-5', 4],
-      ['node-6', 3],
-    ] as const) {
-      const url = await cluster.join(newcomer, first, ...flags);
-      joined.push(url);
-      await cluster.votes(newcomer, url);
-      await isShared();
-      const removed = await inProcess('--endpoints', first, 'member', 'remove', `node-${former}`);
-      expect(removed.code, removed.stderr).to.equal(0);
-      await isShared();
-      await cluster.dev('kill', former);
-    }
-    await cluster.dev('kill', 2);
+    const names = ['node-5', 'node-6'];
+    const joined = await Promise.all(names.map((name) => cluster.join(name, first, ...flags)));
+    for (const name of names) await cluster.votes(name, first);
+    await isShared();
+    // A removal whose answer was lost may have been made. Then the next one finds no such member.
+    for (const name of ['node-4', 'node-3'])
+      await untilSlowly(
+        `${name} to be removed`,
+        async () => [0, 3].includes((await inProcess('--endpoints', first, 'member', 'remove', name)).code) || undefined,
+      );
+    await isShared();
+    for (const node of [4, 3, 2]) await cluster.dev('kill', node);
     const rest = createClient({ endpoints: [first, ...joined] });
-    const read = await rest.secrets.read(await withQuorum(() => rest.secrets.ask('db')), { waitMs: 30_000 });
+    const request = await servedCall(() => rest.secrets.ask('db'));
+    const read = await servedCall(() => rest.secrets.read(request, { waitMs: 30_000 }));
     rest.close();
 
     expect(read).to.equal(value);

@@ -4,9 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createClient } from '../../src/client/client.ts';
-import { DevCluster, executable, freePorts, inProcess, json, type Outcome, served, until } from './dev-cluster.ts';
+import { DevCluster, executable, freePorts, inProcess, json, type Outcome, served, servedCommand, until } from './dev-cluster.ts';
 
-const fast = ['--heartbeat-ms', '50', '--election-timeout-ms', '500'];
 const sentence = 'I accept that acknowledged work may be lost';
 
 /** Runs the executable and types a line into it. */
@@ -33,12 +32,22 @@ describe('end to end: snapshot files, and the way back after the loss of a major
 
   before(async () => {
     directory = mkdtempSync(join(tmpdir(), 'quorate-snapshot-'));
-    cluster = await DevCluster.up(3, ...fast);
+    cluster = await DevCluster.up(3);
     await cluster.leader();
     const client = createClient({ endpoints: cluster.endpoints, timeoutMs: 30_000 });
     await Promise.all(Array.from({ length: 200 }, (_, i) => client.kv.put(`key-${i}`, `value-${i}`)));
     client.close();
-    const task = await inProcess('--endpoints', cluster.endpoints.join(','), 'task', 'submit', 'sum', '--id', 'kept', '--payload', '[1,2]');
+    const task = await servedCommand(
+      '--endpoints',
+      cluster.endpoints.join(','),
+      'task',
+      'submit',
+      'sum',
+      '--id',
+      'kept',
+      '--payload',
+      '[1,2]',
+    );
     expect(task.code, task.stderr).to.equal(0);
   });
 
@@ -49,7 +58,7 @@ describe('end to end: snapshot files, and the way back after the loss of a major
   });
 
   async function start(dataDir: string, ...flags: string[]): Promise<ChildProcess> {
-    const child = spawn(process.execPath, [executable, 'start', '--data-dir', dataDir, ...fast, ...flags], { stdio: 'ignore' });
+    const child = spawn(process.execPath, [executable, 'start', '--data-dir', dataDir, ...flags], { stdio: 'ignore' });
     started.push(child);
     return child;
   }
@@ -68,7 +77,7 @@ describe('end to end: snapshot files, and the way back after the loss of a major
     const dataDir = join(directory, 'restored');
     const port = await freePorts(2);
 
-    const saved = await inProcess('--endpoints', cluster.endpoints.join(','), 'snapshot', 'save', file, '-o', 'json');
+    const saved = await servedCommand('--endpoints', cluster.endpoints.join(','), 'snapshot', 'save', file, '-o', 'json');
     const inspected = await inProcess('snapshot', 'inspect', file, '-o', 'json');
     const ports = ['--http-port', String(port), '--peer-port', String(port + 1)];
     const restored = await inProcess('snapshot', 'restore', file, '--data-dir', dataDir, ...ports, '-o', 'json');
@@ -97,7 +106,7 @@ describe('end to end: snapshot files, and the way back after the loss of a major
 
   it('a damaged file is refused, wherever the damage is', async () => {
     const file = join(directory, 'whole.snapshot');
-    await inProcess('--endpoints', cluster.endpoints.join(','), 'snapshot', 'save', file);
+    await servedCommand('--endpoints', cluster.endpoints.join(','), 'snapshot', 'save', file);
     const bytes = readFileSync(file);
     const damaged = {
       'a flipped bit in the middle': Buffer.from(bytes).fill(
@@ -126,7 +135,7 @@ describe('end to end: snapshot files, and the way back after the loss of a major
     const file = join(directory, 'precious');
     writeFileSync(file, 'precious');
 
-    const saved = await inProcess('--endpoints', cluster.endpoints.join(','), 'snapshot', 'save', file);
+    const saved = await servedCommand('--endpoints', cluster.endpoints.join(','), 'snapshot', 'save', file);
 
     expect(saved.code).to.equal(1);
     expect(readFileSync(file, 'utf8')).to.equal('precious');
