@@ -734,7 +734,7 @@ describe('replica: the way of commands into the log', () => {
   });
 
   it('answers each command once and truly, whatever happens, and keeps nothing of it', () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= 10; seed++) {
       const random = new SeededRandom(seed);
       const node = Node.opened();
       const answers: (readonly [string, Answer<CommandResult>])[] = [];

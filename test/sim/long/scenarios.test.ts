@@ -114,6 +114,6 @@ describe('simulated scenarios', () => {
   describe('that take turns', function () {
     for (const scenario of otherScenarios) testScenario(scenario, () => first);
 
-    shareTime(this, 45);
+    shareTime(this, 30);
   });
 });

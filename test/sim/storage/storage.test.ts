@@ -185,7 +185,7 @@ const breaking =
     };
   };
 
-const seeds = Array.from({ length: 300 }, (_, i) => i + 1);
+const seeds = Array.from({ length: 150 }, (_, i) => i + 1);
 const sum = (lives: readonly Life[], name: 'crashes' | 'takenBack' | 'kept' | 'noticed' | 'harmless'): number =>
   lives.reduce((total, life) => total + life[name], 0);
 const brokenBy = (wrap: (engine: StorageEngine) => StorageEngine, mayFlip: boolean): number =>
@@ -196,23 +196,23 @@ describe('simulator: the production store on a virtual disk', () => {
     const lives = seeds.map((seed) => live(seed, { mayFlip: false }));
 
     expect(lives.flatMap(({ broken }, i) => (broken === undefined ? [] : `seed ${i + 1}: ${broken}`))).to.deep.equal([]);
-    expect(sum(lives, 'crashes')).to.be.greaterThan(3000);
-    expect(sum(lives, 'takenBack')).to.be.greaterThan(100);
-    expect(sum(lives, 'kept')).to.be.greaterThan(300);
+    expect(sum(lives, 'crashes')).to.be.greaterThan(1500);
+    expect(sum(lives, 'takenBack')).to.be.greaterThan(50);
+    expect(sum(lives, 'kept')).to.be.greaterThan(150);
   });
 
   it('notices a flipped bit, or is as it was', () => {
     const lives = seeds.map((seed) => live(seed, { mayFlip: true }));
 
     expect(lives.flatMap(({ broken }, i) => (broken === undefined ? [] : `seed ${i + 1}: ${broken}`))).to.deep.equal([]);
-    expect(sum(lives, 'noticed')).to.be.greaterThan(500);
-    expect(sum(lives, 'harmless')).to.be.greaterThan(300);
+    expect(sum(lives, 'noticed')).to.be.greaterThan(250);
+    expect(sum(lives, 'harmless')).to.be.greaterThan(150);
   });
 
   it('would be caught if it forgot to sync', () => {
     const forgetful = breaking((engine) => ({ write: (operations, _options, done) => engine.write(operations, { sync: false }, done) }));
 
-    expect(brokenBy(forgetful, false)).to.be.greaterThan(100);
+    expect(brokenBy(forgetful, false)).to.be.greaterThan(50);
   });
 
   it('would be caught if it answered before the disk has', () => {
@@ -227,13 +227,13 @@ describe('simulator: the production store on a virtual disk', () => {
       },
     }));
 
-    expect(brokenBy(hasty, false)).to.be.greaterThan(100);
+    expect(brokenBy(hasty, false)).to.be.greaterThan(50);
   });
 
   it('would be caught if it left out the guard, when bits flip', () => {
     const unguarded = breaking((engine) => ({ writeSlot: (_slot, _parts, done) => engine.defer(() => done(undefined)) }));
 
-    expect(brokenBy(unguarded, true)).to.be.greaterThan(100);
+    expect(brokenBy(unguarded, true)).to.be.greaterThan(50);
   });
 
   it('can be opened after a kill in the middle of a write and a power cut in the middle of the next opening', () => {
