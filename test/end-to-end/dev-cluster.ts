@@ -43,12 +43,12 @@ export async function inProcess(...args: string[]): Promise<Outcome> {
 /** Polls until the probe returns a value. Fails after a minute, far longer than any healthy run takes. */
 export async function until<T>(what: string, probe: () => Promise<T | undefined> | T | undefined): Promise<T> {
   const endMs = performance.now() + 60_000;
-  for (;;) {
+  for (let pauseMs = 10; ; pauseMs = Math.min(100, pauseMs + 2)) {
     const found = await probe();
     if (found !== undefined) return found;
     if (performance.now() > endMs) throw new Error(`waited a minute for ${what}`);
     // A tight loop would take the processor from the process that it waits for.
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
 }
 
