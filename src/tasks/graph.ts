@@ -25,7 +25,10 @@ export class TaskGraph {
   );
   /** Ended tasks whose end has yet to reach a successor. */
   readonly #due = new SortedList<StoredTask>(byCreation);
-  /** How many unfinished tasks name each task, also those that no longer wait for it. */
+  /**
+   * How many unfinished tasks name each task, also those that no longer wait for it. A count of 0 stays until its task
+   * is removed: a key that is deleted and set again and again makes a large map slow (`SteadyMap`).
+   */
   readonly #names = new Map<TaskId, number>();
   #size = 0;
 
@@ -34,8 +37,12 @@ export class TaskGraph {
     return this.#size;
   }
 
-  isNamed({ id }: Task): boolean {
-    return this.#size > 0 && this.#names.has(id);
+  isNamed(task: Task): boolean {
+    return this.#size > 0 && this.namesOf(task) > 0;
+  }
+
+  namesOf({ id }: Task): number {
+    return this.#names.get(id) ?? 0;
   }
 
   /** The edges of the tasks that wait for this one. */
@@ -57,11 +64,14 @@ export class TaskGraph {
     return first !== undefined && isDecidedBy(first.task, before);
   }
 
-  countName({ id }: Task, change: 1 | -1): void {
-    const count = (this.#names.get(id) ?? 0) + change;
-    if (count === 0) this.#names.delete(id);
-    else this.#names.set(id, count);
+  countName(task: Task, change: 1 | -1): void {
+    this.#names.set(task.id, this.namesOf(task) + change);
     this.#size += change;
+  }
+
+  /** Called when a task is removed. */
+  forget({ id }: Task): void {
+    this.#names.delete(id);
   }
 
   add(edge: Edge): void {

@@ -288,6 +288,7 @@ export class TaskTable {
     this.#unlink(task);
     this.#all.delete(task);
     this.#tasks.delete(task.id);
+    this.graph.forget(task);
     if (task.extras?.correlation !== undefined) this.#correlated.delete(task);
     if (this.of(task.queue).isEmpty) this.#byQueue.delete(task.queue);
     this.restorePurged(task.id, { digest: task.digest, state: task.state, ts });
@@ -331,9 +332,11 @@ export class TaskTable {
     if (key !== undefined) this.#pending.keys.setLive(task, isLive);
     const beforeOf = (id: TaskId): StoredTask => defined(this.#tasks.get(id), 'a predecessor of an unfinished task exists');
     for (const before of after.map(beforeOf)) {
-      if (isTerminal(before.state)) this.#keepEnded(before, -1);
+      // Only the first name and the last change how it is kept. Thousands of tasks may name the same 256.
+      const isMoved = isTerminal(before.state) && this.graph.namesOf(before) === (isLive ? 0 : 1);
+      if (isMoved) this.#keepEnded(before, -1);
       this.graph.countName(before, isLive ? 1 : -1);
-      if (isTerminal(before.state)) this.#keepEnded(before, 1);
+      if (isMoved) this.#keepEnded(before, 1);
     }
     for (const before of waitsFor.map(beforeOf)) this.graph[isLive ? 'add' : 'delete']({ before, task });
   }

@@ -190,7 +190,8 @@ const lengthOf = (texts: readonly (string | undefined)[]): number => texts.reduc
 export function needsLength({ requires, extras }: Pick<Task, 'requires' | 'extras'>): number {
   if (extras === undefined) return lengthOf(requires);
   const { title, key, correlation, traceparent, baggage, after = [], labels = {} } = extras;
-  return lengthOf([...requires, title, key, correlation, traceparent, baggage, ...after, ...Object.entries(labels).flat()]);
+  const own = lengthOf([title, key, correlation, traceparent, baggage]);
+  return own + lengthOf(requires) + lengthOf(after) + lengthOf(Object.keys(labels)) + lengthOf(Object.values(labels));
 }
 
 /** The same with its error. */

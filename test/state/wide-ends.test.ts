@@ -30,3 +30,25 @@ describe('a task with many successors', () => {
     expect(log.state.tasks.counts().blocked).to.equal(0);
   });
 });
+
+describe('an ended task that many others name', () => {
+  it('is measured for the first and the last of them only', () => {
+    const log = new WorkLog();
+    let reads = 0;
+    const labels = {
+      get counted(): string {
+        reads++;
+        return 'label';
+      },
+    };
+    log.submit('root', { labels });
+    log.starts('root');
+    log.complete('root');
+    log.submit('first', { after: ['root'] });
+    reads = 0;
+    for (let k = 0; k < 10; k++) log.failNew(`s${k}`, 'a1', { after: ['root'] });
+    expect([reads, log.state.tasks.ended.size]).to.deep.equal([0, 0]);
+    log.must({ op: 'CancelTask', task: taskId('first') });
+    expect([log.state.tasks.ended.size, log.state.tasks.liveOtherText]).to.deep.equal([2, 0]);
+  });
+});
