@@ -1,5 +1,7 @@
 import { assert, defined } from '../core/assert.ts';
 import type { AgentId } from '../core/ids.ts';
+import { SteadyMap } from '../core/steady-map.ts';
+import { type SetView, SteadySet } from '../core/steady-set.ts';
 import { byText } from '../core/text-order.ts';
 import type { Agent, AgentState } from './agent.ts';
 import { SortedList } from './sorted-list.ts';
@@ -16,17 +18,17 @@ export interface RegistryQuery {
   readonly state?: AgentState | undefined;
 }
 
-const noAgents: ReadonlySet<AgentId> = new Set();
+const noAgents: SetView<AgentId> = new Set();
 
 /**
  * Indexes agents by capability and by swarm. A query for several capabilities starts from the smallest set, so its cost
  * doesn't depend on the total number of agents.
  */
 export class CapabilityIndex {
-  readonly #byCapability = new Map<string, Set<AgentId>>();
-  readonly #bySwarm = new Map<string, Set<AgentId>>();
+  readonly #byCapability = new SteadyMap<string, SteadySet<AgentId>>();
+  readonly #bySwarm = new SteadyMap<string, SteadySet<AgentId>>();
   readonly #swarms = new SortedList<string>((a, b) => (a < b ? -1 : a > b ? 1 : 0));
-  readonly #sorted = new WeakMap<ReadonlySet<AgentId>, SortedList<AgentId>>();
+  readonly #sorted = new WeakMap<SetView<AgentId>, SortedList<AgentId>>();
 
   add(agent: Agent): void {
     for (const capability of agent.capabilities) this.#put(this.#byCapability, capability, agent.id);
@@ -38,17 +40,17 @@ export class CapabilityIndex {
     for (const swarm of new Set(agent.swarms)) if (this.#take(this.#bySwarm, swarm, agent.id)) this.#swarms.delete(swarm);
   }
 
-  withCapability(capability: string): ReadonlySet<AgentId> {
+  withCapability(capability: string): SetView<AgentId> {
     return this.#byCapability.get(capability) ?? noAgents;
   }
 
-  inSwarm(swarm: string): ReadonlySet<AgentId> {
+  inSwarm(swarm: string): SetView<AgentId> {
     return this.#bySwarm.get(swarm) ?? noAgents;
   }
 
-  /** Agents by capability, for listings and metrics. */
-  capabilities(): ReadonlyMap<string, ReadonlySet<AgentId>> {
-    return this.#byCapability;
+  /** The capabilities that agents have, in any order. */
+  capabilities(): Iterable<string> {
+    return this.#byCapability.keys();
   }
 
   /** The names of swarms after `name`, in order. There may be millions. */
@@ -66,7 +68,7 @@ export class CapabilityIndex {
    * The smallest set that contains every agent with these capabilities in this swarm. Undefined if the query names
    * none.
    */
-  rarest(all: readonly string[], swarm: string | undefined): ReadonlySet<AgentId> | undefined {
+  rarest(all: readonly string[], swarm: string | undefined): SetView<AgentId> | undefined {
     let smallest = swarm === undefined ? undefined : this.inSwarm(swarm);
     for (const capability of all) {
       const set = this.withCapability(capability);
@@ -83,7 +85,7 @@ export class CapabilityIndex {
   }
 
   /** A set of this index in the order of ids. It is sorted for the first query, and kept in order from then on. */
-  sorted(set: ReadonlySet<AgentId>): SortedList<AgentId> {
+  sorted(set: SetView<AgentId>): SortedList<AgentId> {
     const known = this.#sorted.get(set);
     if (known !== undefined) return known;
     const list = new SortedList<AgentId>(byText);
@@ -93,21 +95,20 @@ export class CapabilityIndex {
   }
 
   /** Returns true if the name is new. */
-  #put(index: Map<string, Set<AgentId>>, name: string, agent: AgentId): boolean {
-    const set = index.get(name);
-    if (set === undefined) index.set(name, new Set([agent]));
-    else if (!set.has(agent)) {
-      set.add(agent);
-      this.#sorted.get(set)?.add(agent);
-    }
-    return set === undefined;
+  #put(index: SteadyMap<string, SteadySet<AgentId>>, name: string, agent: AgentId): boolean {
+    const known = index.get(name);
+    const set = known ?? new SteadySet<AgentId>();
+    if (known === undefined) index.set(name, set);
+    if (set.add(agent)) this.#sorted.get(set)?.add(agent);
+    return known === undefined;
   }
 
   /** Returns true if the name is gone. */
-  #take(index: Map<string, Set<AgentId>>, name: string, agent: AgentId): boolean {
+  #take(index: SteadyMap<string, SteadySet<AgentId>>, name: string, agent: AgentId): boolean {
     const set = defined(index.get(name), 'a registered agent is in the index');
     assert(set.delete(agent), 'a registered agent is in the index');
     this.#sorted.get(set)?.delete(agent);
-    return set.size === 0 && index.delete(name);
+    if (set.size === 0) index.delete(name);
+    return set.size === 0;
   }
 }

@@ -1,6 +1,7 @@
 import { assert, defined } from '../core/assert.ts';
 import type { AgentId, LogIndex } from '../core/ids.ts';
 import { objectOf } from '../core/object-of.ts';
+import { type SetView, SteadySet } from '../core/steady-set.ts';
 import { type Agent, type AgentState, type Breaker, type Registration, registrationLength } from './agent.ts';
 import { CapabilityIndex, type RegistryQuery } from './capability-index.ts';
 import { Former, type Frozen } from './former.ts';
@@ -27,7 +28,7 @@ export class Registry {
   readonly #index = new CapabilityIndex();
   readonly #former = new Former<AgentId, Agent>();
   /** The agents that are up, and an index of them alone: tens of thousands may be down. */
-  readonly #up = new Set<AgentId>();
+  readonly #up = new SteadySet<AgentId>();
   readonly #upIndex = new CapabilityIndex();
   /** The agents that are down, in the order of their registration. */
   readonly #down = new SortedList<Agent>((a, b) => a.registeredIndex - b.registeredIndex || byId(a.id, b.id));
@@ -84,7 +85,7 @@ export class Registry {
    * The smallest known set that contains all agents with these capabilities in this swarm, and perhaps others.
    * Undefined means all agents.
    */
-  rarest(requires: readonly string[], swarm: string | undefined): ReadonlySet<AgentId> | undefined {
+  rarest(requires: readonly string[], swarm: string | undefined): SetView<AgentId> | undefined {
     return this.#index.rarest(requires, swarm);
   }
 
@@ -131,17 +132,13 @@ export class Registry {
   }
 
   /** Members of a swarm, in any state. */
-  inSwarm(name: string): ReadonlySet<AgentId> {
+  inSwarm(name: string): SetView<AgentId> {
     return this.#index.inSwarm(name);
-  }
-
-  capabilities(): ReadonlyMap<string, ReadonlySet<AgentId>> {
-    return this.#index.capabilities();
   }
 
   /** The capabilities of the agents that are up, in any order. */
   upCapabilities(): Iterable<string> {
-    return this.#upIndex.capabilities().keys();
+    return this.#upIndex.capabilities();
   }
 
   /** The agent that was registered first among those that are down. It is removed first when room is needed. */
@@ -297,7 +294,7 @@ export class Registry {
     return [...few].filter((id) => !isEarlier(id)).toSorted(byId);
   }
 
-  #union(capabilities: readonly string[]): ReadonlySet<AgentId> | undefined {
+  #union(capabilities: readonly string[]): SetView<AgentId> | undefined {
     if (capabilities.length === 0) return undefined;
     const union = new Set<AgentId>();
     for (const capability of capabilities) for (const id of this.#index.withCapability(capability)) union.add(id);
