@@ -281,8 +281,11 @@ export class ClientConnection {
     this.#requests.set(id, wait);
     const answer = (value: unknown): void => end([id, 0, value]);
     const fail = (error: unknown): void => end(failureReply(id, failureOf(error)));
-    if (kind === 'get') this.#get(id, new FieldReader(args), answer, fail);
-    else this.#serve(id, kind, new FieldReader(args), wait?.signal).then(answer, fail);
+    const fields = new FieldReader(args);
+    if (kind === 'get') this.#get(id, fields, answer, fail);
+    else this.#serve(id, kind, fields, wait?.signal).then(answer, fail);
+    // Each kind reads all its fields before it waits.
+    fields.close();
   }
 
   /** Reads a key. Promises would take a fifth of its time. */

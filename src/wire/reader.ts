@@ -8,7 +8,7 @@ import { maxNameLength } from '../state/bounds.ts';
  * then check `ok`. An invalid field returns a harmless value.
  */
 export class FieldReader {
-  readonly #fields: readonly unknown[];
+  #fields: readonly unknown[];
   #next = 0;
   #ok = true;
 
@@ -24,6 +24,13 @@ export class FieldReader {
 
   reject(): void {
     this.#ok = false;
+  }
+
+  /** Drops the fields, which may take far more memory than what was read of them. `ok` stays as it is. */
+  close(): void {
+    this.#ok = this.ok;
+    this.#fields = [];
+    this.#next = 0;
   }
 
   /** Returns the next field without reading it, to choose a layout. */

@@ -7,7 +7,8 @@ import { streamRoom } from '../../src/api/stream-room.ts';
 import { failure } from '../../src/core/errors.ts';
 import { silentLogger } from '../../src/core/logger.ts';
 import type { NodeService } from '../../src/node/service.ts';
-import { encodeStreamMessage } from '../../src/wire/stream.ts';
+import { encodeStreamMessage, type StreamRequest } from '../../src/wire/stream.ts';
+import { collectGarbage } from '../garbage.ts';
 import { type LocalNode, localNode } from './local-node.ts';
 
 class QuietSocket extends EventEmitter {
@@ -35,10 +36,10 @@ describe('api: what arrives on a stream', () => {
   after(() => local.stop());
 
   /** A stream with a room of 1 MiB, in a turn that never ends. */
-  function stream() {
+  function stream(node = service) {
     const timers = { after: () => () => {}, defer() {} };
     const [socket, room] = [new QuietSocket(), streamRoom(timers, 2 ** 20)];
-    const connection = new ClientConnection(socket, service, silentLogger, timers, room);
+    const connection = new ClientConnection(socket, node, silentLogger, timers, room);
     const arrive = (bytes: number, event: string, data?: Buffer): void => {
       connection.onBytes(bytes);
       socket.emit(event, data);
@@ -53,6 +54,32 @@ describe('api: what arrives on a stream', () => {
     for (let i = 0; i < 5000; i++) arrive(6 + message.length, 'message', message);
 
     expect(socket.readyState).to.equal(3);
+  });
+
+  it('is not kept by a request that waits, whose unread fields may take far more memory than it counts with', async () => {
+    const never = new Promise<never>(() => {});
+    const waiting = { leader: service.leader, status: () => service.status(), state: () => service.state(), onMessage: () => () => {} };
+    const { arrive } = stream({ ...waiting, heartbeat: () => never, readPoint: () => never } as never);
+    const send = (request: StreamRequest): WeakRef<object> => {
+      const message = Buffer.from(new Uint8Array(encodeStreamMessage([request])).buffer);
+      arrive(message.length, 'message', message);
+      return new WeakRef(message.buffer);
+    };
+    const junk = Buffer.alloc(1);
+
+    const messages = [
+      send([1, 'beat', 'a', 0, { junk }]),
+      send([2, 'beats', [['a', 0, { junk }]]]),
+      send([3, 'claim', 'a', 2 ** 50, 1, 0, null, junk]),
+      send([4, 'beat', 'a', 0, {}]),
+    ];
+    await new Promise(setImmediate);
+    collectGarbage();
+
+    // The decoder may keep the last one.
+    expect(messages.slice(0, -1).map((message) => message.deref() !== undefined)).to.deep.equal([false, false, false]);
+    // Otherwise the requests could be collected with it.
+    expect(never).to.be.a('promise');
   });
 
   it('takes no room for good if it is only pings and pongs, as from a client that watches', () => {
