@@ -234,6 +234,8 @@ const listenSchema = z.object({
 
 async function listen({ cluster }: McpDoor, { id, params }: RpcMessage, caller: McpCaller): Promise<McpResult> {
   const uris = parsed(listenSchema, params).notifications.resourceSubscriptions.filter(isResource);
+  // Each is held again as a name, as a key of a map, and in the acknowledgement until that is read.
+  cluster.keep?.(listenSchema, [uris, uris, uris]);
   const meta = { [`${prefix}subscriptionId`]: id };
   const from = uris.length === 0 ? undefined : await presentIndex(new Asker(cluster, caller.signal));
   caller.notify('notifications/subscriptions/acknowledged', {

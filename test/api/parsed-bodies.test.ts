@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { taskRoutes } from '../../src/api/routes/tasks.ts';
+import { answerRequest } from '../../src/mcp/mcp.ts';
 import { localNode } from './local-node.ts';
 
 describe('api: parsed bodies', () => {
@@ -20,6 +21,23 @@ describe('api: parsed bodies', () => {
       leave.abort();
       await local.stop();
     }
+  });
+
+  it('count with the copies of their URIs that a subscription of MCP holds', async () => {
+    const resourceSubscriptions = ['a', 'b'].map((name) => `quorate://notes/${name.repeat(10_000)}`);
+    const meta = { 'io.modelcontextprotocol/protocolVersion': '2026-07-28', 'io.modelcontextprotocol/clientCapabilities': {} };
+    const params = { notifications: { resourceSubscriptions }, _meta: meta };
+    let kept = 0;
+    const cluster = {
+      request: () => Promise.resolve({ appliedIndex: 1 }),
+      follow: () => Promise.resolve(),
+      keep: (_kind: object, value: unknown) => (kept += JSON.stringify(value).length),
+    };
+    const exchange = { signal: new AbortController().signal, notify() {}, onSent() {} };
+
+    await answerRequest({ cluster } as never, { jsonrpc: '2.0', id: 1, method: 'subscriptions/listen', params }, exchange);
+
+    expect(kept).to.be.above(60_000);
   });
 
   it('count with the commands of a list of tasks before these are made, because one that waits holds them all', async () => {
