@@ -72,8 +72,8 @@ class SmallDisks {
   }
 }
 
-function put(endpoint: string, key: string, length = 500_000): ReturnType<typeof json> {
-  const body = JSON.stringify({ value: 'x'.repeat(length) });
+function put(endpoint: string, key: string): ReturnType<typeof json> {
+  const body = JSON.stringify({ value: 'x'.repeat(500_000) });
   return json(`${endpoint}/v1/kv/${key}`, { method: 'PUT', headers: { 'content-type': 'application/json' }, body });
 }
 
@@ -110,10 +110,10 @@ describe('end to end: a full disk', function () {
 
     const { written, refusal } = await fill(base);
 
-    // The disks of the two others may be full a moment earlier or later.
+    // The disks of the two others may be full earlier, and a snapshot may free room. So the writes go on.
     expect(refusal?.['code']).to.be.oneOf(['overloaded', 'unavailable']);
     await until('the name of the node', async () =>
-      /the disk of node-1 has \d+ MB free and needs \d+ MB/.test(String((await put(base, 'key-0', 1))?.['detail'])) ? true : undefined,
+      /the disk of node-1 has \d+ MB free and needs \d+ MB/.test(String((await put(base, 'key-0'))?.['detail'])) ? true : undefined,
     );
     expect(written).to.be.greaterThan(10);
     expect(await served(`${base}/v1/kv/key-0`)).to.have.property('value');
