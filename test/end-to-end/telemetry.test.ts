@@ -233,10 +233,14 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
 
     // The first test's approval may have come before its notice was sent.
     const items = () =>
-      notices().flatMap(({ data }) => (data['task'] === 'report' ? [] : `${data['gate']} ${data['task'] ?? data['queue'] ?? ''}`));
-    await until('the notices', () => (items().includes('paused held') && items().includes('vote ') ? true : undefined));
+      notices().flatMap(({ data: { gate, task, queue } }) => (task === 'report' || gate === 'vote' ? [] : `${gate} ${task ?? queue}`));
+    const hasVote = () => notices().some(({ text }) => text.includes('the vote on by-hand'));
+    await until('the notices', () => (items().includes('paused held') && hasVote() ? true : undefined));
 
-    expect(items()).to.have.members(['approval publish', 'agent question', 'after sequel', 'budget paid', 'paused held', 'vote ']);
+    expect(items()).to.have.members(['approval publish', 'agent question', 'after sequel', 'budget paid', 'paused held']);
+    // A stall may hold up the routine vote, and a late founder causes a renewal. Such votes get their own notice.
+    const votes = notices().flatMap(({ data }) => data['vote'] ?? []);
+    expect(votes).to.have.members([...new Set(votes)]);
     expect(notices().find(({ data }) => data['task'] === 'publish')?.text).to.match(/\(Go ‹!channel›\).*Next: quorate approve publish$/);
     for (const { headers, body } of hook.accepted) {
       const signed = Buffer.from(`${String(headers['webhook-id'])}.${String(headers['webhook-timestamp'])}.${body}`);
