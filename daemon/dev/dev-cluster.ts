@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { open, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
@@ -14,6 +14,7 @@ import type { RegionPlan } from '../cli/regions.ts';
 import type { Environment } from '../cli/settings.ts';
 import { checkFree } from '../node/addresses.ts';
 import { faultsFile, faultsOf, parsePartition } from '../node/faults/link-faults.ts';
+import { holdsFiles, isFrozen } from '../node/processes.ts';
 
 const recordSchema = z.strictObject({
   nodes: z.array(z.strictObject({ name: z.string(), pid: z.int().positive(), http: z.string() })),
@@ -376,9 +377,8 @@ export class DevCluster {
     if (!existsSync('/proc/self/cmdline')) return true;
     try {
       const command = readFileSync(`/proc/${pid}/cmdline`, 'utf8');
-      // Empty for a zombie. Its other threads may still hold files and the lock of the store, so it counts as alive
-      // until they end.
-      if (command === '') return readdirSync(`/proc/${pid}/task`).length > 1;
+      // Empty for a dying process.
+      if (command === '') return holdsFiles(pid);
       return command.split('\0').includes(join(this.#directory, name));
     } catch {
       return false;
@@ -421,15 +421,6 @@ export class DevCluster {
 /** Removes settings from the environment. With QUORATE_HTTP_PORT all nodes would use the same port. */
 export const withoutSettings = (env: Environment): NodeJS.ProcessEnv =>
   Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith('QUORATE_')));
-
-/** Whether a process is stopped by SIGSTOP. Works on Linux only. */
-function isFrozen(pid: number): boolean {
-  try {
-    return / T /.test(readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/^.*\)/s, ''));
-  } catch {
-    return false;
-  }
-}
 
 function signalTo({ pid }: DevNode, signal: NodeJS.Signals): void {
   try {

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { checkFree } from '../addresses.ts';
+import { holdsFiles } from '../processes.ts';
 import type { Revival } from './process-faults.ts';
 
 // A process that a node starts before it kills itself. It holds the connection of the fault's request, and starts the
@@ -16,7 +17,7 @@ const node = process.ppid;
 process.send?.('ready');
 await once(process, 'disconnect');
 // A dying process closes its files one by one. Its port is free only once it has gone.
-while (process.ppid === node) await pause(5);
+while (process.ppid === node || holdsFiles(node)) await pause(5);
 const connection = new Socket({ fd: 3, readable: true });
 const closed = new Promise((resolve) => connection.once('data', resolve).once('close', resolve).on('error', resolve));
 await Promise.all([pause(graceMs), Promise.race([closed, pause(forMs, undefined, { ref: false })])]);
