@@ -45,6 +45,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * A node that could not send a task doesn't release it once its agent has begun.
  * The id of a task may have braces, and a schedule whose task has its name in braces makes such ids (docs/cells.md).
  * While the end of a task has yet to reach some successors, only a `Tick` moves any.
+ * An agent is full once its tasks name 20,000 predecessors.
  */
 export const newestVersion = 5;
 

@@ -154,6 +154,8 @@ export const maxReturns = 32;
 export const releaseCharge = Math.floor(maxReturns / maxReleases);
 /** Limit of dead tasks in state version 2. */
 export const earlierMaxDead = 10_000;
+/** An agent is full once its tasks name so many predecessors. If it is lost, all are released in one step. */
+export const maxHeldNames = 20_000;
 /** Successors that a command moves itself. The others follow with the next `Tick`. */
 export const maxMovesPerCommand = 100;
 /** Units of a budget, and of the usage of an attempt. */

@@ -77,6 +77,8 @@ export class TaskTable {
   readonly #byAgent = new SteadyMap<AgentId, Set<StoredTask>>();
   /** How many of these are suspects. Agents without any are absent. */
   readonly #suspects = new SteadyMap<AgentId, number>();
+  /** How many predecessors they name. Agents without any are absent. */
+  readonly #names = new SteadyMap<AgentId, number>();
   /** Every unfinished task with a timer, ordered by time and id. */
   readonly #timers: SortedList<StoredTask>;
   /** Tasks with a correlation, ordered by it. */
@@ -183,6 +185,11 @@ export class TaskTable {
 
   holdsSuspect(agent: AgentId): boolean {
     return this.#suspects.has(agent);
+  }
+
+  /** How many predecessors the tasks of this agent name. */
+  namesAt(agent: AgentId): number {
+    return this.#names.get(agent) ?? 0;
   }
 
   /** All held tasks. A new leader restarts their leases. */
@@ -360,7 +367,7 @@ export class TaskTable {
       const held = this.#byAgent.get(agent);
       if (held === undefined) this.#byAgent.set(agent, new Set([task]));
       else held.add(task);
-      if (isSuspect(task)) this.#countSuspect(agent, 1);
+      this.#countHeld(task, agent, 1);
       if (task.extras?.key !== undefined) this.#pending.keys.setHeld(task, true);
     }
     if (isTerminal(task.state)) {
@@ -382,7 +389,7 @@ export class TaskTable {
       const held = defined(this.#byAgent.get(agent), 'a held task is in the list of its agent');
       assert(held.delete(task), 'a held task is in the list of its agent');
       if (held.size === 0) this.#byAgent.delete(agent);
-      if (isSuspect(task)) this.#countSuspect(agent, -1);
+      this.#countHeld(task, agent, -1);
       if (task.extras?.key !== undefined && !staysHeld) this.#pending.keys.setHeld(task, false);
     }
     if (isTerminal(task.state)) {
@@ -394,10 +401,9 @@ export class TaskTable {
     }
   }
 
-  #countSuspect(agent: AgentId, change: 1 | -1): void {
-    const count = (this.#suspects.get(agent) ?? 0) + change;
-    if (count === 0) this.#suspects.delete(agent);
-    else this.#suspects.set(agent, count);
+  #countHeld(task: Task, agent: AgentId, change: 1 | -1): void {
+    if (isSuspect(task)) addTo(this.#suspects, agent, change);
+    if (task.extras?.after !== undefined) addTo(this.#names, agent, change * task.extras.after.length);
   }
 
   /** When the task's timer is due: its retry or its deadline; Infinity if it has none. */
@@ -424,6 +430,12 @@ export class TaskTable {
 
 /** True if the text is the name of a task state. */
 export const isTaskState = (text: string): text is TaskState => taskStates.some((state) => state === text);
+
+function addTo(counts: SteadyMap<AgentId, number>, agent: AgentId, change: number): void {
+  const count = (counts.get(agent) ?? 0) + change;
+  if (count === 0) counts.delete(agent);
+  else counts.set(agent, count);
+}
 
 const inOrder = (): SortedList<StoredTask> => new SortedList<StoredTask>(byCreation);
 

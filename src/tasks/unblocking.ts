@@ -1,8 +1,11 @@
+import type { Agent } from '../registry/agent.ts';
 import { afterGate } from './gates/after.ts';
 import { approvalGate } from './gates/approval.ts';
 import type { TaskMachine } from './task-machine.ts';
 import type { StoredTask, Task } from './task.ts';
 import { become, end } from './transitions.ts';
+
+const namesPerMove = 16;
 
 /** Whether `after` or `approval` is closed. */
 export const isBlocked = (machine: TaskMachine, task: Task): boolean =>
@@ -20,8 +23,12 @@ export function approve(machine: TaskMachine, task: StoredTask, note: string | u
 }
 
 /** As how many moves the end of a task counts: it leaves the edges of all its predecessors. */
-export const movesOfEnd = ({ version }: TaskMachine, { extras }: Task): number =>
-  version < 4 ? 1 : 1 + Math.floor((extras?.after?.length ?? 0) / 16);
+export const movesOfEnd = ({ version }: Pick<TaskMachine, 'version'>, { extras }: Task): number =>
+  version < 4 ? 1 : 1 + Math.floor((extras?.after?.length ?? 0) / namesPerMove);
+
+/** The same for all tasks of an agent, which may end when it is lost. */
+export const movesOfLoss = ({ tasks }: Pick<TaskMachine, 'tasks'>, { id, load }: Agent): number =>
+  load + Math.floor(tasks.namesAt(id) / namesPerMove);
 
 /** Tells at most `limit` tasks that a predecessor has ended, the oldest first. The rest stays due for a `Tick`. */
 export function passOnEnds(machine: TaskMachine, limit: number): void {

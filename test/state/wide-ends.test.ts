@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { taskId } from '../../src/core/ids.ts';
+import { agentReasonOf } from '../../src/tasks/gates/explain.ts';
 import { WorkLog } from './work-log.ts';
 
 describe('tasks with many predecessors', () => {
@@ -16,6 +17,16 @@ describe('tasks with many predecessors', () => {
       log.must({ op: 'Tick' });
       expect(log.state.tasks.counts().blocked).to.equal(0);
     });
+
+  it('fill their agent at 20,000 names, also after a restore', () => {
+    const log = WorkLog.withWideTasks(80);
+
+    expect(Array.from({ length: 80 }, (_, k) => log.starts(`s${k}`)).indexOf(false)).to.equal(79);
+    log.restore();
+    expect(agentReasonOf(log.state, log.task(taskId('s79')), log.ts)[0]?.detail).to.include('1 with tasks that name 20000 predecessors');
+    log.complete('s0');
+    expect(log.starts('s79')).to.equal(true);
+  });
 });
 
 describe('a task with many successors', () => {

@@ -30,6 +30,19 @@ export class WorkLog extends Log {
     this.join('a1', { concurrency: 1000 });
   }
 
+  /** A log with the pending tasks `s0`, `s1` and so on, each after the same 256 others. */
+  static withWideTasks(count: number): WorkLog {
+    const log = new WorkLog();
+    const after = Array.from({ length: 256 }, (_, k) => `p${k}`);
+    for (const id of after) {
+      log.submit(id);
+      log.starts(id);
+      log.complete(id);
+    }
+    for (let k = 0; k < count; k++) log.submit(`s${k}`, { after });
+    return log;
+  }
+
   join(agent: string, fields: Partial<CommandOf<'RegisterAgent'>> = {}): void {
     this.must(registration({ agent: agentId(agent), ...fields }));
   }

@@ -12,6 +12,7 @@ import type { SchedulerMemory } from '../../tasks/scheduler-memory.ts';
 import { hasWork, schedule } from '../../tasks/scheduler.ts';
 import { leaseMsAt, wantedOf } from '../../tasks/soft-leases.ts';
 import { isDrainOver } from '../../tasks/transitions.ts';
+import { movesOfEnd, movesOfLoss } from '../../tasks/unblocking.ts';
 import type { UsageReport } from '../../tasks/usage.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { fenceOf, isTerminal, maxAssignmentsPerCommand, type StoredTask, type Task } from '../../tasks/task.ts';
@@ -22,31 +23,12 @@ import { beatReply } from '../pulse.ts';
 import type { Pipeline, Proposed } from '../requests/pipeline.ts';
 import type { TaskProgress } from '../task-progress.ts';
 import { Demands, type OpenSlots } from './demands.ts';
+import { endLeases, type LeaderLease, maxMoves } from './leases.ts';
 import { heirsOf, ordersFor, refusalOfAgent } from './orders.ts';
 import { Rounds } from './rounds.ts';
 import { WantedFiles } from './wanted-files.ts';
 
 type Respond = (reply: Reply) => void;
-
-interface Lease {
-  readonly fence: number;
-  /**
-   * The node that delivers the task. Undefined once the agent has shown that it has it, or the leader has proposed to
-   * requeue it: if the agent has it after all, the lease goes on.
-   */
-  via: NodeId | undefined;
-  readonly sinceMs: number;
-  /** It ends only once something could use the task. */
-  readonly isSoft: boolean;
-  readonly leaseMs: number;
-  expiresMs: number;
-  /** Its expiry is proposed, so it can't be renewed any more. */
-  isEnding: boolean;
-  /** The usage that was last logged from a renewal, as JSON, and when. */
-  logged?: { readonly usage: string; readonly atMs: number };
-  /** Renewals that wait until the log says that the task has begun. */
-  waiting: ((state: ClusterState, nowMs: number) => void)[];
-}
 
 interface Look {
   readonly atMs: number;
@@ -64,13 +46,13 @@ interface AskedClaim {
 
 export interface DutiesParts {
   readonly liveness: Liveness;
-  readonly links: Pick<Links, 'isReachable'> & { mayDeliver(via: NodeId, lease: Lease, nowMs: number): boolean };
+  readonly links: Pick<Links, 'isReachable'> & { mayDeliver(via: NodeId, lease: LeaderLease, nowMs: number): boolean };
   readonly pipeline: Pick<Pipeline, 'add' | 'now'>;
   readonly memory: SchedulerMemory;
   readonly progress: Pick<TaskProgress, 'hear'>;
 }
 
-/** Limit of leases or agents in one command; the rest follows in the next one. */
+/** Limit of agents in one command; the rest follows in the next one. */
 const maxPerCommand = 1024;
 /** Limit of agents or leases that one tick examines, so that it takes milliseconds. The next tick continues. */
 const maxLooks = 4096;
@@ -95,7 +77,7 @@ export class LeaderDuties {
   readonly #demands: Demands;
   /** The number of the newest state that each member of a group has reported. */
   readonly #seqs = new Map<AgentId, number>();
-  readonly #leases = new TransientMap<TaskId, Lease>();
+  readonly #leases = new TransientMap<TaskId, LeaderLease>();
   /** Proposed assignments that are not applied yet. */
   readonly #inFlight = new Map<TaskId, AgentId>();
   /**
@@ -342,12 +324,14 @@ export class LeaderDuties {
       for (const { agent } of some) this.#accused.add(agent);
     }
     const wanted = this.#wantedOfSoft(state, ts, nowMs);
-    this.#endLeases(
+    endLeases(
+      this.#leases,
       (lease) => nowMs >= lease.expiresMs && (!lease.isSoft || wanted.has(lease)),
       (leases) => propose({ op: 'ExpireLeases', leases }),
       { isEnding: true },
     );
-    this.#endLeases(
+    endLeases(
+      this.#leases,
       (lease) => lease.via !== undefined && !this.#links.mayDeliver(lease.via, lease, nowMs),
       (leases) => propose({ op: 'RequeueTasks', tasks: leases.map((lease) => ({ ...lease, wasSent: false })) }),
       { via: undefined },
@@ -359,7 +343,7 @@ export class LeaderDuties {
   }
 
   /** The soft leases that have run out and must end, the longest silent first. */
-  #wantedOfSoft(state: ClusterState, ts: number, nowMs: number): ReadonlySet<Lease | undefined> {
+  #wantedOfSoft(state: ClusterState, ts: number, nowMs: number): ReadonlySet<LeaderLease | undefined> {
     const all: TaskId[] = [];
     // Until the last ones are back in the queue, the agents that asked for them would count again.
     let isWaiting = false;
@@ -368,7 +352,7 @@ export class LeaderDuties {
       if (isSoft && !isEnding && nowMs >= expiresMs) all.push(id);
     }
     const overdue: Task[] = [];
-    const wanted = new Set<Lease | undefined>();
+    const wanted = new Set<LeaderLease | undefined>();
     for (const id of this.#overdue.partOf(all, this.#memory.nextOverdue === 0)) {
       const task = state.tasks.get(id);
       if (task !== undefined && isDrainOver({ registry: state.registry, ts }, task)) wanted.add(this.#leases.get(id));
@@ -378,21 +362,6 @@ export class LeaderDuties {
     const sorted = timed.toSorted((a, b) => a.expiresMs - b.expiresMs).map(({ task }) => task);
     for (const { id } of wantedOf(state, sorted, this.#demands.takeAsked(nowMs), ts, this.#memory)) wanted.add(this.#leases.get(id));
     return wanted;
-  }
-
-  #endLeases(
-    isOver: (lease: Lease) => boolean,
-    propose: (leases: readonly { readonly task: TaskId; readonly fence: number }[]) => LogIndex | undefined,
-    then: Partial<Lease>,
-  ): void {
-    const leases: [TaskId, Lease][] = [];
-    // Without a copy of all leases, which would take ten times as long: there may be a million.
-    for (const [task, lease] of this.#leases) if (!lease.isEnding && isOver(lease) && leases.push([task, lease]) === maxInFlight) break;
-    for (let at = 0; at < leases.length; at += maxPerCommand) {
-      const some = leases.slice(at, at + maxPerCommand);
-      if (propose(some.map(([task, { fence }]) => ({ task, fence }))) === undefined) return;
-      for (const [, lease] of some) Object.assign(lease, then);
-    }
   }
 
   #restartTimeouts({ registry }: ClusterState, nowMs: number): void {
@@ -412,7 +381,7 @@ export class LeaderDuties {
     if (this.#looks.size > 2 * registry.size) this.#looks.keep(({ agent, generation }) => registry.get(agent)?.generation === generation);
     // All nodes stand still while they take the agents' tasks from them, so the next tick continues after so many.
     let held = 0;
-    for (let looked = 0; looked < maxLooks && held < maxPerCommand; looked++) {
+    for (let looked = 0; looked < maxLooks && held < maxMoves; looked++) {
       const look = this.#looks.first;
       if (look === undefined || look.atMs > nowMs) break;
       this.#looks.pop();
@@ -421,7 +390,7 @@ export class LeaderDuties {
       const isThinking = agent.soft === true && agent.load > 0 && !this.#isAwaited(agent, state);
       if (!this.#accused.has(agent.id) && !isThinking && this.#liveness.accuse(agent, nowMs)) {
         silent.push(agent);
-        held += agent.load;
+        held += movesOfLoss(state, agent);
       }
       const restMs = this.#liveness.restMs(agent, nowMs);
       // A slow node waits for several times to live. Examining all silent agents in every tick would keep it slow.
@@ -467,15 +436,16 @@ export class LeaderDuties {
     return undefined;
   }
 
-  #logUsage(task: TaskId, lease: Lease, usage: UsageReport, nowMs: number): void {
+  #logUsage(task: TaskId, lease: LeaderLease, usage: UsageReport, nowMs: number): void {
     const text = JSON.stringify(usage);
     if (lease.logged !== undefined && (nowMs < lease.logged.atMs + usageMs || lease.logged.usage === text)) return;
     lease.logged = { usage: text, atMs: nowMs };
     this.#pipeline.add({ op: 'ReportUsage', task, fence: lease.fence, usage });
   }
 
-  #startLease({ id, fence, via, leaseMs: ownMs, agent }: Task, { registry }: ClusterState, nowMs: number, isOnItsWay: boolean): void {
-    const holder = agent === undefined ? undefined : registry.get(agent);
+  #startLease(task: Task, state: ClusterState, nowMs: number, isOnItsWay: boolean): void {
+    const { id, fence, via, leaseMs: ownMs, agent } = task;
+    const holder = agent === undefined ? undefined : state.registry.get(agent);
     const [isSoft, leaseMs] = [holder?.soft === true, leaseMsAt(holder, ownMs)];
     this.#hasSoft ||= isSoft;
     this.#leases.set(id, {
@@ -485,6 +455,7 @@ export class LeaderDuties {
       leaseMs,
       sinceMs: nowMs,
       expiresMs: nowMs + Math.max(leaderLeaseMs(leaseMs), isOnItsWay ? minDeliveryMs : 0),
+      moves: movesOfEnd(state, task),
       isEnding: false,
       waiting: [],
     });

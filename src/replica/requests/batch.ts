@@ -1,12 +1,11 @@
 import { maxRuleSteps } from '../../state/bounds.ts';
 import type { SessionCommand } from '../../state/commands.ts';
-import type { ClusterState } from '../../state/state.ts';
 import { maxCommandsPerEntry } from '../../wire/limits.ts';
-import { stepsOf } from './command-steps.ts';
+import { stepsOf, type StepTables } from './command-steps.ts';
 
 /** Takes as many commands as fit, and at least one. `state` has the rules that will route them. */
 export function batchOf<Item extends { readonly bytes: Uint8Array; readonly sent: SessionCommand }>(
-  state: Pick<ClusterState, 'rules' | 'registry'>,
+  state: StepTables,
   maxBytes: number,
   take: (isWanted: (item: Item) => boolean) => Item | undefined,
 ): readonly Item[] {

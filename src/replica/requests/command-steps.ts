@@ -1,6 +1,10 @@
 import { maxRuleSteps } from '../../state/bounds.ts';
 import type { Command } from '../../state/commands.ts';
 import type { ClusterState } from '../../state/state.ts';
+import { movesOfLoss } from '../../tasks/unblocking.ts';
+
+/** The part of the state that says what a command costs. */
+export type StepTables = Pick<ClusterState, 'rules' | 'registry' | 'tasks'>;
 
 /** In a large state, a command may take a millisecond. An entry has at most 64, unless they are known to be quick. */
 const usualSteps = maxRuleSteps / 64;
@@ -18,14 +22,17 @@ const patternSteps = (path: string): number => 1000 + 50 * path.length;
  * How long the command may take to apply, in steps of the routing rules. An entry ends at `maxRuleSteps`, because every
  * node applies it without a pause.
  */
-export const stepsOf = (state: Pick<ClusterState, 'rules' | 'registry'>, command: Command): number =>
+export const stepsOf = (state: StepTables, command: Command): number =>
   command.op === 'PutKey' ? 0 : Math.max(usualSteps, knownStepsOf(state, command));
 
-function knownStepsOf({ rules, registry }: Pick<ClusterState, 'rules' | 'registry'>, command: Command): number {
+function knownStepsOf({ rules, registry, tasks }: StepTables, command: Command): number {
   if (command.op === 'SubmitTask') return rules.stepsForOne(command);
   if (command.op === 'SendMessage') return command.kind === 'swarm' ? swarmMessageSteps : 0;
   if (command.op === 'ReceiveTasks' || command.op === 'RequeueTasks') return taskSteps * command.tasks.length;
-  if (command.op === 'RegisterAgent' || command.op === 'DeregisterAgent') return taskSteps * (registry.get(command.agent)?.load ?? 0);
+  if (command.op === 'RegisterAgent' || command.op === 'DeregisterAgent') {
+    const agent = registry.get(command.agent);
+    return agent === undefined ? 0 : taskSteps * movesOfLoss({ tasks }, agent);
+  }
   if (command.op === 'ReservePaths') return command.paths.reduce((steps, path) => steps + patternSteps(path), 0);
   // Compiling regular expressions may take as long.
   if (command.op === 'PutRoutes')

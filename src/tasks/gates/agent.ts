@@ -1,24 +1,28 @@
 import { type AgentId, agentId } from '../../core/ids.ts';
 import { type Agent, capacityOf } from '../../registry/agent.ts';
+import { maxHeldNames } from '../limits.ts';
 import { isSuspect, namedAgentOf, type Task } from '../task.ts';
 import type { GateTables } from './gate.ts';
 
-type Tables = Pick<GateTables, 'version' | 'registry' | 'seats'>;
+type Tables = Pick<GateTables, 'version' | 'registry' | 'seats' | 'tasks'>;
 
 /** True for an agent with a role while another one holds its group's seat. */
-export function isBackup({ version, registry, seats }: Tables, { id, role, group }: Agent): boolean {
+export function isBackup({ version, registry, seats }: Omit<Tables, 'tasks'>, { id, role, group }: Agent): boolean {
   if (role === undefined || group === undefined) return false;
   return version < 3 ? role === 'backup' && registry.hasPrimary(group) : seats.get(group)?.holder !== id;
 }
 
 /** When the agent's breaker lets the next task through; undefined if it keeps none from the agent. */
-export const trialTsOf = ({ registry }: Tables, { breaker }: Agent): number | undefined =>
+export const trialTsOf = ({ registry }: Pick<Tables, 'registry'>, { breaker }: Agent): number | undefined =>
   breaker?.trialTs === undefined || registry.areMostBroken ? undefined : breaker.trialTs;
+
+/** Whether the agent's tasks name so many predecessors that it gets no further ones. */
+export const holdsManyNames = ({ version, tasks }: Tables, { id }: Agent): boolean => version >= 5 && tasks.namesAt(id) >= maxHeldNames;
 
 /** How many more tasks the agent may hold. Only plain work comes ahead of need. */
 export function roomAt(tables: Tables, agent: Agent, ts: number, isPlain: boolean): number {
   // Before version 3, only the leader keeps tasks from a backup.
-  if (agent.state !== 'up' || (tables.version >= 3 && isBackup(tables, agent))) return 0;
+  if (agent.state !== 'up' || (tables.version >= 3 && isBackup(tables, agent)) || holdsManyNames(tables, agent)) return 0;
   const trialTs = trialTsOf(tables, agent);
   if (trialTs !== undefined) return Math.min(Number(ts >= trialTs), agent.concurrency - agent.load);
   return (isPlain && agent.soft !== true ? capacityOf(agent) : agent.concurrency) - agent.load;

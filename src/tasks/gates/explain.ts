@@ -1,7 +1,8 @@
 import type { Agent } from '../../registry/agent.ts';
+import { maxHeldNames } from '../limits.ts';
 import type { Queue } from '../queues.ts';
 import { isSuspect, isWaiting, namedAgentOf, type Task } from '../task.ts';
-import { holdsSuspect, isAgentClosed, isBackup, isForOther, trialTsOf } from './agent.ts';
+import { holdsManyNames, holdsSuspect, isAgentClosed, isBackup, isForOther, trialTsOf } from './agent.ts';
 import { closedGates, type GateName, queueGates, taskGates } from './all.ts';
 import { type GateReason, type GateTables, spanText } from './gate.ts';
 
@@ -56,6 +57,7 @@ function hindranceOf(tables: GateTables, task: Task, agent: Agent, ts: number): 
   if (isForOther(tables, task, agent)) return `other than ${namedAgentOf(task)}, to which it was passed`;
   if (isBackup(tables, agent)) return 'as a backup';
   if (trialTs > ts) return `with an open breaker for ${spanText(trialTs - ts)} more`;
+  if (holdsManyNames(tables, agent)) return `with tasks that name ${maxHeldNames} predecessors or more`;
   return isSuspect(task) && holdsSuspect(tables, agent) ? 'with another task that was lost twice' : 'full';
 }
 

@@ -5,6 +5,7 @@ import { Liveness } from '../../../src/replica/liveness.ts';
 import type { Command, CommandOf } from '../../../src/state/commands.ts';
 import type { Reply } from '../../../src/wire/questions.ts';
 import { a1, a2, Log, registration, submission, t1, t2, t3 } from '../../state/support.ts';
+import { WorkLog } from '../../state/work-log.ts';
 import { dutiesParts } from '../support.ts';
 
 const tickMs = 20;
@@ -109,6 +110,27 @@ describe('node: what the leader proposes of agents', () => {
     }
 
     expect(given).to.deep.equal([3, 2]);
+  });
+
+  it('counts a task with many predecessors as several, for agents and for leases', () => {
+    const log = WorkLog.withWideTasks(140);
+    for (const agent of ['b0', 'b1']) log.join(agent, { concurrency: 100, ttlMs });
+    for (let k = 0; k < 140; k++) log.starts(`s${k}`, `b${k % 2}`);
+    const liveness = new Liveness(nodeId('n1'), 0);
+    const duties = new LeaderDuties(dutiesParts({ liveness }));
+    duties.begin(log.state, 0);
+    const [agents, leases]: [number[], number[]] = [[], []];
+
+    for (let nowMs = tickMs; leases.length === 0; nowMs += tickMs) {
+      liveness.listen(nowMs);
+      duties.patrol(log.state, log.ts, nowMs, (command) => {
+        if (command.op === 'AgentsDown' && nowMs < 2 * ttlMs) agents.push(command.agents.length);
+        if (command.op === 'ExpireLeases') leases.push(command.leases.length);
+        return log.index;
+      });
+    }
+
+    expect({ agents, leases }).to.deep.equal({ agents: [1, 1], leases: [61, 61, 18] });
   });
 
   it('marks no agent down when it was itself stopped for longer than that, and hears them again', () => {
