@@ -170,8 +170,8 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
     serverFactory: (handler) => clientServer(handler, {}, tls),
     schemaController: { compilersFactory: { buildValidator: noSchemas, buildSerializer: noSchemas } },
     clientErrorHandler: refuseBroken,
-    frameworkErrors: (error, _request, reply) => {
-      sendProblem(reply, problem(400, 'invalid_argument', error.message));
+    frameworkErrors: (error, request, reply) => {
+      sendProblem(reply, guard(request.raw) ?? problem(400, 'invalid_argument', error.message));
     },
   });
   const open = new OpenRequests();

@@ -599,7 +599,8 @@ describe('api: HTTP, as the contract says', function () {
     const upgrade = 'GET /v1/stream HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n';
 
     expect(await exchange(`${upgrade}Origin: http://evil.example\r\n\r\n`)).to.match(/^HTTP\/1.1 403 .*"code":"foreign_origin"/s);
-    expect(await exchange('GET /livez HTTP/1.1\r\nHost: evil.example\r\nConnection: close\r\n\r\n')).to.match(/^HTTP\/1.1 421 /);
+    for (const path of ['/livez', '/%zz'])
+      expect(await exchange(`GET ${path} HTTP/1.1\r\nHost: evil.example\r\nConnection: close\r\n\r\n`)).to.match(/^HTTP\/1.1 421 /);
     const simple = { origin: 'http://evil.example', 'content-type': 'text/plain' };
     expect((await call('POST', '/v1/tasks', '{"id":"planted","type":"x"}', simple)).body).to.include({
       status: 403,
