@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { namePattern, nodeId, taskId, taskIdPattern } from '../core/ids.ts';
-import { objectOf } from '../core/object-of.ts';
+import { compact } from '../core/object-of.ts';
 import {
   isReachableKey,
   dayMs,
@@ -114,17 +114,14 @@ export const keyListQuery = z.strictObject({ consistency, prefix: z.string().max
 
 /** An object with at most so many names. */
 export const recordOf = <Value extends z.ZodType>(most: number, what: string, names: z.ZodString, value: Value) =>
-  z.preprocess(
-    (given, context) => {
-      if (typeof given !== 'object' || given === null) return given;
-      // `z.record` silently drops this name.
-      if (Object.hasOwn(given, '__proto__')) context.addIssue(protoRule);
-      // Count them first, because `z.record` checks and describes each of a hundred thousand labels.
-      if (Object.keys(given).length > most) context.addIssue(`at most ${most} ${what}`);
-      return given;
-    },
-    z.record(names, value).overwrite((record) => objectOf(Object.entries(record))),
-  );
+  z.preprocess((given, context) => {
+    if (typeof given !== 'object' || given === null) return given;
+    // `z.record` silently drops this name.
+    if (Object.hasOwn(given, '__proto__')) context.addIssue(protoRule);
+    // Count them first, because `z.record` checks and describes each of a hundred thousand labels.
+    if (Object.keys(given).length > most) context.addIssue(`at most ${most} ${what}`);
+    return given;
+  }, z.record(names, value).overwrite(compact));
 
 const labels = recordOf(maxTags, 'labels', z.string().min(1).max(maxLabelLength), z.string().max(maxKeyLength));
 export const taskLabelsBody = recordOf(taskLabels.most, 'labels', z.string().min(1).max(taskLabels.name), z.string().max(taskLabels.value));

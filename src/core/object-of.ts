@@ -12,3 +12,6 @@ export function objectOf<T>(entries: readonly (readonly [string, T])[]): Record<
   if (entries.every(([name]) => name !== lastIndex)) Reflect.deleteProperty(object, lastIndex);
   return object;
 }
+
+/** A copy of a client's object that takes no more memory than its fields need. */
+export const compact = <T>(object: Readonly<Record<string, T>>): Record<string, T> => objectOf(Object.entries(object));

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { QuorateError } from '../core/errors.ts';
-import { objectOf } from '../core/object-of.ts';
+import { compact } from '../core/object-of.ts';
 import { callTool, cancelWait, type McpCaller, type McpDoor, type McpExchange, type McpResult, pollWait, waitIn } from './calls.ts';
 import { Asker } from './cluster.ts';
 import { followResources, isResource, mcpResources, mcpTemplates, presentIndex, readResource } from './resources.ts';
@@ -45,7 +45,7 @@ export class RpcError extends Error {
   }
 }
 
-const fields = z.record(z.string(), z.unknown()).overwrite((given) => objectOf(Object.entries(given)));
+const fields = z.record(z.string(), z.unknown()).overwrite(compact);
 const rpcId = z.union([z.string().max(1024), z.int()]);
 const messageSchema = z.object({
   jsonrpc: z.literal('2.0'),

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import * as z from 'zod';
 import { isTaskId, taskId } from '../../core/ids.ts';
-import { objectOf } from '../../core/object-of.ts';
+import { compact } from '../../core/object-of.ts';
 import type { NodeService } from '../../node/service.ts';
 import { maxNameLength } from '../../state/bounds.ts';
 import type { Scope } from '../../state/tokens.ts';
@@ -47,7 +47,7 @@ const metadata = z.object({ skill: schemaParts.tag.optional(), approval: taskBod
 
 const part = z
   .looseObject({ text: z.string().optional(), raw: z.string().optional(), url: z.string().optional() })
-  .overwrite((given) => objectOf(Object.entries(given)))
+  .overwrite(compact)
   .refine((given) => ['text', 'raw', 'url', 'data'].filter((kind) => kind in given).length === 1, 'needs one of text, raw, url and data');
 
 const sendParams = z.object({
