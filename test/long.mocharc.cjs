@@ -2,4 +2,4 @@
 const cluster = require('./cluster.mocharc.json');
 const simulation = require('./simulation.mocharc.json');
 
-module.exports = { ...simulation, spec: [...simulation.spec, ...cluster.spec] };
+module.exports = { ...simulation, require: cluster.require, spec: [...simulation.spec, ...cluster.spec] };

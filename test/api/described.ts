@@ -1,3 +1,5 @@
+import { subscribe } from 'node:diagnostics_channel';
+import type { ClientRequest, IncomingMessage } from 'node:http';
 import { Ajv2020, type ValidateFunction } from 'ajv/dist/2020.js';
 import formats from 'ajv-formats';
 
@@ -51,23 +53,75 @@ class Description {
   }
 }
 
-/** Checks the JSON answers that nodes give to the `fetch` of this process. */
+interface Asked {
+  readonly origin: string;
+  readonly pathname: string;
+  readonly method: string;
+}
+
+interface Answered {
+  readonly status: number;
+  header(name: string): string | null | undefined;
+  /** Undefined if the answer breaks off. */
+  text(): Promise<string | undefined>;
+}
+
 globalThis.fetch = async (input, init) => {
   const answer = await ask(input, init);
-  const url = new URL(input instanceof Request ? input.url : input);
+  const { origin, pathname } = new URL(input instanceof Request ? input.url : input);
   const method = init?.method ?? (input instanceof Request ? input.method : 'GET');
-  const [type = ''] = (answer.headers.get('content-type') ?? '').split(';');
-  // Benchmarks also ask etcd, and some tests a server that stands for a node.
-  const isOurs = !url.pathname.startsWith('/v3/') && answer.headers.get('server') !== 'fake';
-  if (isOurs && type.endsWith('json') && method !== 'HEAD') {
-    const check = examine(url, method, type, answer.clone()).finally(() => checks.delete(check));
-    checks.add(check);
-  }
+  const text = (): Promise<string | undefined> =>
+    answer
+      .clone()
+      .text()
+      .catch(() => undefined);
+  check({ origin, pathname, method }, { status: answer.status, header: (name) => answer.headers.get(name), text });
   return answer;
 };
 
-async function examine({ origin, pathname }: URL, method: string, type: string, answer: Response): Promise<void> {
-  const text = await answer.text().catch(() => undefined);
+// The commands and the client library use `node:http`. It publishes an answer before it reads the body.
+subscribe('http.client.response.finish', (message) => {
+  const { request, response } = message as { readonly request: ClientRequest; readonly response: IncomingMessage };
+  const { protocol, host, path, method } = request;
+  const { remotePort = Infinity } = response.socket;
+  // Daemons have ports of `freePorts`. Servers that stand for a node let the system choose a higher one.
+  if (remotePort >= 32_768) return;
+  const origin = `${protocol}//${host}:${remotePort}`;
+  const header = (name: string): string | undefined => response.headers[name]?.toString();
+  check(
+    { origin, pathname: path.replace(/\?.*/s, ''), method },
+    { status: response.statusCode ?? 0, header, text: () => overhear(response) },
+  );
+});
+
+/** Copies the body as it arrives, because a listener for `data` would take it from its reader. */
+function overhear(response: IncomingMessage): Promise<string | undefined> {
+  const [pieces, push]: [Buffer[], IncomingMessage['push']] = [[], response.push.bind(response)];
+  return new Promise((resolve) => {
+    const [{ socket }, broken] = [response, () => resolve(undefined)];
+    socket.once('close', broken);
+    response.push = (piece: Buffer | null) => {
+      if (piece === null) {
+        socket.off('close', broken);
+        resolve(Buffer.concat(pieces).toString());
+      } else pieces.push(piece);
+      return push(piece);
+    };
+  });
+}
+
+/** Checks a JSON answer that a node has given to this process. */
+function check(asked: Asked, answer: Answered): void {
+  const [type = ''] = (answer.header('content-type') ?? '').split(';');
+  // Benchmarks also ask etcd, and some tests a server that stands for a node.
+  const isOurs = !asked.pathname.startsWith('/v3/') && answer.header('server') !== 'fake';
+  if (!isOurs || !type.endsWith('json') || asked.method === 'HEAD') return;
+  const examined = examine(asked, type, answer).finally(() => checks.delete(examined));
+  checks.add(examined);
+}
+
+async function examine({ origin, pathname, method }: Asked, type: string, answer: Answered): Promise<void> {
+  const text = await answer.text();
   if (text === undefined) return;
   description ??= ask(`${origin}/openapi.json`).then(async (document) => new Description(await document.text()));
   const found = await description.catch(() => undefined);

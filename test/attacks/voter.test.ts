@@ -89,7 +89,7 @@ describe('attacks: a voter that lies', function () {
       const nonce = new URL(request.url ?? '', 'http://x').searchParams.get('nonce') ?? '';
       const roster = { index: 2 ** 50, members: members.filter((member) => member.nodeId === self) };
       const answer = signRoster(voter.keys.sign, nodeId(self), voter.voters.cluster, nonce, roster);
-      response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(answer));
+      response.writeHead(200, { 'content-type': 'application/json', server: 'fake' }).end(JSON.stringify(answer));
     }).listen(port, '127.0.0.1');
 
     await cluster.nodes.dev('kill', 3);

@@ -1,19 +1,18 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expectDescribed } from '../api/described.ts';
+import { logTo, makeDirectory, removeDirectory } from './daemon-logs.ts';
 import { executable } from './dev-cluster.ts';
 
 /** Daemons in one directory that a test starts one by one, each with flags or a script of its own. */
 export class Daemons {
-  readonly directory = mkdtempSync(join(tmpdir(), 'quorate-e2e-'));
+  readonly directory = makeDirectory();
   readonly #running = new Map<string, ChildProcess>();
 
   start(name: string, flags: readonly string[], script = executable): void {
     const args = [script, 'start', '--data-dir', join(this.directory, name), ...flags];
-    this.#running.set(name, spawn(process.execPath, args, { stdio: 'ignore' }));
+    this.#running.set(name, spawn(process.execPath, args, { stdio: logTo(this.directory, name) }));
   }
 
   /** Resolves when their processes have ended. */
@@ -24,7 +23,7 @@ export class Daemons {
 
   async down(): Promise<void> {
     await this.kill(...this.#running.keys());
-    rmSync(this.directory, { recursive: true, force: true });
+    removeDirectory(this.directory);
     await expectDescribed();
   }
 }

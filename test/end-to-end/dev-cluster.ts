@@ -1,12 +1,12 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { parse, stringify } from 'smol-toml';
 import { expectDescribed } from '../api/described.ts';
 import { runWith } from '../daemon/run.ts';
+import { logTo, makeDirectory, removeDirectory } from './daemon-logs.ts';
 import { exitCodes } from '../../daemon/cli/errors.ts';
 import { freeRange } from '../../daemon/node/addresses.ts';
 import { codeOf } from '../../src/core/errors.ts';
@@ -97,7 +97,8 @@ export const servedCommand = (...args: string[]): Promise<Outcome> =>
     return outcome.code === exitCodes.unavailable || outcome.code === exitCodes.timeout ? undefined : outcome;
   });
 
-const passing: ReadonlySet<string> = new Set(['no_quorum', 'no_leader', 'outcome_unknown']);
+/** Codes of errors that pass with an election. */
+export const passing: ReadonlySet<unknown> = new Set(['no_quorum', 'no_leader', 'outcome_unknown']);
 
 /** The same for a call of the library. Also, no vote is opened until the node hears a quorum. */
 export const servedCall = <T>(call: () => Promise<T>): Promise<T> =>
@@ -131,7 +132,7 @@ export class DevCluster {
 
   /** A cluster with these keys in the node.toml of each node. */
   static async withKeys(keys: Readonly<Record<string, string>>, nodes: number, ...flags: string[]): Promise<DevCluster> {
-    const directory = mkdtempSync(join(tmpdir(), 'quorate-e2e-'));
+    const directory = makeDirectory();
     const first = await freePorts(2 * nodes);
     const ports = ['--http-port', String(first), '--peer-port', String(first + nodes)];
     if (Object.keys(keys).length > 0) {
@@ -173,7 +174,7 @@ export class DevCluster {
     const port = await freePorts(2);
     const ports = ['--http-port', String(port), '--peer-port', String(port + 1)];
     const args = ['start', '--data-dir', join(this.directory, name), '--join', base, '--token', token.stdout.trim(), ...ports, ...flags];
-    this.#joined.push(spawn(process.execPath, [executable, ...args], { stdio: 'ignore' }));
+    this.#joined.push(spawn(process.execPath, [executable, ...args], { stdio: logTo(this.directory, name) }));
     return `http://127.0.0.1:${port}`;
   }
 
@@ -208,7 +209,7 @@ export class DevCluster {
   async down(): Promise<void> {
     this.killJoined();
     await inProcess('dev', 'down', '--dir', this.directory);
-    rmSync(this.directory, { recursive: true, force: true });
+    removeDirectory(this.directory);
     await expectDescribed();
   }
 }

@@ -9,7 +9,7 @@ import { nodeId } from '../../src/core/ids.ts';
 import { uncertainLoss } from '../../src/raft/rejoin.ts';
 import { keepReserve, openNodeStore } from '../../src/storage/node-store.ts';
 import { run } from '../daemon/run.ts';
-import { executable, freePorts, json, post, served, until, untilSlowly } from './dev-cluster.ts';
+import { executable, freePorts, json, passing, post, served, until, untilSlowly } from './dev-cluster.ts';
 
 const diskSchema = z.object({ disk: z.object({ freeBytes: z.number() }) });
 const mounts: string[] = [];
@@ -78,7 +78,6 @@ function put(endpoint: string, key: string): ReturnType<typeof json> {
 }
 
 /** What a stall or an election causes, whatever the disks hold. */
-const passing: ReadonlySet<unknown> = new Set(['no_leader', 'no_quorum', 'outcome_unknown']);
 
 /** Writes keys until the node rejects one. */
 async function fill(endpoint: string): Promise<{ readonly written: number; readonly refusal: Record<string, unknown> | undefined }> {
