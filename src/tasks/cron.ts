@@ -3,56 +3,71 @@ import { dateAt } from '../core/dates.ts';
 
 /** The longest time between dates of a pattern without years: 29 February on one day of the week. */
 const maxGapYears = 40;
+const dayMs = 86_400_000;
 
-/**
- * The first date after `ts` of a pattern that a client gave; undefined if the next 40 of its years have none.
- *
- * @throws Error if the pattern or the time zone is not valid.
- */
-export function firstDateOf(given: { readonly cron: string; readonly tz: string }, ts: number): number | undefined {
-  const dates = new CronDates(given);
-  const fields = given.cron.trim().split(/\s+/);
-  // A name, such as @daily.
-  if (fields.length < 5) return dates.after(ts);
-  // If no day fits, croner goes through up to 8,000 years, which takes seconds. In the west it may still be last year.
-  const lastYear = dateAt(ts).getUTCFullYear() - 1;
-  const years = new CronPattern(given.cron).year.flatMap((isNamed, year) => (isNamed && year >= lastYear ? [year] : []));
-  if (years.length === 0) return undefined;
-  const soon = [...(fields.length === 5 ? ['0'] : []), ...fields.slice(0, 6), years.slice(0, maxGapYears + 2).join()].join(' ');
-  return new CronDates({ cron: soon, tz: given.tz }).after(ts);
-}
+const yearOf = (ts: number): number => dateAt(ts).getUTCFullYear();
 
 /** The dates of a schedule. Time zones differ between versions of Node, so `apply` never computes one. */
 export class CronDates {
-  readonly #cron: Cron;
+  /** About how many years the searches have gone through. One takes up to a millisecond. */
+  searchedYears = 0;
+  readonly #given: string;
+  readonly #timezone: string;
+  /** 1 for each year that the pattern names. */
+  readonly #years: readonly number[];
 
   /** @throws Error if the pattern or the time zone is not valid. */
   constructor({ cron, tz }: { readonly cron: string; readonly tz: string }) {
     // With a colon, croner would read the pattern as one date.
     if (cron.includes(':')) throw new RangeError('the pattern must have five or six fields, like 0 2 * * *');
-    this.#cron = new Cron(cron, { timezone: new Intl.DateTimeFormat('en', { timeZone: tz }).resolvedOptions().timeZone });
+    this.#given = cron;
+    this.#timezone = new Intl.DateTimeFormat('en', { timeZone: tz }).resolvedOptions().timeZone;
+    this.#years = new CronPattern(cron).year;
   }
 
-  /** The first date after `ts`; undefined if there is none. */
+  /** The first date after `ts`; undefined if the next 40 of the pattern's years have none. */
   after(ts: number): number | undefined {
-    // In the hour that clocks repeat, the same local time may lie before `ts`.
-    for (const from of [ts, ts + 1_800_000, ts + 3_600_000]) {
-      const next = this.#cron.nextRun(dateAt(from))?.getTime();
-      if (next === undefined || next > ts) return next;
-    }
-    return undefined;
+    const next = this.#next(this.#within(ts, Infinity), ts);
+    this.searchedYears += next === undefined ? maxGapYears : Math.min(maxGapYears, yearOf(next) - yearOf(ts));
+    return next;
   }
 
   /** The last date up to `ts`, given one such date. Halves the time between them, because it may be years. */
   lastUntil(known: number, ts: number): number {
+    const cron = this.#within(known, ts);
     let [last, from, to] = [known, known, ts];
     while (from < to) {
       // The first probe ends the search if no date was missed.
       const middle = from === known ? from : Math.floor((from + to) / 2);
-      const next = this.after(middle);
+      const next = this.#next(cron, middle);
       if (next !== undefined && next <= ts) [last, from] = [next, next];
       else to = middle;
     }
     return last;
+  }
+
+  /** The pattern with only some of its years. If no day fits, croner goes through up to 8,000, which takes seconds. */
+  #within(fromTs: number, toTs: number): Cron | undefined {
+    const fields = this.#given.trim().split(/\s+/);
+    const options = { timezone: this.#timezone };
+    // A name, such as @daily.
+    if (fields.length < 5) return new Cron(this.#given, options);
+    const years: number[] = [];
+    const lastYear = toTs === Infinity ? this.#years.length : yearOf(toTs + dayMs);
+    // In the west it may still be last year, and in the east the next.
+    for (let year = yearOf(fromTs - dayMs); year <= lastYear && years.length < maxGapYears + 2; year++)
+      if (this.#years[year] === 1) years.push(year);
+    if (years.length === 0) return undefined;
+    return new Cron([...(fields.length === 5 ? ['0'] : []), ...fields.slice(0, 6), years.join()].join(' '), options);
+  }
+
+  #next(cron: Cron | undefined, ts: number): number | undefined {
+    this.searchedYears++;
+    // In the hour that clocks repeat, the same local time may lie before `ts`.
+    for (const from of [ts, ts + 1_800_000, ts + 3_600_000]) {
+      const next = cron?.nextRun(dateAt(from))?.getTime();
+      if (next === undefined || next > ts) return next;
+    }
+    return undefined;
   }
 }

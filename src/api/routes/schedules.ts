@@ -2,7 +2,7 @@ import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { Schedule } from '../../state/schedules.ts';
 import { hasDefault, queuedFields } from '../../state/work-fields.ts';
-import { firstDateOf } from '../../tasks/cron.ts';
+import { CronDates } from '../../tasks/cron.ts';
 import { indexAnswer } from '../answers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { noQuery, readQuery } from '../schemas.ts';
@@ -80,7 +80,7 @@ function firstDate({ cron, tz }: Pick<Schedule, 'cron' | 'tz'>, ts: number): num
     new QuorateError(failure('invalid_argument', `body ${path}: ${what}`, { path, in: 'body' }));
   const dateOr = (path: string, given: Pick<Schedule, 'cron' | 'tz'>): number | undefined => {
     try {
-      return firstDateOf(given, ts);
+      return new CronDates(given).after(ts);
     } catch (error) {
       throw invalid(path, error instanceof Error ? error.message : String(error));
     }

@@ -6,8 +6,8 @@ import { CronDates } from '../../tasks/cron.ts';
 
 /** A date that the leader comes to later than this was missed. */
 const missedMs = 60_000;
-/** Limit of schedules that one patrol fires: finding a date takes a fraction of a millisecond. */
-const maxFired = 64;
+/** Limits of one patrol: the schedules that it fires, and the years in which it looks for their dates. */
+const [maxFired, maxSearchedYears] = [64, 192];
 
 /** The leader's part of schedules: it computes the dates, and proposes each once it has come. */
 export class Timetable {
@@ -16,6 +16,7 @@ export class Timetable {
 
   patrol(schedules: Iterable<Schedule>, ts: number, propose: (command: Command) => LogIndex | undefined): void {
     const due = [...schedules].filter((each) => (each.nextTs ?? Infinity) <= ts && !this.#proposed.has(each));
+    let searchedYears = 0;
     for (const schedule of due.toSorted((a, b) => (a.nextTs ?? 0) - (b.nextTs ?? 0)).slice(0, maxFired)) {
       const atTs = schedule.nextTs ?? 0;
       const dates = datesOf(schedule);
@@ -25,6 +26,8 @@ export class Timetable {
       if (propose({ op: 'FireSchedule', schedule: schedule.name, atTs, dateTs, nextTs: next > maxDateTs ? undefined : next }) === undefined)
         return;
       this.#proposed.add(schedule);
+      searchedYears += dates?.searchedYears ?? 0;
+      if (searchedYears >= maxSearchedYears) return;
     }
   }
 

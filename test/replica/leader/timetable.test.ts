@@ -1,7 +1,8 @@
 import { expect } from 'chai';
+import { defined } from '../../../src/core/assert.ts';
 import { Timetable } from '../../../src/replica/leader/timetable.ts';
 import type { Command, CommandOf } from '../../../src/state/commands.ts';
-import { CronDates, firstDateOf } from '../../../src/tasks/cron.ts';
+import { CronDates } from '../../../src/tasks/cron.ts';
 import { settings, work, WorkLog } from '../../state/work-log.ts';
 
 const hourMs = 3_600_000;
@@ -77,7 +78,7 @@ describe('replica: schedules', () => {
   });
 
   it('have a first date also if that is far, and are refused at once if they have none', () => {
-    const first = (cron: string) => firstDateOf({ cron, tz: 'UTC' }, Date.parse('2088-03-01'));
+    const first = (cron: string) => new CronDates({ cron, tz: 'UTC' }).after(Date.parse('2088-03-01'));
     const before = process.cpuUsage();
 
     expect(first('0 0 0 15W * +1#1 2027-9999')).to.equal(undefined);
@@ -88,6 +89,20 @@ describe('replica: schedules', () => {
     expect(['0 0 29 2 +0', '0 0 0 1 1 * 2500', '@yearly'].map(first)).to.deep.equal(
       ['2128-02-29', '2500-01-01', '2089-01-01'].map((date) => Date.parse(date)),
     );
+  });
+
+  it('are fired a few at a time if their next dates are hard to find', () => {
+    // A Sunday, and then only years in which that day is none.
+    const fields = { cron: '0 0 1 27 12 +0 2026,2027-9999/400', tz: 'UTC' };
+    const { log } = scheduled(fields);
+    const schedule = defined(log.state.schedules.get('s'), 'it was put');
+    const proposed: Command[] = [];
+
+    const schedules = Array.from({ length: 64 }, () => ({ ...schedule }));
+    new Timetable().patrol(schedules, Date.parse('2026-12-27T01:00:05Z'), (command) => proposed.push(command));
+
+    expect(proposed.length).to.be.within(1, 5);
+    expect(proposed[0]).to.include({ dateTs: Date.parse('2026-12-27T01:00Z'), nextTs: undefined });
   });
 
   it('follow their time zone, once a night also when its clocks go back', () => {
