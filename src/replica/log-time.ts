@@ -25,6 +25,8 @@ const catchingUp = 10;
  * was paused.
  */
 const patience = 100;
+/** If the log's time is further ahead, it takes hours to make up for that. */
+const farAheadMs = 600_000;
 
 /**
  * The time with which a leader stamps entries. It follows the leader's wall clock, with two limits.
@@ -46,6 +48,7 @@ export class LogTime {
   readonly #astray = new Map<NodeId, number>();
   #ts: number | undefined;
   #atMs = 0;
+  #wasFarAhead = false;
   /** The time of the newest applied entry, and when this node first saw it. */
   #applied = { ts: 0, atMs: 0 };
 
@@ -98,10 +101,14 @@ export class LogTime {
     return clocks.reduce((best, unixMs) => (support(unixMs) > Math.max(liars, support(best)) ? unixMs : best));
   }
 
-  /** Warns about a clock that differs from the others. Called once per heartbeat interval on the leader. */
+  /** Warns about a clock that differs from the others or the log. Called once per heartbeat interval on the leader. */
   patrol(voters: readonly NodeId[]): void {
     const clocks = this.#clocks(voters);
     const median = medianOf(clocks);
+    const logAheadMs = Math.round((this.#ts ?? 0) - Math.max(...clocks.values()));
+    if (logAheadMs > farAheadMs && !this.#wasFarAhead)
+      this.#logger.warn({ aheadMs: logAheadMs }, "the log's time is ahead of all clocks: one was wrong before, or all are wrong now");
+    this.#wasFarAhead ||= logAheadMs > farAheadMs;
     for (const [node, unixMs] of clocks) {
       const aheadMs = Math.round(unixMs - median);
       const rounds = Math.abs(aheadMs) > toleranceMs ? (this.#astray.get(node) ?? 0) + 1 : 0;

@@ -115,6 +115,15 @@ describe("replica: the log's time", () => {
     expect(time.now(0, voters)).to.equal(clock.unix);
   });
 
+  it('tells once that the log is far ahead of all clocks', () => {
+    const { clock, warnings, time } = leader();
+
+    time.now(clock.unix + 86_400_000, voters);
+    for (let round = 0; round < 2; round++) time.patrol(voters);
+
+    expect(warnings).to.deep.equal([{ aheadMs: 86_400_000 }]);
+  });
+
   it('tells once of a clock that stays far from the others', () => {
     const { clock, pass, warnings, time } = leader();
     const look = (rounds: number, wrongMs: number): void => {
