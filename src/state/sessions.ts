@@ -129,7 +129,7 @@ export class Sessions {
    * Returns the answer if the command must not be executed now. If undefined, the caller executes it and calls
    * `remember`.
    */
-  admit(entry: Numbered, index: LogIndex, ts: number): CommandResult | undefined {
+  admit(entry: Numbered, index: LogIndex, ts: number, version: number): CommandResult | undefined {
     const session = this.#sessions.get(entry.session);
     if (session === undefined) return expired(index, unknownSession(entry.session));
     if (!Number.isSafeInteger(entry.seq) || entry.seq < 1) {
@@ -143,19 +143,21 @@ export class Sessions {
     this.#acknowledge(session, Math.min(entry.acked, entry.seq - 1));
     if (entry.seq <= session.acked) return expired(index, `the client has acknowledged the result of command ${entry.seq}`);
     const known = session.results.get(entry.seq);
-    if (known === undefined) return session.results.size < this.#limits.maxSessionResults ? undefined : this.#refuse(session, entry, index);
+    if (known === undefined)
+      return session.results.size < this.#limits.maxSessionResults ? undefined : this.#refuse(session, entry, index, version);
     // Any member can give commands in any session, and would have the writes of others answered without being made.
     return known.checksum === undefined || known.checksum === entry.checksum
       ? known.result
       : expired(index, `another command had the number ${entry.seq} in session ${session.id}`);
   }
 
-  remember({ session: id, seq, checksum }: Numbered, result: CommandResult, mayShorten = false): void {
+  remember({ session: id, seq, checksum }: Numbered, result: CommandResult, version: number): void {
     const session = this.#sessions.get(id);
     if (session === undefined) return;
-    const isCrowded = mayShorten && this.#results >= maxWholeResults;
+    const isCrowded = version >= 5 && this.#results >= maxWholeResults;
     this.#add(session, seq, { result: isCrowded ? shortened(result) : result, checksum });
-    if (this.#results > this.#limits.maxResults) this.#dropOldest(session);
+    if (version >= 5) this.#boundResults(session);
+    else if (this.#results > this.#limits.maxResults) this.#dropOldest(session);
   }
 
   /** Expires at most `limit` sessions that were unused for too long. */
@@ -178,7 +180,7 @@ export class Sessions {
    * remembered: a copy of the command may follow later in the log, and must not be executed then. If there is no room
    * even for rejections, the session ends, which rejects all later commands.
    */
-  #refuse(session: Session, { seq, checksum }: Numbered, index: LogIndex): CommandResult {
+  #refuse(session: Session, { seq, checksum }: Numbered, index: LogIndex, version: number): CommandResult {
     const { maxSessionResults: most } = this.#limits;
     if (session.results.size >= 2 * most) {
       this.#drop(session);
@@ -187,7 +189,22 @@ export class Sessions {
     const detail = `the session has ${most} results that its client did not acknowledge`;
     const refusal: CommandResult = { ok: false, index, failure: failure('overloaded', detail, { maxSessionResults: most }) };
     this.#add(session, seq, { result: refusal, checksum });
+    if (version >= 5) this.#boundResults(session);
     return refusal;
+  }
+
+  /**
+   * Beyond the limit, ends the other session that has kept a result for longest. The order of use would not do: a
+   * client that hoards results can keep its own sessions at the end of it.
+   */
+  #boundResults(except: Session): void {
+    if (this.#results <= this.#limits.maxResults) return;
+    let [found, foundIndex]: [Session | undefined, LogIndex] = [undefined, Infinity];
+    for (const session of this.#sessions.values()) {
+      const index = session.results.get(session.results.oldest ?? 0)?.result.index ?? Infinity;
+      if (index < foundIndex && session !== except) [found, foundIndex] = [session, index];
+    }
+    if (found !== undefined) this.#drop(found);
   }
 
   #add(session: Session, seq: number, answered: Answered): void {

@@ -116,10 +116,10 @@ export class ClusterState {
     this.#advance(index, ts);
     if (entry.session === 0) return this.#applyOnce(entry, events);
     const numbered = this.#version < 2 ? { ...entry, checksum: undefined } : entry;
-    const known = this.sessions.admit(numbered, index, this.#ts);
+    const known = this.sessions.admit(numbered, index, this.#ts, this.#version);
     if (known !== undefined) return known;
     const result = this.#applyOnce(entry, events);
-    this.sessions.remember(numbered, result, this.#version >= 5);
+    this.sessions.remember(numbered, result, this.#version);
     return result;
   }
 

@@ -56,7 +56,7 @@ export interface StateLimits {
    * a second or two, while tens of thousands of others continue.
    */
   readonly maxSessionResults: number;
-  /** Results remembered for all sessions. Beyond this, the least recently used session expires. */
+  /** Results remembered for all sessions. Beyond this, the session with the oldest result expires. */
   readonly maxResults: number;
   readonly maxIdempotencyKeys: number;
   /** Nodes that joined after the founding and are still members. More are rejected as `overloaded`. */

@@ -170,7 +170,7 @@ describe('tasks: sessions (Raft thesis 6.3)', () => {
     expect([x, y, z].map((session) => log.state.sessions.has(session))).to.deep.equal([true, false, true]);
   });
 
-  it('the results of all sessions have a bound, kept at the cost of the least recently used one', () => {
+  it('the results of all sessions have a bound, kept at the cost of the one with the oldest', () => {
     const log = new Log({ maxResults: 3 });
     const x = log.openSession('x');
     const y = log.openSession('y');
@@ -179,6 +179,19 @@ describe('tasks: sessions (Raft thesis 6.3)', () => {
 
     expect([x, y].map((session) => log.state.sessions.has(session))).to.deep.equal([false, true]);
     expect(log.state.sessions.results).to.equal(2);
+  });
+
+  it('a session that hoards results ends before one that acknowledges them, although it was used later', () => {
+    const log = new Log({ maxResults: 5 });
+    const [honest, hoarding, other] = [log.openSession('x'), log.openSession('y'), log.openSession('z')];
+    for (let seq = 1; seq <= 4; seq++) log.applyIn(hoarding, seq, 0, put('k', ''));
+    log.applyIn(honest, 1, 0, put('k', ''));
+    log.later(2000);
+    log.applyIn(hoarding, 4, 0, put('k', ''));
+
+    log.applyIn(other, 1, 0, put('k', ''));
+
+    expect([honest, hoarding, other].map((session) => log.state.sessions.has(session))).to.deep.equal([true, false, true]);
   });
 });
 
