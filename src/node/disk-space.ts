@@ -6,6 +6,7 @@ import type { Logger } from '../core/logger.ts';
 import { damagedStores, freeBytes, keepReserve } from '../storage/node-store.ts';
 import type { Command } from '../state/commands.ts';
 import type { ClusterState } from '../state/state.ts';
+import { refusedFrom } from './growth.ts';
 
 interface DiskSpaceParts {
   readonly dataDir: string;
@@ -54,10 +55,12 @@ interface HeapStatus {
 }
 
 /** Approximate memory of a state: the text, and what each key, task and agent takes besides it. */
-function bytesOf({ keys, tasks, registry, messages }: ClusterState): number {
+function bytesOf({ keys, tasks, registry, messages, schedules }: ClusterState): number {
   const ended = [tasks.ended, tasks.dead].reduce((sum, { text, otherText }) => sum + text + otherText, 0);
   const text = keys.text + tasks.liveText + tasks.liveOtherText + ended + registry.text.all + messages.room;
-  return text + 150 * (keys.size + tasks.graph.size) + 1000 * tasks.size + 500 * registry.size;
+  let scheduled = 0;
+  for (const schedule of schedules.values()) scheduled += schedule.tasks[0]?.payload.length ?? 0;
+  return text + scheduled + 150 * (keys.size + tasks.graph.size) + 1000 * tasks.size + 500 * registry.size;
 }
 
 /** Size of the heap without new objects, which falls only when all garbage is collected, and its limit. */
@@ -97,13 +100,6 @@ export function stateMemory(state: ClusterState): { readonly bytes: number; read
   return { bytes: bytesOf(state), limitBytes: Math.floor((limitBytes - neededOf(limitBytes)) / 2) };
 }
 
-/** Commands that add to the state and finish no work. */
-const growing: ReadonlySet<Command['op']> = new Set(['PutKey', 'PutSecret', 'SealSecret', 'SubmitTask', 'SubmitTasks', 'SendMessage']);
-const grows = (command: Command): boolean =>
-  growing.has(command.op) || (command.op === 'TransactKeys' && command.changes.some(({ value }) => value !== undefined));
-/** Commands that add to it, but are needed to finish work: they may use half of the space. All others need little. */
-const finishing: ReadonlySet<Command['op']> = new Set(['RegisterAgent', 'CompleteTask', 'ReservePaths']);
-
 /**
  * Watches the free disk space and memory of a node. Without space for two more snapshots, or without memory for a
  * larger state, it rejects new keys and tasks, so that it can still elect, read and delete. Otherwise the disks or
@@ -137,7 +133,7 @@ export class DiskSpace {
 
   /** The reason why this node rejects the command now, if any. */
   refusalOf(command: Command): Failure | undefined {
-    const least = grows(command) ? 1 : finishing.has(command.op) ? 2 : undefined;
+    const least = refusedFrom(command);
     if (least === undefined) return undefined;
     // The node may not start again, and LevelDB may end the process when it merges new data with the damaged file.
     if (least === 1 && this.#parts.damage() !== undefined)

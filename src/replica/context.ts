@@ -34,6 +34,7 @@ export interface Context extends ReplicaOptions, Omit<ReplicaPorts, 'defer' | 'o
   readonly elections: Elections;
   readonly links: Links;
   readonly liveness: Liveness;
+  readonly room: Pick<DiskRoom, 'ofCluster'>;
   readonly events: EventLog;
   readonly counters: ReplicaCounters;
   readonly leader: Readonly<KnownLeader>;

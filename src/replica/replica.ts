@@ -108,6 +108,7 @@ export class Replica {
       budgets,
       turns,
       ...sendingParts(options, ports, raft, this.room),
+      room: this.room,
       links: this.links,
       liveness: this.liveness,
       events: this.events,

@@ -45,7 +45,8 @@ import { failure, type Failure } from '../core/errors.ts';
  * A node that could not send a task doesn't release it once its agent has begun.
  * The id of a task may have braces, and a schedule whose task has its name in braces makes such ids (docs/cells.md).
  * While the end of a task has yet to reach some successors, only a `Tick` moves any.
- * An agent is full once its tasks name 20,000 predecessors.
+ * An agent is full once its tasks name 20,000 predecessors. `RetryTask` limits the names of all unfinished tasks.
+ * When sessions have too many results, the one with the oldest result ends.
  */
 export const newestVersion = 5;
 

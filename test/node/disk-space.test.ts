@@ -12,6 +12,10 @@ const task = taskId('t');
 const commands: readonly Command[] = [
   { op: 'PutKey', key: 'k', value: 'v', ifVersion: undefined },
   { op: 'CompleteTask', task, fence: 1, result: '1' },
+  { op: 'PutSchedule', name: 's', cron: '@daily', tz: 'UTC', overlap: 'skip', missed: 'last', tasks: [], nextTs: undefined },
+  { op: 'RetryTask', task },
+  { op: 'FailTask', task, fence: 1, error: 'e'.repeat(4096), retryable: true },
+  { op: 'FailTask', task, fence: 1, error: 'short', retryable: true },
   { op: 'ReleaseTask', task, fence: 1 },
   { op: 'DeleteKey', key: 'k', ifVersion: undefined },
   { op: 'DeregisterAgent', agent: agentId('a'), generation: undefined },
@@ -42,7 +46,7 @@ describe('node: a disk or a heap that fills up', () => {
     disk.stop();
     const { freeBytes } = disk.status;
     const refused = (code: string): readonly string[] => commands.filter((each) => disk.refusalOf(each)?.code === code).map(({ op }) => op);
-    const wanted = [[], ['PutKey'], ['PutKey', 'CompleteTask']];
+    const wanted = [[], ['PutKey', 'PutSchedule'], ['PutKey', 'CompleteTask', 'PutSchedule', 'RetryTask', 'FailTask']];
 
     for (const [shortage, share] of [0.4, 0.6, 1.1].entries()) {
       snapshotBytes = share * freeBytes;
@@ -60,7 +64,7 @@ describe('node: a disk or a heap that fills up', () => {
     heapBytes = 100;
     for (others = 0; others <= 2; others++) expect(refused('overloaded'), `those of others: ${others}`).to.deep.equal(wanted[others]);
     [others, damage] = [0, 'a table is damaged'];
-    expect(refused('unavailable'), 'a damaged store').to.deep.equal(['PutKey']);
+    expect(refused('unavailable'), 'a damaged store').to.deep.equal(wanted[1]);
   });
 
   /** A heap of 1000 MB. The returned function sets the megabytes of keys and of all that is used, and looks for room. */

@@ -97,6 +97,7 @@ export function contextOf({ applier = { state: new ClusterState(), index: 0 }, .
     outbox: new FrameOutbox(options.clusterTag, ports),
     links: new Links(id, options.electionTimeoutMs, 0),
     liveness: new Liveness(id, 0),
+    room: { ofCluster: 0 },
     events: new EventLog(0),
     counters: newCounters(),
     leader: { id: undefined, term: 0, heardMs: 0, isServing: false },

@@ -18,6 +18,18 @@ describe('tasks with many predecessors', () => {
       expect(log.state.tasks.counts().blocked).to.equal(0);
     });
 
+  it('are retried only while the graph has room, which is a quarter more than for submissions', () => {
+    const log = new WorkLog({ maxEdges: 8 });
+    for (const id of ['p', 'q']) log.submit(id);
+    const ids = Array.from({ length: 6 }, (_, k) => taskId(`s${k}`));
+    for (const task of ids) {
+      log.submit(task, { after: ['p', 'q'] });
+      log.must({ op: 'CancelTask', task });
+    }
+
+    expect(ids.filter((task) => !log.apply({ op: 'RetryTask', task }).ok)).to.deep.equal(['s5']);
+  });
+
   it('fill their agent at 20,000 names, also after a restore', () => {
     const log = WorkLog.withWideTasks(80);
 

@@ -264,7 +264,8 @@ export class Leader {
     const { state } = applier;
     this.#duties.patrol(state, pipeline.now(), nowMs, this.#propose);
     this.#keyTimers.patrol(nowMs, this.#propose);
-    this.#timetable.patrol(state.schedules.values(), pipeline.now(), this.#propose);
+    // Like a client's tasks, those of schedules have to wait while there is no room.
+    if (this.#context.room.ofCluster === 0) this.#timetable.patrol(state.schedules.values(), pipeline.now(), this.#propose);
     this.#membership.patrol(state.members, nowMs);
     this.#upgrade.patrol(nowMs);
     this.#makeHandleKey();

@@ -40,11 +40,18 @@ export const retryTask = command({
   },
 });
 
+/** Retries may fill the graph to this multiple of what submissions may. */
+const retriedEdges = 1.25;
+
 /** A full queue or cluster is none: what fills them may wait for this task. */
-function obstacleOf({ tasks, queues }: Machine, task: StoredTask): CommandOutcome | undefined {
+function obstacleOf({ tasks, queues, limits, version }: Machine, task: StoredTask): CommandOutcome | undefined {
   if (!queues.has(task.queue)) return unknownQueue(task.queue);
   // Otherwise half of its successors would be cancelled, and half would wait.
   if (tasks.graph.isDue(task)) return refused('overloaded', 'the end of the task has yet to reach all its successors; try again');
+  // Ended tasks may have many times as many names as the graph has room for.
+  const names = task.extras?.after?.length ?? 0;
+  if (version >= 5 && names > 0 && tasks.graph.size + names > retriedEdges * limits.maxEdges)
+    return refused('overloaded', 'unfinished tasks name as many predecessors as this cluster keeps');
   // A later task may have the id of one that was removed.
   const gone = task.extras?.after?.find((id) => byCreation(tasks.get(id) ?? task, task) >= 0);
   return gone === undefined ? undefined : refused('unknown_task', `the task is to run after ${gone}, which was removed`);
