@@ -51,10 +51,25 @@ export function browserGuard(
       return problem(403, 'forbidden', 'the dashboard of this node is read-only; set ui = "on", or use the command line');
     // A link in a chat, or on the dashboard of another node. The page holds no data, and does nothing by itself.
     if (origin === undefined && method === 'GET' && destination === 'document' && /^\/ui(\/sim)?\/?$/.test(url ?? '')) return undefined;
-    if (origin === undefined ? site !== 'cross-site' : origin === own?.origin || allowedOrigins.includes(origin)) return undefined;
+    if (origin === undefined ? site !== 'cross-site' && site !== 'same-site' : origin === own?.origin || allowedOrigins.includes(origin))
+      return undefined;
     const page = origin === undefined ? 'another site' : `the origin ${origin}`;
     return problem(403, 'foreign_origin', `pages of ${page} may not use this node; http-allowed-origins lists the allowed origins`);
   };
 }
+
+/** Whether the request may be for something that a page embeds. A page can't change the user agent for that. */
+export const mayBeEmbedded = ({ headers }: IncomingMessage): boolean =>
+  headers.origin === undefined && headers['user-agent']?.startsWith('Mozilla/') === true;
+
+/**
+ * Over plain HTTP, a browser names the site of a page only to localhost. So a foreign page can have a GET served at
+ * any other address. These headers keep it from learning how that ended.
+ */
+export const notEmbedded = {
+  'cross-origin-resource-policy': 'same-origin',
+  'x-content-type-options': 'nosniff',
+  'x-frame-options': 'DENY',
+};
 
 const urlOf = (text: string): URL | undefined => (URL.canParse(text) ? new URL(text) : undefined);

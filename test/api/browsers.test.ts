@@ -23,6 +23,7 @@ describe('api: the guard for browsers', () => {
     ['a page of another scheme', { host: 'localhost:7401', origin: 'https://localhost:7401' }, 403],
     ['a page without an origin of its own', { host: 'localhost:7401', origin: 'null' }, 403],
     ['an image in a page of another site', { host: 'localhost:7401', 'sec-fetch-site': 'cross-site' }, 403],
+    ['an image in a page at another port', { host: 'localhost:7401', 'sec-fetch-site': 'same-site' }, 403],
     ['an allowed page', { host: 'localhost:7401', origin: 'https://dashboard.example', 'sec-fetch-site': 'cross-site' }, undefined],
   ];
   for (const [what, headers, status] of cases) {

@@ -67,6 +67,20 @@ describe('end to end: web pages in a browser', function () {
     expect(await attack('friend')).to.deep.equal({ read: 200, stream: 'open', submitted: 'pending' });
   });
 
+  it('lets no page learn what exists by embedding it, also where the browser names no site', async () => {
+    const page = await open(`http://127.0.0.1:${pagesPort}/`);
+    const outcomesOf = (id: string): Promise<unknown> =>
+      page.evaluate(`Promise.all(['127.0.0.1', '0.0.0.0', '[::ffff:127.0.0.1]'].flatMap((host) => ['object', 'script', 'img'].map((tag) =>
+        new Promise((resolve) => {
+          const element = document.createElement(tag);
+          element[tag === 'object' ? 'data' : 'src'] = 'http://' + host + ':${new URL(node).port}/v1/tasks/${id}';
+          element.onload = element.onerror = ({ type }) => resolve(host + ' ' + tag + ' ' + type);
+          document.body.append(element);
+        }))))`);
+
+    expect(await outcomesOf('private')).to.deep.equal(await outcomesOf('absent'));
+  });
+
   it('answers no page whose name was rebound to the node', async () => {
     const status = async (base: string): Promise<unknown> =>
       (await open(`${base}/livez`)).evaluate("fetch('/v1/tasks/private').then((answer) => answer.status)");
