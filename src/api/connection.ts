@@ -29,6 +29,7 @@ import {
   taskReportIn,
   touchFor,
 } from './stream-requests.ts';
+import { Arrivals } from './stream-arrivals.ts';
 import { EventFeed } from './stream-events.ts';
 import { Replies } from './stream-replies.ts';
 import { type LargeValue, pastBytes, placeIn, type StreamPlace, streamRoom } from './stream-room.ts';
@@ -58,8 +59,6 @@ const agentBytes = 512;
 const subscriptionBytes = 65_536;
 /** Approximate memory of a message that waits for its turn, besides its bytes. Those may be only 7. */
 const waitingBytes = 512;
-/** Size of the largest ping or pong of a client (RFC 6455 §5.5). */
-const maxControlBytes = 131;
 const tooMuch = failure('overloaded', 'the streams of this node use too much memory; read the replies, or use another node');
 
 /** The methods of the node that a stream uses. */
@@ -94,8 +93,7 @@ export class ClientConnection {
   /** Unanswered requests by id, with a way to end those that may wait long; writes are only counted. */
   readonly #requests = new TransientMap<number, AbortController | undefined>();
   #writes = 0;
-  /** Chunks of the message that is arriving. */
-  #arrived: Arrived = { items: 0, bytes: 0 };
+  readonly #arrivals: Arrivals;
   /** The ends of the chain of messages that have arrived. A long array would be slow to shift. */
   #oldest: Message | undefined;
   #newest: Message | undefined;
@@ -117,19 +115,21 @@ export class ClientConnection {
     timers: Timers,
     room = streamRoom(timers),
     caller: Caller = anyone,
+    address = '',
   ) {
     this.#caller = caller;
     this.#socket = socket;
-    this.#room = placeIn(room, caller.id ?? this);
+    this.#room = placeIn(room, caller.id ?? { address });
+    this.#arrivals = new Arrivals(this.#room.messages, () => socket.terminate());
     this.#node = node;
     this.#timers = timers;
     this.#replies = new Replies(socket, this.#room, timers, () => this.#sayHello());
     socket.on('message', (data) => this.#onMessage(data));
     socket.on('pong', () => {
       this.#isHeard = true;
-      this.#onControl();
+      this.#arrivals.onControl();
     });
-    socket.on('ping', () => this.#onControl());
+    socket.on('ping', () => this.#arrivals.onControl());
     socket.on('error', (error) => logger.debug({ error: error.message }, 'client stream failed'));
     socket.on('close', (code) => this.#onClose(code));
     this.#sayHello();
@@ -182,39 +182,21 @@ export class ClientConnection {
     this.#replies.send([0, 'hello', { ...greetingOf(status), ...(this.#node.cells && { cells: this.#node.cells.map() }) }]);
   }
 
-  /** Counts bytes as they arrive: thousands of large messages must not fill the memory. False: it disconnects. */
-  onBytes(bytes: number, arrived = this.#arrived): boolean {
-    if (!this.#room.messages.take(bytes)) {
-      // Free the bytes now: until the socket has closed, they would cost other clients their connections.
-      this.#room.messages.leave();
-      this.#socket.terminate();
-      return false;
-    }
-    arrived.items++;
-    arrived.bytes += bytes;
-    return true;
-  }
-
-  /** Frees the bytes of a ping or pong. A client that only watches sends no message with which they would be freed. */
-  #onControl(): void {
-    const { items, bytes } = this.#arrived;
-    // More may be the beginning of a message.
-    if (bytes > maxControlBytes) return;
-    this.#room.messages.free(bytes, items);
-    this.#arrived = { items: 0, bytes: 0 };
+  /** Called when the socket has read so many bytes. */
+  onBytes(length: number): void {
+    this.#arrivals.onBytes(length);
   }
 
   #onMessage(data: unknown): void {
     this.#isHeard = true;
-    const [before, message] = [this.#newest, { data, arrived: this.#arrived, next: 0 }];
-    this.#arrived = { items: 0, bytes: 0 };
+    const [before, message] = [this.#newest, { data, arrived: this.#arrivals.take(), next: 0 }];
     this.#newest = message;
     if (before === undefined) {
       this.#oldest = message;
       this.#work();
     } else {
       before.following = message;
-      this.onBytes(waitingBytes, message.arrived);
+      this.#arrivals.count(waitingBytes, message.arrived);
     }
   }
 
@@ -237,7 +219,7 @@ export class ClientConnection {
 
   /** The requests in a message. There are none if it is not valid, and the connection is closed. */
   #decode(data: unknown, arrived: Arrived): readonly StreamRequest[] {
-    const requests = requestsIn(data, this.#room.values, (bytes) => this.onBytes(bytes, arrived));
+    const requests = requestsIn(data, this.#room.values, (bytes) => this.#arrivals.count(bytes, arrived));
     if (requests !== undefined) return requests;
     this.#socket.close(1007, `a message is a msgpack array of at most ${maxRequests} times [id, kind, ...]`);
     return [];

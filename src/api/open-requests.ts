@@ -18,8 +18,10 @@ const maxOpenBytes = 256 * 1024 * 1024;
 export const smallBodyBytes = 8 * 1024;
 /** Responses up to this size, including `/metrics`, are always sent: the system's socket buffer takes them at once. */
 const smallAnswerBytes = 64 * 1024;
-/** Memory per chunk of a body in addition to its bytes: a body may arrive in a million chunks. */
-const pieceBytes = 200;
+/** Memory per chunk of a body or message in addition to its bytes: it may arrive in a million chunks. */
+export const pieceBytes = 200;
+/** The memory of a small body that comes in packets of a usual size. */
+const uncountedBytes = smallBodyBytes + 16 * pieceBytes;
 /** Time that requests may take in one turn of the event loop, plus the rest of the last one. */
 const turnMs = 20;
 
@@ -83,16 +85,15 @@ export class OpenRequests {
     return this.#isStopping ? problemOf(stopping.failure) : undefined;
   }
 
-  /** Counts the body as it arrives, unless its declared length is small. Ends it with an error if there is no room. */
-  receive(client: string, { raw }: Pick<FastifyReply, 'raw'>, body: Readable, declared?: string): void {
+  /** Counts the body as it arrives, beyond what a small one takes. Ends it with an error if there is no room. */
+  receive(client: string, { raw }: Pick<FastifyReply, 'raw'>, body: Readable): void {
     // If the request is rejected before its body is read, there is no other error listener.
     body.on('error', () => {});
-    if (Number(declared) <= smallBodyBytes) return;
     let [arrived, heldBytes, heldPieces] = [0, 0, 0];
     const onData = ({ length }: Buffer): void => {
       const bytes = length + pieceBytes;
       arrived += bytes;
-      if (arrived <= smallBodyBytes) return;
+      if (arrived <= uncountedBytes) return;
       if (this.#room.take(client, bytes)) {
         heldBytes += bytes;
         heldPieces++;

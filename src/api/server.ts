@@ -8,7 +8,7 @@ import type { Freshness } from '../replica/requests/reads.ts';
 import type { Promotion } from '../verify/promotion.ts';
 import { A2aError } from './a2a/rpc-error.ts';
 import { anyAnswer } from './answers.ts';
-import { type BrowserGuard, browserGuard, type BrowserRules } from './access.ts';
+import { type BrowserGuard, browserGuard, mayBeEmbedded, notEmbedded, type BrowserRules } from './access.ts';
 import { Access, type AccessRules, anyone, bearerOf, type Caller, rightsOf } from './callers.ts';
 import { byVoter, upgradeKeysByVoter } from './by-voter.ts';
 import { backlog, clientServer, closeIfUnread, closeServer, refuseBroken, renewTls, sourceOf, type Tls } from './client-port.ts';
@@ -247,13 +247,13 @@ function boundRequests(
   clientOf: (request: FastifyRequest) => string,
 ): void {
   app.addHook('onRequest', (request, reply, next) => {
+    if (mayBeEmbedded(request.raw)) void reply.headers(notEmbedded);
     const refused = guard(request.raw) ?? open.admit();
     if (refused !== undefined) sendProblem(reply, refused);
     else if (allowOrigin(request, reply, rules) === undefined) next();
   });
   app.addHook('preParsing', (request, reply, body, next) => {
-    if (request.method !== 'GET' && request.method !== 'HEAD')
-      open.receive(clientOf(request), reply, body, request.headers['content-length']);
+    if (request.method !== 'GET' && request.method !== 'HEAD') open.receive(clientOf(request), reply, body);
     next(null, body);
   });
   app.addHook('onSend', (request, reply, payload, next) => {

@@ -22,7 +22,39 @@ const maxEventsPerTurn = 16_384;
 const minStreamBytes = 32_768;
 
 /** The id of a client's token, so that more streams don't get it more room. Without a token, the stream itself. */
-type Sender = string | object;
+type StreamSender = string | { readonly address?: string };
+
+/**
+ * A stream without a token has a share of its own, because the clients of a machine or behind a proxy have one address.
+ * But all streams of an address together leave a quarter of the room to others.
+ */
+class SendersRoom extends Room<StreamSender> {
+  readonly #byAddress: Room<string>;
+
+  constructor(maxItems: number, maxBytes: number) {
+    super(maxItems, maxBytes);
+    this.#byAddress = new Room(1.5 * maxItems, 1.5 * maxBytes);
+  }
+
+  override fits(sender: StreamSender, bytes: number): boolean {
+    const address = addressOf(sender);
+    return super.fits(sender, bytes) && (address === undefined || this.#byAddress.fits(address, bytes));
+  }
+
+  override add(sender: StreamSender, bytes: number, items = 1): void {
+    const address = addressOf(sender);
+    super.add(sender, bytes, items);
+    if (address !== undefined) this.#byAddress.add(address, bytes, items);
+  }
+
+  override free(sender: StreamSender, bytes: number, items = 1): void {
+    const address = addressOf(sender);
+    super.free(sender, bytes, items);
+    if (address !== undefined) this.#byAddress.free(address, bytes, items);
+  }
+}
+
+const addressOf = (sender: StreamSender): string | undefined => (typeof sender === 'string' ? undefined : sender.address);
 
 /**
  * Memory limits for all streams of a node together. Replies have a separate limit: otherwise requests that fill it
@@ -30,15 +62,15 @@ type Sender = string | object;
  */
 export interface StreamRoom {
   /** Requests in flight, agents and subscriptions. */
-  readonly requests: Room<Sender>;
+  readonly requests: Room<StreamSender>;
   /** Replies that clients have not read. */
-  readonly replies: Room<Sender>;
+  readonly replies: Room<StreamSender>;
   /** Unread replies beyond a share of those. Events and answers to writes can't wait for room, nor take others'. */
-  readonly excess: Room<Sender>;
+  readonly excess: Room<StreamSender>;
   /** Messages that have not arrived completely. */
-  readonly messages: Room<Sender>;
+  readonly messages: Room<StreamSender>;
   /** Sessions opened recently. */
-  readonly sessions: Room<Sender>;
+  readonly sessions: Room<StreamSender>;
   readonly turns: FairTurns;
   /** For decoding and writes, which never wait for other requests. */
   readonly values: FairTurns;
@@ -51,11 +83,11 @@ export interface StreamRoom {
 export const eventTurns = (timers: Pick<Timers, 'defer'>): FairTurns => new FairTurns(timers, maxEventsPerTurn);
 
 export const streamRoom = (timers: Timers, maxBytes = 128 * 1024 * 1024): StreamRoom => ({
-  requests: new Room(Infinity, maxBytes),
-  replies: new Room(Infinity, maxBytes),
-  excess: new Room(Infinity, maxBytes),
-  messages: new Room(Infinity, maxBytes),
-  sessions: new Room(maxNewSessions, Infinity),
+  requests: new SendersRoom(Infinity, maxBytes),
+  replies: new SendersRoom(Infinity, maxBytes),
+  excess: new SendersRoom(Infinity, maxBytes),
+  messages: new SendersRoom(Infinity, maxBytes),
+  sessions: new SendersRoom(maxNewSessions, Infinity),
   turns: new FairTurns(timers, maxPerTurn),
   values: new FairTurns(timers, maxValuesPerTurn),
   pasts: new FairTurns(timers, maxPastsPerTurn),
@@ -63,7 +95,7 @@ export const streamRoom = (timers: Timers, maxBytes = 128 * 1024 * 1024): Stream
 });
 
 /** The part of one stream in them. */
-export interface StreamPlace extends Record<'requests' | 'replies' | 'excess' | 'messages' | 'sessions', Share<Sender>> {
+export interface StreamPlace extends Record<'requests' | 'replies' | 'excess' | 'messages' | 'sessions', Share<StreamSender>> {
   readonly turns: FairTurns;
   readonly values: FairTurns;
   readonly pasts: FairTurns;
@@ -72,7 +104,7 @@ export interface StreamPlace extends Record<'requests' | 'replies' | 'excess' | 
 
 export const placeIn = (
   { requests, replies, excess, messages, sessions, turns, values, pasts, events }: StreamRoom,
-  sender: Sender,
+  sender: StreamSender,
 ): StreamPlace => ({
   requests: new Share(requests, sender, minStreamBytes),
   replies: new Share(replies, sender),

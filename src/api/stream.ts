@@ -8,7 +8,7 @@ import { wrongCell } from '../state/cells.ts';
 import { maxStreamMessageBytes } from '../wire/stream.ts';
 import type { BrowserGuard } from './access.ts';
 import { type Access, anyone, bearerOf, type Caller } from './callers.ts';
-import { declineUpgrade, isAnswering } from './client-port.ts';
+import { declineUpgrade, isAnswering, sourceOf } from './client-port.ts';
 import { ClientConnection } from './connection.ts';
 import { failureOf } from './stream-requests.ts';
 import type { NodeDrain } from './node-drain.ts';
@@ -55,7 +55,15 @@ export function attachStream(
     if (refused !== undefined) return refuse(refused);
     const accept = (caller: Caller): void =>
       sockets.handleUpgrade(request, socket, head, (client) => {
-        const connection = new ClientConnection(client, node, logger, backgroundTimers, room, caller);
+        const connection = new ClientConnection(
+          client,
+          node,
+          logger,
+          backgroundTimers,
+          room,
+          caller,
+          sourceOf(request.socket.remoteAddress),
+        );
         drain.onStream(client);
         socket.prependListener('data', ({ length }: Buffer) => connection.onBytes(length));
         socket.prependListener('data', () => reads.begin());

@@ -19,6 +19,12 @@ function arriving(open: OpenRequests, ip: string): { send(bytes: number): boolea
 }
 
 describe('api: open requests', () => {
+  it('count a small body that arrives byte by byte', () => {
+    const request = arriving(new OpenRequests(1_000_000), 'a');
+
+    expect(Array.from({ length: 8000 }, () => request.send(1)).indexOf(false)).to.be.within(2000, 3000);
+  });
+
   it('refuse large bodies beyond the share of an address, and never small ones', () => {
     const open = new OpenRequests(1_000_000);
     const first = arriving(open, 'a');

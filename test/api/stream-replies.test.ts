@@ -9,7 +9,7 @@ describe('api: replies of a stream', () => {
     const socket = cluster.connect('ws://n1:7401/v1/stream');
     await cluster.run(10);
     Object.assign(socket, { bufferedAmount: 5 * 2 ** 20 });
-    const replies = new Replies(socket, placeIn(streamRoom(cluster), socket), cluster, () => {});
+    const replies = new Replies(socket, placeIn(streamRoom(cluster), {}), cluster, () => {});
     const waiting = [1, 2, 3].map((id) => Promise.resolve(replies.inTurn(id, () => [null, 0])).catch((error: unknown) => error));
 
     replies.close();

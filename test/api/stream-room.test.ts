@@ -15,6 +15,20 @@ describe('api: memory of streams', () => {
     expect(placeIn(shared, 'other').requests.take(2 * mebibyte)).to.equal(true);
   });
 
+  it('leaves a part to other addresses, however many streams without a token one of them opens', () => {
+    const shared = room();
+    const greedy = Array.from({ length: 100 }, () => placeIn(shared, { address: 'greedy' }));
+    for (const { requests, sessions } of greedy) {
+      while (requests.take(mebibyte));
+      while (sessions.take(0));
+    }
+
+    const other = placeIn(shared, { address: 'other' });
+    expect([other.requests.take(2 * mebibyte), other.sessions.take(0)]).to.deep.equal([true, true]);
+    for (const { requests } of greedy) requests.leave();
+    expect(placeIn(shared, { address: 'greedy' }).requests.take(12 * mebibyte)).to.equal(true);
+  });
+
   it('has a little for each stream, and is free again when the stream has left', () => {
     const shared = room();
     const [first, second] = [placeIn(shared, 'token'), placeIn(shared, 'token')];

@@ -139,7 +139,7 @@ describe('api: stream', () => {
     await cluster.run(20_000);
     const [later] = await new RawClient(cluster).ask([1, 'open', 'another']);
 
-    expect(opened).to.be.within(2000, 2500);
+    expect(opened, 'three quarters of 2,500, for they have one address').to.equal(1875);
     expect([known?.[1], later?.[1]]).to.deep.equal([0, 0]);
   });
 
