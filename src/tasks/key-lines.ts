@@ -1,3 +1,4 @@
+import { AgingMap } from '../core/aging-map.ts';
 import { SteadyMap } from '../core/steady-map.ts';
 import { byText } from '../core/text-order.ts';
 import { SortedList } from '../registry/sorted-list.ts';
@@ -5,11 +6,18 @@ import { byCreation, byTurn, type StoredTask, type Task } from './task.ts';
 
 /** Limit of the kinds of tasks of one key that the scheduler sees at a time. Each start of the key looks at them. */
 const maxKinds = 64;
+/** A freed key with more kinds is offered only when the lanes are read: one command may free 10,000 keys. */
+const fewKinds = 2;
+/** Limit of the kinds that are offered then. The next reader continues. */
+const maxOffered = 2048;
+
+/** The part of a task that names its key. */
+type Keyed = Pick<Task, 'queue' | 'extras'>;
 
 /** Names a key within its queue. No queue has a space in its name. */
-export const keyOf = ({ queue, extras }: Task): string => `${queue} ${extras?.key}`;
+export const keyOf = ({ queue, extras }: Keyed): string => `${queue} ${extras?.key}`;
 
-const byKey = (a: Task, b: Task): number => byText(a.queue, b.queue) || byText(a.extras?.key ?? '', b.extras?.key ?? '');
+const byKey = (a: Keyed, b: Keyed): number => byText(a.queue, b.queue) || byText(a.extras?.key ?? '', b.extras?.key ?? '');
 const byKind = (a: StoredTask, b: StoredTask): number => byKey(a, b) || b.priority - a.priority || byText(a.signature, b.signature);
 
 /** The tasks of a free key that are in the lanes. */
@@ -38,6 +46,8 @@ export class KeyLines {
   readonly #readyInOrder = new Set<StoredTask>();
   /** Those that are in the lanes, by key. */
   readonly #offered = new SteadyMap<string, Offer>();
+  /** Free keys that have yet to be offered. */
+  readonly #freed = new AgingMap<string, Keyed>();
   /** Number of pending tasks by key, also of delayed ones. */
   readonly #pending = new SteadyMap<string, number>();
 
@@ -51,7 +61,7 @@ export class KeyLines {
   }
 
   /** The unfinished tasks with this task's key, oldest first. */
-  *lineOf(task: Task): Generator<StoredTask, void, undefined> {
+  *lineOf(task: Keyed): Generator<StoredTask, void, undefined> {
     for (const each of this.#live.from((other) => byKey(other, task) < 0)) {
       if (byKey(each, task) > 0) return;
       yield each;
@@ -68,6 +78,7 @@ export class KeyLines {
     const count = (this.#pending.get(key) ?? 0) + change;
     if (count === 0) this.#pending.delete(key);
     else this.#pending.set(key, count);
+    if (count === 0) this.#freed.delete(key);
   }
 
   setLive(task: StoredTask, isLive: boolean): void {
@@ -77,9 +88,25 @@ export class KeyLines {
   }
 
   setHeld(task: StoredTask, isHeld: boolean): void {
-    if (isHeld) this.#holders.set(keyOf(task), task);
-    else this.#holders.delete(keyOf(task));
-    this.#offer(task, (firsts) => this.#filled(task, firsts));
+    const key = keyOf(task);
+    if (isHeld) this.#holders.set(key, task);
+    else this.#holders.delete(key);
+    const firsts = isHeld ? [] : this.#filled(task, [], fewKinds + 1);
+    if (firsts.length > fewKinds) this.#freed.set(key, { queue: task.queue, extras: { key: task.extras?.key } });
+    else this.#freed.delete(key);
+    this.#offer(task, () => firsts);
+  }
+
+  /** Brings the tasks of freed keys into the lanes, up to a limit. */
+  offerFreed(): void {
+    for (let offered = 0; offered < maxOffered; offered++) {
+      const freed = this.#freed.get(this.#freed.oldest ?? '');
+      if (freed === undefined) return;
+      const firsts = this.#filled(freed, []);
+      this.#freed.delete(keyOf(freed));
+      this.#offer(freed, () => firsts);
+      offered += firsts.length;
+    }
   }
 
   setReady(task: StoredTask, isReady: boolean): void {
@@ -91,10 +118,10 @@ export class KeyLines {
   }
 
   /** Changes the offer of the task's key. To search for all kinds again would take seconds for 1,000 tasks. */
-  #offer(task: StoredTask, change = (firsts: Offer['firsts']) => firsts): void {
+  #offer(task: Keyed, change = (firsts: Offer['firsts']) => firsts): void {
     const key = keyOf(task);
     const before = this.#offered.get(key) ?? noOffer;
-    const now = this.#holders.has(key) ? noOffer : { head: this.#headOf(task), firsts: change(before.firsts) };
+    const now = this.#holders.has(key) || this.#freed.has(key) ? noOffer : { head: this.#headOf(task), firsts: change(before.firsts) };
     if (now.head === before.head && now.firsts === before.firsts) return;
     const [were, are] = [tasksOf(before), tasksOf(now)];
     for (const each of were) if (!are.includes(each)) this.#lanes.remove(each);
@@ -103,7 +130,7 @@ export class KeyLines {
     else this.#offered.set(key, now);
   }
 
-  #headOf(task: StoredTask): StoredTask | undefined {
+  #headOf(task: Keyed): StoredTask | undefined {
     const oldest = this.lineOf(task).next().value;
     return oldest !== undefined && this.#readyInOrder.has(oldest) ? oldest : undefined;
   }
@@ -117,9 +144,9 @@ export class KeyLines {
   }
 
   /** Appends the kinds of the task's key that follow these. */
-  #filled(task: StoredTask, firsts: Offer['firsts']): Offer['firsts'] {
+  #filled(task: Keyed, firsts: Offer['firsts'], most = maxKinds): Offer['firsts'] {
     const found = [...firsts];
-    while (found.length < maxKinds) {
+    while (found.length < most) {
       const last = found.at(-1);
       const next = this.#ready.from((each) => (last === undefined ? byKey(each, task) < 0 : byKind(each, last) <= 0)).next().value;
       if (next === undefined || byKey(next, task) !== 0) break;

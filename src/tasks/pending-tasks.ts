@@ -96,6 +96,7 @@ export class PendingTasks {
    * the last reader stopped.
    */
   *groups(): Generator<PendingGroup, void, undefined> {
+    this.keys.offerFreed();
     for (let left = Math.min(this.#groups.size, maxGroups); left > 0; left--) {
       const group = this.#stoppedAt === undefined || this.#stoppedAt.size === 0 ? this.#following() : this.#stoppedAt;
       this.#stoppedAt = group;
@@ -117,6 +118,7 @@ export class PendingTasks {
    * priority that tasks gain by waiting is left out.
    */
   countBefore(task: Task, most: number): number {
+    this.keys.offerFreed();
     let count = 0;
     for (const [priority, lane] of this.#groups.get(signatureOf(task))?.lanes ?? []) {
       if (priority > task.priority) count += lane.size;

@@ -6,8 +6,8 @@ import type { StoredTask } from '../../src/tasks/task.ts';
 import { textHash } from '../../src/tasks/text-hash.ts';
 import { work } from '../state/work-log.ts';
 
-const taskOf = (index: number, kinds: number): StoredTask =>
-  newTask({ index, ts: 0 }, work(`t${index}`, { key: 'k', type: `${1000 + (index % kinds)}` }), newQueue('default'));
+const taskOf = (index: number, kinds: number, key = 'k'): StoredTask =>
+  newTask({ index, ts: 0 }, work(`t${index}`, { key, type: `${1000 + (index % kinds)}` }), newQueue('default'));
 
 describe('the line of a key', () => {
   it('offers the first ready task of the first 64 kinds, however tasks come and go', () => {
@@ -21,6 +21,8 @@ describe('the line of a key', () => {
       lines.setReady(task, ready.has(task));
       const isHeld = step % 100 >= 95;
       if (step % 100 === 95 || step % 100 === 0) lines.setHeld(holder, isHeld);
+      if (step % 100 < 5 && offered.size === 0) continue;
+      lines.offerFreed();
       const firsts = new Map(tasks.toReversed().flatMap((each) => (ready.has(each) ? [[each.type, each.id] as const] : [])));
       const expected = [...firsts.keys()].toSorted().slice(0, isHeld ? 0 : 64);
       expect(
@@ -35,6 +37,23 @@ describe('the line of a key', () => {
           .join(),
       );
     }
+  });
+
+  it('is offered when the lanes are read, and only some keys at a time, if many kinds wait for it', () => {
+    let offered = 0;
+    const lines = new KeyLines({ add: () => offered++, remove: () => offered-- });
+    const holders = Array.from({ length: 50 }, (_, k) => taskOf(k, 1, `k${k}`));
+    for (const holder of holders) lines.setHeld(holder, true);
+    for (let k = 0; k < 50 * 64; k++) lines.setReady(taskOf(100 + k, 64, `k${k >> 6}`), true);
+
+    const counts = [() => holders.map((holder) => lines.setHeld(holder, false)), () => lines.offerFreed(), () => lines.offerFreed()].map(
+      (step) => {
+        step();
+        return offered / 64;
+      },
+    );
+
+    expect(counts).to.deep.equal([0, 32, 50]);
   });
 
   it('compares a task with few others when it is added', () => {
