@@ -182,9 +182,9 @@ export class ClientConnection {
     this.#replies.send([0, 'hello', { ...greetingOf(status), ...(this.#node.cells && { cells: this.#node.cells.map() }) }]);
   }
 
-  /** Called when the socket has read so many bytes. */
-  onBytes(length: number): void {
-    this.#arrivals.onBytes(length);
+  /** Called with all that the socket reads. */
+  onBytes(chunk: Uint8Array): void {
+    this.#arrivals.onBytes(chunk);
   }
 
   #onMessage(data: unknown): void {

@@ -1,6 +1,6 @@
 import type { NodeService } from '../node/service.ts';
 import type { ToldEvent } from '../replica/event-log.ts';
-import type { FairTurns } from './stream-room.ts';
+import type { ClientTurns } from './fair-turns.ts';
 
 /** So many events that a reader doesn't want take as long as one that it is told. */
 const skippedPerEvent = 16;
@@ -13,7 +13,7 @@ const maxWaiting = 40_000;
  */
 export function followInTurns(
   node: Pick<NodeService, 'subscribe'>,
-  turns: FairTurns,
+  turns: ClientTurns,
   tell: (events: readonly ToldEvent[]) => number,
 ): () => void {
   let waiting: (readonly ToldEvent[])[] = [];

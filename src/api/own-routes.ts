@@ -118,7 +118,7 @@ export class OwnRoutes {
       return wanted.length;
     };
     pass(this.#node.eventsAfter(from));
-    const unsubscribe = followInTurns(this.#node, this.#turns, pass);
+    const unsubscribe = followInTurns(this.#node, this.#turns.of(outer.by ?? ''), pass);
     const end = (): void => refused.abort();
     signal.addEventListener('abort', end);
     if (!refused.signal.aborted) await once(refused.signal, 'abort');

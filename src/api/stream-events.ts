@@ -3,7 +3,7 @@ import type { NodeService } from '../node/service.ts';
 import { encodeEvents, sizeOf } from '../wire/stream.ts';
 import { followInTurns } from './new-events.ts';
 import { isLastOfId } from './routes/events.ts';
-import type { FairTurns } from './stream-room.ts';
+import type { ClientTurns } from './fair-turns.ts';
 
 /** Size of past events after which a message ends. */
 const partBytes = 1024 * 1024;
@@ -21,7 +21,7 @@ const maxPackings = 8;
  */
 export class EventFeed {
   readonly #node: Pick<NodeService, 'eventsAfter' | 'subscribe'>;
-  readonly #turns: FairTurns;
+  readonly #turns: ClientTurns;
   readonly #kinds: readonly string[];
   readonly #send: (events: Uint8Array) => void;
   #place: EventPlace;
@@ -31,7 +31,7 @@ export class EventFeed {
 
   constructor(
     node: Pick<NodeService, 'eventsAfter' | 'subscribe'>,
-    turns: FairTurns,
+    turns: ClientTurns,
     { from, ts, kinds }: { readonly from: number; readonly ts: number; readonly kinds: readonly string[] },
     send: (events: Uint8Array) => void,
   ) {

@@ -15,7 +15,8 @@ import { FieldReader } from '../wire/reader.ts';
 import { decodeRequests, sizeOf, type StreamRequest } from '../wire/stream.ts';
 import type { Caller } from './callers.ts';
 import { streamNeeds } from './needs.ts';
-import type { FairTurns, LargeValue } from './stream-room.ts';
+import type { ClientTurns } from './fair-turns.ts';
+import type { LargeValue } from './stream-room.ts';
 
 /** Limit on the requests in one message. */
 export const maxRequests = 65_536;
@@ -50,7 +51,7 @@ export interface Message {
 /** Decodes a message, and charges the turn for it. Undefined if it isn't valid or `admits` refuses its memory. */
 export function requestsIn(
   data: unknown,
-  turn: Pick<FairTurns, 'charge'>,
+  turn: Pick<ClientTurns, 'charge'>,
   admits: (bytes: number) => boolean,
 ): readonly StreamRequest[] | undefined {
   if (!(data instanceof Buffer)) return undefined;
@@ -62,14 +63,14 @@ export function requestsIn(
 }
 
 /** Memory of a request in flight. Charges the turn for its arguments: one request may have 64 heartbeats. */
-export function memoryOf(kind: string, args: readonly unknown[], turn: Pick<FairTurns, 'charge'>): number {
+export function memoryOf(kind: string, args: readonly unknown[], turn: Pick<ClientTurns, 'charge'>): number {
   const size = sizeOf(args);
   turn.charge(size / (kind === 'beats' ? beatsSize : requestSize));
   return requestBytes + size;
 }
 
 /** Decodes a write's command, and charges the turn for it. */
-export function commandIn(bytes: unknown, turn: Pick<FairTurns, 'charge'>): SessionCommand | Flaw {
+export function commandIn(bytes: unknown, turn: Pick<ClientTurns, 'charge'>): SessionCommand | Flaw {
   const length = bytes instanceof Uint8Array ? bytes.length : 0;
   turn.charge(writePrice + writtenBytePrice * length);
   return bytes instanceof Uint8Array ? decodeSessionCommand(bytes, 0, length, true) : new Flaw('the command is not binary');

@@ -1,5 +1,6 @@
 import type { Timers } from '../core/clock.ts';
 import { Room, Share } from '../intake/room.ts';
+import { type ClientTurns, FairTurns } from './fair-turns.ts';
 
 /**
  * Limit on new sessions of all streams of a node between two pings: a quarter of what the cluster keeps, so that no
@@ -96,68 +97,29 @@ export const streamRoom = (timers: Timers, maxBytes = 128 * 1024 * 1024): Stream
 
 /** The part of one stream in them. */
 export interface StreamPlace extends Record<'requests' | 'replies' | 'excess' | 'messages' | 'sessions', Share<StreamSender>> {
-  readonly turns: FairTurns;
-  readonly values: FairTurns;
-  readonly pasts: FairTurns;
-  readonly events: FairTurns;
+  readonly turns: ClientTurns;
+  readonly values: ClientTurns;
+  readonly pasts: ClientTurns;
+  readonly events: ClientTurns;
 }
 
 export const placeIn = (
   { requests, replies, excess, messages, sessions, turns, values, pasts, events }: StreamRoom,
   sender: StreamSender,
-): StreamPlace => ({
-  requests: new Share(requests, sender, minStreamBytes),
-  replies: new Share(replies, sender),
-  excess: new Share(excess, sender, minStreamBytes),
-  messages: new Share(messages, sender, minStreamBytes),
-  sessions: new Share(sessions, sender),
-  turns,
-  values,
-  pasts,
-  events,
-});
+): StreamPlace => {
+  const client = typeof sender === 'string' ? sender : (sender.address ?? '');
+  return {
+    requests: new Share(requests, sender, minStreamBytes),
+    replies: new Share(replies, sender),
+    excess: new Share(excess, sender, minStreamBytes),
+    messages: new Share(messages, sender, minStreamBytes),
+    sessions: new Share(sessions, sender),
+    turns: turns.of(client),
+    values: values.of(client),
+    pasts: pasts.of(client),
+    events: events.of(client),
+  };
+};
 
 /** The value of a reply and its approximate size in bytes. */
 export type LargeValue = readonly [value: unknown, bytes: number];
-
-/**
- * Spreads the requests of all streams over turns of the event loop, in the order in which the streams ask. Otherwise
- * thousands that arrive together would delay heartbeats by seconds.
- */
-export class FairTurns {
-  readonly #timers: Pick<Timers, 'defer'>;
-  readonly #max: number;
-  readonly #waiting: (() => void)[] = [];
-  #used = 0;
-
-  constructor(timers: Pick<Timers, 'defer'>, max: number) {
-    this.#timers = timers;
-    this.#max = max;
-  }
-
-  /** Counts a request. If this turn has no room for it, returns false and calls back in a later one. */
-  take(retry: () => void): boolean {
-    if (this.#used === 0) this.#timers.defer(() => this.#next());
-    if (this.#used >= this.#max) {
-      this.#waiting.push(retry);
-      return false;
-    }
-    this.#used++;
-    return true;
-  }
-
-  /** Counts what a request turned out to cost, also in a later turn than its own. */
-  charge(price: number): void {
-    if (this.#used === 0 && price > 0) this.#timers.defer(() => this.#next());
-    this.#used += price;
-  }
-
-  #next(): void {
-    this.#used = 0;
-    while (this.#used < this.#max) {
-      const retry = this.#waiting.shift();
-      if (retry === undefined) return;
-      retry();
-    }
-  }
-}

@@ -16,7 +16,7 @@ import { pathOf, problem, problemOf, rawProblem, type Problem } from './problem.
 import { StreamReads } from './stream-reads.ts';
 import { streamRoom } from './stream-room.ts';
 
-/** Enough for the largest message in fragments of 4 KiB. Each takes some 100 bytes of memory that no limit counts. */
+/** Enough for the largest message in fragments of 4 KiB. */
 const maxFragments = maxStreamMessageBytes / 4096 + 1;
 
 /**
@@ -65,7 +65,7 @@ export function attachStream(
           sourceOf(request.socket.remoteAddress),
         );
         drain.onStream(client);
-        socket.prependListener('data', ({ length }: Buffer) => connection.onBytes(length));
+        socket.prependListener('data', (chunk: Buffer) => connection.onBytes(chunk));
         socket.prependListener('data', () => reads.begin());
         socket.on('data', () => reads.end(client));
       });

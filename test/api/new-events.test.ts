@@ -13,7 +13,7 @@ function readersOf(count: number) {
     listeners.add(listener);
     return () => void listeners.delete(listener);
   };
-  const turns = eventTurns({ defer: (job) => void jobs.push(job) });
+  const turns = eventTurns({ defer: (job) => void jobs.push(job) }).of('');
   const told = Array.from({ length: count }, (): (readonly ToldEvent[])[] => []);
   const ends = told.map((own) =>
     followInTurns({ subscribe }, turns, (events) => {

@@ -25,6 +25,17 @@ class QuietSocket extends EventEmitter {
   }
 }
 
+/** A client's frame with a payload of zeros. */
+function frame(flags: number, length: number): Buffer {
+  const size =
+    length < 126
+      ? [0x80 | length]
+      : length < 65_536
+        ? [0xfe, length >> 8, length]
+        : [0xff, 0, 0, 0, 0, 0, length >> 16, length >> 8, length];
+  return Buffer.concat([Buffer.from([flags, ...size]), Buffer.alloc(4 + length)]);
+}
+
 describe('api: what arrives on a stream', () => {
   let local: LocalNode;
   let service: NodeService;
@@ -40,18 +51,18 @@ describe('api: what arrives on a stream', () => {
     const timers = { after: () => () => {}, defer() {} };
     const [socket, room] = [new QuietSocket(), streamRoom(timers, 2 ** 20)];
     const connection = new ClientConnection(socket, node, silentLogger, timers, room);
-    const arrive = (bytes: number, event: string, data?: Buffer): void => {
-      connection.onBytes(bytes);
+    const arrive = (event: 'message' | 'ping' | 'pong', data: Buffer = Buffer.alloc(0)): void => {
+      connection.onBytes(frame({ message: 0x82, ping: 0x89, pong: 0x8a }[event], data.length));
       socket.emit(event, data);
     };
-    return { socket, room, arrive };
+    return { socket, room, arrive, connection };
   }
 
   it('counts with its memory, also if it is thousands of tiny messages that wait', () => {
     const { socket, arrive } = stream();
     const message = Buffer.from(encodeStreamMessage([[1, 'x']]));
 
-    for (let i = 0; i < 5000; i++) arrive(6 + message.length, 'message', message);
+    for (let i = 0; i < 5000; i++) arrive('message', message);
 
     expect(socket.readyState).to.equal(3);
   });
@@ -62,7 +73,7 @@ describe('api: what arrives on a stream', () => {
     const { arrive } = stream({ ...waiting, heartbeat: () => never, readPoint: () => never } as never);
     const send = (request: StreamRequest): WeakRef<object> => {
       const message = Buffer.from(new Uint8Array(encodeStreamMessage([request])).buffer);
-      arrive(message.length, 'message', message);
+      arrive('message', message);
       return new WeakRef(message.buffer);
     };
     const junk = Buffer.alloc(1);
@@ -85,9 +96,33 @@ describe('api: what arrives on a stream', () => {
   it('takes no room for good if it is only pings and pongs, as from a client that watches', () => {
     const { room, arrive } = stream();
 
-    for (let i = 0; i < 100; i++) arrive(6, i % 2 === 0 ? 'pong' : 'ping');
+    for (let i = 0; i < 100; i++) arrive(i % 2 === 0 ? 'pong' : 'ping');
 
     expect(room.messages.items).to.equal(0);
+  });
+
+  it('counts the fragments of a message, also behind the end of another and between pongs', () => {
+    const [together, single] = [stream(), stream()];
+    const fragments = Array.from({ length: 200 }, (_, k) => frame(k === 0 ? 0x02 : 0, 1));
+
+    together.connection.onBytes(Buffer.concat([frame(0x82, 1), ...fragments]));
+    for (const fragment of fragments) {
+      single.connection.onBytes(Buffer.concat([fragment, frame(0x8a, 0)]));
+      single.socket.emit('pong');
+    }
+
+    expect([together.socket.readyState, single.socket.readyState]).to.deep.equal([3, 3]);
+  });
+
+  it('takes no room once its messages have ended, wherever the chunks end', () => {
+    const bytes = Buffer.concat([frame(0x02, 125), frame(0x89, 3), frame(0, 0), frame(0, 126), frame(0x80, 70_000), frame(0x82, 0)]);
+
+    for (const size of [100, 127, 131, 132, 133, 4096, bytes.length]) {
+      const { socket, room, connection, arrive } = stream();
+      for (let at = 0; at < bytes.length; at += size) connection.onBytes(bytes.subarray(at, at + size));
+      arrive('pong');
+      expect([room.messages.items, socket.readyState], `chunks of ${size}`).to.deep.equal([0, 1]);
+    }
   });
 
   it('may not be a message in thousands of fragments, which take far more memory than their bytes', async () => {

@@ -91,7 +91,7 @@ export function eventRoutes(node: NodeService): Route[] {
           raw.end();
           return { body: undefined };
         }
-        const unsubscribe = followInTurns(node, turns, (events) => {
+        const unsubscribe = followInTurns(node, turns.of(client), (events) => {
           const wanted = wantedOf(events);
           if (wanted.length > 0 && !isAllowed(check)) end();
           else if (!send(wanted)) raw.destroy();

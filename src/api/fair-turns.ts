@@ -1,0 +1,65 @@
+import type { Timers } from '../core/clock.ts';
+
+/** The turns of one client. */
+export interface ClientTurns {
+  /** Counts a request. If this turn has no room for it, returns false and calls back in a later one. */
+  take(retry: () => void): boolean;
+  /** Counts what a request turned out to cost, also in a later turn than its own. */
+  charge(price: number): void;
+}
+
+/**
+ * Spreads the requests of all streams over turns of the event loop. Otherwise thousands that arrive together would
+ * delay heartbeats by seconds. Clients take turns, and so do the streams of each. So more streams get a client no more
+ * time.
+ */
+export class FairTurns {
+  readonly #timers: Pick<Timers, 'defer'>;
+  readonly #max: number;
+  /** The streams that wait, by client. The first client is next. */
+  readonly #waiting = new Map<string, (() => void)[]>();
+  #streams = 0;
+  #used = 0;
+  /** Less than `#max` while a stream runs that has waited: it gets only its part of the turn. */
+  #limit: number;
+
+  constructor(timers: Pick<Timers, 'defer'>, max: number) {
+    this.#timers = timers;
+    this.#max = max;
+    this.#limit = max;
+  }
+
+  /** `client`: the id of its token, or its address. */
+  of(client: string): ClientTurns {
+    return { take: (retry) => this.#take(client, retry), charge: (price) => this.#charge(price) };
+  }
+
+  #take(client: string, retry: () => void): boolean {
+    if (this.#used < this.#limit) {
+      this.#charge(1);
+      return true;
+    }
+    if (this.#waiting.get(client)?.push(retry) === undefined) this.#waiting.set(client, [retry]);
+    this.#streams++;
+    return false;
+  }
+
+  #charge(price: number): void {
+    if (this.#used === 0 && price > 0) this.#timers.defer(() => this.#next());
+    this.#used += price;
+  }
+
+  #next(): void {
+    this.#used = 0;
+    // A client that goes on waiting comes again at the end.
+    for (const [client, retries] of this.#waiting) {
+      if (this.#used >= this.#max) break;
+      const retry = retries.shift();
+      this.#waiting.delete(client);
+      if (retries.length > 0) this.#waiting.set(client, retries);
+      this.#limit = Math.min(this.#max, this.#used + Math.ceil(this.#max / this.#streams--));
+      retry?.();
+    }
+    this.#limit = this.#max;
+  }
+}
