@@ -55,12 +55,19 @@ interface HeapStatus {
 }
 
 /** Approximate memory of a state: the text, and what each key, task and agent takes besides it. */
-function bytesOf({ keys, tasks, registry, messages, schedules }: ClusterState): number {
+function bytesOf({ keys, tasks, registry, messages, schedules, sessions, idempotency }: ClusterState): number {
   const ended = [tasks.ended, tasks.dead].reduce((sum, { text, otherText }) => sum + text + otherText, 0);
   const text = keys.text + tasks.liveText + tasks.liveOtherText + ended + registry.text.all + messages.room;
   let scheduled = 0;
   for (const schedule of schedules.values()) scheduled += schedule.tasks[0]?.payload.length ?? 0;
-  return text + scheduled + 150 * (keys.size + tasks.graph.size) + 1000 * tasks.size + 500 * registry.size;
+  return (
+    text +
+    scheduled +
+    150 * (keys.size + tasks.graph.size) +
+    1000 * tasks.size +
+    500 * registry.size +
+    300 * (sessions.results + idempotency.size)
+  );
 }
 
 /** Size of the heap without new objects, which falls only when all garbage is collected, and its limit. */

@@ -16,16 +16,17 @@ const growth: Readonly<Record<Command['op'], 1 | 2 | undefined>> = {
   SubmitTask: data,
   SubmitTasks: data,
   SendMessage: data,
+  PutQueue: data,
   PutSchedule: data,
   FireSchedule: data,
   RegisterAgent: work,
   CompleteTask: work,
-  FailTask: work,
   RetryTask: work,
   OpenGate: work,
   CheckpointTask: work,
   CheckpointSeat: work,
   ReservePaths: work,
+  TakeTask: work,
   AgentsDown: little,
   AskChange: little,
   AskDecision: little,
@@ -42,6 +43,7 @@ const growth: Readonly<Record<Command['op'], 1 | 2 | undefined>> = {
   DrainAgent: little,
   ExpireKeys: little,
   ExpireLeases: little,
+  FailTask: little,
   ForgetMember: little,
   HandShare: little,
   JoinMember: little,
@@ -53,7 +55,6 @@ const growth: Readonly<Record<Command['op'], 1 | 2 | undefined>> = {
   PutJoinToken: little,
   PutLayout: little,
   PutMember: little,
-  PutQueue: little,
   PutRoutes: little,
   PutSealKey: little,
   ReadMessages: little,
@@ -69,15 +70,16 @@ const growth: Readonly<Record<Command['op'], 1 | 2 | undefined>> = {
   SplitShare: little,
   StartTask: little,
   TakeShare: little,
-  TakeTask: little,
   Tick: little,
 };
 
-const maxShortError = 200;
+/** Enough to pause a queue or to change its limits. */
+const maxShortPatch = 200;
 
 /** The shortage of disk space or memory from which on a node refuses the command; undefined if it never does. */
 export function refusedFrom(command: Command): 1 | 2 | undefined {
   if (command.op === 'TransactKeys' && command.changes.every(({ value }) => value === undefined)) return little;
-  if (command.op === 'FailTask' && command.error.length <= maxShortError) return little;
+  if (command.op === 'PutQueue' && command.patch.length <= maxShortPatch) return little;
+  if (command.op === 'OpenGate' && !command.open) return little;
   return growth[command.op];
 }

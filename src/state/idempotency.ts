@@ -3,7 +3,10 @@ import type { LogIndex } from '../core/ids.ts';
 import { AgingMap } from '../core/aging-map.ts';
 import { frozenEntries } from '../registry/former.ts';
 import type { StateLimits } from '../tasks/limits.ts';
-import type { CommandResult } from './results.ts';
+import { type CommandResult, shortened } from './results.ts';
+
+/** Beyond so many answers, a long failure is kept without its texts: all of them would fill the heap. */
+const maxWholeAnswers = 4096;
 
 export interface FirstAnswer {
   readonly fingerprint: string;
@@ -56,8 +59,9 @@ export class IdempotencyKeys {
     return { ok: false, index, failure: failure('idempotency_conflict', 'this idempotency key was used for another request') };
   }
 
-  remember(key: string, first: FirstAnswer): void {
-    this.restore(key, first);
+  remember(key: string, first: FirstAnswer, version: number): void {
+    const isCrowded = version >= 5 && this.#answers.size >= maxWholeAnswers;
+    this.restore(key, isCrowded ? { ...first, result: shortened(first.result) } : first);
     if (this.#answers.size > this.#limits.maxIdempotencyKeys) this.#dropOldest();
   }
 

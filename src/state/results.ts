@@ -1,4 +1,4 @@
-import type { Failure } from '../core/errors.ts';
+import { failure, type Failure } from '../core/errors.ts';
 import type { LogIndex, TaskId } from '../core/ids.ts';
 import type { TaskState } from '../tasks/task.ts';
 
@@ -21,3 +21,15 @@ export type ResultValue =
   /** Index of the entry that carried it out; a repeat gets the first one. */
   | { readonly kind: 'decision'; readonly index: LogIndex }
   | { readonly kind: 'none' };
+
+const maxFailureText = 200;
+
+/** The result for a repeat of the command. A failure may quote a key of 1,024 characters twice. */
+export function shortened(result: CommandResult): CommandResult {
+  if (result.ok) return result;
+  const { code, detail, data = {} } = result.failure;
+  const text = Object.values(data).reduce((sum: number, value) => sum + (typeof value === 'string' ? value.length : 0), detail.length);
+  if (text <= maxFailureText) return result;
+  const numbers = Object.fromEntries(Object.entries(data).filter(([, value]) => typeof value !== 'string'));
+  return { ...result, failure: failure(code, 'the command was refused; the details were not kept for a repeat', numbers) };
+}

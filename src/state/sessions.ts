@@ -2,15 +2,14 @@ import { failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
 import { TransientMap } from '../core/transient-map.ts';
 import { Former, type Frozen } from '../registry/former.ts';
-import type { StateLimits } from '../tasks/limits.ts';
-import type { CommandResult } from './results.ts';
+import { earlierMaxResults, type StateLimits } from '../tasks/limits.ts';
+import { type CommandResult, shortened } from './results.ts';
 import { Heap } from '../tasks/heap.ts';
 
 /** A session moves to the end of the order of use at most once per interval, so that a busy session costs nothing. */
 const touchMs = 1_000;
-/** While the sessions keep so many results, a long failure is kept without its texts: a million would fill the heap. */
+/** While the sessions keep so many results, a long failure is kept without its texts, which would fill the heap. */
 const maxWholeResults = 16_384;
-const maxFailureText = 200;
 
 /** Identifies one of a session's commands. */
 interface Numbered {
@@ -157,7 +156,7 @@ export class Sessions {
     const isCrowded = version >= 5 && this.#results >= maxWholeResults;
     this.#add(session, seq, { result: isCrowded ? shortened(result) : result, checksum });
     if (version >= 5) this.#boundResults(session);
-    else if (this.#results > this.#limits.maxResults) this.#dropOldest(session);
+    else if (this.#results > earlierMaxResults) this.#dropOldest(session);
   }
 
   /** Expires at most `limit` sessions that were unused for too long. */
@@ -269,16 +268,6 @@ export class Sessions {
 export const openingOf = (nonce: string, by: string | undefined): string => `${by ?? ''}/${nonce}`;
 
 const unknownSession = (id: number): string => `session ${id} has expired or never existed`;
-
-/** The result for a repeat of the command. A failure may quote a key of 1,024 characters twice. */
-function shortened(result: CommandResult): CommandResult {
-  if (result.ok) return result;
-  const { code, detail, data = {} } = result.failure;
-  const text = Object.values(data).reduce((sum: number, value) => sum + (typeof value === 'string' ? value.length : 0), detail.length);
-  if (text <= maxFailureText) return result;
-  const numbers = Object.fromEntries(Object.entries(data).filter(([, value]) => typeof value !== 'string'));
-  return { ...result, failure: failure(code, 'the command was refused; the details were not kept for a repeat', numbers) };
-}
 
 function expired(index: LogIndex, detail: string): CommandResult {
   return { ok: false, index, failure: failure('session_expired', `${detail}; whether the command took effect is not known here`) };

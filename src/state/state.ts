@@ -235,7 +235,8 @@ export class ClusterState {
     if (first !== undefined) return first;
     const result = this.#execute(command, by, events);
     // `overloaded` is temporary, so it is not remembered: the client may repeat the same request.
-    if (result.ok || result.failure.code !== 'overloaded') this.idempotency.remember(key, { fingerprint: request, ts: this.#ts, result });
+    if (result.ok || result.failure.code !== 'overloaded')
+      this.idempotency.remember(key, { fingerprint: request, ts: this.#ts, result }, this.#version);
     return result;
   }
 
@@ -243,7 +244,8 @@ export class ClusterState {
     const before = events.length;
     const forbidden = by === undefined || by === operatorId ? undefined : this.#refusalOf(by, command);
     if (forbidden !== undefined) return { ok: false, index: this.#index, failure: forbidden };
-    const machine = this.#machine(events, by);
+    // The token's own id, because histories keep it, and a decoded one may keep its whole command in memory.
+    const machine = this.#machine(events, by && (this.tokens.get(by)?.id ?? by));
     const moves = command.op === 'Tick' ? maxMovesPerCommand : this.#movesOfNext;
     const result = this.#resultOf(machine, execute(machine, command), moves);
     if (by !== undefined) events.push(...events.splice(before).map((event) => ({ ...event, by })));

@@ -110,7 +110,7 @@ export const defaultLimits: StateLimits = {
   maxSessions: 10_000,
   sessionTtlMs: 3_600_000,
   maxSessionResults: 65_536,
-  maxResults: 1_000_000,
+  maxResults: 250_000,
   maxIdempotencyKeys: 100_000,
   maxMembers: 256,
   maxJoinTokens: 64,
@@ -152,6 +152,8 @@ export const maxReleases = 3;
 export const maxReturns = 32;
 /** Both are counted together: the return of a task that was begun counts as much as so many others. */
 export const releaseCharge = Math.floor(maxReturns / maxReleases);
+/** Limit of the results of all sessions before state version 5. */
+export const earlierMaxResults = 1_000_000;
 /** Limit of dead tasks in state version 2. */
 export const earlierMaxDead = 10_000;
 /** An agent is full once its tasks name so many predecessors. If it is lost, all are released in one step. */

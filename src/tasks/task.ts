@@ -210,7 +210,10 @@ export function historyItem(
   note?: string,
 ): HistoryItem {
   if (note !== undefined) return { ...historyItem({ index, by }, state, agent, reason), note };
-  if (by !== undefined) return { ...historyItem({ index }, state, agent, reason), by };
+  // Whole literals, because an object that is extended takes three times the memory.
+  if (by !== undefined && agent === undefined) return reason === undefined ? { index, state, by } : { index, state, reason, by };
+  if (by !== undefined && agent !== undefined)
+    return reason === undefined ? { index, state, agent, by } : { index, state, agent, reason, by };
   if (agent === undefined) return reason === undefined ? { index, state } : { index, state, reason };
   return reason === undefined ? { index, state, agent } : { index, state, agent, reason };
 }

@@ -7,6 +7,7 @@ import { silentLogger } from '../../src/core/logger.ts';
 import { DiskSpace, heapWatch } from '../../src/node/disk-space.ts';
 import type { Command } from '../../src/state/commands.ts';
 import { ClusterState } from '../../src/state/state.ts';
+import { settings } from '../state/work-log.ts';
 
 const task = taskId('t');
 const commands: readonly Command[] = [
@@ -15,7 +16,9 @@ const commands: readonly Command[] = [
   { op: 'PutSchedule', name: 's', cron: '@daily', tz: 'UTC', overlap: 'skip', missed: 'last', tasks: [], nextTs: undefined },
   { op: 'RetryTask', task },
   { op: 'FailTask', task, fence: 1, error: 'e'.repeat(4096), retryable: true },
-  { op: 'FailTask', task, fence: 1, error: 'short', retryable: true },
+  settings('q', { requires: Array.from({ length: 64 }, (_, k) => `need-${k}`) }),
+  settings('q', {}, true),
+  { op: 'OpenGate', task, gate: 'approval', open: false, who: undefined, reason: undefined },
   { op: 'ReleaseTask', task, fence: 1 },
   { op: 'DeleteKey', key: 'k', ifVersion: undefined },
   { op: 'DeregisterAgent', agent: agentId('a'), generation: undefined },
@@ -46,7 +49,7 @@ describe('node: a disk or a heap that fills up', () => {
     disk.stop();
     const { freeBytes } = disk.status;
     const refused = (code: string): readonly string[] => commands.filter((each) => disk.refusalOf(each)?.code === code).map(({ op }) => op);
-    const wanted = [[], ['PutKey', 'PutSchedule'], ['PutKey', 'CompleteTask', 'PutSchedule', 'RetryTask', 'FailTask']];
+    const wanted = [[], ['PutKey', 'PutSchedule', 'PutQueue'], ['PutKey', 'CompleteTask', 'PutSchedule', 'RetryTask', 'PutQueue']];
 
     for (const [shortage, share] of [0.4, 0.6, 1.1].entries()) {
       snapshotBytes = share * freeBytes;

@@ -196,6 +196,19 @@ describe('tasks: sessions (Raft thesis 6.3)', () => {
 });
 
 describe('tasks: idempotency keys', () => {
+  it('among thousands, a long failure is kept without its texts', () => {
+    const log = new Log();
+    const x = log.openSession('x');
+    const changes = [{ key: 'k'.repeat(1000), value: undefined, delete: false, ifVersion: 1 }];
+    const refused = { op: 'TransactKeys', changes } as const;
+    for (let seq = 1; seq <= 4097; seq++) log.applyIn(x, seq, seq - 1, refused, `key ${seq}`);
+
+    const repeats = [4096, 4097].map((key) => log.applyIn(x, 10_000 + key, 4097, refused, `key ${key}`));
+
+    expect(repeats.map(code)).to.deep.equal(['version_mismatch', 'version_mismatch']);
+    expect(repeats.map((result) => JSON.stringify(result).length > 1000)).to.deep.equal([true, false]);
+  });
+
   it('a key gives the first answer, whatever session and node it comes from', () => {
     const log = new Log();
     const x = log.openSession('x');

@@ -75,3 +75,17 @@ describe('an ended task that many others name', () => {
     expect([log.state.tasks.ended.size, log.state.tasks.liveOtherText]).to.deep.equal([2, 0]);
   });
 });
+
+describe('many tasks that fail together', () => {
+  it('keep long errors only while those take a sixteenth of the room, and short ones beyond that', () => {
+    const log = new WorkLog({ maxTaskText: 16 * 2500 });
+    const kept = [1000, 1000, 1000, 200].map((length, k) => {
+      log.submit(`t${k}`);
+      log.starts(`t${k}`);
+      log.must({ op: 'FailTask', ...log.holding(`t${k}`), error: 'e'.repeat(length), retryable: true });
+      return log.task(taskId(`t${k}`)).error?.length;
+    });
+
+    expect(kept).to.deep.equal([1000, 1000, undefined, 200]);
+  });
+});

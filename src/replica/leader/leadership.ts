@@ -240,9 +240,11 @@ export class Leader {
 
   /** Matches tasks with free agents. Each assignment has to name a node from state version 2 on. */
   schedule(nowMs: number): void {
-    const { leader, applier } = this.#context;
-    if (leader.isServing && !this.#upgrade.isRaising)
-      this.#duties.schedule(applier.state, this.#parts.pipeline.now(), nowMs, this.#propose);
+    const { leader, applier, room } = this.#context;
+    if (!leader.isServing || this.#upgrade.isRaising) return;
+    // Without room for results, attempts would only lengthen the histories of their tasks.
+    const propose = (command: Command) => (command.op === 'AssignTasks' && room.ofCluster === 2 ? undefined : this.#propose(command));
+    this.#duties.schedule(applier.state, this.#parts.pipeline.now(), nowMs, propose);
   }
 
   /** Follows up on commands in the same write as the commands themselves. */

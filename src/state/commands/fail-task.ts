@@ -5,7 +5,7 @@ import { maxErrorLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { flag, since, text } from '../field.ts';
 import { heldTask, holding, isRefusal } from '../holding.ts';
-import { hasRoomFor, mayEndWith, taskAccepted, wrongState } from '../machine.ts';
+import { hasRoomFor, type Machine, mayEndWith, taskAccepted, wrongState } from '../machine.ts';
 import { usageField } from '../work-fields.ts';
 
 /** Records a failed attempt. If the failure is retryable and attempts are left, the task is requeued after a pause. */
@@ -25,12 +25,22 @@ export const failTask = command({
       endCancelling(machine, task, 'failed');
     } else if (retryable && task.attempt < task.maxAttempts) {
       const notBeforeTs = machine.ts + backoffMs(task.id, task.attempt, task.backoff);
-      // A million tasks that fail together must not fill the memory with their errors.
-      const isKept = machine.version < 2 || hasRoomFor(machine, error.length);
-      become(machine, task, 'retry_wait', { agent: undefined, error: isKept ? error : undefined, notBeforeTs }, 'failed');
+      become(machine, task, 'retry_wait', { agent: undefined, error: isKept(machine, error) ? error : undefined, notBeforeTs }, 'failed');
     } else {
       end(machine, task, 'dead', last, retryable ? 'attempts_exhausted' : 'not_retryable');
     }
     return taskAccepted(task);
   },
 });
+
+const maxShortError = 200;
+
+/**
+ * Whether a task that waits for its retry keeps the error. A million that fail together must not fill the memory, and
+ * no node refuses a failure. So long errors get only a small part of the room.
+ */
+function isKept(machine: Machine, { length }: string): boolean {
+  const { version, tasks, limits } = machine;
+  if (version >= 5 && length > maxShortError && tasks.liveOtherText + length > limits.maxTaskText / 16) return false;
+  return version < 2 || hasRoomFor(machine, length);
+}

@@ -13,6 +13,30 @@ import { registration, submission } from '../../state/support.ts';
 import { surroundingsOf } from '../support.ts';
 
 describe('replica: the leader', () => {
+  it('assigns no task while there is no room for results, and goes on afterwards', () => {
+    const jobs: (() => void)[] = [];
+    const disk = new MemoryStore(emptyDisk, (job) => job());
+    let shortage = 2;
+    const { options, ports } = surroundingsOf({ store: disk, defer: (job) => void jobs.push(job), memoryShortage: () => shortage });
+    const leader = new Replica(options, ports, disk.state, new ClusterState());
+    const stateAfter = (ticks: number): string | undefined => {
+      for (let i = 0; i < ticks; i++) {
+        leader.tick();
+        while (jobs.length > 0) jobs.shift()?.();
+      }
+      return leader.state.tasks.get(taskId('t1'))?.state;
+    };
+    stateAfter(300);
+    for (const command of [registration(), submission()]) leader.requests.submit(command, undefined, undefined, () => {});
+    stateAfter(1);
+    const { generation = 0 } = leader.state.registry.get(agentId('a1')) ?? {};
+    leader.requests.claim({ agent: agentId('a1'), generation, max: 1, waitMs: 30_000, types: undefined }, () => {});
+
+    expect(stateAfter(20)).to.equal('pending');
+    shortage = 1;
+    expect(stateAfter(20)).to.equal('assigned');
+  });
+
   it('gives a node that is no member any more nothing to deliver', () => {
     const jobs: (() => void)[] = [];
     const disk = new MemoryStore(emptyDisk, (job) => job());
