@@ -18,7 +18,6 @@ export class FairTurns {
   readonly #max: number;
   /** The streams that wait, by client. The first client is next. */
   readonly #waiting = new Map<string, (() => void)[]>();
-  #streams = 0;
   #used = 0;
   /** Less than `#max` while a stream runs that has waited: it gets only its part of the turn. */
   #limit: number;
@@ -40,7 +39,6 @@ export class FairTurns {
       return true;
     }
     if (this.#waiting.get(client)?.push(retry) === undefined) this.#waiting.set(client, [retry]);
-    this.#streams++;
     return false;
   }
 
@@ -54,10 +52,11 @@ export class FairTurns {
     // A client that goes on waiting comes again at the end.
     for (const [client, retries] of this.#waiting) {
       if (this.#used >= this.#max) break;
+      const part = Math.ceil(this.#max / this.#waiting.size / retries.length);
       const retry = retries.shift();
       this.#waiting.delete(client);
       if (retries.length > 0) this.#waiting.set(client, retries);
-      this.#limit = Math.min(this.#max, this.#used + Math.ceil(this.#max / this.#streams--));
+      this.#limit = Math.min(this.#max, this.#used + part);
       retry?.();
     }
     this.#limit = this.#max;

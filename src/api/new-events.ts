@@ -2,14 +2,18 @@ import type { NodeService } from '../node/service.ts';
 import type { ToldEvent } from '../replica/event-log.ts';
 import type { ClientTurns } from './fair-turns.ts';
 
+/** Telling so many bytes takes as long as telling one more event. */
+const bytesPerEvent = 1024;
 /** So many events that a reader doesn't want take as long as one that it is told. */
 const skippedPerEvent = 16;
 /** Limit on the events that wait for a reader's turn: as many as a node keeps. Beyond it, the reader gets a gap. */
 const maxWaiting = 40_000;
 
+export const priceOfTelling = (events: number, bytes: number): number => events + Math.floor(bytes / bytesPerEvent);
+
 /**
  * Passes on new events in the reader's turn, until the returned function is called. A thousand events for each of a
- * thousand readers take seconds. `tell` returns how many of them the reader wanted.
+ * thousand readers take seconds. `tell` returns what that has cost (`priceOfTelling`).
  */
 export function followInTurns(
   node: Pick<NodeService, 'subscribe'>,

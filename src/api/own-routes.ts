@@ -6,9 +6,10 @@ import type { McpCluster, McpMethod, McpRequest } from '../mcp/cluster.ts';
 import type { NodeService } from '../node/service.ts';
 import type { ToldEvent } from '../replica/event-log.ts';
 import { type Access, bearerOf, rightsOf } from './callers.ts';
-import { followInTurns } from './new-events.ts';
+import { followInTurns, priceOfTelling } from './new-events.ts';
 import { smallBodyBytes } from './open-requests.ts';
 import type { Route, RouteAnswer, RouteContext } from './route.ts';
+import { sizeOf } from '../wire/stream.ts';
 import { eventTurns } from './stream-room.ts';
 import { parsedBytesOf } from './text.ts';
 
@@ -115,7 +116,7 @@ export class OwnRoutes {
       const refusal = wanted.length === 0 ? undefined : caller.refusalOf('read');
       if (refusal !== undefined) refused.abort(new QuorateError(refusal));
       else for (const event of wanted) tell(event);
-      return wanted.length;
+      return priceOfTelling(wanted.length, sizeOf(wanted));
     };
     pass(this.#node.eventsAfter(from));
     const unsubscribe = followInTurns(this.#node, this.#turns.of(outer.by ?? ''), pass);

@@ -1,8 +1,8 @@
 import { type EventPlace, isNewAfter, placeAfter, type ToldEvent } from '../replica/event-log.ts';
 import type { NodeService } from '../node/service.ts';
 import { encodeEvents, sizeOf } from '../wire/stream.ts';
-import { followInTurns } from './new-events.ts';
-import { isLastOfId } from './routes/events.ts';
+import { followInTurns, priceOfTelling } from './new-events.ts';
+import { isLastOfId } from './event-texts.ts';
 import type { ClientTurns } from './fair-turns.ts';
 
 /** Size of past events after which a message ends. */
@@ -58,8 +58,10 @@ export class EventFeed {
     if (!this.isBehind)
       this.#unsubscribe = followInTurns(this.#node, this.#turns, (events) => {
         const wanted = this.#wanted(events);
-        if (wanted.length > 0) this.#send(this.#packed(events, wanted));
-        return wanted.length;
+        if (wanted.length === 0) return 0;
+        const packed = this.#packed(events, wanted);
+        this.#send(packed);
+        return priceOfTelling(wanted.length, packed.length);
       });
     return bytes;
   }

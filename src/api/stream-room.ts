@@ -29,7 +29,7 @@ type StreamSender = string | { readonly address?: string };
  * A stream without a token has a share of its own, because the clients of a machine or behind a proxy have one address.
  * But all streams of an address together leave a quarter of the room to others.
  */
-class SendersRoom extends Room<StreamSender> {
+export class SendersRoom extends Room<StreamSender> {
   readonly #byAddress: Room<string>;
 
   constructor(maxItems: number, maxBytes: number) {

@@ -99,7 +99,9 @@ export const isNoticed = ({ kind }: { readonly kind: ToldEvent['kind'] }): boole
  * that the reader has from another one. Progress writes no entry, so in a quiet cluster all of it has the same index.
  */
 export const isNewAfter = (event: ToldEvent, index: LogIndex): boolean =>
-  event.index > index || isNoticed(event) || (event.index === index && event.kind === 'task' && event.progress !== undefined);
+  event.index > index || isNoticed(event) || (event.index === index && isProgress(event));
+
+const isProgress = (event: ToldEvent | NodeEvent): boolean => event.kind === 'task' && event.progress !== undefined;
 
 /** Where a reader goes on: after `index`, and after `ts` among the events that were noticed at that index. */
 export interface EventPlace {
@@ -120,6 +122,15 @@ export function placeAfter(place: EventPlace, event: ToldEvent): EventPlace {
 const capacity = 20_000;
 const sizeOf = (event: NodeEvent): number =>
   event.kind === 'vote' ? event.subjects.length : 1 + (event.kind === 'task' ? Math.floor((event.note?.length ?? 0) / 256) : 0);
+
+/** Of the past progress, a reader gets only the newest. No reader can resume within its index. */
+const maxPastProgress = 1024;
+
+function withNewestProgress(events: readonly NodeEvent[]): readonly NodeEvent[] {
+  let size = 0;
+  const last = events.findLastIndex((event) => isProgress(event) && (size += sizeOf(event)) > maxPastProgress);
+  return last < 0 ? events : events.filter((event, at) => at > last || !isProgress(event));
+}
 
 export type EventListener = (events: readonly (NodeEvent | EventGap)[]) => void;
 
@@ -183,7 +194,9 @@ export class EventLog {
   after(index: LogIndex, ts = 0): readonly (NodeEvent | EventGap)[] {
     const from = firstIndex(this.#events.length, (at) => (this.#events[at]?.index ?? 0) >= index);
     // Progress and changes of members may stand between the noticed events of an index.
-    const events = this.#events.slice(from).filter((event) => event.index > index || (isNoticed(event) && event.ts > ts));
+    const events = withNewestProgress(
+      this.#events.slice(from).filter((event) => event.index > index || (isNoticed(event) && event.ts > ts)),
+    );
     return index >= this.#completeAfter ? events : [{ kind: 'gap', index: this.#completeAfter }, ...events];
   }
 

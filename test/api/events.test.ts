@@ -1,4 +1,4 @@
-import { EventEmitter } from 'node:events';
+import { EventEmitter, setMaxListeners } from 'node:events';
 import { expect } from 'chai';
 import { eventRoutes } from '../../src/api/routes/events.ts';
 import { EventFeed } from '../../src/api/stream-events.ts';
@@ -18,7 +18,7 @@ class IdleReader extends EventEmitter {
   end(): void {
     this.isEnded = true;
   }
-  write(text: string): void {
+  write(text: string | Buffer): void {
     this.writableLength += text.length;
   }
   destroy(): void {
@@ -27,7 +27,7 @@ class IdleReader extends EventEmitter {
 }
 
 describe('api: readers of events', () => {
-  it('cuts off readers that are behind once all together hold too much, and takes new ones', () => {
+  it('cuts off readers that are behind once all together hold too much, and takes new ones', async () => {
     const listeners: ((events: readonly ToldEvent[]) => void)[] = [];
     const subscribe = (listener: (typeof listeners)[number]): (() => void) => {
       listeners.push(listener);
@@ -50,6 +50,8 @@ describe('api: readers of events', () => {
 
     const idle = Array.from({ length: 40 }, read);
     for (let i = 0; i < 10; i++) for (const listener of listeners) listener([megabyte]);
+    // They are told 16 MB in each turn.
+    for (let turn = 0; turn < 40; turn++) await new Promise(setImmediate);
     const late = read();
     listeners.at(-1)?.([{ ...megabyte, key: 'small' } as ToldEvent]);
     for (const connection of connections) connection.abort();
@@ -67,7 +69,7 @@ describe('api: readers of events', () => {
     const node = { onRemoved() {}, subscribe, eventsAfter: () => [] } as unknown as NodeService;
     const [overHttp, overStream]: [string[], string[]] = [[], []];
     const connection = new AbortController();
-    const raw = Object.assign(new IdleReader(), { write: (text: string) => overHttp.push(text) });
+    const raw = Object.assign(new IdleReader(), { write: (text: string | Buffer) => overHttp.push(text.toString()) });
     const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
     const context = { header: () => undefined, by: 'reader', check() {}, signal: connection.signal, reply } as never;
     void eventRoutes(node)[0]?.handle({ params: {}, query: { from: '7' }, body: undefined }, context);
@@ -96,7 +98,7 @@ describe('api: readers of events', () => {
     let text = 'id: 7\n';
     const read = (meanwhile: () => void): void => {
       const connection = new AbortController();
-      const raw = Object.assign(new IdleReader(), { write: (more: string) => (text += more) });
+      const raw = Object.assign(new IdleReader(), { write: (more: string | Buffer) => (text += more.toString()) });
       const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
       const header = (): string | undefined => text.match(/(?<=^id: ).*/gm)?.at(-1);
       const context = { header, by: 'reader', check() {}, signal: connection.signal, reply } as never;
@@ -118,7 +120,9 @@ describe('api: readers of events', () => {
     const [events] = eventRoutes(node as unknown as NodeService);
     const read = (by: string): AbortController => {
       const connection = new AbortController();
-      const reply = () => ({ raw: new IdleReader(), hijack() {}, getHeaders: () => ({}) });
+      const raw = new IdleReader();
+      connection.signal.addEventListener('abort', () => raw.emit('close'));
+      const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
       const context = { header: () => undefined, by, signal: connection.signal, reply } as never;
       void events?.handle({ params: {}, query: {}, body: undefined }, context);
       return connection;
@@ -134,10 +138,10 @@ describe('api: readers of events', () => {
   });
 
   it('count until they have taken their part of what they have missed', () => {
-    const missed = [{ kind: 'key', index: 1, ts: 1, key: 'k' }];
+    const missed = [1, 2].map((index) => ({ kind: 'key', index, ts: 1, key: 'k' }));
     const [events] = eventRoutes({ onRemoved() {}, eventsAfter: () => missed } as unknown as NodeService);
     const read = (by: string): IdleReader => {
-      const raw = Object.assign(new IdleReader(), { writableLength: Infinity });
+      const raw = Object.assign(new IdleReader(), { writableLength: 2 ** 24 - 100 });
       const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
       const context = { header: () => undefined, by, signal: new AbortController().signal, reply } as never;
       void events?.handle({ params: {}, query: { from: '0' }, body: undefined }, context);
@@ -164,6 +168,46 @@ describe('api: readers of events', () => {
 
     expect(raw).to.include({ isCutOff: false, isEnded: true });
     expect(raw.writableLength).to.be.lessThan(18 * 2 ** 20);
+  });
+
+  it('of one client hold no more than its share of bytes, however many ask for the past, and another is served', () => {
+    const missed = Array.from({ length: 600 }, (_, i) => ({ kind: 'key', index: 1 + Math.floor(i / 300), ts: 1, key: '€'.repeat(900) }));
+    const node = { onRemoved() {}, subscribe: () => () => {}, eventsAfter: () => missed };
+    const [events] = eventRoutes(node as unknown as NodeService);
+    const read = (by: string): number => {
+      const raw = new IdleReader();
+      const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
+      const context = { header: () => undefined, by, signal: AbortSignal.abort(), reply } as never;
+      void events?.handle({ params: {}, query: { from: '0' }, body: undefined }, context);
+      return raw.writableLength;
+    };
+    let held = 0;
+
+    expect(() => {
+      for (let reader = 0; reader < 200; reader++) held += read('greedy');
+    }).to.throw('too many events unread');
+
+    expect(held / 2 ** 20).to.be.within(120, 132);
+    expect(read('other')).to.be.above(600 * 2700);
+  });
+
+  it('take turns by the bytes that they are told', () => {
+    const log = new EventLog(0);
+    const node = { onRemoved() {}, subscribe: log.subscribe.bind(log), status: () => ({ appliedIndex: 1 }) };
+    const [events] = eventRoutes(node as unknown as NodeService);
+    const connection = new AbortController();
+    setMaxListeners(40, connection.signal);
+    const readers = Array.from({ length: 40 }, () => new IdleReader());
+    for (const raw of readers) {
+      const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
+      const context = { header: () => undefined, by: 'reader', check() {}, signal: connection.signal, reply } as never;
+      void events?.handle({ params: {}, query: {}, body: undefined }, context);
+    }
+
+    log.append([{ kind: 'key', index: 2, key: 'x'.repeat(2 ** 20) } as NodeEvent]);
+    connection.abort();
+
+    expect(readers.filter(({ writableLength }) => writableLength > 2 ** 20)).to.have.length(16);
   });
 
   it('gives a reader in parts what it has missed', async () => {

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { FairTurns } from '../../src/api/fair-turns.ts';
 
-/** The turns that a stream with one request waits for, behind 1,000 streams of `greedy` that never run out of them. */
-function turnsUntilServed(client: string, price: number): number {
+/** The turns that a stream needs for its requests, behind 1,000 streams of `greedy` that never run out of them. */
+function turnsUntilServed(client: string, price: number, requests = 1): number {
   const jobs: (() => void)[] = [];
   const turns = new FairTurns({ defer: (job) => void jobs.push(job) }, 512);
   const [greedy, own] = [turns.of('greedy'), turns.of(client)];
@@ -10,11 +10,13 @@ function turnsUntilServed(client: string, price: number): number {
     while (greedy.take(flood)) greedy.charge(price);
   };
   for (let stream = 0; stream < 1000; stream++) flood();
-  let [count, isServed] = [0, false];
-  const ask = (): void => void (isServed = own.take(ask));
+  let [count, left] = [0, requests];
+  const ask = (): void => {
+    while (left > 0 && own.take(ask)) left--;
+  };
   ask();
   for (const job of jobs) {
-    if (isServed) break;
+    if (left === 0) break;
     job();
     count++;
   }
@@ -24,6 +26,10 @@ function turnsUntilServed(client: string, price: number): number {
 describe('api: turns of streams', () => {
   it('go to another client at once, however many streams one has, and whatever their requests cost', () => {
     expect([turnsUntilServed('other', 0), turnsUntilServed('other', 10_000)]).to.deep.equal([1, 2]);
+  });
+
+  it('give half of a turn to a client with one stream', () => {
+    expect(turnsUntilServed('other', 10_000, 2048)).to.be.at.most(9);
   });
 
   it('are split among the streams of one client', () => {

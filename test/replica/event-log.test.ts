@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { digest } from '../../src/byzantine/digest.ts';
 import { split } from '../../src/byzantine/ballots/witness.ts';
 import { taskId } from '../../src/core/ids.ts';
-import { EventLog, toldOf } from '../../src/replica/event-log.ts';
+import { EventLog, type NodeEvent, toldOf } from '../../src/replica/event-log.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
 
 const event = (index: number): StateEvent => ({ kind: 'key', index, ts: 0, key: 'k', version: index });
@@ -47,7 +47,17 @@ describe('node: event log', () => {
     for (let index = 1; index <= 5000; index++)
       log.append([{ ...about, index, agent: undefined, reason: undefined, progress: 0, note: 'x'.repeat(4096) }]);
 
-    expect(log.after(0).length).to.be.within(1000, 2500);
+    expect(log.after(0)[0]).to.include({ kind: 'gap' }).and.have.property('index').within(2500, 4000);
+  });
+
+  it('returns only the newest of the past progress, and all other events', () => {
+    const log = new EventLog(0);
+    const progress = (task: number) => ({ kind: 'task', index: 1, task: `t${task}`, progress: 0, note: 'n'.repeat(4000) }) as NodeEvent;
+
+    log.append([{ kind: 'task', index: 1, task: 'logged' } as NodeEvent, ...Array.from({ length: 100 }, (_, k) => progress(k))]);
+
+    const tasks = log.after(0).map((each) => (each.kind === 'task' ? each.task : ''));
+    expect([tasks.length, tasks[0], tasks[1], tasks.at(-1)]).to.deep.equal([65, 'logged', 't36', 't99']);
   });
 
   it('returns the events after an index, and says when older ones are gone', () => {

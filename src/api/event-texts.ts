@@ -1,0 +1,50 @@
+import { type EventPlace, isNoticed, placeAfter, type ToldEvent } from '../replica/event-log.ts';
+
+/** Server-sent events that end with an id. */
+export interface EventsText {
+  readonly bytes: Buffer;
+  readonly count: number;
+  /** Where the reader goes on after them. */
+  readonly place: EventPlace;
+}
+
+/**
+ * The first events as far as `fits` allows; perhaps none. Bytes, because a string that waits may take three times as
+ * much memory.
+ *
+ * A reader that reconnects resumes after the last id it received. So only the last event of an index has an id. For an
+ * event that the node noticed by itself, the id includes the time, because the index may not change between such
+ * events. Progress that follows at the same index keeps that time.
+ */
+export function eventsText(events: readonly ToldEvent[], from: EventPlace, fits: (bytes: number) => boolean): EventsText {
+  const pieces: Buffer[] = [];
+  let [place, length] = [from, 0];
+  let whole = { place, length, count: 0 };
+  for (const [at, event] of events.entries()) {
+    place = placeAfter(place, event);
+    const hasId = isLastOfId(event, events[at + 1]);
+    for (const piece of hasId ? [Buffer.from(idLine(place)), textOf(event)] : [textOf(event)]) {
+      pieces.push(piece);
+      length += piece.length;
+    }
+    if (!fits(length)) break;
+    if (hasId) whole = { place, length, count: at + 1 };
+  }
+  return { bytes: Buffer.concat(pieces, whole.length), count: whole.count, place: whole.place };
+}
+
+/** Each event is serialized once for all readers. */
+const texts = new WeakMap<ToldEvent, Buffer>();
+
+function textOf(event: ToldEvent): Buffer {
+  const text = texts.get(event) ?? Buffer.from(`event: ${event.kind}\ndata: ${JSON.stringify(event)}\n\n`);
+  texts.set(event, text);
+  return text;
+}
+
+export const idLine = ({ index, ts }: EventPlace): string => (ts === 0 ? `id: ${index}\n` : `id: ${index}.${ts}\n`);
+
+/** Whether a reader that got this event, and not the next, can go on after it. */
+export const isLastOfId = (event: ToldEvent, next: ToldEvent | undefined): boolean => next === undefined || idOf(next) !== idOf(event);
+
+const idOf = (event: ToldEvent): string => (isNoticed(event) && 'ts' in event ? `${event.index}.${event.ts}` : String(event.index));
