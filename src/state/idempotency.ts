@@ -1,3 +1,4 @@
+import { defined } from '../core/assert.ts';
 import { failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
 import { AgingMap } from '../core/aging-map.ts';
@@ -5,8 +6,10 @@ import { frozenEntries } from '../registry/former.ts';
 import type { StateLimits } from '../tasks/limits.ts';
 import { type CommandResult, shortened } from './results.ts';
 
-/** Beyond so many answers, a long failure is kept without its texts: all of them would fill the heap. */
-const maxWholeAnswers = 4096;
+/** Beyond so many long failures, further ones are kept without their texts, which would fill the heap. */
+const maxLongFailures = 4096;
+
+const isLong = ({ result }: FirstAnswer): boolean => shortened(result) !== result;
 
 export interface FirstAnswer {
   readonly fingerprint: string;
@@ -22,6 +25,7 @@ export class IdempotencyKeys {
   readonly #limits: StateLimits;
   /** In order of first use. */
   readonly #answers = new AgingMap<string, FirstAnswer>();
+  #longFailures = 0;
 
   constructor(limits: StateLimits) {
     this.#limits = limits;
@@ -60,7 +64,7 @@ export class IdempotencyKeys {
   }
 
   remember(key: string, first: FirstAnswer, version: number): void {
-    const isCrowded = version >= 5 && this.#answers.size >= maxWholeAnswers;
+    const isCrowded = version >= 5 && this.#longFailures >= maxLongFailures;
     this.restore(key, isCrowded ? { ...first, result: shortened(first.result) } : first);
     if (this.#answers.size > this.#limits.maxIdempotencyKeys) this.#dropOldest();
   }
@@ -75,10 +79,13 @@ export class IdempotencyKeys {
 
   restore(key: string, answer: FirstAnswer): void {
     this.#answers.set(key, answer);
+    if (isLong(answer)) this.#longFailures++;
   }
 
   #dropOldest(): void {
     const { oldest } = this.#answers;
-    if (oldest !== undefined) this.#answers.delete(oldest);
+    if (oldest === undefined) return;
+    if (isLong(defined(this.#answers.get(oldest), 'the oldest key has an answer'))) this.#longFailures--;
+    this.#answers.delete(oldest);
   }
 }

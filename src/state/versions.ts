@@ -46,8 +46,8 @@ import { failure, type Failure } from '../core/errors.ts';
  * The id of a task may have braces, and a schedule whose task has its name in braces makes such ids (docs/cells.md).
  * While the end of a task has yet to reach some successors, only a `Tick` moves any.
  * An agent is full once its tasks name 20,000 predecessors. `RetryTask` limits the names of all unfinished tasks.
- * Sessions keep 250,000 results; then the one with the oldest ends. Long errors of tasks that wait have less room.
- * Among many idempotency keys, as among many results of sessions, a long failure is kept without its texts.
+ * Sessions keep 250,000 results; then the one with the oldest ends. Long errors of tasks that stay have less room.
+ * Beyond 4,096 long failures, an idempotency key keeps one without its texts.
  */
 export const newestVersion = 5;
 

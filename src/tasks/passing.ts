@@ -1,4 +1,4 @@
-import { signatureOf } from './signature.ts';
+import { signatureOf, signatureWith } from './signature.ts';
 import { namedAgentOf, type StoredTask, type Task } from './task.ts';
 
 const agentPrefix = 'agent:';
@@ -6,17 +6,24 @@ const agentPrefix = 'agent:';
 /** The agent that the `to` of a release names, if it names no capability. */
 export const agentNamedBy = (to: string): string | undefined => (to.startsWith(agentPrefix) ? to.slice(agentPrefix.length) : undefined);
 
+/** The task's requirements without what a release has added. */
+export function ownNeedsOf({ requires, extras }: Task): readonly string[] {
+  const before = extras?.passedTo;
+  return requires.filter((name) => before === undefined || !('capability' in before) || name !== before.capability);
+}
+
 /** The task's needs with `to` in place of what an earlier release has added. */
-export function passedOn(task: Task, to: string | undefined): Pick<StoredTask, 'requires' | 'extras' | 'signature'> {
+export function passedOn(task: StoredTask, to: string | undefined): Pick<StoredTask, 'requires' | 'extras' | 'signature'> {
   const before = task.extras?.passedTo;
-  const own = task.requires.filter((name) => before === undefined || !('capability' in before) || name !== before.capability);
+  const own = ownNeedsOf(task);
   const agent = to === undefined ? undefined : agentNamedBy(to);
   const passedTo = agent !== undefined ? { agent } : to === undefined || own.includes(to) ? undefined : { capability: to };
   const extras = (passedTo ?? before) === undefined ? task.extras : { ...task.extras, passedTo };
   const changed = { requires: passedTo?.capability === undefined ? own : [...own, passedTo.capability], extras };
-  return { ...changed, signature: signatureOf({ ...task, ...changed }) };
+  const isSame = own.length === task.requires.length && passedTo?.capability === undefined;
+  return { ...changed, signature: isSame ? signatureWith(task, extras) : signatureOf({ ...task, ...changed }) };
 }
 
 /** The changes that open a task to all again, once the agent to which it was passed has lost it or given it back. */
-export const unnamed = (task: Task, version: number): Partial<ReturnType<typeof passedOn>> =>
+export const unnamed = (task: StoredTask, version: number): Partial<ReturnType<typeof passedOn>> =>
   version < 4 || namedAgentOf(task) === undefined ? {} : passedOn(task, undefined);

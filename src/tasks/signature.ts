@@ -11,9 +11,16 @@ const maxNeedsLength = 2048;
 /** Equal for tasks of one queue that the same agents can take at any moment. */
 export function signatureOf(task: Pick<Task, 'queue' | 'type' | 'requires' | 'swarm' | 'extras'>): string {
   const whole = JSON.stringify([task.type, task.swarm ?? null, ...[...new Set(task.requires)].toSorted()]);
-  const needs = whole.length > maxNeedsLength ? digested(whole, task.type) : whole;
+  return prefixOf(task) + (whole.length > maxNeedsLength ? digested(whole, task.type) : whole);
+}
+
+/** The task's signature with other extras. Its needs are not hashed again: that may take half a millisecond. */
+export const signatureWith = (task: StoredTask, extras: Task['extras']): string =>
+  prefixOf({ queue: task.queue, extras }) + task.signature.slice(prefixOf(task).length);
+
+function prefixOf(task: Pick<Task, 'queue' | 'extras'>): string {
   const isPlain = task.queue === defaultQueue && task.extras?.key === undefined && !isSuspect(task) && namedAgentOf(task) === undefined;
-  return isPlain ? needs : JSON.stringify([task.queue, task.extras?.key !== undefined, isSuspect(task), namedAgentOf(task)]) + needs;
+  return isPlain ? '' : JSON.stringify([task.queue, task.extras?.key !== undefined, isSuspect(task), namedAgentOf(task)]);
 }
 
 /** The type, and the digest of the rest on a line of its own. */

@@ -6,8 +6,7 @@ import { runningGate } from './gates/running.ts';
 import { unnamed } from './passing.ts';
 import { defaultSettings } from './queues.ts';
 import type { SchedulerMemory } from './scheduler-memory.ts';
-import { signatureOf } from './signature.ts';
-import type { Task } from './task.ts';
+import type { StoredTask, Task } from './task.ts';
 import type { GateTables } from './gates/gate.ts';
 import { hasSlot, takeSlot } from './typed-slots.ts';
 import type { Demand } from './workers.ts';
@@ -33,7 +32,7 @@ const maxLookups = 5000;
  */
 export function wantedOf(
   tables: GateTables,
-  overdue: readonly Task[],
+  overdue: readonly StoredTask[],
   demand: Demand,
   ts: number,
   memory: SchedulerMemory,
@@ -56,10 +55,10 @@ export function wantedOf(
     return false;
   };
 
-  const isAskedFor = (task: Task, at: number): boolean => {
+  const isAskedFor = (task: StoredTask, at: number): boolean => {
     if (demand.size === 0 || tables.queues.of(task).pause !== undefined || !mayLookAt(at)) return false;
     const lost = { ...task, ...unnamed(task, tables.version) };
-    const signature = signatureOf(lost);
+    const { signature } = lost;
     if (unwanted.has(signature)) return false;
     let isHolderAsking = false;
     for (const id of demand.keys()) {

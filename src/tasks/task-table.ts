@@ -97,6 +97,7 @@ export class TaskTable {
   #live = 0;
   #liveText = 0;
   #liveOtherText = 0;
+  #liveErrorText = 0;
   #orphanText = 0;
 
   constructor(limits: Pick<StateLimits, 'deadlineGraceMs'>) {
@@ -193,7 +194,7 @@ export class TaskTable {
   }
 
   /** All held tasks. A new leader restarts their leases. */
-  *held(): Generator<Task, void, undefined> {
+  *held(): Generator<StoredTask, void, undefined> {
     yield* this.#byState.assigned;
     yield* this.#byState.running;
     yield* this.#byState.cancelling;
@@ -237,6 +238,11 @@ export class TaskTable {
   /** Total length of the requirements, options and errors of unfinished tasks, and of those that they name. */
   get liveOtherText(): number {
     return this.#liveOtherText;
+  }
+
+  /** The part of that which errors take. */
+  get liveErrorText(): number {
+    return this.#liveErrorText;
   }
 
   /** When the next timer of an unfinished task is due. */
@@ -354,7 +360,7 @@ export class TaskTable {
     else
       for (const list of task.state === 'dead' ? [this.dead, this.of(task.queue).dead] : [this.ended])
         list[change > 0 ? 'add' : 'delete'](task);
-    if (this.graph.isNamed(task)) this.#liveOtherText += change * otherTextOf(task);
+    if (this.graph.isNamed(task)) this.#countOtherText(task, change);
   }
 
   #link(task: StoredTask): void {
@@ -374,7 +380,7 @@ export class TaskTable {
       this.#keepEnded(task, 1);
     } else {
       this.#liveText += task.payload.length;
-      this.#liveOtherText += otherTextOf(task);
+      this.#countOtherText(task, 1);
       if (this.#timerOf(task) !== Infinity) this.#timers.add(task);
     }
   }
@@ -396,9 +402,14 @@ export class TaskTable {
       this.#keepEnded(task, -1);
     } else {
       this.#liveText -= task.payload.length;
-      this.#liveOtherText -= otherTextOf(task);
+      this.#countOtherText(task, -1);
       if (this.#timerOf(task) !== Infinity) assert(this.#timers.delete(task), 'a task that time will move has its timer');
     }
+  }
+
+  #countOtherText(task: Task, change: 1 | -1): void {
+    this.#liveOtherText += change * otherTextOf(task);
+    this.#liveErrorText += change * (task.error?.length ?? 0);
   }
 
   #countHeld(task: Task, agent: AgentId, change: 1 | -1): void {

@@ -6,7 +6,7 @@ import { queueGates } from './gates/all.ts';
 import { earlierExclusionMs, maxExcluded, maxReturns } from './limits.ts';
 import { unnamed } from './passing.ts';
 import { deadDueTs, tooMany } from './retention.ts';
-import { signatureOf } from './signature.ts';
+import { signatureWith } from './signature.ts';
 import { emitQueue, type TaskMachine } from './task-machine.ts';
 import { byCreation, extended, hasBegun, historyItem, isHeld, isWaiting, namedAgentOf, type StoredTask, type TaskState } from './task.ts';
 import { settleUsage } from './usage.ts';
@@ -138,7 +138,7 @@ export function lose(
     return giveBack(machine, task, { isSpared: true, charge: 0 }, reason);
   if (machine.version >= 3 && task.state === 'running') {
     const extras = { ...task.extras, losses: (task.extras?.losses ?? 0) + 1 };
-    machine.tasks.move(task, { extras, signature: signatureOf({ ...task, extras }) });
+    machine.tasks.move(task, { extras, signature: signatureWith(task, extras) });
   }
   // `notBeforeTs` doesn't change, so the task keeps its place in the queue.
   const excluded = task.agent === undefined ? task.excluded : remembered(task.excluded, task.agent);

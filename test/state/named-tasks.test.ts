@@ -27,7 +27,9 @@ describe('state: ended tasks that an unfinished one names', () => {
         log.apply(op === 'CompleteTask' ? { op, task, fence, result: `"${large}"` } : { op, task, fence, error: large, retryable: false });
       }
 
-      expect(keptIn(log)).to.be.within(40_000, 60_000);
+      // Long errors have a sixteenth of the room.
+      const [least, most] = op === 'FailTask' ? [3000, 3125] : [40_000, 60_000];
+      expect(keptIn(log)).to.be.within(least, most);
     });
 
   it('take limited room with their options', () => {

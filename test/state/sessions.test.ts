@@ -196,11 +196,13 @@ describe('tasks: sessions (Raft thesis 6.3)', () => {
 });
 
 describe('tasks: idempotency keys', () => {
-  it('among thousands, a long failure is kept without its texts', () => {
+  it('beyond 4,096 long failures, whatever else is kept, the next is kept without its texts', () => {
     const log = new Log();
     const x = log.openSession('x');
     const changes = [{ key: 'k'.repeat(1000), value: undefined, delete: false, ifVersion: 1 }];
     const refused = { op: 'TransactKeys', changes } as const;
+    const y = log.openSession('y');
+    for (let seq = 1; seq <= 10; seq++) log.applyIn(y, seq, 0, put('k', ''), `success ${seq}`);
     for (let seq = 1; seq <= 4097; seq++) log.applyIn(x, seq, seq - 1, refused, `key ${seq}`);
 
     const repeats = [4096, 4097].map((key) => log.applyIn(x, 10_000 + key, 4097, refused, `key ${key}`));

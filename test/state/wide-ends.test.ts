@@ -1,6 +1,8 @@
 import { expect } from 'chai';
+import { defined } from '../../src/core/assert.ts';
 import { taskId } from '../../src/core/ids.ts';
 import { agentReasonOf } from '../../src/tasks/gates/explain.ts';
+import { signatureOf, signatureWith } from '../../src/tasks/signature.ts';
 import { WorkLog } from './work-log.ts';
 
 describe('tasks with many predecessors', () => {
@@ -77,15 +79,35 @@ describe('an ended task that many others name', () => {
 });
 
 describe('many tasks that fail together', () => {
-  it('keep long errors only while those take a sixteenth of the room, and short ones beyond that', () => {
-    const log = new WorkLog({ maxTaskText: 16 * 2500 });
-    const kept = [1000, 1000, 1000, 200].map((length, k) => {
-      log.submit(`t${k}`);
-      log.starts(`t${k}`);
-      log.must({ op: 'FailTask', ...log.holding(`t${k}`), error: 'e'.repeat(length), retryable: true });
-      return log.task(taskId(`t${k}`)).error?.length;
-    });
+  for (const retryable of [true, false])
+    it(`keep long errors only within a sixteenth of the room, if they ${retryable ? 'wait for a retry' : 'are dead and named'}`, () => {
+      const log = new WorkLog({ maxTaskText: 16 * 2500 });
+      const kept = [1000, 1000, 1000, 200].map((length, k) => {
+        log.submit(`t${k}`);
+        log.submit(`s${k}`, { after: [`t${k}`] });
+        log.starts(`t${k}`);
+        log.must({ op: 'FailTask', ...log.holding(`t${k}`), error: 'e'.repeat(length), retryable });
+        return log.task(taskId(`t${k}`)).error?.length;
+      });
 
-    expect(kept).to.deep.equal([1000, 1000, undefined, 200]);
+      expect(kept).to.deep.equal([1000, 1000, undefined, 200]);
+    });
+});
+
+describe('a task with long requirements', () => {
+  it('gets its new signature without reading them, when it is lost and when it is opened to all again', () => {
+    const log = new WorkLog();
+    const requires = Array.from({ length: 64 }, (_, k) => `${k}`.padEnd(128, 'r'));
+    log.submit('t', { requires });
+    const task = defined(log.state.tasks.record(taskId('t')), 'it was submitted');
+    let [changed, reads] = [task, 0];
+    const counted = new Proxy(requires, { get: (target, name) => (++reads > 0 ? Reflect.get(target, name) : undefined) });
+
+    for (const extras of [{ losses: 2 }, { passedTo: { agent: 'a2' } }, undefined]) {
+      changed = { ...changed, extras, signature: signatureWith({ ...changed, requires: counted }, extras) };
+      expect(changed.signature).to.equal(signatureOf(changed));
+    }
+
+    expect(reads).to.equal(0);
   });
 });

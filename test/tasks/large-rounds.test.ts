@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { defined } from '../../src/core/assert.ts';
 import { type AgentId, agentId, taskId } from '../../src/core/ids.ts';
 import { SchedulerMemory } from '../../src/tasks/scheduler-memory.ts';
 import { schedule } from '../../src/tasks/scheduler.ts';
@@ -137,7 +138,13 @@ describe('tasks: a soft lease that has run out', () => {
       const { keys } = log.state.tasks;
       const lineOf = keys.lineOf.bind(keys);
       keys.lineOf = () => expect.fail('the line may have a million tasks');
-      const { length } = wantedOf(log.state, [log.task(held)], new Map(), log.ts, new SchedulerMemory());
+      const { length } = wantedOf(
+        log.state,
+        [defined(log.state.tasks.record(held), 'it exists')],
+        new Map(),
+        log.ts,
+        new SchedulerMemory(),
+      );
       keys.lineOf = lineOf;
       return length;
     };

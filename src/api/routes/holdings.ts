@@ -7,7 +7,7 @@ import { claimed, maxHandedLength } from '../../replica/requests/claims.ts';
 import { closedGates } from '../../tasks/gates/all.ts';
 import { isAble, isAgentClosed } from '../../tasks/gates/agent.ts';
 import { maxTakerLookups } from '../../tasks/limits.ts';
-import { passedOn, unnamed } from '../../tasks/passing.ts';
+import { ownNeedsOf, unnamed } from '../../tasks/passing.ts';
 import { isPassedOver } from '../../tasks/scheduler.ts';
 import { leaseMsAt } from '../../tasks/soft-leases.ts';
 import type { Task } from '../../tasks/task.ts';
@@ -85,7 +85,7 @@ export const holdingsRoute = (node: NodeService, startMs = performance.now()): R
         title: task.extras?.title,
         error: task.error,
         progress: node.progressOf(task.id)?.progress,
-        needs: passedOn(task, undefined).requires,
+        needs: ownNeedsOf(task),
         swarm: task.swarm,
       }));
       const task = asked === undefined ? undefined : tasks.get(taskId(asked));

@@ -351,10 +351,10 @@ export class LeaderDuties {
       isWaiting ||= isSoft && isEnding;
       if (isSoft && !isEnding && nowMs >= expiresMs) all.push(id);
     }
-    const overdue: Task[] = [];
+    const overdue: StoredTask[] = [];
     const wanted = new Set<LeaderLease | undefined>();
     for (const id of this.#overdue.partOf(all, this.#memory.nextOverdue === 0)) {
-      const task = state.tasks.get(id);
+      const task = state.tasks.record(id);
       if (task !== undefined && isDrainOver({ registry: state.registry, ts }, task)) wanted.add(this.#leases.get(id));
       else if (task !== undefined && !isWaiting) overdue.push(task);
     }

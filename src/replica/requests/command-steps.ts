@@ -15,6 +15,8 @@ const usualSteps = maxRuleSteps / 64;
 const swarmMessageSteps = maxRuleSteps / 16;
 /** A command may change thousands of tasks that an agent holds. */
 const taskSteps = 1000;
+/** The requirements of a task are hashed, and its queue may add 8,000 characters to them. */
+const needsSteps = 5000;
 /** Each beginning of a pattern is looked up. */
 const patternSteps = (path: string): number => 1000 + 50 * path.length;
 
@@ -37,5 +39,5 @@ function knownStepsOf({ rules, registry, tasks }: StepTables, command: Command):
   // Compiling regular expressions may take as long.
   if (command.op === 'PutRoutes')
     return command.rules.some(({ when }) => Object.values(when).some((condition) => typeof condition !== 'string')) ? maxRuleSteps : 0;
-  return command.op === 'SubmitTasks' ? command.tasks.reduce((steps, task) => steps + rules.stepsForOne(task), 0) : 0;
+  return command.op === 'SubmitTasks' ? command.tasks.reduce((steps, task) => steps + rules.stepsForOne(task) + needsSteps, 0) : 0;
 }

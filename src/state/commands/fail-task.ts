@@ -19,13 +19,15 @@ export const failTask = command({
     if (!isHeld(task.state)) return wrongState(task);
     const { error, retryable, usage } = failure;
     recordUsage(machine, task, usage, true);
-    const last = { error: mayEndWith(machine, task, error.length) ? error : undefined };
+    const isLastKept = mayEndWith(machine, task, error.length) && (!machine.tasks.graph.isNamed(task) || mayStay(machine, error));
+    const last = { error: isLastKept ? error : undefined };
     if (task.state === 'cancelling') {
       machine.tasks.move(task, last);
       endCancelling(machine, task, 'failed');
     } else if (retryable && task.attempt < task.maxAttempts) {
       const notBeforeTs = machine.ts + backoffMs(task.id, task.attempt, task.backoff);
-      become(machine, task, 'retry_wait', { agent: undefined, error: isKept(machine, error) ? error : undefined, notBeforeTs }, 'failed');
+      const isKept = machine.version < 2 || (hasRoomFor(machine, error.length) && mayStay(machine, error));
+      become(machine, task, 'retry_wait', { agent: undefined, error: isKept ? error : undefined, notBeforeTs }, 'failed');
     } else {
       end(machine, task, 'dead', last, retryable ? 'attempts_exhausted' : 'not_retryable');
     }
@@ -36,11 +38,8 @@ export const failTask = command({
 const maxShortError = 200;
 
 /**
- * Whether a task that waits for its retry keeps the error. A million that fail together must not fill the memory, and
- * no node refuses a failure. So long errors get only a small part of the room.
+ * Whether there is room for the error of a task that can't be removed, because it waits for its retry or others name
+ * it. A million may fail together, and no node refuses a failure. So long errors get only a small part of the room.
  */
-function isKept(machine: Machine, { length }: string): boolean {
-  const { version, tasks, limits } = machine;
-  if (version >= 5 && length > maxShortError && tasks.liveOtherText + length > limits.maxTaskText / 16) return false;
-  return version < 2 || hasRoomFor(machine, length);
-}
+const mayStay = ({ version, tasks, limits }: Machine, { length }: string): boolean =>
+  version < 5 || length <= maxShortError || tasks.liveErrorText + length <= limits.maxTaskText / 16;

@@ -1,4 +1,5 @@
 import { passedOn } from '../../tasks/passing.ts';
+import { signatureWith } from '../../tasks/signature.ts';
 import { byCreation, type StoredTask } from '../../tasks/task.ts';
 import { become } from '../../tasks/transitions.ts';
 import { isBlocked } from '../../tasks/unblocking.ts';
@@ -23,7 +24,7 @@ export const retryTask = command({
     if (refusal !== undefined) return refusal;
     const extras = task.extras && { ...task.extras, losses: undefined, asked: task.extras.approval && { index, ts } };
     const changes = {
-      ...passedOn({ ...task, extras }, undefined),
+      ...passedOn({ ...task, extras, signature: signatureWith(task, extras) }, undefined),
       attempt: 0,
       releases: 0,
       agent: undefined,
