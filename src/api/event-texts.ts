@@ -37,9 +37,17 @@ export function eventsText(events: readonly ToldEvent[], from: EventPlace, fits:
 const texts = new WeakMap<ToldEvent, Buffer>();
 
 function textOf(event: ToldEvent): Buffer {
-  const text = texts.get(event) ?? Buffer.from(`event: ${event.kind}\ndata: ${JSON.stringify(event)}\n\n`);
+  const text = texts.get(event) ?? unpooled(Buffer.from(`event: ${event.kind}\ndata: ${JSON.stringify(event)}\n\n`));
   texts.set(event, text);
   return text;
+}
+
+/** For bytes that stay. A small buffer is a part of one of Node's slabs, and keeps all 8 KiB of it in memory. */
+export function unpooled(bytes: Buffer): Buffer {
+  if (bytes.length === bytes.buffer.byteLength) return bytes;
+  const own = Buffer.allocUnsafeSlow(bytes.length);
+  bytes.copy(own);
+  return own;
 }
 
 export const idLine = ({ index, ts }: EventPlace): string => (ts === 0 ? `id: ${index}\n` : `id: ${index}.${ts}\n`);

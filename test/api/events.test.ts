@@ -191,6 +191,21 @@ describe('api: readers of events', () => {
     expect(read('other')).to.be.above(600 * 2700);
   });
 
+  it('hold no more than their own bytes while they are behind', () => {
+    const log = new EventLog(0);
+    const node = { onRemoved() {}, subscribe: log.subscribe.bind(log), status: () => ({ appliedIndex: 1 }) };
+    const [connection, written]: [AbortController, unknown[]] = [new AbortController(), []];
+    const raw = Object.assign(new IdleReader(), { writableLength: 1, write: (bytes: unknown) => written.push(bytes) });
+    const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
+    const context = { header: () => undefined, by: 'reader', check() {}, signal: connection.signal, reply } as never;
+    void eventRoutes(node as unknown as NodeService)[0]?.handle({ params: {}, query: {}, body: undefined }, context);
+
+    log.append([{ kind: 'key', index: 2, key: 'k' } as NodeEvent]);
+    connection.abort();
+
+    expect(written.filter((each) => Buffer.isBuffer(each)).map(({ buffer, length }) => buffer.byteLength - length)).to.deep.equal([0]);
+  });
+
   it('take turns by the bytes that they are told', () => {
     const log = new EventLog(0);
     const node = { onRemoved() {}, subscribe: log.subscribe.bind(log), status: () => ({ appliedIndex: 1 }) };

@@ -4,7 +4,7 @@ import { isNewAfter, type ToldEvent } from '../../replica/event-log.ts';
 import { Room, Share } from '../../intake/room.ts';
 import type { NodeService } from '../../node/service.ts';
 import { sourceOf } from '../client-port.ts';
-import { type EventsText, eventsText, idLine } from '../event-texts.ts';
+import { type EventsText, eventsText, idLine, unpooled } from '../event-texts.ts';
 import { followInTurns, priceOfTelling } from '../new-events.ts';
 import { RowEvents } from '../row-events.ts';
 import { route, type Route } from '../route.ts';
@@ -18,6 +18,8 @@ const maxUnsentBytes = 16 * 1024 * 1024;
 /** Limit for all readers together, and what each may have besides. Beyond its client's share it is disconnected. */
 const maxAllUnsentBytes = 256 * 1024 * 1024;
 const minUnsentBytes = 16 * 1024;
+/** Approximate memory of a write that waits, besides its bytes. */
+const writeBytes = 512;
 /** Limit of readers. Each takes some 15 µs for every batch of events, in which the node does nothing else. */
 const maxReaders = 4096;
 
@@ -69,8 +71,9 @@ export function eventRoutes(node: NodeService): Route[] {
         raw.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store', connection: 'close' });
         const send = ({ bytes, place: after }: EventsText): void => {
           place = after;
-          share.add(bytes.length);
-          raw.write(bytes, () => share.free(bytes.length));
+          const held = bytes.length + writeBytes;
+          share.add(held);
+          raw.write(raw.writableLength > 0 ? unpooled(bytes) : bytes, () => share.free(held));
         };
         // Until it has read all, it holds memory, also after its end.
         readers.add(client, 0);
