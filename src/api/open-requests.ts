@@ -89,34 +89,31 @@ export class OpenRequests {
   receive(client: string, { raw }: Pick<FastifyReply, 'raw'>, body: Readable): void {
     // If the request is rejected before its body is read, there is no other error listener.
     body.on('error', () => {});
-    let [arrived, heldBytes, heldPieces] = [0, 0, 0];
+    let arrived = 0;
     const onData = ({ length }: Buffer): void => {
-      const bytes = length + pieceBytes;
-      arrived += bytes;
-      if (arrived <= uncountedBytes) return;
-      if (this.#room.take(client, bytes)) {
-        heldBytes += bytes;
-        heldPieces++;
-        return;
-      }
+      arrived += length + pieceBytes;
+      // The rest of a refused body arrives after its response has closed.
+      if (arrived <= uncountedBytes || raw.destroyed || this.#shareOf(client, raw).take(length + pieceBytes)) return;
       body.off('data', onData);
       body.emit('error', full());
     };
     body.on('data', onData);
-    raw.once('close', () => {
-      // The rest of a refused body arrives later.
-      body.off('data', onData);
-      this.#room.free(client, heldBytes, heldPieces);
-    });
   }
 
   /** Counts what a request may keep for long, such as its parsed body. @throws QuorateError */
   keep(client: string, { raw }: Pick<FastifyReply, 'raw'>, bytes: number): void {
     if (bytes <= smallBodyBytes || raw.destroyed) return;
-    const share = this.#kept.get(raw) ?? new Share(this.#room, client);
-    if (!share.take(bytes)) throw full();
-    if (!this.#kept.has(raw)) raw.once('close', () => share.leave());
+    if (!this.#shareOf(client, raw).take(bytes)) throw full();
+  }
+
+  /** The room of a request, until its response closes. Most requests never need one. */
+  #shareOf(client: string, raw: FastifyReply['raw']): Share<string> {
+    const known = this.#kept.get(raw);
+    if (known !== undefined) return known;
+    const share = new Share(this.#room, client);
+    raw.once('close', () => share.leave());
     this.#kept.set(raw, share);
+    return share;
   }
 
   /** Reserves room for a response until the client has read it, once. Returns false if there is none. */

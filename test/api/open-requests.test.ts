@@ -15,7 +15,7 @@ function arriving(open: OpenRequests, ip: string): { send(bytes: number): boolea
     body.emit('data', Buffer.alloc(bytes));
     return !isRefused;
   };
-  return { send, close: () => raw.emit('close') };
+  return { send, close: () => Object.assign(raw, { destroyed: true }).emit('close') };
 }
 
 describe('api: open requests', () => {
