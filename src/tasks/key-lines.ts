@@ -1,4 +1,5 @@
 import { AgingMap } from '../core/aging-map.ts';
+import { addToCount } from '../core/counts.ts';
 import { SteadyMap } from '../core/steady-map.ts';
 import { byText } from '../core/text-order.ts';
 import { SortedList } from '../registry/sorted-list.ts';
@@ -75,10 +76,7 @@ export class KeyLines {
 
   countPending(task: Task, change: 1 | -1): void {
     const key = keyOf(task);
-    const count = (this.#pending.get(key) ?? 0) + change;
-    if (count === 0) this.#pending.delete(key);
-    else this.#pending.set(key, count);
-    if (count === 0) this.#freed.delete(key);
+    if (addToCount(this.#pending, key, change) === 0) this.#freed.delete(key);
   }
 
   setLive(task: StoredTask, isLive: boolean): void {

@@ -1,5 +1,6 @@
 import { AgingMap } from '../core/aging-map.ts';
 import { assert, defined } from '../core/assert.ts';
+import { addToCount } from '../core/counts.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { KeyLines } from './key-lines.ts';
 import { signatureOf } from './signature.ts';
@@ -70,10 +71,7 @@ export class PendingTasks {
 
   #countPassed(task: StoredTask, change: 1 | -1): void {
     const agent = namedAgentOf(task);
-    if (agent === undefined) return;
-    const count = (this.#passed.get(agent) ?? 0) + change;
-    if (count === 0) this.#passed.delete(agent);
-    else this.#passed.set(agent, count);
+    if (agent !== undefined) addToCount(this.#passed, agent, change);
   }
 
   /** The tasks that only a person can take, so that they are found behind any backlog. */

@@ -1,4 +1,5 @@
 import { assert, defined } from '../core/assert.ts';
+import { addToCount } from '../core/counts.ts';
 import type { AgentId, LogIndex, TaskId } from '../core/ids.ts';
 import { SteadyMap } from '../core/steady-map.ts';
 import { AgingMap } from '../core/aging-map.ts';
@@ -413,8 +414,8 @@ export class TaskTable {
   }
 
   #countHeld(task: Task, agent: AgentId, change: 1 | -1): void {
-    if (isSuspect(task)) addTo(this.#suspects, agent, change);
-    if (task.extras?.after !== undefined) addTo(this.#names, agent, change * task.extras.after.length);
+    if (isSuspect(task)) addToCount(this.#suspects, agent, change);
+    if (task.extras?.after !== undefined) addToCount(this.#names, agent, change * task.extras.after.length);
   }
 
   /** When the task's timer is due: its retry or its deadline; Infinity if it has none. */
@@ -441,12 +442,6 @@ export class TaskTable {
 
 /** True if the text is the name of a task state. */
 export const isTaskState = (text: string): text is TaskState => taskStates.some((state) => state === text);
-
-function addTo(counts: SteadyMap<AgentId, number>, agent: AgentId, change: number): void {
-  const count = (counts.get(agent) ?? 0) + change;
-  if (count === 0) counts.delete(agent);
-  else counts.set(agent, count);
-}
 
 const inOrder = (): SortedList<StoredTask> => new SortedList<StoredTask>(byCreation);
 
