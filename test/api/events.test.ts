@@ -21,7 +21,9 @@ class IdleReader extends EventEmitter {
   write(text: string | Buffer): void {
     this.writableLength += text.length;
   }
-  destroy(): void {
+  /** Only an error keeps Node from making one for each write. */
+  destroy(error?: Error): void {
+    expect(error).to.be.an('error');
     this.isCutOff = true;
   }
 }
