@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
-import type { Socket } from 'node:net';
+import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
+import { addToCount } from '../core/counts.ts';
 import { systemClock } from '../core/system-time.ts';
 import { Room, Share } from '../intake/room.ts';
 import { problem, rawProblem, type Problem } from './problem.ts';
@@ -310,6 +311,7 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
   server.on('checkExpectation', listener);
   // An answer of `refuseBroken` would wait for the handshake and keep the socket, even after the client has left.
   server.prependListener('tlsClientError', (_error: Error, socket: Duplex) => socket.destroy());
+  server.on(tls === undefined ? 'connection' : 'secureConnection', (socket: Socket) => (socket.destroy = destroyCheaply));
   server.keepAliveTimeout = 72_000;
   server.timeout = silenceMs;
   // One more, so that an excess shows.
@@ -317,6 +319,18 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
   server.maxConnections = connections;
   boundAddresses(server, Math.max(1, Math.floor(connections * maxAddressShare)));
   return server;
+}
+
+const unsent = new Error('the connection was closed before the client had read everything');
+
+/**
+ * Replaces `destroy`, which makes an error for each write that waits unless it is given one. That takes seconds for the
+ * 100,000 writes that a reader of events or a stream may leave unread.
+ */
+function destroyCheaply(this: Socket, error?: Error): Socket {
+  const needsError = !error && !this.destroyed && this.writableLength > 0;
+  if (needsError) this.on('error', () => {});
+  return Socket.prototype.destroy.call(this, needsError ? unsent : error);
 }
 
 /** Time for which a connection with an unanswered claim may go unread. */
@@ -371,11 +385,6 @@ function boundAddresses(server: Server, max: number): void {
   const counted = new Set<Socket>();
   accepted.set(server, counted);
   const open = new Map<string, number>();
-  const add = (address: string, change: number): void => {
-    const count = (open.get(address) ?? 0) + change;
-    if (count === 0) open.delete(address);
-    else open.set(address, count);
-  };
   server.prependListener('connection', (socket: Socket) => {
     const address = sourceOf(socket.remoteAddress);
     // `declineUpgrade` puts a connection back.
@@ -385,10 +394,10 @@ function boundAddresses(server: Server, max: number): void {
       return;
     }
     counted.add(socket);
-    add(address, 1);
+    addToCount(open, address, 1);
     socket.once('close', () => {
       counted.delete(socket);
-      add(address, -1);
+      addToCount(open, address, -1);
     });
   });
 }

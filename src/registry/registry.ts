@@ -1,4 +1,5 @@
 import { assert, defined } from '../core/assert.ts';
+import { addToCount } from '../core/counts.ts';
 import type { AgentId, LogIndex } from '../core/ids.ts';
 import { objectOf } from '../core/object-of.ts';
 import { type SetView, SteadySet } from '../core/steady-set.ts';
@@ -276,10 +277,7 @@ export class Registry {
   }
 
   #countPrimary(agent: Agent, by: 1 | -1): void {
-    if (agent.role !== 'primary' || agent.group === undefined) return;
-    const count = (this.#primaries.get(agent.group) ?? 0) + by;
-    if (count === 0) this.#primaries.delete(agent.group);
-    else this.#primaries.set(agent.group, count);
+    if (agent.role === 'primary' && agent.group !== undefined) addToCount(this.#primaries, agent.group, by);
   }
 
   /**

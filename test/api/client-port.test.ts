@@ -47,6 +47,20 @@ describe('api: clients that misbehave', () => {
     return text;
   }
 
+  it('makes one error for all writes that wait when it closes a connection', async () => {
+    await listen();
+    const asked = once(server as Server, 'request');
+    const said = say('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
+    const [{ socket }] = (await asked) as [IncomingMessage];
+    socket.cork();
+    const writes = Array.from({ length: 100 }, () => new Promise((resolve) => socket.write('x', resolve)));
+
+    socket.destroy();
+
+    expect(new Set(await Promise.all(writes)).size).to.equal(1);
+    expect(await said).to.equal('');
+  });
+
   const head = 'POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n';
 
   const cases: readonly (readonly [string, string, RegExp])[] = [

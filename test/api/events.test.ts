@@ -21,9 +21,7 @@ class IdleReader extends EventEmitter {
   write(text: string | Buffer): void {
     this.writableLength += text.length;
   }
-  /** Only an error keeps Node from making one for each write. */
-  destroy(error?: Error): void {
-    expect(error).to.be.an('error');
+  destroy(): void {
     this.isCutOff = true;
   }
 }

@@ -22,8 +22,6 @@ const minUnsentBytes = 16 * 1024;
 const writeBytes = 512;
 /** Limit of readers. Each takes some 15 µs for every batch of events, in which the node does nothing else. */
 const maxReaders = 4096;
-/** Without an error, Node makes one for each write that waits. For 100,000 that takes seconds. */
-const leftUnread = new Error('the reader has left too many events unread');
 
 export function eventRoutes(node: NodeService): Route[] {
   const open = new Set<() => void>();
@@ -100,7 +98,7 @@ export function eventRoutes(node: NodeService): Route[] {
           const text = eventsText(wanted, place, fits);
           if (!isAllowed(check)) end();
           else if (text.count === wanted.length) send(text);
-          else raw.destroy(leftUnread);
+          else raw.destroy();
           return priceOfTelling(wanted.length, text.bytes.length);
         });
         let isRowUnsent = false;

@@ -1,3 +1,4 @@
+import { addToCount } from '../../core/counts.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { AgentId, LogIndex, TaskId } from '../../core/ids.ts';
 import { SortedList } from '../../registry/sorted-list.ts';
@@ -357,11 +358,7 @@ export class Claims {
     const name = nameOf(request);
     const counts = this.#named.get(name) ?? new Map<string | undefined, number>();
     this.#named.set(name, counts);
-    for (const type of new Set(request.types ?? [undefined])) {
-      const count = (counts.get(type) ?? 0) + change * request.max;
-      if (count === 0) counts.delete(type);
-      else counts.set(type, count);
-    }
+    for (const type of new Set(request.types ?? [undefined])) addToCount(counts, type, change * request.max);
     if (counts.size === 0) this.#named.delete(name);
   }
 
