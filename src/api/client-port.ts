@@ -5,12 +5,12 @@ import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import { addToCount } from '../core/counts.ts';
-import { systemClock } from '../core/system-time.ts';
-import { Room, Share } from '../intake/room.ts';
+import { cutOff, type PieceLimits, Pieces } from './pieces.ts';
 import { problem, rawProblem, type Problem } from './problem.ts';
+import { sourceOf } from './source.ts';
 
 /** Limits on what clients may cost a node. */
-interface PortLimits {
+interface PortLimits extends PieceLimits {
   /** Time for a whole request to arrive, including its body. */
   readonly requestMs: number;
   readonly headersMs: number;
@@ -22,12 +22,6 @@ interface PortLimits {
   readonly connections: number;
   /** How often `requestMs` and `headersMs` are checked. */
   readonly checkMs: number;
-  /** Tiny chunks in a second that all connections together may send beyond their own limits. */
-  readonly sharedChunks: number;
-  /** Tiny chunks in a second that all connections together may send within their own limits. */
-  readonly ownChunks: number;
-  /** Memory of all requests that wait for an earlier one of their connection. */
-  readonly waitingBytes: number;
 }
 
 /** Certificate and key of the client port, in PEM. */
@@ -92,141 +86,6 @@ const newest = new WeakMap<Duplex, ServerResponse>();
 const maxWaiting = 32;
 const waiting = new WeakMap<Duplex, number>();
 
-/** The parts of Node's HTTP parser that `cutOff` needs. Its callbacks have numbers. */
-interface Parser {
-  readonly constructor: { readonly kOnBody: number };
-  onIncoming: () => number;
-  [callback: number]: unknown;
-}
-
-const cut = new WeakSet<Duplex>();
-
-/**
- * Closes a connection without serving the rest of its last packet. Node has no public method for that: its parser stops
- * at a request that changes the protocol, which is number 2.
- */
-function cutOff(socket: Socket & { readonly parser?: Parser | null }): void {
-  const { parser } = socket;
-  if (parser && !cut.has(socket)) {
-    cut.add(socket);
-    // Each further chunk would cost a call, and a packet may hold 10,000.
-    const { kOnBody } = parser.constructor;
-    const onBody = parser[kOnBody];
-    parser[kOnBody] = null;
-    // Node gives the parser to another connection after this one has closed or changed its protocol.
-    const restore = (): void => void (parser[kOnBody] = onBody);
-    socket.prependOnceListener('close', restore);
-    parser.onIncoming = () => {
-      socket.off('close', restore);
-      restore();
-      return 2;
-    };
-  }
-  socket.destroy();
-}
-
-/** Approximate memory of a waiting request, of each name or value of a header, and of a chunk, besides their text. */
-const [requestBytes, textBytes, chunkBytes] = [2500, 32, 200];
-/** So much may wait on a connection whatever the others have. */
-const minWaitingBytes = 8 * 1024;
-const shares = new WeakMap<Duplex, Share<string>>();
-
-function shareOf(socket: Socket, room: Room<string>): Share<string> {
-  const known = shares.get(socket);
-  if (known !== undefined) return known;
-  const share = new Share(room, sourceOf(socket.remoteAddress), minWaitingBytes);
-  shares.set(socket, share);
-  if (socket.destroyed) share.leave();
-  else socket.once('close', () => share.leave());
-  return share;
-}
-
-/**
- * Counts the memory of a waiting request until the returned function is called, and closes its connection if there is
- * no room. Node reads the headers and some of the body of each, which is a megabyte for a connection.
- */
-function holdWaiting(request: IncomingMessage, room: Room<string>): () => void {
-  const { socket, rawHeaders, url = '' } = request;
-  const share = shareOf(socket, room);
-  let [isWaiting, heldBytes, heldItems] = [true, 0, 0];
-  const hold = (bytes: number): void => {
-    if (!share.take(bytes)) return cutOff(socket);
-    heldBytes += bytes;
-    heldItems++;
-    return undefined;
-  };
-  hold(rawHeaders.reduce((sum, text) => sum + text.length + textBytes, requestBytes + url.length));
-  const push = request.push.bind(request);
-  request.push = (chunk: Buffer | null): boolean => {
-    if (isWaiting && chunk !== null) hold(chunk.length + chunkBytes);
-    return push(chunk);
-  };
-  return () => {
-    isWaiting = false;
-    share.free(heldBytes, heldItems);
-  };
-}
-
-/**
- * Limit on the tiny chunks of a connection's bodies in one second. Node would read 350,000 of each connection in one
- * turn, also of bodies that no one wants.
- */
-const [maxTinyChunks, tinyChunkBytes] = [4096, 64];
-/** Tiny chunks that a body may have whatever other connections send: a small body is often a single one. */
-const freeChunks = 8;
-const tinyChunks = new WeakMap<object, { readonly second: number; count: number }>();
-
-const currentSecond = (): number => Math.floor(systemClock.monotonicMs() / 1000);
-
-/** Counts a tiny chunk. Returns their number in this second. */
-function countChunk(owner: object): number {
-  const second = currentSecond();
-  let tiny = tinyChunks.get(owner);
-  if (tiny?.second !== second) tinyChunks.set(owner, (tiny = { second, count: 0 }));
-  return ++tiny.count;
-}
-
-/** Tiny chunks that all connections of a server draw on. */
-interface ChunkPool {
-  readonly perSecond: number;
-}
-
-const takeChunk = (pool: ChunkPool): boolean => countChunk(pool) <= pool.perSecond;
-
-const chunkRooms = new WeakMap<ChunkPool, { readonly second: number; readonly room: Room<string> }>();
-
-/** Takes a chunk from the address's share of the pool, so that its flood leaves some for the others. */
-function takeChunkFor(source: string, pool: ChunkPool): boolean {
-  const second = currentSecond();
-  let current = chunkRooms.get(pool);
-  if (current?.second !== second) chunkRooms.set(pool, (current = { second, room: new Room(pool.perSecond, Infinity) }));
-  return current.room.take(source, 0);
-}
-
-/**
- * Closes the connection if it exceeds that limit, unless the server has some to spare: an encoder that streams JSON
- * may send a chunk for each token. Thousands of connections within their limits would take many seconds, so these
- * chunks have a pool too.
- */
-function boundChunks(request: IncomingMessage, response: ServerResponse, pools: Readonly<Record<'own' | 'shared', ChunkPool>>): void {
-  const { socket } = request;
-  const source = sourceOf(socket.remoteAddress);
-  let count = 0;
-  const push = request.push.bind(request);
-  // A listener for data would take the body from its handler.
-  request.push = (chunk: Buffer | null): boolean => {
-    // Node parses the rest of the packet. With its large chunks and its end, a body with holes would pass for complete.
-    if (socket.destroyed) return false;
-    if (chunk === null || chunk.length >= tinyChunkBytes) return push(chunk);
-    const isOwn = countChunk(socket) <= maxTinyChunks && (++count <= freeChunks || takeChunkFor(source, pools.own));
-    if (!isOwn && !takeChunk(pools.shared)) cutOff(socket);
-    return push(chunk);
-  };
-  // Node would drop the chunks of an unread body where they can't be counted.
-  request.read(0);
-  response.once('finish', () => request.resume());
-}
-
 /** Limit on a request's headers, and on the fields of its query. Thousands fit into 16 KiB, and take 200 KB parsed. */
 const maxFields = 128;
 
@@ -242,17 +101,12 @@ function excessOf({ rawHeaders, url = '' }: IncomingMessage): Problem | undefine
 export const isAnswering = (socket: Duplex): boolean => newest.get(socket)?.closed === false;
 
 /** Passes on the requests that are within the limits, each once its connection has answered the one before. */
-function oneByOne(
-  handler: RequestListener,
-  { ownChunks, sharedChunks, waitingBytes }: Pick<PortLimits, 'ownChunks' | 'sharedChunks' | 'waitingBytes'>,
-): RequestListener {
-  const pools = { own: { perSecond: ownChunks }, shared: { perSecond: sharedChunks } };
-  const room = new Room<string>(Infinity, waitingBytes);
+function oneByOne(handler: RequestListener, pieces: Pieces): RequestListener {
   return (request, response) => {
     const { socket } = request;
     const excess = excessOf(request);
     // Node has dropped the headers beyond the limit, and this one may be among them.
-    if (excess !== undefined || request.headers['transfer-encoding'] !== undefined) boundChunks(request, response, pools);
+    pieces.watchBody(request, response, excess !== undefined || request.headers['transfer-encoding'] !== undefined);
     const serve = (): void => {
       answers.set(socket, response);
       if (excess !== undefined) refuse(response, excess);
@@ -265,7 +119,7 @@ function oneByOne(
     const count = waiting.get(socket) ?? 0;
     if (count === maxWaiting || excess !== undefined) return cutOff(socket);
     waiting.set(socket, count + 1);
-    const free = holdWaiting(request, room);
+    const free = pieces.holdWaiting(request);
     // The socket is not paused, because only a read shows that the client has left. A large body pauses it by itself.
     before.once('close', () => {
       waiting.set(socket, (waiting.get(socket) ?? 1) - 1);
@@ -299,7 +153,8 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
     // Node would refuse such requests itself, thousands in one packet. So `oneByOne` does it.
     requireHostHeader: false,
   };
-  const listener = oneByOne(handler, rest);
+  const pieces = new Pieces(rest);
+  const listener = oneByOne(handler, pieces);
   const server =
     tls === undefined
       ? createServer(options, listener)
@@ -311,7 +166,10 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
   server.on('checkExpectation', listener);
   // An answer of `refuseBroken` would wait for the handshake and keep the socket, even after the client has left.
   server.prependListener('tlsClientError', (_error: Error, socket: Duplex) => socket.destroy());
-  server.on(tls === undefined ? 'connection' : 'secureConnection', (socket: Socket) => (socket.destroy = destroyCheaply));
+  server.on(tls === undefined ? 'connection' : 'secureConnection', (socket: Socket) => {
+    socket.destroy = destroyCheaply;
+    pieces.watchConnection(socket);
+  });
   server.keepAliveTimeout = 72_000;
   server.timeout = silenceMs;
   // One more, so that an excess shows.
@@ -362,19 +220,6 @@ const nameless = problem(400, 'invalid_argument', 'the request has no header Hos
 function refuse(response: ServerResponse, why: Problem): void {
   response.writeHead(why.status, { connection: 'close', 'content-type': 'application/problem+json' });
   response.end(JSON.stringify(why));
-}
-
-/**
- * The address by which a client's share is counted. With IPv6 that is its network, because a machine there may use 2^64
- * addresses.
- */
-export function sourceOf(address: string | undefined): string {
-  // A connection that is gone has none.
-  if (address === undefined) return '';
-  if (!address.includes(':') || address.includes('.')) return address;
-  const [before = [], after = []] = address.split('::').map((part) => part.split(':').filter((group) => group !== ''));
-  const zeros = Array.from({ length: 8 - before.length - after.length }, () => '0');
-  return [...before, ...zeros, ...after].slice(0, 4).join(':');
 }
 
 /** All connections of each server. Node's own list lacks those in a TLS handshake or an upgrade. */

@@ -11,7 +11,7 @@ import { anyAnswer } from './answers.ts';
 import { type BrowserGuard, browserGuard, mayBeEmbedded, notEmbedded, type BrowserRules } from './access.ts';
 import { Access, type AccessRules, anyone, bearerOf, type Caller, rightsOf } from './callers.ts';
 import { byVoter, upgradeKeysByVoter } from './by-voter.ts';
-import { backlog, clientServer, closeIfUnread, closeServer, refuseBroken, renewTls, sourceOf, type Tls } from './client-port.ts';
+import { backlog, clientServer, closeIfUnread, closeServer, refuseBroken, renewTls, type Tls } from './client-port.ts';
 import { serveDashboard } from './dashboard.ts';
 import { FirstAnswers } from './first-answers.ts';
 import { NodeDrain } from './node-drain.ts';
@@ -49,6 +49,7 @@ import { treeRoutes } from './routes/trees.ts';
 import { upgradeStepRoutes } from './routes/upgrade-steps.ts';
 import { voteRoutes } from './routes/votes.ts';
 import { noQuery } from './schemas.ts';
+import { sourceOf } from './source.ts';
 import { attachStream } from './stream.ts';
 import { parsedBytesOf, parseJson } from './text.ts';
 

@@ -8,12 +8,13 @@ import { wrongCell } from '../state/cells.ts';
 import { maxStreamMessageBytes } from '../wire/stream.ts';
 import type { BrowserGuard } from './access.ts';
 import { type Access, anyone, bearerOf, type Caller } from './callers.ts';
-import { declineUpgrade, isAnswering, sourceOf } from './client-port.ts';
+import { declineUpgrade, isAnswering } from './client-port.ts';
 import { ClientConnection } from './connection.ts';
+import { CostlyReads } from './costly-reads.ts';
 import { failureOf } from './stream-requests.ts';
 import type { NodeDrain } from './node-drain.ts';
 import { pathOf, problem, problemOf, rawProblem, type Problem } from './problem.ts';
-import { StreamReads } from './stream-reads.ts';
+import { sourceOf } from './source.ts';
 import { streamRoom } from './stream-room.ts';
 
 /** Enough for the largest message in fragments of 4 KiB. */
@@ -38,7 +39,7 @@ export function attachStream(
     handleProtocols: (offered) => [...offered].toSorted((a, b) => Number(isToken(a)) - Number(isToken(b)))[0] ?? false,
   });
   const room = streamRoom(backgroundTimers);
-  const reads = new StreamReads(systemClock, backgroundTimers);
+  const reads = new CostlyReads(backgroundTimers);
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     // Node would mix the answers, or never send the second one and never close it.
     if (isAnswering(socket)) return socket.destroy();
@@ -66,8 +67,9 @@ export function attachStream(
         );
         drain.onStream(client);
         socket.prependListener('data', (chunk: Buffer) => connection.onBytes(chunk));
-        socket.prependListener('data', () => reads.begin());
-        socket.on('data', () => reads.end(client));
+        let beganMs = 0;
+        socket.prependListener('data', () => (beganMs = systemClock.monotonicMs()));
+        socket.on('data', () => reads.charge(client, systemClock.monotonicMs() - beganMs));
       });
     if (!access.asksFor('token')) return accept(anyone);
     return access.admit('token', tokenOf(request)).then(accept, (error: unknown) => refuse(problemOf(failureOf(error))));

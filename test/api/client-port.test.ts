@@ -5,7 +5,8 @@ import { connect, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { expect } from 'chai';
-import { clientServer, closeServer, connectionsWithin, declineUpgrade, refuseBroken, sourceOf } from '../../src/api/client-port.ts';
+import { clientServer, closeServer, connectionsWithin, declineUpgrade, refuseBroken } from '../../src/api/client-port.ts';
+import { sourceOf } from '../../src/api/source.ts';
 
 describe('api: clients that misbehave', () => {
   let server: Server | undefined;

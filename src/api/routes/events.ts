@@ -3,12 +3,12 @@ import { systemTimers } from '../../core/system-time.ts';
 import { isNewAfter, type ToldEvent } from '../../replica/event-log.ts';
 import { Room, Share } from '../../intake/room.ts';
 import type { NodeService } from '../../node/service.ts';
-import { sourceOf } from '../client-port.ts';
 import { type EventsText, eventsText, idLine, unpooled } from '../event-texts.ts';
 import { followInTurns, priceOfTelling } from '../new-events.ts';
 import { RowEvents } from '../row-events.ts';
 import { route, type Route } from '../route.ts';
 import { eventsQuery } from '../schemas.ts';
+import { sourceOf } from '../source.ts';
 import { eventTurns, SendersRoom } from '../stream-room.ts';
 
 /** Interval between comments, which keep proxies from closing an idle stream and detect readers that are gone. */
