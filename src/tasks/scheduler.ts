@@ -35,6 +35,14 @@ const maxReturnsAhead = maxReturns / 2;
  */
 const maxLookups = 2 ** 17;
 
+/**
+ * Limit of the tasks that one call skips because their key is about to be taken. Each of thousands of keys may have 64
+ * in the lanes. Beyond it, a lane ends at such a task. They leave the lanes when the assignments are applied.
+ */
+const maxSkipped = 2 ** 14;
+/** A skip takes as long as so many lookups. */
+const lookupsPerSkip = 32;
+
 /** Assigns a task to an agent. */
 export interface Assignment {
   readonly task: TaskId;
@@ -106,6 +114,7 @@ class Round {
   /** The keys that assignments in flight or of this round will take. */
   readonly #takenKeys = new Set<string>();
   #coming: Map<string, number> | undefined;
+  #skipped = 0;
 
   constructor(facts: RoundFacts, groups: readonly PendingGroup[]) {
     this.#facts = facts;
@@ -187,7 +196,8 @@ class Round {
     const hasKey = task.extras?.key !== undefined;
     if (hasKey || isSuspect(task)) this.#comingIn(task.queue);
     if (hasKey && this.#takenKeys.has(keyOf(task))) {
-      this.#advance(line, lane);
+      this.#facts.memory.lookups += lookupsPerSkip;
+      if (++this.#skipped <= maxSkipped) this.#advance(line, lane);
       return undefined;
     }
     const needsSlot = hasKey || line.room < Infinity || task.releases >= maxReturnsAhead;

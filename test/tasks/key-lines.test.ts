@@ -1,10 +1,13 @@
 import { expect } from 'chai';
+import { taskId } from '../../src/core/ids.ts';
 import { newTask } from '../../src/state/admission.ts';
 import { KeyLines } from '../../src/tasks/key-lines.ts';
 import { newQueue } from '../../src/tasks/queues.ts';
+import { schedule } from '../../src/tasks/scheduler.ts';
 import type { StoredTask } from '../../src/tasks/task.ts';
 import { textHash } from '../../src/tasks/text-hash.ts';
-import { work } from '../state/work-log.ts';
+import { a1 } from '../state/support.ts';
+import { work, WorkLog } from '../state/work-log.ts';
 
 const taskOf = (index: number, kinds: number, key = 'k'): StoredTask =>
   newTask({ index, ts: 0 }, work(`t${index}`, { key, type: `${1000 + (index % kinds)}` }), newQueue('default'));
@@ -54,6 +57,21 @@ describe('the line of a key', () => {
     );
 
     expect(counts).to.deep.equal([0, 32, 50]);
+  });
+
+  it('costs the scheduler a limited number of skips while its assignment is in flight, and hides no plain task', () => {
+    const log = new WorkLog();
+    for (let k = 0; k < 320 * 64; k++) log.submit(`t${k}`, { key: `k${k >> 6}`, type: `y${k % 64}` });
+    log.submit('plain');
+    const inFlight = new Map(Array.from({ length: 320 }, (_, k) => [taskId(`t${64 * k}`), a1]));
+    let seen = 0;
+    const has = inFlight.has.bind(inFlight);
+    inFlight.has = (id) => ++seen > 0 && has(id);
+
+    const chosen = schedule(log.state, new Map([[a1, { slots: 10, types: undefined }]]), log.ts, inFlight, 10);
+
+    expect(chosen.map(({ task }) => task)).to.deep.equal(['plain']);
+    expect(seen).to.be.below(17_000);
   });
 
   it('compares a task with few others when it is added', () => {
