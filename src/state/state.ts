@@ -8,7 +8,7 @@ import { Seats } from '../registry/seats.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import { defaultLimits, maxMovesPerCommand, type StateLimits } from '../tasks/limits.ts';
 import { Queues } from '../tasks/queues.ts';
-import { nextDeadDueTs, nextForgotten } from '../tasks/retention.ts';
+import { nextDeadDueTs, nextForgotten, tooMany } from '../tasks/retention.ts';
 import { RuleTable } from '../tasks/routing.ts';
 import { TaskTable } from '../tasks/task-table.ts';
 import { passOnEnds } from '../tasks/unblocking.ts';
@@ -150,7 +150,7 @@ export class ClusterState {
    * Time at which a Tick has something to do, or undefined. The leader proposes a Tick once its clock has reached it.
    */
   nextDueTs(): number | undefined {
-    if (this.tasks.graph.due !== undefined) return 0;
+    if (this.tasks.graph.due !== undefined || (this.version >= 5 && tooMany(this) !== undefined)) return 0;
     const { oldest } = this.messages;
     const memory = earliest(
       oldest && oldest.ts + this.limits.messageMs,

@@ -3,7 +3,7 @@ import type { Agent } from '../registry/agent.ts';
 import { countFailure, countSuccess, countTrial } from './breakers.ts';
 import type { EndedAttempt, StateEvent } from './events.ts';
 import { queueGates } from './gates/all.ts';
-import { earlierExclusionMs, maxExcluded, maxReturns } from './limits.ts';
+import { earlierExclusionMs, maxExcluded, maxPurgesPerEnd, maxReturns } from './limits.ts';
 import { unnamed } from './passing.ts';
 import { deadDueTs, tooMany } from './retention.ts';
 import { signatureWith } from './signature.ts';
@@ -106,7 +106,16 @@ export function end(
   become(machine, task, state, { ...changes, endedTs: machine.ts }, reason, note);
   const { dead } = machine.tasks.of(task.queue);
   if (state === 'dead' && dead.first !== undefined && deadDueTs(machine, task.queue, dead) === 0) purge(machine, dead.first);
-  for (let first = tooMany(machine); first !== undefined; first = tooMany(machine)) purge(machine, first);
+  purgeExcess(machine, machine.version < 5 ? Infinity : maxPurgesPerEnd);
+}
+
+/** Removes the oldest finished tasks while there are too many, up to a limit. */
+export function purgeExcess(machine: TaskMachine, limit: number): void {
+  for (let purged = 0; purged < limit; purged++) {
+    const first = tooMany(machine);
+    if (first === undefined) return;
+    purge(machine, first);
+  }
 }
 
 /** Removes a finished task, and remembers its id for a while. */

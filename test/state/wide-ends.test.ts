@@ -5,6 +5,23 @@ import { agentReasonOf } from '../../src/tasks/gates/explain.ts';
 import { signatureOf, signatureWith } from '../../src/tasks/signature.ts';
 import { WorkLog } from './work-log.ts';
 
+describe('a large task that ends', () => {
+  it('displaces only a few small ones, and a Tick the rest, also after a restore', () => {
+    const log = new WorkLog({ maxTerminalText: 1000 });
+    for (let k = 0; k <= 100; k++) {
+      log.submit(`t${k}`, { payload: k < 100 ? '1' : '1'.repeat(1000) });
+      log.later(1);
+      log.must({ op: 'CancelTask', task: taskId(`t${k}`) });
+    }
+    log.restore();
+
+    expect([log.state.tasks.size, log.state.nextDueTs()]).to.deep.equal([85, 0]);
+    log.tick();
+    expect(log.state.tasks.size).to.equal(1);
+    expect(log.state.nextDueTs()).to.be.above(log.ts);
+  });
+});
+
 describe('tasks with many predecessors', () => {
   for (const end of ['expired', 'cancelled'] as const)
     it(`are ${end} in several Ticks`, () => {

@@ -2,7 +2,7 @@ import { assert } from '../../core/assert.ts';
 import { deadDue, nextForgotten } from '../../tasks/retention.ts';
 import { done, type Machine } from '../machine.ts';
 import type { StoredTask } from '../../tasks/task.ts';
-import { become, end, purge } from '../../tasks/transitions.ts';
+import { become, end, purge, purgeExcess } from '../../tasks/transitions.ts';
 import { movesOfEnd, passOnEnds } from '../../tasks/unblocking.ts';
 import { expireMessages, expireReservations } from '../lapses.ts';
 import { command } from '../command.ts';
@@ -26,6 +26,7 @@ export const tick = command({
       moved += movesOfEnd(machine, task) - 1;
     }
     passOnEnds(machine, limits.maxMovesPerTick);
+    if (machine.version >= 5) purgeExcess(machine, limits.maxMovesPerTick);
     let dropped = 0;
     for (const task of deadDue(machine, ts)) {
       if (dropped++ === limits.maxMovesPerTick) break;
