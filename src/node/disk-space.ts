@@ -7,6 +7,7 @@ import { damagedStores, freeBytes, keepReserve } from '../storage/node-store.ts'
 import type { Command } from '../state/commands.ts';
 import type { ClusterState } from '../state/state.ts';
 import { refusedFrom } from './growth.ts';
+import { bytesOfState } from './state-bytes.ts';
 
 interface DiskSpaceParts {
   readonly dataDir: string;
@@ -54,22 +55,6 @@ interface HeapStatus {
   readonly neededBytes: number;
 }
 
-/** Approximate memory of a state: the text, and what each key, task and agent takes besides it. */
-function bytesOf({ keys, tasks, registry, messages, schedules, sessions, idempotency }: ClusterState): number {
-  const ended = [tasks.ended, tasks.dead].reduce((sum, { text, otherText }) => sum + text + otherText, 0);
-  const text = keys.text + tasks.liveText + tasks.liveOtherText + ended + registry.text.all + messages.room;
-  let scheduled = 0;
-  for (const schedule of schedules.values()) scheduled += schedule.tasks[0]?.payload.length ?? 0;
-  return (
-    text +
-    scheduled +
-    150 * (keys.size + tasks.graph.size) +
-    1000 * tasks.size +
-    500 * registry.size +
-    300 * (sessions.results + idempotency.size)
-  );
-}
-
 /** Size of the heap without new objects, which falls only when all garbage is collected, and its limit. */
 function oldHeap(): { readonly usedBytes: number; readonly limitBytes: number } {
   const spaces = getHeapSpaceStatistics().filter(({ space_name: name }) => !name.startsWith('new_'));
@@ -90,7 +75,7 @@ export function heapWatch(state: () => ClusterState, measure = oldHeap, clock: P
   return () => {
     const atMs = clock.monotonicMs();
     if (atMs < last.atMs + heapLookMs) return status;
-    const [{ usedBytes, limitBytes }, stateBytes] = [measure(), bytesOf(state())];
+    const [{ usedBytes, limitBytes }, stateBytes] = [measure(), bytesOfState(state())];
     const deletedBytes = usedBytes < last.usedBytes ? 0 : last.deletedBytes + Math.max(0, last.stateBytes - stateBytes);
     last = { atMs, usedBytes, stateBytes, deletedBytes };
     const takenBytes = Math.max(usedBytes - deletedBytes, 2 * stateBytes);
@@ -104,7 +89,7 @@ const neededOf = (limitBytes: number): number => Math.max(leastHeapBytes, 0.15 *
 /** The memory of a state, and the most that it may take before this node rejects new keys and tasks. */
 export function stateMemory(state: ClusterState): { readonly bytes: number; readonly limitBytes: number } {
   const { limitBytes } = oldHeap();
-  return { bytes: bytesOf(state), limitBytes: Math.floor((limitBytes - neededOf(limitBytes)) / 2) };
+  return { bytes: bytesOfState(state), limitBytes: Math.floor((limitBytes - neededOf(limitBytes)) / 2) };
 }
 
 /**

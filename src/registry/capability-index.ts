@@ -30,6 +30,11 @@ export class CapabilityIndex {
   readonly #swarms = new SortedList<string>((a, b) => (a < b ? -1 : a > b ? 1 : 0));
   readonly #sorted = new WeakMap<SetView<AgentId>, SortedList<AgentId>>();
 
+  /** Number of different capabilities and swarms. */
+  get size(): number {
+    return this.#byCapability.size + this.#bySwarm.size;
+  }
+
   add(agent: Agent): void {
     for (const capability of agent.capabilities) this.#put(this.#byCapability, capability, agent.id);
     for (const swarm of agent.swarms) if (this.#put(this.#bySwarm, swarm, agent.id)) this.#swarms.add(swarm);

@@ -41,6 +41,7 @@ export class Registry {
   #broken = 0;
   #text = 0;
   #downText = 0;
+  #labels = 0;
 
   get size(): number {
     return this.#agents.size;
@@ -49,6 +50,11 @@ export class Registry {
   /** Length of the text of all registrations, and of those of agents that are down. */
   get text(): { readonly all: number; readonly down: number } {
     return { all: this.#text, down: this.#downText };
+  }
+
+  /** Approximate memory of all agents and their indexes, besides `text`. */
+  get memory(): number {
+    return 600 * this.size + 800 * this.#groups.size + 230 * (this.#index.size + this.#upIndex.size) + 220 * this.#labels;
   }
 
   get(id: AgentId): Agent | undefined {
@@ -217,6 +223,7 @@ export class Registry {
     this.#keep(agent);
     this.#unlink(agent);
     this.#text -= registrationLength(agent);
+    this.#labels -= Object.keys(agent.labels).length;
     this.#index.remove(agent);
     this.#ids.delete(id);
     this.#agents.delete(id);
@@ -230,6 +237,7 @@ export class Registry {
     this.#ids.add(agent.id);
     this.#index.add(agent);
     this.#text += registrationLength(agent);
+    this.#labels += Object.keys(agent.labels).length;
     this.#link(record);
   }
 

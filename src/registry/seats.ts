@@ -29,6 +29,10 @@ export class Seats {
   readonly #held = new Map<string, Seat>();
   readonly #vacant = new AgingMap<string, Seat>();
 
+  get size(): number {
+    return this.#held.size + this.#vacant.size;
+  }
+
   get(group: string): Seat | undefined {
     return this.#held.get(group) ?? this.#vacant.get(group);
   }

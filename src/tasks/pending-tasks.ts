@@ -21,6 +21,7 @@ export const maxGroups = 5_000;
 const maxServed = 256;
 /** Ended groups after which an absent reader's place is forgotten, or more if there are many groups. */
 const minEnded = 1024;
+const [groupBytes, laneBytes] = [400, 450];
 
 /** Pending tasks of one queue that the same agents can do: one type, one swarm and one set of required capabilities. */
 export interface PendingGroup {
@@ -63,6 +64,12 @@ export class PendingTasks {
   readonly #questions = new Set<StoredTask>();
   /** How many tasks were passed to each agent by its name. */
   readonly #passed = new Map<string, number>();
+  #lanes = 0;
+
+  /** Approximate memory of the groups. */
+  get memory(): number {
+    return groupBytes * this.#groups.size + laneBytes * this.#lanes;
+  }
 
   /** Whether a task was passed to this agent, which has yet to take it. */
   waitsFor(agent: string): boolean {
@@ -154,6 +161,7 @@ export class PendingTasks {
     group.size -= 1;
     if (group.size > 0) return;
     this.#groups.delete(task.signature);
+    this.#lanes -= group.lanes.size;
     if (++this.#ended <= minEnded + this.#groups.size) return;
     this.#rest = undefined;
     this.#stoppedAt = undefined;
@@ -185,6 +193,7 @@ export class PendingTasks {
     if (lane === undefined) {
       lane = new SortedList<StoredTask>(byTurn);
       group.lanes.set(task.priority, lane);
+      this.#lanes++;
     }
     lane.add(task);
     group.size += 1;

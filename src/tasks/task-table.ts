@@ -12,6 +12,7 @@ import type { KeyLines } from './key-lines.ts';
 import type { StateLimits } from './limits.ts';
 import { PendingTasks, type PendingView } from './pending-tasks.ts';
 import { QueueTally } from './queue-tally.ts';
+import { taskMemory } from './task-memory.ts';
 import {
   byCreation,
   isHeld,
@@ -100,6 +101,7 @@ export class TaskTable {
   #liveOtherText = 0;
   #liveErrorText = 0;
   #orphanText = 0;
+  #memory = 0;
 
   constructor(limits: Pick<StateLimits, 'deadlineGraceMs'>) {
     this.#deadlineGraceMs = limits.deadlineGraceMs;
@@ -246,6 +248,11 @@ export class TaskTable {
     return this.#liveErrorText;
   }
 
+  /** Approximate memory of all tasks and their indexes, besides the text that the limits count. */
+  get memory(): number {
+    return this.#memory + this.#pending.memory;
+  }
+
   /** When the next timer of an unfinished task is due. */
   nextTimerTs(): number | undefined {
     const task = this.#timers.first();
@@ -366,6 +373,7 @@ export class TaskTable {
 
   #link(task: StoredTask): void {
     this.#byState[task.state].add(task);
+    this.#memory += taskMemory(task);
     this.of(task.queue).count(task.state, 1);
     if (task.state === 'pending') this.#pending.add(task, this.#nowTs);
     if (task.state === 'assigned') this.#pending.onAssigned(task);
@@ -389,6 +397,7 @@ export class TaskTable {
   /** A task that `staysHeld` keeps its key: a free one would bring up to 64 tasks into the lanes for that moment. */
   #unlink(task: StoredTask, staysHeld = false): void {
     assert(this.#byState[task.state].delete(task), 'a task is in the list of its state');
+    this.#memory -= taskMemory(task);
     this.of(task.queue).count(task.state, -1);
     if (task.state === 'pending') this.#pending.remove(task);
     if (isHeld(task.state)) {

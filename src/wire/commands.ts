@@ -7,7 +7,7 @@ import type { CommandResult, ResultValue } from '../state/results.ts';
 import { Flaw, name, optional, text, whole } from '../state/field.ts';
 import { taskStates } from '../tasks/task.ts';
 import { maxCommandBytes, maxCommandsPerEntry, maxCommandValues } from './limits.ts';
-import { countValues, pack, unpack } from './pack.ts';
+import { countValues, pack, unpack, unshared } from './pack.ts';
 import { FieldReader, taskNameIn } from './reader.ts';
 
 // A command is a msgpack array [session, seq, acked, idempotencyKey | null, number, ...fields]. If a token gave it,
@@ -16,6 +16,8 @@ import { FieldReader, taskNameIn } from './reader.ts';
 const ordinal = whole(0);
 const key = optional(text(0, maxIdempotencyKeyLength));
 const token = name();
+/** The state may keep one text of a command. With it, it keeps at most so many bytes of the others. */
+const maxSharedBytes = 128;
 
 export function encodeSessionCommand({ session, seq, acked, idempotencyKey, by, command }: SessionCommand): Uint8Array {
   const given = idempotencyKey ?? null;
@@ -25,7 +27,8 @@ export function encodeSessionCommand({ session, seq, acked, idempotencyKey, by, 
 /** Decodes an untrusted command, from `start` to `end`. `hasChecksum` adds that, if it has a session. */
 export function decodeSessionCommand(bytes: Uint8Array, start = 0, end = bytes.length, hasChecksum = false): SessionCommand | Flaw {
   if (end - start > maxCommandBytes) return new Flaw(`the command has ${end - start} bytes; the limit is ${maxCommandBytes}`);
-  const values = unpack(bytes, start, end, (count) => count <= maxCommandValues);
+  const unpacked = unpack(bytes, start, end, (count) => count <= maxCommandValues);
+  const values = end - start > maxSharedBytes ? unshared(unpacked) : unpacked;
   if (!Array.isArray(values)) return new Flaw('the command is not a msgpack array');
   // Read one by one for speed: every node does this for every command.
   const session = ordinal.read(values, 0);

@@ -26,6 +26,22 @@ export function unpack(bytes: Uint8Array, start = 0, end = bytes.length, admits?
   }
 }
 
+/** V8 copies shorter slices, and msgpackr reads longer texts one by one. */
+const [minSliceLength, maxSliceLength] = [13, 255];
+
+/**
+ * Replaces the texts in an unpacked value with copies. msgpackr returns slices of one text, and each of them keeps all
+ * its 6 KB in memory.
+ */
+export function unshared(value: unknown): unknown {
+  if (typeof value === 'string')
+    return value.length < minSliceLength || value.length > maxSliceLength ? value : [value.slice(0, 1), value.slice(1)].join('');
+  if (Array.isArray(value)) for (let at = 0; at < value.length; at++) value[at] = unshared(value[at]);
+  else if (typeof value === 'object' && value !== null && !ArrayBuffer.isView(value))
+    for (const [name, field] of Object.entries(value)) Reflect.set(value, name, unshared(field));
+  return value;
+}
+
 /**
  * Limit of values in a frame between nodes. The largest honest frame has 250,000 of them, in the smallest entries of a
  * log. Each takes up to 0.2 µs to decode, and a frame has room for 8 million.
