@@ -2,6 +2,8 @@ import type { Timers } from '../core/clock.ts';
 
 /** Time that all connections together may take for what they read in one turn of the event loop. */
 const turnMs = 50;
+/** A paused connection still gets the rest of the 64 KiB that Node has read. So at this time, all are paused. */
+const lastMs = 3 * turnMs;
 /** A connection that takes less in a turn never has to wait, so that a flood doesn't delay workers. */
 const quickMs = 0.5;
 /** Paused connections that go on in each turn. */
@@ -18,40 +20,39 @@ export interface Pausable {
  */
 export class CostlyReads {
   readonly #timers: Pick<Timers, 'defer'>;
+  readonly #all: () => Iterable<Pausable>;
   readonly #paused = new Set<Pausable>();
+  /** Those that are paused only for the rest of this turn. */
+  readonly #resting: Pausable[] = [];
   /** The time that each connection has taken in this turn. */
   readonly #ownMs = new Map<Pausable, number>();
   /** Undefined before the first read of a turn. */
   #usedMs: number | undefined;
 
-  constructor(timers: Pick<Timers, 'defer'>) {
+  constructor(timers: Pick<Timers, 'defer'>, all: () => Iterable<Pausable>) {
     this.#timers = timers;
+    this.#all = all;
   }
 
   /** Counts a read, and pauses the connection if it has to wait. */
   charge(connection: Pausable, ms: number): void {
     const ownMs = (this.#ownMs.get(connection) ?? 0) + ms;
     this.#ownMs.set(connection, ownMs);
-    if (this.#use(ms) < turnMs || ownMs < quickMs) return;
+    const beforeMs = this.#usedMs ?? 0;
+    const usedMs = this.#use(ms);
+    if (beforeMs < lastMs && usedMs >= lastMs) this.#endTurn();
+    if (usedMs < turnMs || ownMs < quickMs) return;
     connection.pause();
     this.#paused.add(connection);
   }
 
-  /**
-   * Whether pauses don't suffice, and this connection is among the reasons. A paused one still gets the rest of the
-   * 64 KiB that Node has read.
-   */
-  isFlooding(connection: Pausable): boolean {
-    return (this.#usedMs ?? 0) > 5 * turnMs && (this.#ownMs.get(connection) ?? 0) > 2 * quickMs;
-  }
-
-  /** Pauses all of them until the next turn. Those that wait for a later one keep their place. */
-  endTurn(connections: Iterable<Pausable>): void {
-    const resting = [...connections].filter((connection) => !this.#paused.has(connection));
-    for (const connection of resting) connection.pause();
-    this.#timers.defer(() => {
-      for (const connection of resting) connection.resume();
-    });
+  /** Pauses all connections. Those that have had some time in this turn go on later, so that the last get theirs. */
+  #endTurn(): void {
+    for (const connection of this.#all()) {
+      connection.pause();
+      if ((this.#ownMs.get(connection) ?? 0) >= quickMs / 8) this.#paused.add(connection);
+      else if (!this.#paused.has(connection)) this.#resting.push(connection);
+    }
   }
 
   #use(ms: number): number {
@@ -62,6 +63,7 @@ export class CostlyReads {
   #next(): void {
     this.#usedMs = undefined;
     this.#ownMs.clear();
+    for (const connection of this.#resting.splice(0)) connection.resume();
     let count = 0;
     for (const connection of this.#paused) {
       if (count++ === resumedPerTurn) break;

@@ -167,16 +167,13 @@ function pausableOf(socket: Socket & { readonly _handle?: Handle | null }): Paus
 
 /** Approximate time that Node takes for a piece. */
 const pieceMs = 0.004;
-/** Limit of the connections that are closed for a flood in one turn. Node still takes 4 ms for the rest of each. */
-const maxFloodsPerTurn = 64;
 
 /** Limits what the pieces of all connections of a server cost. */
 export class Pieces {
   readonly #pools: Readonly<Record<'own' | 'shared', ChunkPool>>;
   readonly #room: Room<string>;
-  readonly #reads = new CostlyReads(backgroundTimers);
+  readonly #reads = new CostlyReads(backgroundTimers, () => this.#pausables.values());
   readonly #pausables = new Map<Socket, Pausable>();
-  #floods = 0;
 
   constructor({ ownChunks, sharedChunks, waitingBytes }: PieceLimits) {
     this.#pools = { own: { perSecond: ownChunks }, shared: { perSecond: sharedChunks } };
@@ -212,13 +209,10 @@ export class Pieces {
     return holdWaiting(request, this.#room);
   }
 
+  /** Also for a connection that was just closed: Node goes on with what it has read. */
   #charge(socket: Socket): void {
     const pausable = this.#pausables.get(socket);
-    if (pausable === undefined || socket.destroyed) return;
-    this.#reads.charge(pausable, pieceMs);
-    if (!this.#reads.isFlooding(pausable)) return;
-    cutOff(socket);
-    if (++this.#floods % maxFloodsPerTurn === 0) this.#reads.endTurn(this.#pausables.values());
+    if (pausable !== undefined) this.#reads.charge(pausable, pieceMs);
   }
 
   /** Counts the time of each piece, and its memory while it lies unread. Node limits only the bytes. */

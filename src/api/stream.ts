@@ -39,7 +39,7 @@ export function attachStream(
     handleProtocols: (offered) => [...offered].toSorted((a, b) => Number(isToken(a)) - Number(isToken(b)))[0] ?? false,
   });
   const room = streamRoom(backgroundTimers);
-  const reads = new CostlyReads(backgroundTimers);
+  const reads = new CostlyReads(backgroundTimers, () => sockets.clients);
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     // Node would mix the answers, or never send the second one and never close it.
     if (isAnswering(socket)) return socket.destroy();

@@ -48,7 +48,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * An agent is full once its tasks name 20,000 predecessors. `RetryTask` limits the names of all unfinished tasks.
  * Sessions keep 250,000 results; then the one with the oldest ends. Long errors of tasks that stay have less room.
  * Beyond 4,096 long failures, an idempotency key keeps one without its texts.
- * The end of a task removes at most 16 finished ones, and a `Tick` the rest.
+ * The end of a task removes at most 4 finished ones, and a `Tick` the rest.
  */
 export const newestVersion = 5;
 

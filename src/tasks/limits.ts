@@ -161,7 +161,7 @@ export const maxHeldNames = 20_000;
 /** Successors that a command moves itself. The others follow with the next `Tick`. */
 export const maxMovesPerCommand = 100;
 /** Finished tasks that the end of another one removes; a large one may displace 100,000. A `Tick` removes the rest. */
-export const maxPurgesPerEnd = 16;
+export const maxPurgesPerEnd = 4;
 /** Units of a budget, and of the usage of an attempt. */
 export const maxUnits = 4;
 /** Priorities are 0 to 9 and select the queue's lane. */

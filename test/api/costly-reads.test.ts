@@ -1,20 +1,23 @@
 import { expect } from 'chai';
 import { CostlyReads, type Pausable } from '../../src/api/costly-reads.ts';
+import { defined } from '../../src/core/assert.ts';
 
 describe('api: connections whose reads take long', () => {
   let turns: (() => void)[];
   let paused: Set<number>;
   let reads: CostlyReads;
-  const connection = (id: number): Pausable => ({ pause: () => void paused.add(id), resume: () => void paused.delete(id) });
+  const all = Array.from({ length: 9 }, (_, id): Pausable => ({ pause: () => void paused.add(id), resume: () => void paused.delete(id) }));
+  const read = (id: number, ms: number): void => reads.charge(defined(all[id], 'there are nine'), ms);
 
   beforeEach(() => {
     [turns, paused] = [[], new Set()];
-    reads = new CostlyReads({ defer: (job) => void turns.push(job) });
+    reads = new CostlyReads({ defer: (job) => void turns.push(job) }, () => all);
   });
 
-  it('wait once a turn is used up, and go on in their order; quick ones never wait', () => {
-    for (let id = 0; id < 7; id++) reads.charge(connection(id), 30);
-    reads.charge(connection(7), 0.1);
+  it('wait once a turn is used up, and go on in their order; quick ones need not wait', () => {
+    read(0, 45);
+    for (let id = 1; id < 7; id++) read(id, 10);
+    read(7, 0.1);
 
     expect([...paused]).to.deep.equal([1, 2, 3, 4, 5, 6]);
     turns.shift()?.();
@@ -23,26 +26,18 @@ describe('api: connections whose reads take long', () => {
     expect([paused.size, turns.length]).to.deep.equal([0, 0]);
   });
 
-  it('keep their place when all are paused for the rest of a turn', () => {
-    const all = Array.from({ length: 8 }, (_, id) => connection(id));
-    for (const each of all.slice(0, 6)) reads.charge(each, 50);
+  it('wait also if each of their reads is quick', () => {
+    for (let count = 0; count < 1000; count++) read(0, 0.1);
 
-    reads.endTurn(all);
-
-    expect(paused.size).to.equal(8);
-    for (const turn of turns.splice(0)) turn();
-    expect([...paused]).to.deep.equal([4, 5]);
+    expect([...paused]).to.deep.equal([0]);
   });
 
-  it('wait also if each of their reads is quick, and flood only in a turn that is far too long', () => {
-    const [busy, calm] = [connection(0), connection(1)];
+  it('end a turn that is far too long for all, and then let those go first that had no time', () => {
+    for (let id = 0; id < 6; id++) read(id, 0.1);
+    read(6, 150);
 
-    for (let read = 0; read < 1000; read++) reads.charge(busy, 0.1);
-    expect([[...paused], reads.isFlooding(busy)]).to.deep.equal([[0], false]);
-    reads.charge(busy, 200);
-    reads.charge(calm, 0.1);
-    expect([reads.isFlooding(busy), reads.isFlooding(calm)]).to.deep.equal([true, false]);
+    expect(paused.size).to.equal(9);
     turns.shift()?.();
-    expect(reads.isFlooding(busy)).to.equal(false);
+    expect([...paused]).to.deep.equal([4, 5, 6]);
   });
 });

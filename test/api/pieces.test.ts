@@ -5,7 +5,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { Duplex } from 'node:stream';
 import { connect as connectSecurely } from 'node:tls';
 import { expect } from 'chai';
-import { clientServer, closeServer } from '../../src/api/client-port.ts';
+import { clientServer, closeServer, refuseBroken } from '../../src/api/client-port.ts';
 
 describe('api: bytes that arrive in many records of TLS', () => {
   let server: Server;
@@ -68,25 +68,23 @@ describe('api: bytes that arrive in many records of TLS', () => {
     expect(await length).to.equal(1000);
   });
 
-  it('are read in several turns of the event loop, and all are served', async () => {
-    const turns = new Set<number>();
-    let [turn, isCounting] = [0, true];
-    const count = (): void => {
-      turn++;
-      if (isCounting) setImmediate(count);
-    };
-    await listen((_request, response) => response.end(void turns.add(turn)));
-    const clients = [];
-    for (let k = 0; k < 16; k++) clients.push(await prepare([...repeated(2900, '\n'), get('Connection: close\r\n')]));
-    let served = 0;
-    server.on('request', () => served++);
+  for (const [what, byte, event] of [
+    ['empty lines', '\n', 'request'],
+    ['no HTTP', '\x01', 'clientError'],
+  ] as const)
+    it(`are read in several turns of the event loop if they are ${what}`, async () => {
+      await listen((_request, response) => response.end());
+      server.on('clientError', refuseBroken);
+      const clients = [];
+      for (let k = 0; k < 20; k++) clients.push(await prepare([...repeated(2700, byte), get('Connection: close\r\n')]));
+      const seen = new Set<unknown>();
+      const inFirstTurn = new Promise((resolve) => server.once(event, () => setImmediate(() => resolve(seen.size))));
+      server.on(event, (first: unknown, second: unknown) => seen.add(event === 'request' ? first : second));
 
-    count();
-    for (const { send } of clients) send();
-    await Promise.all(clients.map(({ closed }) => closed));
-    isCounting = false;
+      for (const { send } of clients) send();
+      await Promise.all(clients.map(({ closed }) => closed));
 
-    expect(served).to.equal(16);
-    expect(turns.size).to.be.above(2);
-  });
+      expect(await inFirstTurn).to.be.at.most(14);
+      expect(seen.size).to.equal(20);
+    });
 });

@@ -15,7 +15,7 @@ describe('a large task that ends', () => {
     }
     log.restore();
 
-    expect([log.state.tasks.size, log.state.nextDueTs()]).to.deep.equal([85, 0]);
+    expect([log.state.tasks.size, log.state.nextDueTs()]).to.deep.equal([97, 0]);
     log.tick();
     expect(log.state.tasks.size).to.equal(1);
     expect(log.state.nextDueTs()).to.be.above(log.ts);
