@@ -97,6 +97,8 @@ function excessOf({ rawHeaders, url = '' }: IncomingMessage): Problem | undefine
   return problem(400, 'invalid_argument', `the query has more than ${maxFields} fields`);
 }
 
+export const asksForWebSocket = ({ headers }: IncomingMessage): boolean => headers.upgrade?.toLowerCase() === 'websocket';
+
 /** Whether a request of this connection is unanswered. */
 export const isAnswering = (socket: Duplex): boolean => newest.get(socket)?.closed === false;
 
@@ -152,6 +154,8 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
     keepAlive: true,
     // Node would refuse such requests itself, thousands in one packet. So `oneByOne` does it.
     requireHostHeader: false,
+    // Older releases of Node don't ask, and need `declineUpgrade`. Newer ones keep the body from it.
+    shouldUpgradeCallback: asksForWebSocket,
   };
   const pieces = new Pieces(rest);
   const listener = oneByOne(handler, pieces);

@@ -160,10 +160,10 @@ describe('api: clients that misbehave', () => {
     server.on('upgrade', (request: IncomingMessage, socket: Duplex, first: Buffer) => declineUpgrade(port, request, socket, first));
     await new Promise<void>((resolve) => port.listen(0, '127.0.0.1', resolve));
     const offer = 'Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAEAAEAAAAIAAAABAAMAAABkAAQBAAAAAAUAAEAA\r\n';
+    const next = 'GET /b HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n';
+    server.once('request', (_request, response) => response.once('close', () => sockets.at(-1)?.write(next)));
 
-    const said = await say(
-      `POST /a HTTP/1.1\r\nHost: x\r\n${offer}Content-Length: 4\r\n\r\nbodyGET /b HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`,
-    );
+    const said = await say(`POST /a HTTP/1.1\r\nHost: x\r\n${offer}Content-Length: 4\r\n\r\nbody`);
 
     expect(said.match(/(GET|POST) .*?\./g)).to.deep.equal(['POST /a body.', 'GET /b .']);
   });

@@ -89,11 +89,11 @@ describe('api: HTTP, as the contract says', function () {
     expect(warnings).to.deep.equal([]);
   });
 
-  it('closes a connection that offers another protocol before it has its answers', async () => {
+  it('closes a connection that asks for a WebSocket before it has its answers', async () => {
     const socket = connect(Number(new URL(base).port), '127.0.0.1').resume();
     const request = 'GET /livez HTTP/1.1\r\nHost: localhost\r\n';
 
-    socket.write(`${request}\r\n${request}Connection: Upgrade\r\nUpgrade: h2c\r\n\r\n`);
+    socket.write(`${request}\r\n${request}Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n`);
 
     await once(socket, 'close');
   });

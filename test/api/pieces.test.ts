@@ -41,7 +41,7 @@ describe('api: bytes that arrive in many records of TLS', () => {
 
   for (const [what, head] of [
     ['a body', get('Content-Length: 16000\r\n')],
-    ['what follows an upgrade', get('Connection: Upgrade\r\nUpgrade: x\r\n')],
+    ['what follows an upgrade', get('Connection: Upgrade\r\nUpgrade: websocket\r\n')],
   ] as const)
     it(`close their connection if they are ${what} that no one reads, and there is no room for them`, async () => {
       await listen(() => {}, { waitingBytes: 100_000 });
