@@ -1,6 +1,7 @@
 import type { Timers } from '../core/clock.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { type AgentId, agentId, type NodeId, taskId } from '../core/ids.ts';
+import { parsedBytesOf } from '../core/json-text.ts';
 import type { Logger } from '../core/logger.ts';
 import { TransientMap } from '../core/transient-map.ts';
 import type { BeatAnswer, NodeService } from '../node/service.ts';
@@ -33,7 +34,7 @@ import { Arrivals } from './stream-arrivals.ts';
 import { EventFeed } from './stream-events.ts';
 import { Replies } from './stream-replies.ts';
 import { type LargeValue, pastBytes, placeIn, type StreamPlace, streamRoom } from './stream-room.ts';
-import { streamRefusal } from './text.ts';
+import { jsonOfCommand, streamRefusal } from './text.ts';
 
 /** Limit on the unanswered requests of one connection: as many as one session may have in flight. */
 const maxInFlight = 16_384;
@@ -306,6 +307,8 @@ export class ClientConnection {
       );
       return;
     }
+    // It is parsed to check it. Eight bytes of the result take as long as a value of msgpack.
+    this.#room.values.charge(parsedBytesOf(jsonOfCommand(command.command) ?? '') >> 3);
     const foreign = `session ${command.session} was not opened on this connection; send open first`;
     const isOwn = this.#sessions.has(command.session) && command.by === undefined;
     const refused = isOwn ? streamRefusal(command.command, this.#caller) : failure('invalid_argument', foreign);

@@ -1,6 +1,7 @@
 import { once, setMaxListeners } from 'node:events';
 import * as z from 'zod';
 import { failure, failureCode, QuorateError } from '../core/errors.ts';
+import { parsedBytesOf } from '../core/json-text.ts';
 import { systemTimers } from '../core/system-time.ts';
 import type { McpCluster, McpMethod, McpRequest } from '../mcp/cluster.ts';
 import type { NodeService } from '../node/service.ts';
@@ -11,7 +12,6 @@ import { smallBodyBytes } from './open-requests.ts';
 import type { Route, RouteAnswer, RouteContext } from './route.ts';
 import { sizeOf } from '../wire/stream.ts';
 import { eventTurns } from './stream-room.ts';
-import { parsedBytesOf } from './text.ts';
 
 const problemSchema = z.looseObject({ code: z.string(), detail: z.string() });
 

@@ -2,6 +2,7 @@ import type { Server, ServerResponse } from 'node:http';
 import { finished } from 'node:stream/promises';
 import fastify, { type FastifyError, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import { codeOf, QuorateError } from '../core/errors.ts';
+import { parsedBytesOf } from '../core/json-text.ts';
 import type { Logger } from '../core/logger.ts';
 import type { NodeService } from '../node/service.ts';
 import type { Freshness } from '../replica/requests/reads.ts';
@@ -51,7 +52,7 @@ import { voteRoutes } from './routes/votes.ts';
 import { noQuery } from './schemas.ts';
 import { sourceOf } from './source.ts';
 import { attachStream } from './stream.ts';
-import { parsedBytesOf, parseJson } from './text.ts';
+import { parseJson } from './text.ts';
 
 export interface ApiOptions extends BrowserRules, AccessRules {
   readonly host: string;
@@ -85,8 +86,6 @@ interface Api {
 /** Longest path segment: a key of 1024 characters, percent-encoded. */
 const maxParamLength = 16_384;
 const maxIdempotencyKeyLength = 256;
-/** A body of this length takes less than 16 KiB, however it is nested. */
-const tinyBodyLength = 512;
 /** Time for writes in flight when the node stops, and then for sending the remaining responses. */
 const [writeGraceMs, closeGraceMs] = [2_000, 3_000];
 
@@ -271,7 +270,7 @@ function boundRequests(
 
 /**
  * Parses every body as JSON in UTF-8, regardless of its content type. An empty body counts as no body. Returns the
- * memory that the parsed bodies take, but for the tiny ones.
+ * memory that the parsed bodies take, but for the small ones.
  */
 function acceptJson(app: FastifyInstance, turn: (request: FastifyRequest) => Promise<void>): WeakMap<FastifyRequest, number> {
   const parsedBytes = new WeakMap<FastifyRequest, number>();
@@ -287,7 +286,8 @@ function acceptJson(app: FastifyInstance, turn: (request: FastifyRequest) => Pro
       if (body.length === 0) return done(null, undefined);
       try {
         const text = utf8.decode(body);
-        if (text.length > tinyBodyLength) parsedBytes.set(request, parsedBytesOf(text));
+        const bytes = parsedBytesOf(text);
+        if (bytes > smallBodyBytes) parsedBytes.set(request, bytes);
         return done(null, parseJson(text));
       } catch (error) {
         const reason = error instanceof Error ? error.message : 'malformed';

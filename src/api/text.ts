@@ -56,21 +56,6 @@ function survives(digits: string): boolean {
   return !/^\d{16,}$/.test(digits) || String(value) === digits || BigInt(value) === BigInt(digits);
 }
 
-/**
- * Roughly the memory that the lists and objects of this JSON take once it is parsed. That may be 30 times its length.
- */
-export function parsedBytesOf(text: string): number {
-  let [bytes, isText] = [0, false];
-  for (let at = 0; at < text.length; at++) {
-    const code = text.charCodeAt(at);
-    if (code === 0x22) isText = !isText;
-    else if (isText) at += code === 0x5c ? 1 : 0;
-    else if (code === 0x5b || code === 0x7b || code === 0x3a) bytes += 64;
-    else if (code === 0x2c) bytes += 16;
-  }
-  return bytes;
-}
-
 export const tagRule = `must be 1 to ${maxNameLength} characters, without commas, control characters, or white space at the start or end`;
 
 /** Types, capabilities, swarms and groups: any text without commas, which separate them in queries. */
@@ -101,7 +86,7 @@ export function streamRefusal(command: Command, caller: Caller): Failure | undef
   if (command.op === 'RegisterAgent' && Object.hasOwn(command.labels, '__proto_')) return refuse(protoRule);
   if (command.op === 'ReleaseTask' && command.unsent !== undefined) return refuse('only a node can say that a task was not sent');
   if (command.op === 'SubmitTask' && command.options?.inOrder === true && command.options.key === undefined) return refuse(inOrderRule);
-  const json = command.op === 'SubmitTask' ? command.payload : command.op === 'CompleteTask' ? command.result : undefined;
+  const json = jsonOfCommand(command);
   if (json === undefined) return undefined;
   try {
     const value = parseJson(json);
@@ -111,6 +96,9 @@ export function streamRefusal(command: Command, caller: Caller): Failure | undef
     return refuse(`the ${command.op === 'SubmitTask' ? 'payload' : 'result'} is not JSON: ${String(error)}`);
   }
 }
+
+export const jsonOfCommand = (command: Command): string | undefined =>
+  command.op === 'SubmitTask' ? command.payload : command.op === 'CompleteTask' ? command.result : undefined;
 
 /**
  * With the id and digest of another client's next task, a client would have its own task taken for that one. And a vote

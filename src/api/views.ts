@@ -136,7 +136,7 @@ function evidenceView({ noticedBy, measure, silenceMs, boundMs, patience, ageMs 
   };
 }
 
-/** Limit on the characters of the values in one page: serializing more would delay the node's heartbeats. */
+/** Limit on the characters, or the `weightOfJson`, of one page: serializing more would delay the node's heartbeats. */
 const maxPageText = 4 * 1024 * 1024;
 
 /** A page of a small table, in the order of its names. */

@@ -31,3 +31,32 @@ function depthOf(text: string): number {
   }
   return deepest;
 }
+
+/**
+ * Bytes of a list or an object, of a further item, and of a field, whose name may take a hidden class.
+ * For a name that is a number, V8 may add 36 places.
+ */
+const [listBytes, itemBytes, fieldBytes, numberedBytes] = [64, 16, 128, 300];
+
+/**
+ * The most memory that the lists and objects of this JSON take once it is parsed. That may be 70 times its length. The
+ * time to parse and serialize it grows likewise.
+ */
+export function parsedBytesOf(text: string): number {
+  let [bytes, isText, first] = [0, false, 0];
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code === 0x22) {
+      isText = !isText;
+      if (isText) first = text.charCodeAt(at + 1);
+    } else if (isText) at += code === 0x5c ? 1 : 0;
+    else if (code === 0x5b || code === 0x7b) bytes += listBytes;
+    else if (code === 0x2c) bytes += itemBytes;
+    // An escape may stand for a digit.
+    else if (code === 0x3a) bytes += fieldBytes + ((first >= 0x30 && first <= 0x39) || first === 0x5c ? numberedBytes : 0);
+  }
+  return bytes;
+}
+
+/** The size of JSON for the limit of an answer, which parses it and serializes it again. */
+export const weightOfJson = (text = ''): number => text.length + parsedBytesOf(text);

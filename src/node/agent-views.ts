@@ -26,7 +26,7 @@ export function viewOfAgent({ replica: { liveness }, peers }: Parts, agent: Agen
 }
 
 /**
- * Limit of agents examined for one page, so that a rare status doesn't block the node. The next page continues from
+ * Limit of agents examined for one page, so that a rare match doesn't block the node. The next page continues from
  * there.
  */
 const maxScanned = 10_000;
@@ -40,12 +40,14 @@ export function agentPage(
   const items: AgentView[] = [];
   let scanned = 0;
   let last: AgentId | undefined;
-  for (const agent of parts.replica.state.registry.query(query, cursor)) {
-    const view = viewOfAgent(parts, agent, nowMs);
-    const isWanted = query.status === undefined || view.status === query.status;
+  const { registry } = parts.replica.state;
+  for (const id of registry.candidates(query, cursor)) {
+    const agent = registry.matches(id, query) ? registry.get(id) : undefined;
+    const view = agent && viewOfAgent(parts, agent, nowMs);
+    const isWanted = view !== undefined && (query.status === undefined || view.status === query.status);
     if (scanned++ === maxScanned || (isWanted && items.length === limit)) return { items, cursor: last };
     if (isWanted) items.push(view);
-    last = agent.id;
+    last = id;
   }
   return { items, cursor: undefined };
 }

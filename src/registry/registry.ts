@@ -12,6 +12,8 @@ type AgentRecord = { -readonly [Field in keyof Agent]: Agent[Field] };
 
 /** Size from which the agents of a capability or swarm are kept in order, instead of being sorted for each query. */
 const minKeptSorted = 256;
+/** Limit of the agents that are collected and sorted for a query of any of some capabilities. */
+const maxUnion = 10_000;
 
 const byId = (a: AgentId, b: AgentId): number => (a < b ? -1 : a > b ? 1 : 0);
 
@@ -76,11 +78,11 @@ export class Registry {
    * page is full.
    */
   *query(query: RegistryQuery, afterId: string | undefined): Generator<Agent, void, undefined> {
-    for (const id of this.#inOrder(query, afterId)) {
-      if (!this.#index.matches(id, query)) continue;
-      const agent = this.#record(id);
-      if (query.state === undefined || agent.state === query.state) yield agent;
-    }
+    for (const id of this.candidates(query, afterId)) if (this.matches(id, query)) yield this.#record(id);
+  }
+
+  matches(id: AgentId, query: RegistryQuery): boolean {
+    return this.#index.matches(id, query) && (query.state === undefined || this.#record(id).state === query.state);
   }
 
   /** True if the agent has every capability and is in the swarm. */
@@ -291,7 +293,8 @@ export class Registry {
   /**
    * Candidates for a query, in order, after an id: from the smallest set that contains all matches, or from all agents.
    */
-  #inOrder(query: RegistryQuery, afterId: string | undefined): Iterable<AgentId> {
+  /** The agents that may match the query, by id, after `afterId`. */
+  candidates(query: RegistryQuery, afterId: string | undefined): Iterable<AgentId> {
     const rarest = this.#index.rarest(query.all, query.swarm);
     const few = rarest ?? this.#union(query.any);
     const isEarlier = (id: AgentId): boolean => afterId !== undefined && id <= afterId;
@@ -301,7 +304,8 @@ export class Registry {
   }
 
   #union(capabilities: readonly string[]): SetView<AgentId> | undefined {
-    if (capabilities.length === 0) return undefined;
+    const size = capabilities.reduce((sum, capability) => sum + this.#index.withCapability(capability).size, 0);
+    if (capabilities.length === 0 || size > maxUnion) return undefined;
     const union = new Set<AgentId>();
     for (const capability of capabilities) for (const id of this.#index.withCapability(capability)) union.add(id);
     return union;

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import * as z from 'zod';
 import { isTaskId, taskId } from '../../core/ids.ts';
+import { weightOfJson } from '../../core/json-text.ts';
 import { compact } from '../../core/object-of.ts';
 import type { NodeService } from '../../node/service.ts';
 import { maxNameLength } from '../../state/bounds.ts';
@@ -165,7 +166,7 @@ async function listTasks(node: NodeService, params: unknown, { read, turn }: Cal
     after = next;
   }
   const shows = { history: wanted.historyLength !== 0, artifacts: wanted.includeArtifacts };
-  const page = fitting(first.slice(0, pageSize), ({ task }) => task.payload.length + (task.result?.length ?? 0));
+  const page = fitting(first.slice(0, pageSize), ({ task }) => weightOfJson(task.payload) + weightOfJson(task.result));
   const last = page.length < first.length ? page.at(-1) : undefined;
   const nextPageToken = last === undefined ? '' : `${last.ts}.${last.ordinal}`;
   return { tasks: page.map(({ task }) => a2aTask(task, shows)), nextPageToken, pageSize, totalSize };

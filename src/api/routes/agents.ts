@@ -37,6 +37,9 @@ import {
 } from '../schemas.ts';
 import { agentView, fitting, handedView } from '../views.ts';
 
+/** Members after which a page of swarms ends, because each is looked up. */
+const maxCounted = 100_000;
+
 /** After so long, a confirmation that tasks are the agent's may no longer hold: half of the shortest time to live. */
 const lateMs = 500;
 /** Limit of the types of which an answer says what was learned. */
@@ -240,9 +243,11 @@ export const agentRoutes = (node: NodeService): Route[] => [
       await read(consistency);
       const { registry } = node.state();
       const items = [];
+      let counted = 0;
       for (const name of registry.swarmsAfter(cursor)) {
-        if (items.length === limit) return { body: { items, cursor: items.at(-1)?.name } };
+        if (items.length === limit || counted >= maxCounted) return { body: { items, cursor: items.at(-1)?.name } };
         const agents = [...registry.inSwarm(name)];
+        counted += agents.length;
         items.push({ name, agents: agents.length, up: agents.filter((agent) => registry.get(agent)?.state !== 'down').length });
       }
       return { body: { items } };

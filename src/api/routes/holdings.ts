@@ -3,7 +3,7 @@ import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId, taskId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { Agent } from '../../registry/agent.ts';
-import { claimed, maxHandedLength } from '../../replica/requests/claims.ts';
+import { claimed, handedWeight } from '../../replica/requests/claims.ts';
 import { closedGates } from '../../tasks/gates/all.ts';
 import { isAble, isAgentClosed } from '../../tasks/gates/agent.ts';
 import { maxTakerLookups } from '../../tasks/limits.ts';
@@ -80,8 +80,9 @@ export const holdingsRoute = (node: NodeService, startMs = performance.now()): R
       const { generation, state, capabilities, swarms } = agent;
       // A task that its node has yet to deliver may still go back to the queue.
       const held = [...tasks.assignedTo(agent.id)].filter(({ via }) => via === undefined).slice(0, maxItems);
-      const items = fitting(held, maxHandedLength).map((task) => ({
-        ...handedView(node.traced(claimed(task, node.logTs(), tasks))),
+      const handedOf = (task: Task) => claimed(task, node.logTs(), tasks);
+      const items = fitting(held, (task) => handedWeight(handedOf(task))).map((task) => ({
+        ...handedView(node.traced(handedOf(task))),
         title: task.extras?.title,
         error: task.error,
         progress: node.progressOf(task.id)?.progress,

@@ -1,4 +1,5 @@
 import { failure, QuorateError } from '../../core/errors.ts';
+import { weightOfJson } from '../../core/json-text.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { Schedule } from '../../state/schedules.ts';
 import { hasDefault, queuedFields } from '../../state/work-fields.ts';
@@ -24,7 +25,7 @@ export const scheduleRoutes = (node: NodeService): Route[] => [
     handle: async ({ query, read }) => {
       await read(query.consistency);
       const page = pageByName(node.state().schedules.values(), ({ name }) => name, query);
-      const items = fitting(page.items, ({ tasks }) => tasks[0]?.payload.length ?? 0);
+      const items = fitting(page.items, ({ tasks }) => weightOfJson(tasks[0]?.payload));
       return { body: { items: items.map(scheduleView), cursor: items.length < page.items.length ? items.at(-1)?.name : page.cursor } };
     },
   }),

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { weightOfJson } from '../../core/json-text.ts';
 import { sessionPrefix } from '../../core/session-keys.ts';
 import type { Interruption, NodeService } from '../../node/service.ts';
 import { isReachableKey, maxKeyLength } from '../../state/bounds.ts';
@@ -61,7 +62,7 @@ export const sessionRoutes = (node: NodeService): Route[] => [
       check({ keys: [sessionPrefix + prefix] });
       await read(consistency);
       const found = node.state().keys.list(sessionPrefix + prefix, cursor === undefined ? undefined : sessionPrefix + cursor, limit);
-      const items = fitting(found, ({ key, value }) => key.length + value.length).map(viewOf);
+      const items = fitting(found, ({ key, value }) => key.length + weightOfJson(value)).map(viewOf);
       const isLast = items.length === found.length && found.length < limit;
       return { body: { items, ...(isLast ? {} : { cursor: items.at(-1)?.id }) } };
     },

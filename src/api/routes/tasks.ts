@@ -1,5 +1,6 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId, taskId, type TaskId } from '../../core/ids.ts';
+import { weightOfJson } from '../../core/json-text.ts';
 import type { Interruption, NodeService } from '../../node/service.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { maxResultLength } from '../../state/bounds.ts';
@@ -227,7 +228,7 @@ function wholeTaskView(node: NodeService, task: Task): Record<string, unknown> {
 }
 
 const textIn = (task: Task): number =>
-  task.payload.length + (task.result?.length ?? 0) + (task.extras === undefined ? 0 : needsLength(task));
+  weightOfJson(task.payload) + weightOfJson(task.result) + (task.extras === undefined ? 0 : needsLength(task));
 
 function stateAnswer(id: string, result: CommandResult): RouteAnswer {
   const { index, value } = resultOf(result);

@@ -1,6 +1,7 @@
 import { addToCount } from '../../core/counts.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { AgentId, LogIndex, TaskId } from '../../core/ids.ts';
+import { parsedBytesOf } from '../../core/json-text.ts';
 import { SortedList } from '../../registry/sorted-list.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import type { TaskTable } from '../../tasks/task-table.ts';
@@ -50,9 +51,9 @@ const maxResultsText = 64 * 1024;
 export const handedLength = ({ payload, baggage = '', after = [] }: HandedTask): number =>
   after.reduce((sum, { id, result = '' }) => sum + id.length + result.length + 64, payload.length + baggage.length);
 
-/** The same before the task is handed over, with the most that the results of its predecessors may take. */
-export const maxHandedLength = ({ payload, extras }: Task): number =>
-  payload.length + (extras?.baggage?.length ?? 0) + (extras?.after === undefined ? 0 : maxResultsText);
+/** Its size for the limit of an answer. */
+export const handedWeight = (task: HandedTask): number =>
+  (task.after ?? []).reduce((sum, { result = '' }) => sum + parsedBytesOf(result), handedLength(task) + parsedBytesOf(task.payload));
 
 interface Claim {
   /** Counts claims in the order in which they were opened. */
@@ -76,7 +77,7 @@ const askAgainMs = 1000;
 const defaultClaims = 10_000;
 /** Limit of open claims of one agent at one node, because each assignment scans them all. */
 const maxClaimsOfAgent = 256;
-/** Characters of payloads after which a claim's answer is closed. The agent's next claim gets the rest. */
+/** The `handedWeight` after which a claim's answer is closed. The agent's next claim gets the rest. */
 const maxClaimText = 4 * 1024 * 1024;
 /** Reports that were lost are repeated at this interval, and so many at once. */
 const [tellAgainMs, maxToldAgain] = [100, 1024];
@@ -320,16 +321,18 @@ export class Claims {
     for (const claim of claims.toSorted((a, b) => Number(a.request.types === undefined) - Number(b.request.types === undefined))) {
       const { generation, max, types } = claim.request;
       const tasks: Task[] = [];
+      const handed: HandedTask[] = [];
       let text = 0;
       for (const task of open) {
         if (tasks.length >= max || text > maxClaimText) break;
         if (task.generation !== generation || !this.#deliveries.isOpen(task)) continue;
         if (types !== undefined && !types.includes(task.type)) continue;
         tasks.push(task);
-        text += maxHandedLength(task);
+        const each = claimed(task, this.#ts, this.#context.applier.state.tasks);
+        handed.push(each);
+        text += handedWeight(each);
       }
       if (tasks.length === 0 || !this.#remove(claim)) continue;
-      const handed = tasks.map((task) => claimed(task, this.#ts, this.#context.applier.state.tasks));
       this.#deliveries.deliver(tasks, (fences) => claim.done({ ok: true, value: handed.filter(({ fence }) => fences.has(fence)) }));
     }
   }

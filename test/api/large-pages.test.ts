@@ -1,0 +1,39 @@
+import { expect } from 'chai';
+import * as z from 'zod';
+import { agentId } from '../../src/core/ids.ts';
+import { json, post, posting } from '../end-to-end/dev-cluster.ts';
+import { registration } from '../state/support.ts';
+import { type LocalNode, localNode } from './local-node.ts';
+
+const pageSchema = z.object({ items: z.array(z.unknown()), cursor: z.string().optional() });
+
+describe('api: answers that would take long', () => {
+  let local: LocalNode;
+  before(async () => (local = await localNode()));
+  after(() => local.stop());
+
+  it('hold few tasks whose payloads have many fields', async () => {
+    const payload = Object.fromEntries(Array.from({ length: 12_000 }, (_, k) => [`k${k}`, 0]));
+    for (let k = 0; k < 6; k++) await post(`${local.base}/v1/tasks`, { type: 'wide', payload });
+    const agent = await json(`${local.base}/v1/agents/w`, { ...posting({ capabilities: [], concurrency: 6 }), method: 'PUT' });
+
+    const page = pageSchema.parse(await json(`${local.base}/v1/tasks`));
+    const claim = await post(`${local.base}/v1/agents/w/claims`, { generation: agent?.['generation'], max: 6, waitMs: 5000 });
+
+    expect([page.items.length, typeof page.cursor]).to.deep.equal([2, 'string']);
+    expect(pageSchema.parse(claim).items).to.have.length(3);
+  });
+
+  it('end after 10,000 agents that do not match, and the next page goes on', async () => {
+    const register = (agent: string, capabilities: string[]) =>
+      local.node.service.submit(registration({ agent: agentId(agent), capabilities, ttlMs: 300_000 }));
+    for (let from = 0; from < 10_000; from += 1000)
+      await Promise.all(Array.from({ length: 1000 }, (_, k) => register(`a${from + k}`, ['c', 'd'])));
+    await register('z', ['c']);
+
+    const first = pageSchema.parse(await json(`${local.base}/v1/agents?all=c&none=d`));
+    const second = pageSchema.parse(await json(`${local.base}/v1/agents?all=c&none=d&cursor=${first.cursor}`));
+
+    expect([first.items.length, second.items.length, second.cursor]).to.deep.equal([0, 1, undefined]);
+  });
+});
