@@ -50,8 +50,8 @@ export interface RunOptions {
 export type RunEnd = 'stopped' | { readonly promotion: Promotion | undefined };
 
 /**
- * Runs a daemon until it is told to stop, or until its store is found damaged: starts the node, then its API, and stops
- * them in reverse.
+ * Runs a daemon until it is told to stop, or until it must start again: starts the node, then its API, and stops them
+ * in reverse.
  *
  * @throws CliError if it can't start or continue.
  */
@@ -81,7 +81,7 @@ export async function runNode(
     telemetry: await readTelemetry(dataDir, keys, context.env, logger),
     autoApprove: settings.votesAutoApprove,
     logger,
-    onFatal: (error) => (codeOf(error) === 'damaged' ? end.stop(damagedStore) : endBadly(error, end, logger)),
+    onFatal: (error) => endBadly(error, end, logger),
   }).catch((error: unknown) => {
     throw cannotStart(error);
   });
@@ -118,12 +118,12 @@ export async function runNode(
       await within(stopMs, Promise.all([api.stop(), rollCalls]));
     }
   } finally {
-    await within(reason === damagedStore ? restartMs : stopMs, node.stop());
+    await within(isRestart(reason) ? restartMs : stopMs, node.stop());
     await within(stopMs, keeper.end());
   }
   await crashes.noteStop();
   logger.info({}, 'stopped');
-  return reason === damagedStore || reason === superseded ? { promotion: succession.promotion } : 'stopped';
+  return isRestart(reason) || reason === superseded ? { promotion: succession.promotion } : 'stopped';
 }
 
 function checkLocal({ peerHost }: NodeSettings): void {
@@ -182,8 +182,10 @@ const runsTwice = (dataDir: string, url: string): CliError =>
   );
 
 function endBadly(error: Error, end: Ending, logger: ReturnType<typeof createLogger>): void {
+  const reason = restarts.get(codeOf(error));
+  if (reason !== undefined) return end.stop(reason);
   logger.fatal({ err: error }, 'the node cannot continue');
-  end.fail(new CliError(exitCodes.error, error.message, 'see the log above, then restart the node', { cause: error }));
+  return end.fail(new CliError(exitCodes.error, error.message, 'see the log above, then restart the node', { cause: error }));
 }
 
 async function serveClients(
@@ -268,7 +270,12 @@ async function within(ms: number, job: Promise<unknown>): Promise<void> {
   await Promise.race([job, pause(ms, ended.signal)]).finally(() => ended.abort());
 }
 
-const damagedStore = 'the store is damaged';
+/** The errors that a new start mends, by their codes. */
+const restarts = new Map([
+  ['damaged', 'the store is damaged'],
+  ['heap_full', "the heap has no room for the leader's state beside this node's own"],
+]);
+const isRestart = (reason: string | undefined): boolean => [...restarts.values()].some((each) => each === reason);
 const superseded = 'a promotion has ended this cluster';
 
 /** The end of a daemon's life, whatever causes it. Only the first cause counts. */

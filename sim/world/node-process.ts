@@ -158,6 +158,7 @@ const boundless: AssemblyPorts['disk'] = {
   shortage: 0,
   detail: '',
   memoryShortage: 0,
+  isHeapFull: false,
   memoryDetail: '',
   refusalOf: () => undefined,
 };

@@ -59,7 +59,7 @@ export interface AssemblyPorts {
   readonly files: SmallFiles;
   /** Must save the roster durably for the next start. */
   onRoster(roster: Roster): void;
-  readonly disk: StatusParts['disk'] & Pick<DiskSpace, 'shortage'>;
+  readonly disk: StatusParts['disk'] & Pick<DiskSpace, 'shortage' | 'isHeapFull'>;
   readonly keys: NodeKeys;
   /** True for an id that a node can have. */
   isNodeId(text: string): boolean;

@@ -196,6 +196,8 @@ export class Assembly {
         onDamage: (error) => this.storeCheck.onDamage(error),
         diskShortage: () => disk.shortage,
         memoryShortage: () => disk.memoryShortage,
+        refusalOf: (command) => disk.refusalOf(command),
+        isHeapFull: () => disk.isHeapFull,
         onMembers: () => {
           this.peers.follow();
           this.gossip.followMembers();

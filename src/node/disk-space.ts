@@ -55,11 +55,15 @@ interface HeapStatus {
   readonly neededBytes: number;
 }
 
+/** The limit that a flag gives, or 0. V8 tells only its sum with the part for new objects, which varies by release. */
+const givenBytes =
+  2 ** 20 * Number(/.*--max[-_]old[-_]space[-_]size=(\d+)/.exec([process.env['NODE_OPTIONS'], ...process.execArgv].join(' '))?.[1] ?? 0);
+
 /** Size of the heap without new objects, which falls only when all garbage is collected, and its limit. */
 function oldHeap(): { readonly usedBytes: number; readonly limitBytes: number } {
   const spaces = getHeapSpaceStatistics().filter(({ space_name: name }) => !name.startsWith('new_'));
   const usedBytes = spaces.reduce((sum, space) => sum + space.space_used_size, 0);
-  return { usedBytes, limitBytes: getHeapStatistics().heap_size_limit - youngBytes };
+  return { usedBytes, limitBytes: givenBytes || getHeapStatistics().heap_size_limit - youngBytes };
 }
 
 /**
@@ -154,6 +158,12 @@ export class DiskSpace {
   /** The same for memory. */
   get memoryShortage(): number {
     return shortageOf(this.#parts.heap());
+  }
+
+  /** By a new measurement alone, because a snapshot that is read may fill the heap within 100 ms. */
+  get isHeapFull(): boolean {
+    const { usedBytes, limitBytes } = oldHeap();
+    return limitBytes - usedBytes < neededOf(limitBytes);
   }
 
   get memoryDetail(): string {

@@ -6,10 +6,10 @@ import type { ClusterState } from '../state/state.ts';
  */
 export function bytesOfState(state: ClusterState): number {
   const { keys, tasks, registry, seats, messages, reservations, queues, schedules, secrets, sessions, idempotency } = state;
-  let bytes = keys.text + 200 * keys.size + 60 * keys.expiring.size;
+  let bytes = keys.text + keys.memory;
   bytes += tasks.liveText + tasks.liveOtherText + tasks.memory + 350 * tasks.purgedIds().size;
   for (const { text, otherText } of [tasks.ended, tasks.dead]) bytes += text + otherText;
-  bytes += registry.text.all + registry.memory + 1200 * seats.size + messages.room + 2500 * reservations.size;
+  bytes += registry.text.all + registry.memory + 1200 * seats.size + messages.memory + 2500 * reservations.size;
   for (const { settings, failures } of queues.values()) bytes += 2000 + 170 * settings.requires.length + (failures?.lastError.length ?? 0);
   for (const schedule of schedules.values()) bytes += 20_000 + (schedule.tasks[0]?.payload.length ?? 0);
   return bytes + 100_000 * secrets.size + 600 * (sessions.results + idempotency.size);

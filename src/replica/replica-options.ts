@@ -1,5 +1,6 @@
 import type { GuardedAction } from '../byzantine/certificates/guard.ts';
 import type { Clock } from '../core/clock.ts';
+import type { Failure } from '../core/errors.ts';
 import type { LogIndex, NodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
 import type { Random } from '../core/random.ts';
@@ -10,6 +11,7 @@ import type { Configuration, Entry, RaftMessage, SnapshotMeta } from '../raft/me
 import { Raft } from '../raft/raft.ts';
 import type { Role } from '../raft/status.ts';
 import type { Agent } from '../registry/agent.ts';
+import type { Command } from '../state/commands.ts';
 import type { RaftStore, StoredState } from '../storage/store.ts';
 import type { SessionCommand } from '../state/commands.ts';
 import type { MemberInfo } from '../state/members.ts';
@@ -119,6 +121,10 @@ export interface ReplicaPorts {
   diskShortage?(): number;
   /** The same for memory, for which snapshots do nothing. */
   memoryShortage?(): number;
+  /** Why there is no room for what the command adds, if there is none. */
+  refusalOf?(command: Command): Failure | undefined;
+  /** True if the heap, as it is measured, is nearly full. */
+  isHeapFull?(): boolean;
   /** Returns false if the candidate reports that it can't reach a majority. Its pre-vote requests are then ignored. */
   mayLead?(candidate: NodeId): boolean;
   /** Returns true if the voters say that this node is one, although this log, which may be behind, doesn't. */

@@ -24,6 +24,7 @@ export class KeyValue {
   readonly #former = new Former<string, KeyEntry>();
   readonly #expiring = new SteadyMap<string, true>();
   #text = 0;
+  #keyText = 0;
 
   get size(): number {
     return this.#entries.size;
@@ -32,6 +33,11 @@ export class KeyValue {
   /** Total length of keys and values in UTF-16 code units. */
   get text(): number {
     return this.#text;
+  }
+
+  /** Approximate memory besides `text`. A key that is deleted and set again may be held three times. */
+  get memory(): number {
+    return 200 * this.size + 60 * this.#expiring.size + 2 * this.#keyText;
   }
 
   /** The keys with a time to live, in an order that differs between nodes. */
@@ -70,11 +76,14 @@ export class KeyValue {
   }
 
   /** Only for `apply`. */
-  put(key: string, value: string, version: LogIndex, ttlMs?: number): void {
-    const before = this.#entries.get(key);
+  put(name: string, value: string, version: LogIndex, ttlMs?: number): void {
+    const before = this.#entries.get(name);
+    // The same text, so that it is held once.
+    const key = before?.key ?? name;
     if (before === undefined) {
       this.#order.add(key);
       this.#text += key.length + value.length;
+      this.#keyText += key.length;
     } else {
       this.#text += value.length - before.value.length;
       this.#former.keep(key, () => before);
@@ -91,5 +100,6 @@ export class KeyValue {
     this.#order.delete(entry.key);
     this.#expiring.delete(entry.key);
     this.#text -= entry.key.length + entry.value.length;
+    this.#keyText -= entry.key.length;
   }
 }

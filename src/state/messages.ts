@@ -48,6 +48,11 @@ export class Messages {
     return this.#room;
   }
 
+  /** Approximate memory of all messages and mailboxes. */
+  get memory(): number {
+    return this.#room + 450 * this.#mailboxes.size;
+  }
+
   /** The room that all messages of this one's sender take. */
   shareOf(message: AgentMessage): number {
     return this.#shares.get(senderOf(message)) ?? 0;

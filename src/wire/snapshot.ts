@@ -1,6 +1,6 @@
 import { concatBytes } from '../core/bytes.ts';
 import type { SnapshotRecord } from '../state/snapshot/snapshot-fields.ts';
-import { pack, unpack } from './pack.ts';
+import { pack, unpack, unshared } from './pack.ts';
 
 /**
  * Packs a snapshot's records, in order, into chunks of about `chunkBytes`. A chunk holds whole records. Records are
@@ -44,7 +44,7 @@ export function* decodeSnapshot(chunks: Iterable<Uint8Array>): Generator<Snapsho
       const length = view.getUint32(offset, true);
       offset += 4;
       if (offset + length > chunk.length) throw new RangeError('a snapshot record reaches beyond its chunk');
-      const record = unpack(chunk.subarray(offset, offset + length));
+      const record = unshared(unpack(chunk.subarray(offset, offset + length)));
       if (!isRecord(record)) throw new RangeError('a snapshot record is not a list');
       yield record;
       offset += length;

@@ -44,11 +44,16 @@ export class ArrivingState {
     });
   }
 
+  /** Frees the state once its epochs are known, and trusts the rest. */
+  trustRest(): void {
+    if (this.#epochs !== undefined) this.#state = undefined;
+  }
+
   /** Returns the flaw of a state whose last chunk has arrived, if it has one. */
   finish(): string | undefined {
     this.#end ??= {
       flaw: this.#flawIn(() => {
-        this.#epochs = this.#state?.finish().epochs.all();
+        if (this.#state !== undefined) this.#epochs = this.#state.finish().epochs.all();
       }),
     };
     this.#state = undefined;

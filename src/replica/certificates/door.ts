@@ -117,6 +117,8 @@ export class Door {
   #flawOf({ snapshot, chunk, chunks, data }: InstallSnapshot, guard: Guard): string | undefined {
     const isLast = chunk === chunks - 1;
     const known = this.#arriving.epochs;
+    // The node can start again from a durable snapshot. A liar could have it keep one that it can never read.
+    if (!toleratesLiars(guard) && this.#context.isHeapFull?.() === true) this.#arriving.trustRest();
     const flaw = this.#arriving.take(chunk, data) ?? (isLast ? this.#arriving.finish() : undefined);
     const { epochs } = this.#arriving;
     if (flaw !== undefined || epochs === undefined) return flaw;

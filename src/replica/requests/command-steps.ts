@@ -16,7 +16,7 @@ const swarmMessageSteps = maxRuleSteps / 16;
 /** A command may change thousands of tasks that an agent holds. */
 const taskSteps = 1000;
 /** The requirements of a task are hashed, and its queue may add 8,000 characters to them. */
-const needsSteps = 5000;
+const needsSteps = 6000;
 /** Each beginning of a pattern is looked up. */
 const patternSteps = (path: string): number => 1000 + 50 * path.length;
 

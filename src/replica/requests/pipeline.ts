@@ -1,6 +1,7 @@
 import { type Answer, failure } from '../../core/errors.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { nonceOf } from '../../core/random.ts';
+import { registrationLength } from '../../registry/agent.ts';
 import type { Command, SessionCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { Flaw } from '../../state/field.ts';
@@ -16,23 +17,8 @@ import { TransientMap } from '../../core/transient-map.ts';
 import { FairQueue } from '../../intake/fair-queue.ts';
 import { Room } from '../../intake/room.ts';
 import { batchOf } from './batch.ts';
+import type { Draft, OnAnswer, Pending, Queued, Sender } from './waiting-commands.ts';
 import { slowestMs, Window } from './window.ts';
-
-type Done = (answer: Answer<CommandResult>) => void;
-
-/** The client's token, so that more sessions don't get it more room. Without one, its session. */
-type Sender = string | number;
-
-/** A command that waits at the leader. */
-interface Queued {
-  /** The node that sent it. */
-  readonly from: NodeId;
-  readonly sent: SessionCommand;
-  /** As the log will hold it. */
-  readonly bytes: Uint8Array;
-  /** Set if a client of this node waits for it. */
-  readonly pending?: Pending;
-}
 
 /** Commands that this leader has just proposed. They are not committed. */
 export interface Proposed {
@@ -40,40 +26,6 @@ export interface Proposed {
   readonly index: LogIndex;
   readonly ts: number;
   readonly commands: readonly Command[];
-}
-
-/**
- * A command that a client of this node waits for. Its session and number identify it, so the state machine carries it
- * out once, however often it is sent.
- */
-interface Pending extends Pick<Queued, 'sent' | 'bytes'> {
-  readonly from: Sender;
-  readonly session: number;
-  readonly key: number | string;
-  readonly beganMs: number;
-  deadlineMs: number;
-  /** When it was last passed on. Before that, since when there has been a leader to pass it on to. */
-  sinceMs: number;
-  done: Done;
-  isOpen: boolean;
-  /** When it was first sent to a leader. If undefined, it has definitely not taken effect. */
-  sentMs: number | undefined;
-  /** When to send it again; Infinity while it is queued. */
-  resendMs: number;
-  /** Pause before the next retry; it doubles each time. */
-  pauseMs: number;
-  /** Set if an installed snapshot may include its effect. Then `session_expired` doesn't prove that it had none. */
-  isDoubtful: boolean;
-}
-
-/** A command that waits for this node's own session to open. */
-interface Draft {
-  readonly command: Command;
-  readonly idempotencyKey: string | undefined;
-  readonly by: string | undefined;
-  readonly deadlineMs: number;
-  readonly done: Done;
-  readonly bytes: number;
 }
 
 /**
@@ -155,7 +107,7 @@ export class Pipeline {
   // Commands with a waiting client.
 
   /** Submits a command in this node's own session, which the first command opens. */
-  submit(command: Command, idempotencyKey: string | undefined, deadlineMs: number, done: Done, by?: string): void {
+  submit(command: Command, idempotencyKey: string | undefined, deadlineMs: number, done: OnAnswer, by?: string): void {
     const { sessionTtlMs, maxSessionResults } = this.#context.applier.state.limits;
     // The deadline serves as the clock: after a long idle time, the session may have expired.
     if (deadlineMs - this.#usedMs > sessionTtlMs / 2 && !this.#pending.has(this.#session)) this.#session = 0;
@@ -171,7 +123,7 @@ export class Pipeline {
   }
 
   /** Submits a command of a client's own session. The bytes are those that the log will hold. */
-  submitEncoded(command: SessionCommand, bytes: Uint8Array, deadlineMs: number, done: Done): void {
+  submitEncoded(command: SessionCommand, bytes: Uint8Array, deadlineMs: number, done: OnAnswer): void {
     const { session } = command;
     const key = keyOf(command);
     const known = this.#pending.get(session)?.get(key);
@@ -333,7 +285,7 @@ export class Pipeline {
       if (next !== undefined) this.#notePassedOn(next, nowMs);
       return next;
     });
-    const batch = taken.filter((pending) => !this.#answerExpired(pending));
+    const batch = taken.filter((pending) => !this.#answerExpired(pending) && !this.#refuseGrowth(pending));
     if (leader === id) {
       for (const pending of batch) this.#queue.add({ from: id, sent: pending.sent, bytes: pending.bytes, pending });
     } else if (batch.length > 0) {
@@ -387,11 +339,18 @@ export class Pipeline {
     return end !== undefined;
   }
 
+  /** The node had room for the command when it arrived, but thousands may have gone before it since. */
+  #refuseGrowth(pending: Pending): boolean {
+    const refusal = pending.sentMs === undefined ? this.#context.refusalOf?.(pending.sent.command) : undefined;
+    if (refusal !== undefined) this.#end(pending, { ok: false, failure: refusal });
+    return refusal !== undefined;
+  }
+
   #notePassedOn(pending: Pending, nowMs: number): void {
     pending.pauseMs = 2 * pending.pauseMs || this.#context.electionTimeoutMs + 2 * this.#latencyMs + slowestMs(pending.bytes);
     pending.resendMs = nowMs + pending.pauseMs;
     pending.sinceMs = nowMs;
-    this.#window.add(pending.bytes);
+    this.#window.add(sizeInWindow(pending));
   }
 
   /**
@@ -409,7 +368,7 @@ export class Pipeline {
   }
 
   #noteBack(pending: Pending): void {
-    if (pending.resendMs !== Infinity) this.#window.free(pending.bytes, pending.sinceMs, pending.deadlineMs);
+    if (pending.resendMs !== Infinity) this.#window.free(sizeInWindow(pending), pending.sinceMs, pending.deadlineMs);
     pending.resendMs = Infinity;
   }
 
@@ -495,6 +454,10 @@ export class Pipeline {
 const late = 'no leader accepted the command in time';
 const overloaded = failure('overloaded', 'too many commands are waiting at this node; try again later');
 const unnumbered = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined } as const;
+
+/** A registration may take a hundred times its bytes in the state. No node refuses what is on its way. */
+const sizeInWindow = ({ bytes, sent: { command } }: Pending): { readonly length: number } =>
+  command.op === 'RegisterAgent' ? { length: bytes.length + registrationLength(command) } : bytes;
 
 const keyOf = ({ seq, by, command }: SessionCommand): number | string =>
   command.op === 'OpenSession' ? openingOf(command.nonce, by) : seq;

@@ -41,7 +41,7 @@ export class Window {
     return this.#bytes >= this.#limit;
   }
 
-  add({ length }: Uint8Array): void {
+  add({ length }: Pick<Uint8Array, 'length'>): void {
     this.#bytes += itemBytes + length;
   }
 
@@ -59,7 +59,7 @@ export class Window {
    * Removes a command that has an answer, or is no longer on its way. It is late if it took more than half of the time
    * that it had left. Otherwise clients with short time limits would get answers only after them.
    */
-  free({ length }: Uint8Array, sinceMs: number, deadlineMs: number): void {
+  free({ length }: Pick<Uint8Array, 'length'>, sinceMs: number, deadlineMs: number): void {
     const bytes = itemBytes + length;
     const isNeeded = 2 * this.#bytes >= this.#limit;
     this.#bytes -= bytes;

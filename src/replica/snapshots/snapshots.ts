@@ -13,6 +13,15 @@ import { decodeSnapshot, encodeSnapshot } from '../../wire/snapshot.ts';
 import type { LogChain } from '../audit/log-chain.ts';
 import type { Context } from '../context.ts';
 
+/** The node must start again. It then reads only the leader's snapshot, which is durable. */
+class NoRoomForTwoStates extends Error {
+  readonly code = 'heap_full';
+
+  constructor() {
+    super("the heap has no room for the leader's state beside this node's own");
+  }
+}
+
 /** Records decoded at a time: a few milliseconds. */
 const recordsPerSlice = 500;
 /**
@@ -305,6 +314,7 @@ export class SnapshotKeeper {
     };
     const takeSome = (records: Generator<SnapshotRecord, void, undefined>): void => {
       if (this.#installing !== job) return;
+      if (this.#context.isHeapFull?.() === true) throw new NoRoomForTwoStates();
       for (let taken = 0; taken < recordsPerSlice; taken++) {
         const record = records.next();
         if (record.done === true) return next();

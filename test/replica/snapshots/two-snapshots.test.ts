@@ -19,6 +19,7 @@ class Follower {
   readonly #writes: (() => void)[] = [];
   readonly #reads: (() => void)[] = [];
   fatal: Error | undefined;
+  isHeapFull = false;
   readonly replica: Replica;
 
   constructor() {
@@ -38,6 +39,7 @@ class Follower {
       founding: configurationOf([leader, self]),
       store,
       defer: (job) => void this.#jobs.push(job),
+      isHeapFull: () => this.isHeapFull,
       onFatal: (error) => {
         this.fatal = error;
       },
@@ -115,6 +117,20 @@ describe('node: two snapshots close together', () => {
 
     expect(follower.fatal).to.equal(undefined);
     expect(follower.replica.appliedIndex).to.equal(20);
+  });
+});
+
+describe('node: a snapshot for which the heap has no room', () => {
+  it('stops the replica once it is durable, with an error after which the daemon starts again', () => {
+    const follower = new Follower();
+    follower.isHeapFull = true;
+    follower.send(10);
+    follower.finishWrites();
+    expect(follower.fatal).to.equal(undefined);
+
+    follower.finishReads();
+
+    expect(follower.fatal).to.have.property('code', 'heap_full');
   });
 });
 
