@@ -31,7 +31,9 @@ describe('api: a WebSocket that is refused', () => {
         server.prependListener('upgrade', ({ socket }) => {
           // Like earlier answers that have filled the system's buffers.
           socket.write(Buffer.alloc(16 * 1024 * 1024));
-          socket.once('close', resolve);
+          let wasSilent = false;
+          socket.once('timeout', () => (wasSilent = true));
+          socket.once('close', () => resolve(wasSilent));
         });
       });
       await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -40,9 +42,11 @@ describe('api: a WebSocket that is refused', () => {
 
       client.write(`GET /v1/stream HTTP/1.1\r\nHost: ${host}\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n`);
 
-      expect(await closed).to.equal(false);
+      const wasSilent = await closed;
       client.destroy();
       closeStreams();
       await closeServer(server, 0);
+
+      expect(wasSilent).to.equal(true);
     });
 });
