@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { httpUrl } from '../../src/api/url-schema.ts';
 import { maxCells } from '../../src/core/cell.ts';
 import { type CellBook, type CellRecord, type Genesis, type Logger, type SignedRoster, writeDurably } from '../../src/index.ts';
 import { messageOf } from '../cli/errors.ts';
@@ -9,7 +10,7 @@ import { pause } from '../cli/http.ts';
 /** File in the data directory with the last known voters of all cells. */
 export const cellsFile = 'cells.json';
 
-const voter = z.strictObject({ nodeId: z.string().max(128), http: z.url({ protocol: /^https?$/ }).max(1024) });
+const voter = z.strictObject({ nodeId: z.string().max(128), http: httpUrl });
 export const cellRecords = z.array(z.strictObject({ clusterId: z.string().max(128), voters: z.array(voter).max(128) })).max(maxCells);
 const fileSchema = z.strictObject({ cells: cellRecords });
 

@@ -1,8 +1,9 @@
 import * as z from 'zod';
+import { httpUrl } from './url-schema.ts';
 
 // `abort` lets `untilFirstFlaw` end a list at a text of the wrong form.
 const name = z.string().regex(/^[\x21-\x7e]{1,128}$/, { error: 'must be 1 to 128 visible ASCII characters', abort: true });
-const url = z.url({ protocol: /^https?$/, abort: true }).regex(/^[\x21-\x7e]{1,1024}$/, { abort: true });
+const url = httpUrl.regex(/^[\x21-\x7e]+$/, { abort: true });
 const count = z.int().min(0);
 /** A `Date` can hold it. */
 const time = count.max(8e15);

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { httpUrl } from './url-schema.ts';
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { namePattern, nodeId, taskId, taskIdPattern } from '../core/ids.ts';
 import { compact } from '../core/object-of.ts';
@@ -332,7 +333,7 @@ export const secretBody = z.strictObject({
 const memberFields = {
   nodeId: peerId,
   name,
-  http: z.url({ protocol: /^https?$/ }).max(maxKeyLength),
+  http: httpUrl,
   peer: z
     .string()
     .max(maxKeyLength)

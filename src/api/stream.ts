@@ -1,6 +1,6 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { WebSocketServer } from 'ws';
+import { type WebSocket, WebSocketServer } from 'ws';
 import type { Logger } from '../core/logger.ts';
 import type { NodeService } from '../node/service.ts';
 import { backgroundTimers, systemClock } from '../core/system-time.ts';
@@ -35,6 +35,7 @@ export function attachStream(
     maxPayload: maxStreamMessageBytes,
     maxFragments,
     perMessageDeflate: false,
+    autoPong: false,
     // Browsers need one of the subprotocols that they offered. The token is not repeated if there is another.
     handleProtocols: (offered) => [...offered].toSorted((a, b) => Number(isToken(a)) - Number(isToken(b)))[0] ?? false,
   });
@@ -66,6 +67,7 @@ export function attachStream(
           sourceOf(request.socket.remoteAddress),
         );
         drain.onStream(client);
+        answerPings(client);
         socket.prependListener('data', (chunk: Buffer) => connection.onBytes(chunk));
         let beganMs = 0;
         socket.prependListener('data', () => (beganMs = systemClock.monotonicMs()));
@@ -84,6 +86,24 @@ export function attachStream(
     letGo('the node is stopping');
     sockets.close();
   };
+}
+
+/**
+ * Answers one ping at a time, and then the newest (RFC 6455 §5.5.3). `ws` would answer each with a part of the chunk in
+ * which it came. That keeps the whole chunk in memory for as long as the client doesn't read.
+ */
+export function answerPings(client: Pick<WebSocket, 'pong'> & { on(event: 'ping', listener: (data: Buffer) => void): unknown }): void {
+  let isSending = false;
+  let newest: string | undefined;
+  const send = (): void => {
+    const data = newest;
+    [isSending, newest] = [data !== undefined, undefined];
+    if (data !== undefined) client.pong(Buffer.alloc(data.length, data, 'latin1'), false, send);
+  };
+  client.on('ping', (data) => {
+    newest = data.toString('latin1');
+    if (!isSending) send();
+  });
 }
 
 /** Subprotocol with which scripts in browsers send a token, because they can't set headers. */

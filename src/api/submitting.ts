@@ -97,11 +97,14 @@ export function withContext({ node, header }: Pick<Submitter, 'node' | 'header'>
   const [parent, members] = [header('traceparent'), header('baggage')];
   if (parent === undefined && members === undefined) return command;
   const [{ version }, { options }] = [node.state(), command];
-  const fitting = `${members ?? ''},`.slice(0, maxBaggageLength + 1).replace(/,?[^,]*$/, '');
+  const fitting = fittingBaggage(members ?? '');
   const traceparent = options?.traceparent ?? (version >= 3 && traceparentPattern.test(parent ?? '') ? parent : undefined);
   const baggage = options?.baggage ?? (version >= 4 && baggagePattern.test(fitting) ? fitting : undefined);
   return traceparent === undefined && baggage === undefined ? command : { ...command, options: { ...options, traceparent, baggage } };
 }
+
+const fittingBaggage = (members: string): string =>
+  members.length <= maxBaggageLength ? members : members.slice(0, Math.max(0, members.lastIndexOf(',', maxBaggageLength)));
 
 /** For each task, the position of the first one with which it is tied by `after`, directly or through others. */
 function tiesOf(commands: readonly SubmitTask[]): readonly number[] {
