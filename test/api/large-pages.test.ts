@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import * as z from 'zod';
-import { agentId } from '../../src/core/ids.ts';
+import { agentId, taskId } from '../../src/core/ids.ts';
 import { json, post, posting } from '../end-to-end/dev-cluster.ts';
 import { registration } from '../state/support.ts';
 import { type LocalNode, localNode } from './local-node.ts';
@@ -22,6 +22,21 @@ describe('api: answers that would take long', () => {
 
     expect([page.items.length, typeof page.cursor]).to.deep.equal([2, 'string']);
     expect(pageSchema.parse(claim).items).to.have.length(3);
+
+    const holdings = pageSchema.parse(await json(`${local.base}/v1/agents/w/tasks`));
+    const rest = pageSchema.parse(await json(`${local.base}/v1/agents/w/tasks?cursor=${holdings.cursor}`));
+
+    expect([holdings.items.length, rest.items.length, rest.cursor]).to.deep.equal([2, 1, undefined]);
+  });
+
+  it('hold the first members of baggage that is too long, and none of a single long one', async () => {
+    const baggageOf = async (id: string, baggage: string): Promise<unknown> => {
+      await json(`${local.base}/v1/tasks`, { ...posting({ id, type: 'b' }), headers: { 'content-type': 'application/json', baggage } });
+      return local.node.service.state().tasks.get(taskId(id))?.extras?.baggage;
+    };
+    const longest = `a=${'x'.repeat(1022)}`;
+
+    expect([await baggageOf('b1', `${longest},b=1`), await baggageOf('b2', `${longest}x,b=1`)]).to.deep.equal([longest, undefined]);
   });
 
   it('end after 10,000 agents that do not match, and the next page goes on', async () => {

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { weightOfJson } from '../../core/json-text.ts';
 import { byText } from '../../core/text-order.ts';
 import { fitting } from '../views.ts';
 import { type CellCall, isOutage, missingIn, type CellOutcome, valuesIn, type Way } from './cell-call.ts';
@@ -15,7 +16,7 @@ const withinMs = 3000;
 const item = z.looseObject({});
 const page = z.object({ items: z.array(item), cursor: z.string().optional() });
 const limitIn = (query: unknown): number => z.object({ limit: z.number() }).parse(query).limit;
-const lengthOf = (each: unknown): number => JSON.stringify(each).length;
+const lengthOf = (each: unknown): number => weightOfJson(JSON.stringify(each));
 
 /** Asks cells at once. @throws QuorateError if this node refuses the request itself, or no cell answers. */
 export async function fromAll<T>(

@@ -14,7 +14,7 @@ import type { Task } from '../../tasks/task.ts';
 import { claimedAnswer } from '../answers.ts';
 import { route, type Route } from '../route.ts';
 import { idParams, schemaParts } from '../schemas.ts';
-import { fitting, handedView } from '../views.ts';
+import { fitting, handedView, pageByName } from '../views.ts';
 
 const { taskName, index, consistency } = schemaParts;
 
@@ -23,6 +23,7 @@ const maxItems = 256;
 
 const query = z.strictObject({
   consistency,
+  cursor: taskName.optional(),
   task: taskName.optional().describe('asks for `fence`'),
   ready: z.literal('true').optional().describe('asks for `ready`'),
   after: z
@@ -56,6 +57,7 @@ const answer = z.object({
       swarm: z.string().optional(),
     }),
   ),
+  cursor: z.string().optional().describe('if it holds more tasks: asks for the next page'),
   fence: index.optional().describe('of `task`, if its last assignment was to this registration'),
   news: news.optional(),
   ready: z.string().optional().describe('a task that a claim could get now: a pending one, or that of a silent soft agent'),
@@ -67,11 +69,11 @@ export const holdingsRoute = (node: NodeService, startMs = performance.now()): R
     method: 'GET',
     path: '/v1/agents/:id/tasks',
     needs: 'work',
-    summary: `The registration of an agent, and up to ${maxItems} tasks that it holds, as its claims returned them`,
+    summary: `The registration of an agent, and a page of up to ${maxItems} tasks that it holds, as its claims returned them`,
     params: idParams,
     query,
     answers: { 200: answer },
-    handle: async ({ params: { id }, query: { task: asked, after, ready: isAsked, ...given }, read, check }) => {
+    handle: async ({ params: { id }, query: { task: asked, after, ready: isAsked, cursor: from, ...given }, read, check }) => {
       await read(given.consistency);
       check({ agent: id });
       const { registry, tasks, index: now } = node.state();
@@ -79,9 +81,10 @@ export const holdingsRoute = (node: NodeService, startMs = performance.now()): R
       if (agent === undefined) throw new QuorateError(failure('unknown_agent', `agent ${id} is not registered`));
       const { generation, state, capabilities, swarms } = agent;
       // A task that its node has yet to deliver may still go back to the queue.
-      const held = [...tasks.assignedTo(agent.id)].filter(({ via }) => via === undefined).slice(0, maxItems);
+      const held = [...tasks.assignedTo(agent.id)].filter(({ via }) => via === undefined);
+      const page = pageByName(held, (task) => task.id, { limit: maxItems, cursor: from });
       const handedOf = (task: Task) => claimed(task, node.logTs(), tasks);
-      const items = fitting(held, (task) => handedWeight(handedOf(task))).map((task) => ({
+      const items = fitting(page.items, (task) => handedWeight(handedOf(task))).map((task) => ({
         ...handedView(node.traced(handedOf(task))),
         title: task.extras?.title,
         error: task.error,
@@ -89,13 +92,22 @@ export const holdingsRoute = (node: NodeService, startMs = performance.now()): R
         needs: ownNeedsOf(task),
         swarm: task.swarm,
       }));
+      const cursor = items.length < page.items.length ? page.items[items.length - 1]?.id : page.cursor;
       const task = asked === undefined ? undefined : tasks.get(taskId(asked));
       const last = task?.history.findLast((step) => step.state === 'assigned');
       const fence = last?.agent === id && last.index > generation ? task?.fence : undefined;
       const registration = { generation, state, capabilities, swarms };
       const ready = isAsked && readyFor(node, agent, performance.now() - startMs);
       return {
-        body: { ...registration, index: now, items, fence, ready, news: after === undefined ? undefined : newsOf(node, agent, after) },
+        body: {
+          ...registration,
+          index: now,
+          items,
+          cursor,
+          fence,
+          ready,
+          news: after === undefined ? undefined : newsOf(node, agent, after),
+        },
       };
     },
   });

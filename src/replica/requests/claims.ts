@@ -79,6 +79,13 @@ const defaultClaims = 10_000;
 const maxClaimsOfAgent = 256;
 /** The `handedWeight` after which a claim's answer is closed. The agent's next claim gets the rest. */
 const maxClaimText = 4 * 1024 * 1024;
+/**
+ * Limit of the text that is weighed for the assignments of one entry, which may hand out 256 MB. Further tasks count
+ * with the highest weight that their length allows.
+ */
+const maxWeighedText = 16 * 1024 * 1024;
+/** The highest `handedWeight` of a character. */
+const maxCharacterWeight = 72;
 /** Reports that were lost are repeated at this interval, and so many at once. */
 const [tellAgainMs, maxToldAgain] = [100, 1024];
 /**
@@ -188,7 +195,8 @@ export class Claims {
       const isNews = event.kind === 'agent' || (event.kind === 'task' && event.state === 'assigned');
       if (isNews && event.agent !== undefined && this.#claims.has(event.agent)) agents.add(event.agent);
     }
-    for (const agent of agents) this.#deliver(agent);
+    const scales = { textLeft: maxWeighedText };
+    for (const agent of agents) this.#deliver(agent, scales);
     for (const event of events) if (event.kind === 'task') this.#deliveries.onEvent(event);
     // The leader needs to hear how many slots are still open. For a lost agent, its reply gives the reason.
     // The claims wait for that reply, because it may assign tasks to them.
@@ -313,7 +321,7 @@ export class Claims {
   }
 
   /** Answers the agent's claims with the tasks that were just assigned. */
-  #deliver(agent: AgentId): void {
+  #deliver(agent: AgentId, scales: { textLeft: number }): void {
     const open = [...this.#context.applier.state.tasks.assignedTo(agent)].filter((task) => this.#deliveries.isOpen(task));
     // The newest first, because the connection of an earlier one may be broken without a sign.
     // But those for all types come last, as the leader has counted them (`takeSlot`).
@@ -330,7 +338,9 @@ export class Claims {
         tasks.push(task);
         const each = claimed(task, this.#ts, this.#context.applier.state.tasks);
         handed.push(each);
-        text += handedWeight(each);
+        const length = handedLength(each);
+        scales.textLeft -= length;
+        text += scales.textLeft < 0 ? length * maxCharacterWeight : handedWeight(each);
       }
       if (tasks.length === 0 || !this.#remove(claim)) continue;
       this.#deliveries.deliver(tasks, (fences) => claim.done({ ok: true, value: handed.filter(({ fence }) => fences.has(fence)) }));

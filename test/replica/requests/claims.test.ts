@@ -138,6 +138,18 @@ function claimsThatAsk(ask: (question: Question) => void): Claims {
 }
 
 describe('node: claims', () => {
+  it('weigh a limited amount of text for one entry, and assume the worst of further tasks', () => {
+    const leader = new Leader(32);
+    const claims = Array.from({ length: 8 }, () => leader.claim({ max: 4 }));
+    const payload = JSON.stringify('x'.repeat(1_000_000));
+    for (let k = 0; k < 32; k++) leader.log.must(submission({ task: taskId(`large${k}`), payload }));
+    const assignments = Array.from({ length: 32 }, (_, k) => ({ task: taskId(`large${k}`), agent: a1, generation: leader.generation }));
+
+    leader.apply({ op: 'AssignTasks', assignments, nodes: assignments.map(() => contextOf().id) });
+
+    expect(claims.map((claim) => tasksOf(claim).length)).to.deep.equal([1, 1, 1, 1, 4, 4, 4, 4]);
+  });
+
   it("look through an agent's tasks once for all that it gets together, however many claims it has", () => {
     const leader = new Leader(100);
     for (let i = 0; i < 20; i++) leader.apply(submission({ task: taskId(`t${i}`) }));
