@@ -18,6 +18,9 @@ const maxSeen = 100;
 /** Returns undefined if the request may be served. */
 export type BrowserGuard = (request: IncomingMessage) => Problem | undefined;
 
+/** The longest name in DNS, with a port. Parsing a longer one takes quadratic time. */
+const maxHostLength = 260;
+
 /**
  * Rejects requests from web pages of other origins. Otherwise any page that a user visits could submit work to a node
  * on loopback and, over a WebSocket or by DNS rebinding, read everything. Programs other than browsers send no `Origin`
@@ -39,6 +42,8 @@ export function browserGuard(
   const seen = new Set<string | undefined>();
   return ({ socket, method, url, headers: { host, origin, 'sec-fetch-site': site, 'sec-fetch-dest': destination } }) => {
     if (origin === undefined && site === undefined && seen.has(host)) return undefined;
+    if (host !== undefined && host.length > maxHostLength)
+      return problem(421, 'foreign_host', 'the header Host is longer than a host name');
     const own = host === undefined ? undefined : urlOf(`${socket instanceof TLSSocket ? 'https' : 'http'}://${host}`);
     if (host !== undefined && (own === undefined || !isKnown(own.hostname)))
       return problem(

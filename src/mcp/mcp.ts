@@ -45,7 +45,12 @@ export class RpcError extends Error {
   }
 }
 
-const fields = z.record(z.string(), z.unknown()).overwrite(compact);
+const maxFields = 1024;
+/** Counted first, because copying a hundred thousand takes long. */
+const fields = z
+  .unknown()
+  .refine((given) => typeof given !== 'object' || Object.keys(given ?? {}).length <= maxFields, `has more than ${maxFields} fields`)
+  .pipe(z.record(z.string(), z.unknown()).overwrite(compact));
 const rpcId = z.union([z.string().max(1024), z.int()]);
 const messageSchema = z.object({
   jsonrpc: z.literal('2.0'),

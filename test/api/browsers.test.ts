@@ -16,6 +16,7 @@ describe('api: the guard for browsers', () => {
     ['a name in the roster', { host: 'node-1.internal:9999' }, undefined],
     ['an allowed name', { host: 'quorate.example' }, undefined],
     ['a name that was rebound to this node', { host: 'evil.example:7401' }, 421],
+    ['a host that is too long to parse', { host: `${'a'.repeat(16_000)}@localhost` }, 421],
     ['a host that is none', { host: 'a b' }, 421],
     ["the node's own page", { host: 'localhost:7401', origin: 'http://localhost:7401' }, undefined],
     ["the node's own page at the default port", { host: 'localhost:80', origin: 'http://localhost' }, undefined],

@@ -29,6 +29,12 @@ describe('state: labels whose names are numbers', () => {
       expect((process.memoryUsage().heapUsed - before) / kept.length).to.be.below(10_000);
     });
 
+  it('are counted before they are copied, in a request of MCP', () => {
+    const params = Object.fromEntries(Array.from({ length: 1025 }, (_, k) => [k, 0]));
+
+    expect(() => rpcMessageOf({ jsonrpc: '2.0', id: 1, method: 'tools/call', params })).to.throw('more than 1024 fields');
+  });
+
   it('keep all their names, in the usual order', () => {
     for (const given of [labels, { b: '', 7: 'x', 4_294_967_294: 'last', a: '' }])
       expect(JSON.stringify(unpack(pack(given)))).to.equal(JSON.stringify(given));
