@@ -290,12 +290,9 @@ export class Registry {
     if (agent.role === 'primary' && agent.group !== undefined) addToCount(this.#primaries, agent.group, by);
   }
 
-  /**
-   * Candidates for a query, in order, after an id: from the smallest set that contains all matches, or from all agents.
-   */
   /** The agents that may match the query, by id, after `afterId`. */
   candidates(query: RegistryQuery, afterId: string | undefined): Iterable<AgentId> {
-    const rarest = this.#index.rarest(query.all, query.swarm);
+    const rarest = this.#index.rarest(query.any.length === 1 ? [...query.all, ...query.any] : query.all, query.swarm);
     const few = rarest ?? this.#union(query.any);
     const isEarlier = (id: AgentId): boolean => afterId !== undefined && id <= afterId;
     if (few === undefined) return this.#ids.from(isEarlier);

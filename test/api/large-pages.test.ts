@@ -12,6 +12,9 @@ describe('api: answers that would take long', () => {
   before(async () => (local = await localNode()));
   after(() => local.stop());
 
+  const register = (agent: string, capabilities: string[]) =>
+    local.node.service.submit(registration({ agent: agentId(agent), capabilities, ttlMs: 300_000 }));
+
   it('hold few tasks whose payloads have many fields', async () => {
     const payload = Object.fromEntries(Array.from({ length: 12_000 }, (_, k) => [`k${k}`, 0]));
     for (let k = 0; k < 6; k++) await post(`${local.base}/v1/tasks`, { type: 'wide', payload });
@@ -40,8 +43,6 @@ describe('api: answers that would take long', () => {
   });
 
   it('end after 10,000 agents that do not match, and the next page goes on', async () => {
-    const register = (agent: string, capabilities: string[]) =>
-      local.node.service.submit(registration({ agent: agentId(agent), capabilities, ttlMs: 300_000 }));
     for (let from = 0; from < 10_000; from += 1000)
       await Promise.all(Array.from({ length: 1000 }, (_, k) => register(`a${from + k}`, ['c', 'd'])));
     await register('z', ['c']);
@@ -50,5 +51,12 @@ describe('api: answers that would take long', () => {
     const second = pageSchema.parse(await json(`${local.base}/v1/agents?all=c&none=d&cursor=${first.cursor}`));
 
     expect([first.items.length, second.items.length, second.cursor]).to.deep.equal([0, 1, undefined]);
+  });
+
+  it('begin with the first agent that has the one capability of `any`, however many have it', async () => {
+    for (let from = 0; from < 11_000; from += 1000)
+      await Promise.all(Array.from({ length: 1000 }, (_, k) => register(`g${from + k}`, ['gpu'])));
+
+    expect(pageSchema.parse(await json(`${local.base}/v1/agents?any=gpu&limit=2`)).items).to.have.length(2);
   });
 });
