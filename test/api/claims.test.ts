@@ -307,7 +307,7 @@ describe('api: claims at a node that is cut off or frozen', () => {
     local = await localNode({}, changedBy(changed));
     const { generation } = await call('PUT', '/v1/agents/a', { capabilities: [], ttlMs: 300_000 });
     await call('POST', '/v1/tasks', { id: 't', type: 't', leaseMs: 3_600_000 });
-    return () => call('POST', '/v1/agents/a/claims', { generation, waitMs: 5000 }, { 'idempotency-key': 'k' });
+    return (more = {}) => call('POST', '/v1/agents/a/claims', { generation, waitMs: 5000, ...more }, { 'idempotency-key': 'k' });
   }
 
   it('return the task if the majority is lost while the log takes that it has arrived', async () => {
@@ -325,6 +325,19 @@ describe('api: claims at a node that is cut off or frozen', () => {
     expect(await claim()).to.include({ code: 'outcome_unknown' });
 
     await until('the task to return', () => (local.node.service.state().tasks.get(taskId('t'))?.state === 'pending' ? true : undefined));
+  });
+
+  it('end a named task at once that is cancelled on its way', async () => {
+    const claim = await claimAt({
+      submit: async (command) => {
+        if (command.op === 'ReceiveTasks') await call('DELETE', '/v1/tasks/t', undefined);
+        return local.node.service.submit(command);
+      },
+    });
+
+    expect(await claim({ task: 't' })).to.deep.equal({ items: [] });
+
+    await until('the task to end', () => (local.node.service.state().tasks.get(taskId('t'))?.state === 'cancelled' ? true : undefined));
   });
 
   it('give no task that the agent has lost while the node was frozen', async () => {

@@ -91,7 +91,7 @@ const commands: readonly Command[] = [
   { op: 'PutLayout', layout: { survive: 'region', voters: { a: 2, b: 2, c: 2 }, leaders: ['b', 'a'] }, ifVersion: 0 },
   { op: 'PutRoutes', rules: [{ id: 'r', when: { type: { re: 'a.*' } }, to: [{ queue: 'q', weight: 2 }], by: 'user' }], ifVersion: 0 },
   { op: 'OpenGate', task, gate: 'approval', open: true, who: 'kim', reason: 'fine' },
-  { op: 'TakeTask', task, agent, generation: 3 },
+  { op: 'TakeTask', task, agent, generation: 3, node: nodeId('n1') },
   { op: 'ReportUsage', task, fence: 9, usage: { usd: 0.12 } },
   { op: 'MoveSeat', group: 'g', to: agent, fence: undefined },
   { op: 'CheckpointSeat', group: 'g', fence: 9, seq: 1, digest: 'd', ref: 'r' },

@@ -186,18 +186,15 @@ export const agentRoutes = (node: NodeService): Route[] => [
         if (signal.aborted) node.onConnectionLost(agent, generation);
         throw error;
       });
+      const fences = claimed.map(({ fence }) => fence);
+      // Before state version 5, the log names no node that could take a named task back.
+      const takeBack = (): void => (wanted === undefined ? node.takeBack(agent, fences, false) : node.release(claimed, false));
       // Before the log has that they arrived: after that, each return brings a task closer to its end.
       if (!reserve(answerBytes(claimed))) {
-        if (wanted !== undefined) node.release(claimed, false);
-        else
-          node.takeBack(
-            agent,
-            claimed.map(({ fence }) => fence),
-            false,
-          );
+        takeBack();
         throw new QuorateError(failure('overloaded', 'too many responses are waiting to be read by clients; retry later'));
       }
-      const items = await received(node, agent, claimed, submit);
+      const items = await received(node, claimed, submit, takeBack);
       const onEnded = (sent: Sent): void => {
         if (sent !== 'all') return node.release(items, sent === 'part');
         // Renews the leases for the agent, which may never send a heartbeat. Otherwise no attempt would begin.
@@ -309,11 +306,15 @@ async function take(node: NodeService, by: string | undefined, wanted: Omit<Comm
  * Logs that the tasks are the agent's, and returns them; none if one has gone back to the queue. The agent begins once
  * it has the answer. Without this, the leader would give them to another one if this node is lost or was frozen.
  */
-async function received(node: NodeService, agent: AgentId, items: readonly HandedTask[], submit: Submit): Promise<readonly HandedTask[]> {
+async function received(
+  node: NodeService,
+  items: readonly HandedTask[],
+  submit: Submit,
+  takeBack: () => void,
+): Promise<readonly HandedTask[]> {
   // In state version 1, the node has started them.
   if (items.length === 0 || node.state().version < 2) return items;
   const tasks = items.map(({ taskId: task, fence }) => ({ task, fence }));
-  const fences = tasks.map(({ fence }) => fence);
   const release = (): void => node.release(items, false);
   const confirm = async (onRefused: () => void): Promise<boolean> => {
     const { ok } = await submit({ op: 'ReceiveTasks', tasks }).catch((error: unknown) => {
@@ -326,7 +327,7 @@ async function received(node: NodeService, agent: AgentId, items: readonly Hande
     return ok;
   };
   const sentMs = node.now();
-  if (!(await confirm(() => node.takeBack(agent, fences, false)))) return [];
+  if (!(await confirm(takeBack))) return [];
   // If it took long, this node may have been frozen, and others may have the tasks by now.
   return node.now() - sentMs < lateMs || (await confirm(release)) ? items : [];
 }

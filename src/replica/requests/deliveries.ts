@@ -1,10 +1,11 @@
+import { addToCount } from '../../core/counts.ts';
 import type { Answer } from '../../core/errors.ts';
 import type { AgentId, TaskId } from '../../core/ids.ts';
 import { maxItems } from '../../state/bounds.ts';
-import type { Command } from '../../state/commands.ts';
+import type { Command, CommandOf } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import type { StateEvent } from '../../tasks/events.ts';
-import { isHeld, type Task } from '../../tasks/task.ts';
+import { fenceOf, isHeld, type Task } from '../../tasks/task.ts';
 import type { Context } from '../context.ts';
 import type { Pipeline } from './pipeline.ts';
 
@@ -24,6 +25,8 @@ const strayMs = 100;
 /** Time for a command to take effect. After it, a task is requeued again. */
 const againMs = 5000;
 
+const namingOf = (task: TaskId, agent: AgentId | undefined): string => `${task} ${agent}`;
+
 /**
  * The tasks that this node delivers: an assignment in the log names the node. It gives each to a claim once, or
  * requeues it. That happens if the claim has ended, if its answer was lost, or if an earlier process of this node was
@@ -35,6 +38,8 @@ export class Deliveries {
   readonly #pipeline: Pick<Pipeline, 'submit'>;
   /** Fences of tasks that were delivered and that their agents have not begun. */
   readonly #delivered = new Set<number>();
+  /** Number of open claims that name a task, by `namingOf`. */
+  readonly #named = new Map<string, number>();
   /** Keyed by fence. */
   readonly #strays = new Map<number, Stray>();
   /** Tasks to release, by fence, with the time to try again. */
@@ -58,7 +63,8 @@ export class Deliveries {
   }
 
   /** True if an open claim may have the task. */
-  isOpen({ state, via, fence }: Task): boolean {
+  isOpen({ id, agent, state, via, fence }: Task): boolean {
+    if (this.#named.size > 0 && this.#named.has(namingOf(id, agent))) return false;
     // State version 1 doesn't name the node. Later, a task without one has arrived.
     const isOurs = via === this.#context.id || (via === undefined && this.#context.applier.state.version < 2);
     return this.#isCurrent && state === 'assigned' && isOurs && !this.#delivered.has(fence) && !this.#strays.has(fence);
@@ -82,6 +88,27 @@ export class Deliveries {
       });
     }
     return undefined;
+  }
+
+  /**
+   * Proposes a claim that names a task, which no other claim of the agent gets. If the command takes effect only after
+   * its request has failed, the task is requeued like any other that has reached no agent.
+   */
+  take(command: CommandOf<'TakeTask'>, deadlineMs: number, done: (answer: Answer<CommandResult>) => void, by?: string): void {
+    const { id, applier } = this.#context;
+    if (applier.state.version < 5) return this.#pipeline.submit(command, undefined, deadlineMs, done, by);
+    const naming = namingOf(command.task, command.agent);
+    const onAnswer = (answer: Answer<CommandResult>): void => {
+      addToCount(this.#named, naming, -1);
+      const task = applier.state.tasks.get(command.task);
+      if (answer.ok && task?.via === id && task.fence === fenceOf(answer.value.index, 0)) {
+        this.#strays.delete(task.fence);
+        this.#delivered.add(task.fence);
+      }
+      done(answer);
+    };
+    addToCount(this.#named, naming, 1);
+    return this.#pipeline.submit({ ...command, node: id }, undefined, deadlineMs, onAnswer, by);
   }
 
   /** Requeues tasks whose answer was lost: those with these fences, or all that the agent has not begun. */

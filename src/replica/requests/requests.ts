@@ -75,7 +75,8 @@ export class Requests {
   ): void {
     const refused = this.#refusalOf(command);
     if (refused !== undefined) return done({ ok: false, failure: refused });
-    this.#queues.pipeline.submit(command, idempotencyKey, this.#deadline(timeoutMs), done, by);
+    if (command.op === 'TakeTask') this.#queues.deliveries.take(command, this.#deadline(timeoutMs), done, by);
+    else this.#queues.pipeline.submit(command, idempotencyKey, this.#deadline(timeoutMs), done, by);
     return this.#context.turns.ask();
   }
 

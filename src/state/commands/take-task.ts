@@ -1,10 +1,10 @@
-import type { AgentId } from '../../core/ids.ts';
+import type { AgentId, NodeId } from '../../core/ids.ts';
 import { closedGates } from '../../tasks/gates/all.ts';
 import { mayAssign } from '../../tasks/scheduler.ts';
 import { fenceOf } from '../../tasks/task.ts';
 import { assign } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
-import { name, taskName, whole } from '../field.ts';
+import { name, since, taskName, whole } from '../field.ts';
 import { refused, staleGeneration, taskAccepted, unknownAgent, unknownTask, wrongState } from '../machine.ts';
 
 /** An agent takes this very task, out of turn. All its gates must be open. */
@@ -12,8 +12,9 @@ export const takeTask = command({
   op: 'TakeTask',
   number: 46,
   since: 3,
-  fields: { task: taskName, agent: name<AgentId>(), generation: whole(0) },
-  apply(machine, { task: id, agent: taker, generation }) {
+  /** `node` delivers the task. */
+  fields: { task: taskName, agent: name<AgentId>(), generation: whole(0), node: since(5, name<NodeId>()) },
+  apply(machine, { task: id, agent: taker, generation, node }) {
     const [task, agent] = [machine.tasks.record(id), machine.registry.get(taker)];
     if (agent === undefined) return unknownAgent(taker);
     if (agent.generation !== generation) return staleGeneration(agent);
@@ -23,7 +24,7 @@ export const takeTask = command({
       const gates = closedGates(machine, task, agent, machine.ts);
       return refused('wrong_state', `the task can't start at this agent; closed: ${gates.join(', ') || 'deadline'}`, { state: task.state });
     }
-    assign(machine, task, agent, fenceOf(machine.index, 0), undefined);
+    assign(machine, task, agent, fenceOf(machine.index, 0), node);
     return taskAccepted(task);
   },
 });

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { calmPlan, type Plan } from '../../../sim/plan/plan.ts';
 import { World } from '../../../sim/world/world.ts';
+import type { TaskId } from '../../../src/core/ids.ts';
 import type { ClaimRequest } from '../../../src/replica/requests/claims.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { a1, registration, submission, t1, t2, t3 } from '../../state/support.ts';
@@ -40,8 +41,8 @@ class Cluster {
     for (let us = queue.nowUs; !holds(); us += 10) this.world.runUntil(us);
   }
 
-  submit(command: Command): void {
-    this.world.replica(this.world.leader ?? 0)?.requests.submit(command, undefined, 5000, () => {});
+  submit(command: Command, node = this.world.leader ?? 0): void {
+    this.world.replica(node)?.requests.submit(command, undefined, 5000, () => {});
   }
 
   claim(node: number, { max = 1, types, waitMs = 30_000 }: Partial<ClaimRequest> = {}): void {
@@ -53,10 +54,56 @@ class Cluster {
     });
   }
 
+  /** A claim that names the task. */
+  take(node: number, task: TaskId): void {
+    this.world
+      .replica(node)
+      ?.requests.submit({ op: 'TakeTask', task, agent: a1, generation: this.#generation }, undefined, 300, (answer) => {
+        if (!answer.ok) this.failed.push(answer.failure.code);
+      });
+  }
+
   get tasks(): string[] {
     return this.handedOver.map((each) => each.split(' ')[0] ?? '');
   }
 }
+
+describe('node: a claim that names a task', () => {
+  it('returns it to the queue if the log has it only after the request has failed', () => {
+    const cluster = new Cluster();
+    const { world, follower } = cluster;
+    cluster.submit(submission({ task: t1, leaseMs: 600_000 }), follower);
+    cluster.pass(500);
+
+    const end = withholdEntries(world.network, follower);
+    cluster.take(follower, t1);
+    cluster.pass(500);
+    end();
+    cluster.pass(3000);
+
+    expect(cluster.failed).to.deep.equal(['outcome_unknown']);
+    expect(
+      world
+        .replica(0)
+        ?.state.tasks.get(t1)
+        ?.history.map(({ state }) => state),
+    ).to.deep.equal(['pending', 'assigned', 'pending']);
+  });
+
+  it('keeps it from the other claims of its agent, and from the queue', () => {
+    const cluster = new Cluster();
+    const { world, follower } = cluster;
+    cluster.submit(submission({ task: t1, leaseMs: 600_000 }), follower);
+    cluster.pass(500);
+
+    cluster.take(follower, t1);
+    cluster.claim(follower);
+    cluster.pass(2000);
+
+    expect([cluster.failed, cluster.tasks]).to.deep.equal([[], []]);
+    expect(world.replica(0)?.state.tasks.get(t1)).to.include({ state: 'assigned', attempt: 1 });
+  });
+});
 
 describe('node: claims of one agent at several nodes', () => {
   it('get each task once', () => {
