@@ -19,7 +19,7 @@ const maxSeen = 100;
 export type BrowserGuard = (request: IncomingMessage) => Problem | undefined;
 
 /** The longest name in DNS, with a port. Parsing a longer one takes quadratic time. */
-const maxHostLength = 260;
+export const maxHostLength = 260;
 
 /**
  * Rejects requests from web pages of other origins. Otherwise any page that a user visits could submit work to a node

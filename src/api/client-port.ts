@@ -5,6 +5,7 @@ import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import { addToCount } from '../core/counts.ts';
+import { maxHostLength } from './access.ts';
 import { cutOff, type PieceLimits, Pieces } from './pieces.ts';
 import { problem, rawProblem, type Problem } from './problem.ts';
 import { sourceOf } from './source.ts';
@@ -89,9 +90,13 @@ const waiting = new WeakMap<Duplex, number>();
 /** Limit on a request's headers, and on the fields of its query. Thousands fit into 16 KiB, and take 200 KB parsed. */
 const maxFields = 128;
 
-/** Why a request has too many fields, if it has. */
+/** The start of a target in absolute form whose host is too long. The router would parse it. */
+const longHost = new RegExp(`^[^/]+//+[^/?]{${maxHostLength + 1}}`);
+
+/** Why a request is too costly to parse, if it is. */
 function excessOf({ rawHeaders, url = '' }: IncomingMessage): Problem | undefined {
   if (rawHeaders.length > 2 * maxFields) return problem(431, 'too_large', `the request has more than ${maxFields} headers`);
+  if (longHost.test(url)) return problem(400, 'invalid_argument', 'the host in the target is longer than a host name');
   const query = url.length > maxFields ? url.slice(url.search(/[?#]|$/)) : '';
   if (query.split('&', maxFields + 1).length <= maxFields) return undefined;
   return problem(400, 'invalid_argument', `the query has more than ${maxFields} fields`);
@@ -123,12 +128,14 @@ function oneByOne(handler: RequestListener, pieces: Pieces): RequestListener {
     waiting.set(socket, count + 1);
     const free = pieces.holdWaiting(request);
     // The socket is not paused, because only a read shows that the client has left. A large body pauses it by itself.
-    before.once('close', () => {
+    const goOn = (): void => {
       waiting.set(socket, (waiting.get(socket) ?? 1) - 1);
       free();
       // After the last answer of a connection, Node would neither send nor close another one.
       if (socket.writable) serve();
-    });
+    };
+    // Node reads 2 MiB of a socket in one turn. Requests that are refused at once would all be served in that turn.
+    before.once('close', () => setImmediate(goOn));
     return undefined;
   };
 }

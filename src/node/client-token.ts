@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 
 /** `qt_`, the id and 32 random bytes. Scanners find leaked tokens by the prefix. */
-const form = /^qt_([\w.-]+)_[\w-]{43}$/;
+const form = /^qt_([\w.-]{1,128})_[\w-]{43}$/;
 
 /** SHA-256 of a whole token. */
 export const hashOf = (token: string): Buffer => createHash('sha256').update(token).digest();

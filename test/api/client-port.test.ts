@@ -216,6 +216,34 @@ describe('api: clients that misbehave', () => {
     expect(await say('GET /waits HTTP/1.1\r\nHost: x\r\n\r\nhello\r\n\r\n')).to.equal('');
   });
 
+  it('serves a waiting request in a later turn, also if each is answered at once', async () => {
+    const order: string[] = [];
+    server = clientServer((_request, response) => {
+      order.push('served');
+      setImmediate(() => order.push('turn'));
+      response.end('done');
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+
+    await say(`${'GET / HTTP/1.1\r\nHost: x\r\n\r\n'.repeat(3)}GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`);
+
+    expect(order.join(' ')).to.match(/^served turn served turn served turn served/);
+  });
+
+  it('serves a target in absolute form, unless its host is longer than a host name', async () => {
+    server = clientServer((_request, response) => response.end('done'));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const long = 'x'.repeat(300);
+
+    const said = await Promise.all(
+      [`http://x/${long}`, `http://x?${long}`, `//${long}`, `http://${long}/`, `HTTPS://u@${long}`].map((target) =>
+        say(`GET ${target} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`),
+      ),
+    );
+
+    expect(said.map((text) => text.slice(9, 12))).to.deep.equal(['200', '200', '200', '400', '400']);
+  });
+
   it('serves the requests of one connection one after the other', async () => {
     let [open, most] = [0, 0];
     server = clientServer((_request, response) => {

@@ -92,9 +92,9 @@ describe('api: a stored answer', () => {
     try {
       await fetch(local.base + path, { method: 'PUT', body: '{"capabilities":[],"ttlMs":60000}' });
       const body = JSON.stringify({ generation: [...local.node.service.state().registry.all()][0]?.generation, waitMs: 0 });
-      const heapAfterClaims = async (host: string): Promise<number> => {
+      const heapAfterClaims = async (fragment: string): Promise<number> => {
         for (let i = 0; i < 300; i++) {
-          const options = { method: 'POST', path: `http://${host}${path}/claims`, headers: { 'idempotency-key': String(i) } };
+          const options = { method: 'POST', path: `${path}/claims#${fragment}`, headers: { 'idempotency-key': String(i) } };
           const answer = await new Promise<IncomingMessage>((resolve) => request(local.base, options, resolve).end(body));
           expect(await text(answer)).to.equal('{"items":[]}');
         }
