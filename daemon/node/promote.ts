@@ -8,7 +8,7 @@ import { isThere } from '../cli/files.ts';
 import { member } from './genesis.ts';
 import { checkInPlace, damagedInVolume, supersededFile, wayBack } from './moved-aside.ts';
 import { checkRecovered, clusterOf, finishRecovery, onStopped, readNode, replaceCluster } from './new-cluster.ts';
-import { askOthers, type Candidate, nodesIn, promotedAlready, refusalOf } from './promotion-guard.ts';
+import { askOthers, lastMembers, nodesIn, promotedAlready, refusalOf } from './promotion-guard.ts';
 import { checkInTime, readSigner } from './recovery-keys.ts';
 import { readRoster, rosterFile } from './roster.ts';
 import { addressesIn, reachOf, readSuperseded } from './succession.ts';
@@ -22,7 +22,7 @@ interface Plan {
 }
 
 /** Where a log ends. */
-export interface LogEnd extends Omit<StoppedLog, 'state'> {
+export interface LogEnd extends Omit<StoppedLog, 'state' | 'voters'> {
   /** Damaged stores that a start has moved aside. They may hold what the node has not received again. */
   readonly aside?: readonly string[];
   /** The same for the members that run. */
@@ -39,19 +39,29 @@ export interface Recovery {
 }
 
 /** The stopped node, with the members that it knew last. */
-async function survivorOf({ dataDir, signal }: Plan) {
+async function survivorOf({ dataDir, signal }: Plan, log?: StoppedLog) {
   const { genesis, nodeId, settings } = await readNode(dataDir);
   // The list of members may be lost.
   const listed = await readRoster(join(dataDir, rosterFile)).catch(() => undefined);
-  const { members } = listed ?? genesis;
+  const members = lastMembers(genesis, listed, log);
   return { genesis, nodeId, members, listed, ask: () => askOthers(members, nodeId, reachOf(dataDir, settings, signal)) };
 }
 
+/** @throws CliError; StorageError when the store is in use or damaged. */
+async function readLog({ dataDir }: Plan): Promise<StoppedLog> {
+  const { genesis, nodeId } = await readNode(dataDir);
+  await checkRecovered(dataDir, genesis);
+  await checkInPlace(dataDir);
+  return await readStoredLog({ dataDir, genesis, nodeId });
+}
+
+const endOf = ({ state: _state, voters: _voters, ...end }: StoppedLog): LogEnd => end;
+
 /** @throws CliError if the other members show that this node must not be promoted. */
-export async function checkLost(plan: Plan, end?: Candidate['end']): Promise<void> {
+export async function checkLost(plan: Plan, end?: StoppedLog): Promise<void> {
   const { dataDir, force, signal } = plan;
   if (!force && (await isThere(join(dataDir, supersededFile)))) throw promotedAlready(await readSuperseded(dataDir));
-  const survivor = await survivorOf(plan);
+  const survivor = await survivorOf(plan, end);
   const refusal = refusalOf({ ...survivor, end, force }, await survivor.ask());
   // After an interrupt, all members look silent.
   if (signal.aborted) throw interrupted();
@@ -62,10 +72,9 @@ export async function checkLost(plan: Plan, end?: Candidate['end']): Promise<voi
 export const endOfLog = (plan: Plan): Promise<LogEnd> =>
   onStopped(plan.dataDir, async () => {
     const { dataDir } = plan;
-    const { genesis, nodeId, ask } = await survivorOf(plan);
-    await checkRecovered(dataDir, genesis);
-    await checkInPlace(dataDir);
-    const { state: _state, ...end } = await readStoredLog({ dataDir, genesis, nodeId });
+    const log = await readLog(plan);
+    const { genesis, ask } = await survivorOf(plan, log);
+    const end = endOf(log);
     const aside = end.isIncomplete ? await movedAside(dataDir) : [];
     const others = nodesIn(await ask(), genesis.clusterId).map(({ name, logEnd }) => ({ name, ...logEnd }));
     return { ...end, ...(aside.length > 0 && { aside }), ...(others.length > 0 && { others }) };
@@ -79,10 +88,9 @@ async function movedAside(dataDir: string): Promise<readonly string[]> {
 /** Reads the log and passes the guard. `facts` are the fields of a request that must still be true when it is used. */
 async function prepare(plan: Plan) {
   const { dataDir } = plan;
-  const { genesis, nodeId, members, listed } = await survivorOf(plan);
-  await checkRecovered(dataDir, genesis);
-  await checkInPlace(dataDir);
-  const { state, ...end } = await readStoredLog({ dataDir, genesis, nodeId });
+  const log = await readLog(plan);
+  const { genesis, nodeId, members, listed } = await survivorOf(plan, log);
+  const [{ state }, end] = [log, endOf(log)];
   if (end.index === 0) {
     const aside = await movedAside(dataDir);
     const older = aside.length === 0 ? '' : `, or ${wayBack(aside)} and run this again`;
@@ -95,7 +103,7 @@ async function prepare(plan: Plan) {
   const own = known.find((one) => one.nodeId === nodeId && isSound(one));
   if (own === undefined)
     throw new CliError(exitCodes.error, `the key in ${dataDir} does not belong to a member of the cluster`, 'restore the key');
-  await checkLost(plan, end);
+  await checkLost(plan, log);
   const { name, http, peer, labels } = own;
   const facts = { oldCluster: genesis.clusterId, epoch: [...state.epochs.all()].length, nodeId, http, term: end.term, index: end.index };
   const oldMembers = addressesIn([...members, ...state.members.all()].flatMap((one) => (one.nodeId === nodeId ? [] : one.http)));

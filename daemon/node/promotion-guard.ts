@@ -1,5 +1,5 @@
 import { majority } from '../../src/core/quorum.ts';
-import { type Genesis, isAsNew, type NodeId, type StoppedLog } from '../../src/index.ts';
+import { type Genesis, isAsNew, type NodeId, type Roster, type StoppedLog } from '../../src/index.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { askStanding, type Reach, type Standing } from './succession.ts';
 
@@ -9,6 +9,14 @@ export interface OldMember {
   readonly name: string;
   readonly http: string;
   readonly voter?: boolean | undefined;
+}
+
+/** The members in the list. If that is lost or older than the log, the log adds those it knows, and says who votes. */
+export function lastMembers(genesis: Pick<Genesis, 'members'>, listed: Roster | undefined, log?: StoppedLog): readonly OldMember[] {
+  if (log === undefined || (listed !== undefined && listed.index >= log.index)) return (listed ?? genesis).members;
+  const all: readonly OldMember[] = [...(listed ? [] : genesis.members), ...log.state.members.all(), ...(listed?.members ?? [])];
+  const latest = new Map(all.map((member) => [member.nodeId, member]));
+  return [...latest.values()].map((member) => ({ ...member, voter: log.voters?.includes(member.nodeId) ?? member.voter }));
 }
 
 export interface Answer {

@@ -37,6 +37,8 @@ export interface StoppedLog extends SavedState {
    * that a majority acknowledged.
    */
   readonly term: Term;
+  /** The voters at the end of the log. Unknown if only a snapshot's file is left. */
+  readonly voters?: readonly NodeId[];
   /** The node lost its disk and has not received everything again. */
   readonly isIncomplete: boolean;
   /** Says what is damaged, if this is only the intact part of a store. */
@@ -140,7 +142,9 @@ async function readThroughDatabase({ dataDir, genesis, nodeId, logger }: StorePl
     const entries = stored.entries.filter((entry) => entry.index > from);
     for (const entry of entries) applyEntry(state, entry, guard);
     const last = entries.at(-1) ?? { index: from, term };
-    return { state, index: last.index, term: last.term, isIncomplete: stored.hardState.rejoining !== 0, damage: damage?.message };
+    const voters = guard.current.members.map((voter) => voter.nodeId);
+    const isIncomplete = stored.hardState.rejoining !== 0;
+    return { state, index: last.index, term: last.term, voters, isIncomplete, damage: damage?.message };
   } finally {
     await store.close();
   }

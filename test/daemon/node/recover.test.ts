@@ -1,11 +1,14 @@
 import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { chmod, chown, mkdir, mkdtemp, readFile, readdir, rename, rm, stat, symlink, truncate, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
-import { initCluster, readGenesis } from '../../../daemon/node/genesis.ts';
+import { createKey, initCluster, readGenesis } from '../../../daemon/node/genesis.ts';
 import { onStopped } from '../../../daemon/node/new-cluster.ts';
 import { readStoredLog } from '../../../src/node/new-cluster.ts';
 import { foundingConfiguration, type Genesis } from '../../../src/node/genesis.ts';
@@ -143,6 +146,24 @@ describe('daemon: recover', () => {
     expect(state.tasks.get(t1)?.state).to.equal('cancelled');
     expect(state.secrets.get('db')).to.deep.include({ value: 'hush', unlockedUntilTs: undefined });
   });
+
+  for (const list of ['missing', 'empty', 'old'])
+    it(`asks a member that only the log knows, if the list of members is ${list}`, async () => {
+      const node = await StoppedNode.in(directory, 1);
+      const { clusterId, members } = node.genesis;
+      const nodeId = await createKey(join(directory, 'joined'));
+      const standing = { clusterId, promotions: [], node: { nodeId, logEnd: { term: 1, index: 9 }, isWhole: true, leaderMs: 0 } };
+      const joined = createServer((_request, response) => response.end(JSON.stringify(standing)));
+      await once(joined.listen(0, '127.0.0.1'), 'listening');
+      const http = `http://127.0.0.1:${(joined.address() as AddressInfo).port}`;
+      await node.write([commandAt(1, { op: 'PutMember', member: { nodeId, name: 'joined', http, peer: '127.0.0.1:1', promote: true } })]);
+      const old = JSON.stringify({ index: 0, members: members.map((founder) => ({ ...founder, voter: true })) });
+      if (list !== 'missing') await writeFile(join(node.dataDir, 'peers.json'), list === 'old' ? old : '');
+
+      const { err } = await run('recover', '--data-dir', node.dataDir, accepted).finally(() => joined.close());
+
+      expect(err).to.contain('joined had a leader');
+    });
 
   it('begins at a small term, however high that of the old cluster was', async () => {
     const node = await StoppedNode.in(directory, 3);
