@@ -1,4 +1,3 @@
-import { addToCount } from '../../core/counts.ts';
 import type { Answer } from '../../core/errors.ts';
 import type { AgentId, TaskId } from '../../core/ids.ts';
 import { maxItems } from '../../state/bounds.ts';
@@ -25,8 +24,6 @@ const strayMs = 100;
 /** Time for a command to take effect. After it, a task is requeued again. */
 const againMs = 5000;
 
-const namingOf = (task: TaskId, agent: AgentId | undefined): string => `${task} ${agent}`;
-
 /**
  * The tasks that this node delivers: an assignment in the log names the node. It gives each to a claim once, or
  * requeues it. That happens if the claim has ended, if its answer was lost, or if an earlier process of this node was
@@ -38,8 +35,6 @@ export class Deliveries {
   readonly #pipeline: Pick<Pipeline, 'submit'>;
   /** Fences of tasks that were delivered and that their agents have not begun. */
   readonly #delivered = new Set<number>();
-  /** Number of open claims that name a task, by `namingOf`. */
-  readonly #named = new Map<string, number>();
   /** Keyed by fence. */
   readonly #strays = new Map<number, Stray>();
   /** Tasks to release, by fence, with the time to try again. */
@@ -63,8 +58,7 @@ export class Deliveries {
   }
 
   /** True if an open claim may have the task. */
-  isOpen({ id, agent, state, via, fence }: Task): boolean {
-    if (this.#named.size > 0 && this.#named.has(namingOf(id, agent))) return false;
+  isOpen({ state, via, fence }: Task): boolean {
     // State version 1 doesn't name the node. Later, a task without one has arrived.
     const isOurs = via === this.#context.id || (via === undefined && this.#context.applier.state.version < 2);
     return this.#isCurrent && state === 'assigned' && isOurs && !this.#delivered.has(fence) && !this.#strays.has(fence);
@@ -97,9 +91,7 @@ export class Deliveries {
   take(command: CommandOf<'TakeTask'>, deadlineMs: number, done: (answer: Answer<CommandResult>) => void, by?: string): void {
     const { id, applier } = this.#context;
     if (applier.state.version < 5) return this.#pipeline.submit(command, undefined, deadlineMs, done, by);
-    const naming = namingOf(command.task, command.agent);
     const onAnswer = (answer: Answer<CommandResult>): void => {
-      addToCount(this.#named, naming, -1);
       const task = applier.state.tasks.get(command.task);
       if (answer.ok && task?.via === id && task.fence === fenceOf(answer.value.index, 0)) {
         this.#strays.delete(task.fence);
@@ -107,7 +99,6 @@ export class Deliveries {
       }
       done(answer);
     };
-    addToCount(this.#named, naming, 1);
     return this.#pipeline.submit({ ...command, node: id }, undefined, deadlineMs, onAnswer, by);
   }
 
