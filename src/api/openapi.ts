@@ -66,7 +66,7 @@ function operation({ method, path, needs, summary, params, query, body, answers 
     ...fields(params, 'path', schemas),
     ...fields(query, 'query', schemas),
     ...fields(isRead ? maxAgeQuery : undefined, 'query', schemas),
-    ...(method === 'POST' || method === 'PUT' ? [{ $ref: '#/components/parameters/IdempotencyKey' }] : []),
+    ...(method === 'GET' ? [] : [{ $ref: '#/components/parameters/IdempotencyKey' }]),
   ];
   const headers = Object.keys(readHeaders).filter((name) => isRead || (path.startsWith('/v1/') && name === 'Quorate-Index'));
   const responses = Object.entries(answers).map(([status, answer]) => [

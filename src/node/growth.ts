@@ -63,6 +63,7 @@ const growth: Readonly<Record<Command['op'], 1 | 2 | undefined>> = {
   ReleaseReservation: little,
   ReleaseTask: little,
   ReportCopy: little,
+  BeginRequest: little,
   ReportUsage: little,
   RequeueTasks: little,
   RevokeToken: little,

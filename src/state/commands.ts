@@ -7,6 +7,7 @@ import { askChange } from './commands/ask-change.ts';
 import { askDecision } from './commands/ask-decision.ts';
 import { assignTasks } from './commands/assign-tasks.ts';
 import { auditState } from './commands/audit-state.ts';
+import { beginRequest } from './commands/begin-request.ts';
 import { cancelAck } from './commands/cancel-ack.ts';
 import { cancelTask } from './commands/cancel-task.ts';
 import { checkpointSeat } from './commands/checkpoint-seat.ts';
@@ -131,6 +132,7 @@ const types = [
   releaseReservation,
   putHandleKey,
   reportCopy,
+  beginRequest,
 ] as const;
 
 type In<Type> = Type extends CommandType<string, infer One> ? One : never;

@@ -105,6 +105,7 @@ const ops: readonly Step['op'][] = [
   'ReleaseReservation',
   'PutHandleKey',
   'ReportCopy',
+  'BeginRequest',
   'AgentsDown',
   'Tick',
   'Tick',
@@ -285,6 +286,8 @@ function commandOf(step: Step, state: ClusterState): Command {
       return { op: step.op, fence: state.reservations.next?.fence ?? 0 };
     case 'ReportCopy':
       return { op: step.op, kind: step.small % 2 === 0 ? 'drill' : 'failure', index: step.small, stateHash: '', tookMs: 1, ageMs: 2 };
+    case 'BeginRequest':
+      return { op: step.op, hash: step.small };
     case 'PutHandleKey':
       return { op: step.op, hex: `${step.small}`.repeat(64) };
     case 'RegisterAgent':

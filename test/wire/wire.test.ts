@@ -47,6 +47,7 @@ const commands: readonly Command[] = [
   { op: 'ReadMessages', agent: agentId('a'), upTo: 7 },
   { op: 'ReservePaths', agent: agentId('a'), generation: 2, paths: ['lib/**'], ttlMs: 1000, isShared: false, why: undefined },
   { op: 'ReleaseReservation', fence: 65_536 },
+  { op: 'BeginRequest', hash: 2 ** 53 - 1 },
   { op: 'ReportCopy', kind: 'drill', index: 7, stateHash: 'a'.repeat(64), tookMs: 900, ageMs: 60_000 },
   { op: 'PutHandleKey', hex: 'a'.repeat(64) },
   { op: 'PutKey', key: 'k', value: 'v', ifVersion: undefined, ttlMs: 1000 },

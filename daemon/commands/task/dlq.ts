@@ -57,7 +57,11 @@ export function addDlqCommands(program: Command, context: Context): void {
   withFilter(dlq.command('purge').description('delete dead tasks, except those that other tasks wait for')).action(
     async (filter: Filter, command: Command) => {
       const { http, printer } = openSession(command, context);
-      const answer = await http.request('DELETE', '/v1/tasks', { query: { ...filter, state: 'dead' }, isRepeatable: true });
+      const answer = await http.request('DELETE', '/v1/tasks', {
+        query: { ...filter, state: 'dead' },
+        isRepeatable: true,
+        idempotencyKey: crypto.randomUUID(),
+      });
       const { purged } = z.object({ purged: z.number() }).parse(answer);
       printer.value(answer, () => `deleted ${purged} dead tasks`);
       if (purged === 0) printer.note('A dead task stays while another task waits for it; see `quorate dlq list`');

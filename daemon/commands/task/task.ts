@@ -40,7 +40,7 @@ export function addTaskCommands(program: Command, context: Context): void {
     .argument('<id>')
     .action(async (id: string, _flags: unknown, command: Command) => {
       const { http, printer } = openSession(command, context);
-      const answer = await http.request('DELETE', taskPath(id), { isRepeatable: true });
+      const answer = await http.request('DELETE', taskPath(id), { isRepeatable: true, idempotencyKey: crypto.randomUUID() });
       const { state } = submittedSchema.parse(answer);
       printer.value(answer, () =>
         state === 'cancelled' ? `task ${id} is cancelled` : `task ${id} is ${state}: its agent was told to stop, but may still complete it`,

@@ -19,6 +19,7 @@ import {
   swarmsAnswer,
 } from '../answers.ts';
 import { knowRegistration } from '../callers.ts';
+import { beginningOf } from '../first-copy.ts';
 import { indexHeader, resultOf, route, type Route, type RouteAnswer, type Sent, type Submit } from '../route.ts';
 import {
   agentBody,
@@ -120,8 +121,8 @@ export const agentRoutes = (node: NodeService): Route[] => [
     params: idParams,
     query: deregisterQuery,
     answers: { 200: agentChangeAnswer },
-    handle: async ({ params: { id }, query: { generation }, submit }) => {
-      const { index } = resultOf(await submit({ op: 'DeregisterAgent', agent: agentId(id), generation }));
+    handle: async ({ params: { id }, query: { generation }, idempotencyKey, submit }) => {
+      const { index } = resultOf(await submit({ op: 'DeregisterAgent', agent: agentId(id), generation }, idempotencyKey));
       return { headers: indexHeader(index), body: { id, index } };
     },
   }),
@@ -273,18 +274,20 @@ export const agentRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: swarmDrainBody,
     answers: { 200: drainedAnswer },
-    handle: async ({ params: { name }, body: { withinMs }, check, submit, turn, signal }) => {
+    handle: async ({ params: { name }, body: { withinMs }, idempotencyKey, check, submit, turn, signal }) => {
       check({ swarms: [name] });
-      let { index } = await node.readPoint('linearizable', { signal });
+      const begun = await beginningOf(node, ['drain', name, withinMs], { idempotencyKey, submit, signal });
       // Thousands of requests may get their read point together.
       await turn();
-      const { registry } = node.state();
-      const all = [...registry.inSwarm(name)].filter((agent) => registry.get(agent)?.state !== 'down').toSorted();
-      for (const agent of all) check({ agent });
+      const { registry, version } = node.state();
+      const members = [...registry.inSwarm(name)].toSorted().flatMap((agent) => registry.get(agent) ?? []);
+      const all = members.flatMap(({ id, state, generation }) => (state === 'down' || generation > begun ? [] : { agent: id, generation }));
+      for (const { agent } of all) check({ agent });
       const agents: AgentId[] = [];
-      const drain = async (agent: AgentId): Promise<void> => {
-        // One that has left meanwhile is rejected.
-        const result = await submit({ op: 'DrainAgent', agent, withinMs });
+      let index = begun;
+      const drain = async ({ agent, generation }: (typeof all)[number]): Promise<void> => {
+        // One that has left or was replaced meanwhile is rejected.
+        const result = await submit({ op: 'DrainAgent', agent, generation: version < 2 ? undefined : generation, withinMs });
         if (result.ok) agents.push(agent);
         index = Math.max(index, result.index);
       };

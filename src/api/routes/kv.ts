@@ -64,8 +64,8 @@ export const kvRoutes = (node: NodeService): Route[] => [
     params: keyParams,
     query: keyDeleteQuery,
     answers: { 200: indexAnswer },
-    handle: async ({ params: { '*': key }, query: { ifVersion }, submit }) => {
-      const { index } = resultOf(await submit({ op: 'DeleteKey', key, ifVersion }));
+    handle: async ({ params: { '*': key }, query: { ifVersion }, idempotencyKey, submit }) => {
+      const { index } = resultOf(await submit({ op: 'DeleteKey', key, ifVersion }, idempotencyKey));
       return { headers: indexHeader(index), body: { index } };
     },
   }),

@@ -67,8 +67,8 @@ export const queueRoutes = (node: NodeService): Route[] => [
     params: queueParams,
     query: noQuery,
     answers: { 200: indexAnswer },
-    handle: async ({ params: { name }, submit }) => {
-      const { index } = resultOf(await submit({ op: 'DeleteQueue', queue: name }));
+    handle: async ({ params: { name }, idempotencyKey, submit }) => {
+      const { index } = resultOf(await submit({ op: 'DeleteQueue', queue: name }, idempotencyKey));
       return { headers: indexHeader(index), body: { index } };
     },
   }),

@@ -90,8 +90,8 @@ export const reservationRoutes = (node: NodeService): Route[] => [
     params: z.strictObject({ id }),
     query: noQuery,
     answers: { 200: indexAnswer },
-    handle: async ({ params, submit }) => {
-      const result = resultOf(await submit({ op: 'ReleaseReservation', fence: fenceIn(params.id) }));
+    handle: async ({ params, idempotencyKey, submit }) => {
+      const result = resultOf(await submit({ op: 'ReleaseReservation', fence: fenceIn(params.id) }, idempotencyKey));
       return { headers: indexHeader(result.index), body: { index: result.index } };
     },
   }),

@@ -68,8 +68,8 @@ export const scheduleRoutes = (node: NodeService): Route[] => [
     params: scheduleParams,
     query: noQuery,
     answers: { 200: indexAnswer },
-    handle: async ({ params: { name }, submit }) => {
-      const { index } = resultOf(await submit({ op: 'DeleteSchedule', schedule: name }));
+    handle: async ({ params: { name }, idempotencyKey, submit }) => {
+      const { index } = resultOf(await submit({ op: 'DeleteSchedule', schedule: name }, idempotencyKey));
       return { headers: indexHeader(index), body: { index } };
     },
   }),

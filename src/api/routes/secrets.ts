@@ -70,8 +70,8 @@ export const secretRoutes = (node: NodeService): Route[] => [
     params: idParams,
     query: noQuery,
     answers: { 200: indexAnswer },
-    handle: async ({ params: { id: name }, submit }) => {
-      const { index } = resultOf(await submit({ op: 'DeleteSecret', name }));
+    handle: async ({ params: { id: name }, idempotencyKey, submit }) => {
+      const { index } = resultOf(await submit({ op: 'DeleteSecret', name }, idempotencyKey));
       return { headers: indexHeader(index), body: { index } };
     },
   }),

@@ -132,8 +132,8 @@ export const sessionRoutes = (node: NodeService): Route[] => [
     params,
     query: keyDeleteQuery,
     answers: { 200: lifeAnswer.extend({ version: index.describe('index of the deletion'), expiresInMs: z.literal(0) }) },
-    handle: async ({ params: { id }, query: { ifVersion }, submit }) => {
-      const result = await submit({ op: 'DeleteKey', key: sessionPrefix + id, ifVersion });
+    handle: async ({ params: { id }, query: { ifVersion }, idempotencyKey, submit }) => {
+      const result = await submit({ op: 'DeleteKey', key: sessionPrefix + id, ifVersion }, idempotencyKey);
       if (!result.ok && result.failure.code === 'not_found') throw missing(id);
       const { index: version } = resultOf(result);
       return { headers: indexHeader(version), body: { id, version, expiresInMs: 0 } };

@@ -1,13 +1,14 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId, taskId, type TaskId } from '../../core/ids.ts';
 import { weightOfJson } from '../../core/json-text.ts';
-import type { Interruption, NodeService } from '../../node/service.ts';
+import type { NodeService } from '../../node/service.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { maxResultLength } from '../../state/bounds.ts';
 import { agentReasonOf, reasonsOf } from '../../tasks/gates/explain.ts';
 import { purgedAnswer, submittedAnswer, taskAnswer, taskChangeAnswer, taskHeartbeatAnswer, tasksAnswer } from '../answers.ts';
 import { lacksAssignment } from '../callers.ts';
-import { resultOf, indexHeader, route, type RouteAnswer, type Route, type Submit } from '../route.ts';
+import { beginningOf } from '../first-copy.ts';
+import { resultOf, indexHeader, route, type RouteAnswer, type Route, type RouteContext } from '../route.ts';
 import {
   completeBody,
   failBody,
@@ -73,7 +74,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
     summary: 'Delete all dead tasks, or those of one type or queue; requires `state=dead`',
     query: purgeQuery,
     answers: { 200: purgedAnswer },
-    handle: async ({ query, submit, turn, signal }) => ({ body: { purged: await purgeDead(node, submit, query, signal, turn) } }),
+    handle: async (context) => ({ body: { purged: await purgeDead(node, context.query, context) } }),
   }),
   route({
     method: 'GET',
@@ -102,7 +103,8 @@ export const taskRoutes = (node: NodeService): Route[] => [
     params: taskParams,
     query: noQuery,
     answers: { 200: taskChangeAnswer },
-    handle: async ({ params: { id }, submit }) => stateAnswer(id, await submit({ op: 'CancelTask', task: taskId(id) })),
+    handle: async ({ params: { id }, idempotencyKey, submit }) =>
+      stateAnswer(id, await submit({ op: 'CancelTask', task: taskId(id) }, idempotencyKey)),
   }),
   route({
     method: 'POST',
@@ -244,18 +246,17 @@ const passedOver: ReadonlySet<string> = new Set(['unknown_task', 'wrong_state', 
 /** Deletes dead tasks and returns how many. Keeps tasks that are submitted or requeued after the request. */
 async function purgeDead(
   node: NodeService,
-  submit: Submit,
   { type, queue }: { readonly type?: string | undefined; readonly queue?: string | undefined },
-  signal: Interruption,
-  turn: () => Promise<void>,
+  context: Pick<RouteContext, 'idempotencyKey' | 'submit' | 'signal' | 'turn'>,
 ): Promise<number> {
-  const { index } = await node.readPoint('linearizable', { signal });
+  const { submit, turn } = context;
+  const index = await beginningOf(node, ['purge', type, queue], context);
   let purged = 0;
   for (let after: number | undefined = 0; after !== undefined && after < index + 1; ) {
     // Thousands of requests may get their read point together, and a page without a match waits for nothing else.
     await turn();
     const { items, next } = node.state().tasks.list({ state: 'dead', type, queue, agent: undefined }, after, purgedAtOnce);
-    const old = items.filter(({ createdIndex }) => createdIndex <= index);
+    const old = items.filter(({ history }) => (history.at(-1)?.index ?? 0) <= index);
     const results = await Promise.all(old.map(({ id }) => submit({ op: 'PurgeTask', task: id }).catch(withoutIndex)));
     for (const result of results) {
       if (result.ok) purged++;

@@ -46,8 +46,8 @@ export const tokenRoutes = (node: NodeService): Route[] => [
     params: idParams,
     query: noQuery,
     answers: { 200: indexAnswer },
-    handle: async ({ params: { id }, submit }) => {
-      const { index } = resultOf(await submit({ op: 'RevokeToken', token: id }));
+    handle: async ({ params: { id }, idempotencyKey, submit }) => {
+      const { index } = resultOf(await submit({ op: 'RevokeToken', token: id }, idempotencyKey));
       return { headers: indexHeader(index), body: { index } };
     },
   }),
