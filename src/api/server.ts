@@ -364,9 +364,7 @@ async function serve(
   const flaw = headerFlaw(each, header);
   if (flaw !== undefined) return sendProblem(reply, flaw);
   const key = header('idempotency-key');
-  const { query, body } = request;
-  // V8 keeps the whole target, up to 16 KiB, for as long as a slice of it is kept: with a stored answer, for example.
-  const params = request.url.length > 256 ? structuredClone(request.params) : request.params;
+  const { params, query, body } = request;
   const read = async (consistency: Freshness): Promise<void> => {
     void reply.headers(await readHeaders(node, consistency, signal, each.query));
     // Thousands of reads may be confirmed together, for example of a key that many clients watch.

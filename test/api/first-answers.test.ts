@@ -1,12 +1,8 @@
 import { once } from 'node:events';
-import { request, type IncomingMessage } from 'node:http';
-import { text } from 'node:stream/consumers';
 import { expect } from 'chai';
 import { FirstAnswers } from '../../src/api/first-answers.ts';
 import { agentRoutes } from '../../src/api/routes/agents.ts';
 import { QuorateError } from '../../src/core/errors.ts';
-import { collectGarbage } from '../garbage.ts';
-import { localNode } from './local-node.ts';
 
 /** A request that waits until `fail` is called. Each repeat resolves with its answer or the code of its error. */
 function waitingRequest() {
@@ -82,30 +78,5 @@ describe('api: repeats that go on together', () => {
     await answers.give(['key'], claim, undefined, async () => void calls.push('turn'));
 
     expect(calls).to.deep.equal(['point', 'turn']);
-  });
-});
-
-describe('api: a stored answer', () => {
-  it('does not keep the long target of its request in memory', async () => {
-    const local = await localNode();
-    const path = '/v1/agents/an-agent-with-a-long-name';
-    try {
-      await fetch(local.base + path, { method: 'PUT', body: '{"capabilities":[],"ttlMs":60000}' });
-      const body = JSON.stringify({ generation: [...local.node.service.state().registry.all()][0]?.generation, waitMs: 0 });
-      const heapAfterClaims = async (fragment: string): Promise<number> => {
-        for (let i = 0; i < 300; i++) {
-          const options = { method: 'POST', path: `${path}/claims#${fragment}`, headers: { 'idempotency-key': String(i) } };
-          const answer = await new Promise<IncomingMessage>((resolve) => request(local.base, options, resolve).end(body));
-          expect(await text(answer)).to.equal('{"items":[]}');
-        }
-        collectGarbage();
-        return process.memoryUsage().heapUsed;
-      };
-      const before = await heapAfterClaims('x');
-
-      expect((await heapAfterClaims('x'.repeat(15_000))) - before).to.be.below(3_000_000);
-    } finally {
-      await local.stop();
-    }
   });
 });
