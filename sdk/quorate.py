@@ -151,19 +151,26 @@ class _Nodes:
         self._lock = threading.Lock()
         self._at = 0
         self._idle: list[http.client.HTTPConnection] = []
+        self._pid = os.getpid()
+
+    def _notice_fork(self) -> None:
+        """Processes that share a connection would read each other's answers."""
+        if self._pid != os.getpid():
+            self._idle, self._lock, self._pid = [], threading.Lock(), os.getpid()
 
     def ask(self, method: str, path: str, body: Any = None, timeout: float = _ANSWER, key: str | None = None) -> Record:
         """Asks one node. After a temporary error, the next request goes to another."""
         data = None if body is None else json.dumps(body, ensure_ascii=False, allow_nan=False).encode()
         if data is not None and len(data) > _MAX_BODY_BYTES:
             raise QuorateError("too_large", f"the request is {len(data) // 1024} KiB; the limit is 1024 KiB", 413)
+        self._notice_fork()
         at = self._at
         send = partial(
             self._send, at, method, path, data, {**self._headers, **({"Idempotency-Key": key} if key else {})}
         )
         try:
             try:
-                # A DELETE has no key and can't be repeated, so it doesn't risk a connection that the node has closed.
+                # This client never repeats a DELETE, so it doesn't risk a connection that the node has closed.
                 return send(timeout, is_new=method == "DELETE")
             except QuorateError as error:
                 # Only this node remembers its answer to a claim.
@@ -183,6 +190,7 @@ class _Nodes:
             raise
 
     def close(self) -> None:
+        self._notice_fork()
         with self._lock:
             idle, self._idle = self._idle, []
         for connection in idle:
@@ -384,7 +392,7 @@ class Context:
         self._lease_ends, self._renewed, self._must_renew = _now() + self._lease, 0.0, False
         self._lock = threading.Lock()
         self._why: str | None = None
-        self._is_reported = False
+        self._has_returned = self._is_reported = False
         self._on_stop: Callable[[], object] = lambda: None
         self._news: dict[str, Any] = {}
         self._output, self._offset, self._has_news = b"", 0, False
@@ -431,6 +439,9 @@ class Context:
 
     def _stop(self, why: str) -> None:
         with self._lock:
+            # The thread that reports the result may still wait for a renewal.
+            if why == "released" and self._has_returned:
+                return
             is_first, self._why = self._why is None, self._why or why
         if is_first:
             self._on_stop()
@@ -694,6 +705,11 @@ class Worker:
         """Renews the lease while the handler runs, and reports the end."""
         outcome: list[tuple[str, dict[str, Any]]] = []
         handler = None
+
+        def handle() -> None:
+            outcome.append(self._handle(ctx))
+            ctx._has_returned = True
+
         try:
             if self._is_stopping:
                 ctx._stop("released")
@@ -701,7 +717,7 @@ class Worker:
             while not ctx.cancelled and not ctx._renew(self._nodes):
                 time.sleep(_LOOK)
             if not ctx.cancelled:
-                handler = _start(lambda: outcome.append(self._handle(ctx)))
+                handler = _start(handle)
                 while handler.is_alive() and not ctx.cancelled:
                     if ctx._is_due():
                         ctx._renew(self._nodes)
@@ -728,7 +744,8 @@ class Worker:
             self._slot_is_free.set()
 
     def _handle(self, ctx: Context) -> tuple[str, dict[str, Any]]:
-        task = ctx._task
+        # A copy, because the handler may change it.
+        task = Record(ctx._task)
         try:
             result = self._handlers.get(task.type, self._handlers.get("*"))(task, ctx)  # type: ignore[misc]
             return "complete", {
@@ -740,8 +757,10 @@ class Worker:
                 ctx._stop("released")
             is_meant = isinstance(error, (Fatal, Retry))
             if not is_meant and ctx._why is None:
-                _log.exception("attempt %d of task %s failed", ctx.attempt, task.id)
-            text = str(error) if is_meant and error.args else repr(error)
+                _log.exception("attempt %d of task %s failed", ctx.attempt, ctx._task.id)
+            text = type(error).__name__
+            with contextlib.suppress(Exception):
+                text = str(error) if is_meant and error.args else repr(error)
             return "fail", {"error": _text(text, 4096), "retryable": not isinstance(error, Fatal)}
 
     def _await(self, coroutine: Any) -> Any:
@@ -795,8 +814,17 @@ class AsyncWorker(Worker):
         return asyncio.run_coroutine_threadsafe(coroutine, self._loop).result()
 
 
+async def _without_exit(awaitable: Awaitable[Any]) -> Any:
+    """asyncio would end the whole loop for a SystemExit, such as that of argparse."""
+    try:
+        return await awaitable
+    except SystemExit as error:
+        raise RuntimeError(f"the handler raised {error!r}") from error
+
+
 async def _until_stopped(awaitable: Awaitable[Any], ctx: Context) -> Any:
-    loop, running = asyncio.get_running_loop(), asyncio.ensure_future(awaitable)
+    loop = asyncio.get_running_loop()
+    running = asyncio.ensure_future(_without_exit(awaitable) if inspect.iscoroutine(awaitable) else awaitable)
 
     def cancel() -> None:
         # The loop may have been closed.

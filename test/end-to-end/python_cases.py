@@ -100,6 +100,63 @@ def test_the_client_writes_keys_and_tells_refusals_apart():
         raise AssertionError(client.wait(client.submit("unwanted").id, 0.05))
 
 
+def read_own_key(number):
+    return client.get(f"forked/{number}").value
+
+
+def test_forked_processes_do_not_share_a_connection():
+    for number in range(40):
+        client.put(f"forked/{number}", str(number))
+    with multiprocessing.get_context("fork").Pool(4) as pool:
+        equal(pool.map(read_own_key, range(40), 1), [str(number) for number in range(40)])
+
+
+def test_a_result_within_the_grace_counts_although_a_renewal_hangs():
+    worker, hangs, is_over = Worker(name="graced"), threading.Event(), threading.Event()
+    stop_tasks = worker._stop_tasks
+    worker._stop_tasks = lambda why: (stop_tasks(why), is_over.set())
+
+    @worker.on("graced")
+    def handle(task, ctx):
+        ctx._renew = lambda nodes: hangs.set() or is_over.wait()
+        ctx._must_renew = True
+        hangs.wait()
+        return "paid"
+
+    task = client.submit("graced").id
+    with running(worker, 0.2):
+        until(lambda: any(ctx._has_returned for ctx in list(worker._held.values())))
+    equal(client.task(task).get("result"), "paid")
+
+
+def test_an_async_handler_may_exit_change_its_task_or_raise_what_has_no_text():
+    class Mute(Exception):
+        def __repr__(self):
+            raise ValueError
+
+    worker = AsyncWorker(name="rough")
+
+    @worker.on("rough")
+    async def handle(task, ctx):
+        if task.payload == "exit":
+            sys.exit(2)
+        if task.payload == "mute":
+            raise Mute
+        task.clear()
+
+    async def run():
+        work = asyncio.ensure_future(worker.run())
+        ids = [client.submit("rough", payload, max_attempts=1).id for payload in ("exit", "mute", "clear")]
+        ended = [await AsyncClient().wait(id, 20) for id in ids]
+        worker.stop()
+        await work
+        return ended
+
+    exited, mute, cleared = asyncio.run(run())
+    assert "SystemExit(2)" in str(exited) and "Mute" in str(mute), (exited, mute)
+    equal(cleared.state, "succeeded")
+
+
 def test_a_write_whose_answer_is_lost_takes_effect_once():
     trap = socket.create_server(("127.0.0.1", 0))
 
