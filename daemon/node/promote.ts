@@ -8,7 +8,7 @@ import { isThere } from '../cli/files.ts';
 import { member } from './genesis.ts';
 import { checkInPlace, damagedInVolume, supersededFile, wayBack } from './moved-aside.ts';
 import { checkRecovered, clusterOf, finishRecovery, onStopped, readNode, replaceCluster } from './new-cluster.ts';
-import { askOthers, lastMembers, nodesIn, promotedAlready, refusalOf } from './promotion-guard.ts';
+import { askMembers, lastMembers, nodesIn, promotedAlready, refusalOf } from './promotion-guard.ts';
 import { checkInTime, readSigner } from './recovery-keys.ts';
 import { readRoster, rosterFile } from './roster.ts';
 import { addressesIn, reachOf, readSuperseded } from './succession.ts';
@@ -43,8 +43,9 @@ async function survivorOf({ dataDir, signal }: Plan, log?: StoppedLog) {
   const { genesis, nodeId, settings } = await readNode(dataDir);
   // The list of members may be lost.
   const listed = await readRoster(join(dataDir, rosterFile)).catch(() => undefined);
+  const isListDamaged = listed === undefined && (await isThere(join(dataDir, rosterFile)));
   const members = lastMembers(genesis, listed, log);
-  return { genesis, nodeId, members, listed, ask: () => askOthers(members, nodeId, reachOf(dataDir, settings, signal)) };
+  return { genesis, nodeId, members, listed, isListDamaged, ask: () => askMembers(members, nodeId, reachOf(dataDir, settings, signal)) };
 }
 
 /** @throws CliError; StorageError when the store is in use or damaged. */

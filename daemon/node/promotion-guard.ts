@@ -11,12 +11,15 @@ export interface OldMember {
   readonly voter?: boolean | undefined;
 }
 
-/** The members in the list. If that is lost or older than the log, the log adds those it knows, and says who votes. */
+/**
+ * The members in the list. If that is lost or older than the log, the log adds those it knows, and says who votes. A
+ * member that has moved is there once for each address.
+ */
 export function lastMembers(genesis: Pick<Genesis, 'members'>, listed: Roster | undefined, log?: StoppedLog): readonly OldMember[] {
   if (log === undefined || (listed !== undefined && listed.index >= log.index)) return (listed ?? genesis).members;
   const all: readonly OldMember[] = [...(listed ? [] : genesis.members), ...log.state.members.all(), ...(listed?.members ?? [])];
-  const latest = new Map(all.map((member) => [member.nodeId, member]));
-  return [...latest.values()].map((member) => ({ ...member, voter: log.voters?.includes(member.nodeId) ?? member.voter }));
+  const places = new Map(all.map((member) => [`${member.nodeId} ${member.http}`, member]));
+  return [...places.values()].map((member) => ({ ...member, voter: log.voters?.includes(member.nodeId) ?? member.voter }));
 }
 
 export interface Answer {
@@ -24,19 +27,27 @@ export interface Answer {
   readonly standing: Exclude<Awaited<ReturnType<typeof askStanding>>, 'silent'>;
 }
 
-/** The members that answer. */
-export async function askOthers(members: readonly OldMember[], self: NodeId, reach: Reach): Promise<readonly Answer[]> {
-  const others = members.filter(({ nodeId }) => nodeId !== self);
-  const answers = await Promise.all(others.map(async (member) => ({ member, standing: await askStanding(member.http, reach) })));
-  return answers.flatMap(({ member, standing }) => (standing === 'silent' ? [] : { member, standing }));
+/** The members that answer. At this node's own address, only the node itself counts: its lock may have been removed. */
+export async function askMembers(members: readonly OldMember[], self: NodeId, reach: Reach): Promise<readonly Answer[]> {
+  const answers = await Promise.all(members.map(async (member) => ({ member, standing: await askStanding(member.http, reach) })));
+  return answers.flatMap(({ member, standing }) => {
+    if (standing === 'silent') return [];
+    return member.nodeId !== self || (standing !== 'unclear' && standing.node?.nodeId === self) ? { member, standing } : [];
+  });
 }
+
+const onceEach = <T extends OldMember>(members: readonly T[]): readonly T[] => [
+  ...new Map(members.map((one) => [one.nodeId, one])).values(),
+];
 
 /** The answers of the cluster's own nodes. Another cluster may have taken over an address. */
 export const nodesIn = (answers: readonly Answer[], clusterId: string): readonly (OldMember & NonNullable<Standing['node']>)[] =>
-  answers.flatMap(({ member, standing }) =>
-    standing !== 'unclear' && standing.clusterId === clusterId && standing.node?.nodeId === member.nodeId
-      ? { ...standing.node, ...member }
-      : [],
+  onceEach(
+    answers.flatMap(({ member, standing }) =>
+      standing !== 'unclear' && standing.clusterId === clusterId && standing.node?.nodeId === member.nodeId
+        ? { ...standing.node, ...member }
+        : [],
+    ),
   );
 
 /** An election, or the repair of a link, takes much less. */
@@ -46,6 +57,8 @@ export interface Candidate {
   readonly genesis: Pick<Genesis, 'clusterId'>;
   readonly nodeId: NodeId;
   readonly members: readonly OldMember[];
+  /** The list of members exists, but can't be read. */
+  readonly isListDamaged?: boolean;
   /** Undefined until the log has been read. */
   readonly end?: Pick<StoppedLog, 'term' | 'index' | 'isIncomplete' | 'damage'> | undefined;
   readonly force: boolean;
@@ -57,7 +70,9 @@ const refusal = (why: string, next: string): CliError => new CliError(exitCodes.
 export function refusalOf(candidate: Candidate, answers: readonly Answer[]): CliError | undefined {
   const { genesis, nodeId, members, end, force } = candidate;
   const nodes = nodesIn(answers, genesis.clusterId);
-  const voters = members.filter(({ voter = true }) => voter);
+  const own = nodes.find((node) => node.nodeId === nodeId);
+  if (own !== undefined) return refusal(`${own.name} still runs at ${own.http}`, 'stop it first');
+  const voters = onceEach(members).filter(({ voter = true }) => voter);
   const up = nodes.filter(({ voter = true, isWhole }) => voter && isWhole).map(({ name }) => name);
   const isCounted = end?.isIncomplete === false && end.damage === undefined && voters.some((voter) => voter.nodeId === nodeId);
   if (up.length > 0 && up.length + Number(isCounted) >= majority(voters.length))
@@ -74,7 +89,7 @@ export function refusalOf(candidate: Candidate, answers: readonly Answer[]): Cli
   return force ? undefined : doubtOf(candidate, answers);
 }
 
-function doubtOf({ genesis: { clusterId }, end }: Candidate, answers: readonly Answer[]): CliError | undefined {
+function doubtOf({ genesis: { clusterId }, end, isListDamaged }: Candidate, answers: readonly Answer[]): CliError | undefined {
   const promotions = answers.flatMap(({ standing }) => (standing === 'unclear' ? [] : standing.promotions));
   const earlier = promotions.find(({ oldCluster }) => oldCluster === clusterId);
   if (earlier !== undefined) return promotedAlready(earlier);
@@ -83,6 +98,11 @@ function doubtOf({ genesis: { clusterId }, end }: Candidate, answers: readonly A
     return refusal(
       `${unclear.name} answers at ${unclear.http}, but doesn't say where its log ends`,
       'wait until it has started, or stop it and compare the two with --dry-run, or add --force',
+    );
+  if (isListDamaged === true && end?.damage !== undefined)
+    return refusal(
+      'peers.json and the store are both damaged, so this node may not know all members',
+      'copy peers.json from another member, or make sure that no other member runs and add --force',
     );
   const ahead = nodesIn(answers, clusterId).filter(({ logEnd }) => end !== undefined && !isAsNew(end, logEnd));
   const best = ahead.find(({ logEnd }) => ahead.every((other) => isAsNew(logEnd, other.logEnd)));

@@ -33,6 +33,9 @@ describe('daemon: the guard of a promotion', () => {
     ['compares terms first', [up(2, { term: 3, index: 9 })], {}, /log of n2 ends later/],
     ['passes a longer log of an earlier term', [up(2, { term: 1, index: 99 })], {}, /^$/],
     ['passes the shorter log by force', [up(2, { index: 11 })], { force: true }, /^$/],
+    ['refuses while the node itself runs', [up(1)], { force: true }, /n1 still runs/],
+    ['counts a voter with two addresses once', [up(2), up(2)], { members: [1, 2, 2, 3, 4].map(memberOf) }, /^$/],
+    ['refuses if the list of members and the log are damaged', [], { isListDamaged: true, end: { ...end, damage: 'x' } }, /both damaged/],
     ['refuses while a node is starting', [{ member: memberOf(2), standing: 'unclear' }], {}, /doesn't say where its log ends/],
   ];
   for (const [title, answers, changed, told] of cases)

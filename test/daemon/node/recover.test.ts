@@ -147,7 +147,7 @@ describe('daemon: recover', () => {
     expect(state.secrets.get('db')).to.deep.include({ value: 'hush', unlockedUntilTs: undefined });
   });
 
-  for (const list of ['missing', 'empty', 'old'])
+  for (const list of ['missing', 'empty', 'old', 'old and has another address'])
     it(`asks a member that only the log knows, if the list of members is ${list}`, async () => {
       const node = await StoppedNode.in(directory, 1);
       const { clusterId, members } = node.genesis;
@@ -157,8 +157,9 @@ describe('daemon: recover', () => {
       await once(joined.listen(0, '127.0.0.1'), 'listening');
       const http = `http://127.0.0.1:${(joined.address() as AddressInfo).port}`;
       await node.write([commandAt(1, { op: 'PutMember', member: { nodeId, name: 'joined', http, peer: '127.0.0.1:1', promote: true } })]);
-      const old = JSON.stringify({ index: 0, members: members.map((founder) => ({ ...founder, voter: true })) });
-      if (list !== 'missing') await writeFile(join(node.dataDir, 'peers.json'), list === 'old' ? old : '');
+      const moved = list.endsWith('address') ? [{ nodeId, name: 'joined', http: 'http://127.0.0.1:1', peer: '127.0.0.1:1' }] : [];
+      const old = JSON.stringify({ index: 0, members: [...members, ...moved].map((one) => ({ ...one, voter: one.nodeId !== nodeId })) });
+      if (list !== 'missing') await writeFile(join(node.dataDir, 'peers.json'), list === 'empty' ? '' : old);
 
       const { err } = await run('recover', '--data-dir', node.dataDir, accepted).finally(() => joined.close());
 
