@@ -12,6 +12,8 @@ export async function beginningOf(
   request: readonly unknown[],
   { idempotencyKey, submit, signal }: Pick<RouteContext, 'idempotencyKey' | 'submit' | 'signal'>,
 ): Promise<LogIndex> {
-  if (idempotencyKey === undefined || node.state().version < 5) return (await node.readPoint('linearizable', { signal })).index;
+  // Before this, the node may not know the cluster's state version.
+  const { index } = await node.readPoint('linearizable', { signal });
+  if (idempotencyKey === undefined || node.state().version < 5) return index;
   return resultOf(await submit({ op: 'BeginRequest', hash: textHash(JSON.stringify(request)) }, idempotencyKey)).index;
 }

@@ -396,10 +396,10 @@ export class QuorateClient {
     return { index };
   }
 
-  /** A request over HTTP. A PUT or POST may be repeated with its key: a late copy must not undo the next change. */
+  /** A request over HTTP. Each write has a key, because a late copy must not undo the next change. */
   async #send<T>(method: Method, path: string, body: unknown, options: ReadOptions & WriteOptions): Promise<T> {
     const { signal, timeoutMs, idempotencyKey: given } = options;
-    const idempotencyKey = method === 'POST' || method === 'PUT' ? headerKey(given ?? this.surroundings.id()) : undefined;
+    const idempotencyKey = method === 'GET' ? undefined : headerKey(given ?? this.surroundings.id());
     const init = { query: freshnessOf(options), body, signal, timeoutMs, idempotencyKey, isRepeatable: method !== 'DELETE' };
     return (await this.#cells.httpFor(path).request(method, path, init)) as T;
   }
