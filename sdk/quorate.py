@@ -825,6 +825,9 @@ async def _without_exit(awaitable: Awaitable[Any]) -> Any:
 async def _until_stopped(awaitable: Awaitable[Any], ctx: Context) -> Any:
     loop = asyncio.get_running_loop()
     running = asyncio.ensure_future(_without_exit(awaitable) if inspect.iscoroutine(awaitable) else awaitable)
+    if inspect.iscoroutine(awaitable):
+        # If it is cancelled before its start, Python would warn that it was never awaited.
+        running.add_done_callback(lambda _: awaitable.close())
 
     def cancel() -> None:
         # The loop may have been closed.
