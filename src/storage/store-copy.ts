@@ -15,10 +15,15 @@ import { StorageError } from './storage-error.ts';
  */
 export const startBytes = 32 * 1024 * 1024;
 
+const lockFile = join('db', 'LOCK');
+
 interface CopyOptions {
   /** The database is made from scratch, from all intact records. Opening the copy still notices lost ones. */
   readonly isRebuilt: boolean;
-  /** The copy only links to the snapshots, which are never changed, and is not synced. */
+  /**
+   * The copy is not synced, and only links to the snapshots, which are never changed. It shares the database's lock, so
+   * it can't be opened beside a running node, even if someone has removed the lock of the data directory.
+   */
   readonly isForReading: boolean;
 }
 
@@ -37,8 +42,10 @@ export async function copyStore(directory: string, copy: string, { isRebuilt, is
   try {
     for (const name of ['db', snapshotsDirectory]) await mkdir(join(copy, name), { recursive: true, mode: 0o700 });
     for (const name of guards) await (isForReading ? copyReadable : copyWhole)(join(from, name), join(copy, name));
-    for (const name of isRebuilt ? [] : database) await copyFile(name);
-    for (const name of snapshots) await (isForReading ? symlink(join(from, name), join(copy, name)) : copyFile(name));
+    for (const name of [...database, ...snapshots]) {
+      if (isForReading && (name === lockFile || snapshots.includes(name))) await symlink(join(from, name), join(copy, name));
+      else if (!isRebuilt || snapshots.includes(name)) await copyFile(name);
+    }
     if (isRebuilt) await rebuild(join(from, 'db'), join(copy, 'db'));
     if (!isForReading) for (const name of ['.', ...(await readdir(copy, { recursive: true }))]) await syncPath(join(copy, name));
   } catch (error) {

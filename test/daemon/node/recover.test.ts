@@ -1,4 +1,4 @@
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { chmod, chown, mkdir, mkdtemp, readFile, readdir, rename, rm, stat, symlink, truncate, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
@@ -427,6 +427,21 @@ describe('daemon: recover', () => {
 
     await release();
     expect(code).to.equal(1);
+    expect(err).to.contain('is in use by another process');
+    expect((await run('recover', '--data-dir', node.dataDir, accepted)).code).to.equal(0);
+  });
+
+  it('notices a process that has the store open and is silent, also without the lock of the data directory', async () => {
+    const node = await StoppedNode.in(directory, 3);
+    await node.write([commandAt(1, submission())]);
+    const hold = `new (require('level').Level)(process.argv[1]).open().then(() => console.log(process.stdin.resume().fd))`;
+    const holder = spawn(process.execPath, ['-e', hold, join(node.dataDir, 'store', 'db')]);
+    await once(holder.stdout, 'data');
+
+    const { err } = await run('recover', '--data-dir', node.dataDir, accepted, '--force');
+
+    holder.kill();
+    await once(holder, 'exit');
     expect(err).to.contain('is in use by another process');
     expect((await run('recover', '--data-dir', node.dataDir, accepted)).code).to.equal(0);
   });
