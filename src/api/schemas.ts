@@ -330,6 +330,11 @@ export const secretBody = z.strictObject({
     .max(maxShares),
 });
 
+function hasPort(peer: string): boolean {
+  const port = Number(peer.slice(peer.lastIndexOf(':') + 1));
+  return port >= 1 && port <= 65_535;
+}
+
 const memberFields = {
   nodeId: peerId,
   name,
@@ -337,7 +342,8 @@ const memberFields = {
   peer: z
     .string()
     .max(maxKeyLength)
-    .regex(/^[^\s:]+:\d{1,5}$|^\[[^\s\]]+\]:\d{1,5}$/, 'must be host:port'),
+    .regex(/^[^\s:]+:\d{1,5}$|^\[[^\s\]]+\]:\d{1,5}$/, 'must be host:port')
+    .refine(hasPort, 'must have a port from 1 to 65535'),
   labels: labels.optional(),
 };
 /** A spare is a learner that may replace a lost voter. */

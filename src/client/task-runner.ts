@@ -287,7 +287,7 @@ export class TaskRunner {
       this.#untakenText += held.untaken;
       return { ok: true, result };
     } catch (error) {
-      return { ok: false, error: messageOf(error), isRetryable: !(error instanceof FatalTaskError) };
+      return { ok: false, error: messageOf(error), isRetryable: !isFatal(error) };
     }
   }
 
@@ -418,5 +418,14 @@ function lengthOf(result: unknown): number {
     return JSON.stringify(result ?? null).length;
   } catch {
     return 0;
+  }
+}
+
+/** Even `instanceof` throws for some values, such as a revoked proxy. */
+function isFatal(error: unknown): boolean {
+  try {
+    return error instanceof FatalTaskError;
+  } catch {
+    return false;
   }
 }

@@ -42,6 +42,12 @@ describe('api: members', function () {
     expect(names(JSON.parse(removed.stdout))).to.deep.equal(['node-1', 'node-2', 'node-3']);
   });
 
+  it('adds no member with a port that does not exist', async () => {
+    const member = { nodeId: (await createIdentity()).nodeId, name: 'node-5', http: 'http://127.0.0.1:18001' };
+
+    for (const peer of ['a:0', 'a:65536']) expect(await post('/v1/members', { ...member, peer })).to.include({ status: 400 });
+  });
+
   it('every node tells how far a member is behind, and member list shows it', async () => {
     const { nodeId } = await createIdentity();
     await post('/v1/members', { nodeId, name: 'node-6', http: 'http://127.0.0.1:18011', peer: '127.0.0.1:18012' });

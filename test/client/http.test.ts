@@ -65,6 +65,16 @@ describe('client: HTTP', () => {
     expect(asked).to.deep.equal([]);
   });
 
+  it('sends a key with a DELETE, so that a late copy undoes nothing', async () => {
+    serve((_url, { headers }) => answer(headers));
+    const client = cluster.client();
+
+    const sent = await cluster.outcome(client.queues.delete('q'));
+
+    client.close();
+    expect(new Headers(Object(sent)).has('idempotency-key')).to.equal(true);
+  });
+
   it('goes on with events after a node that has no room for another reader', async () => {
     const telling = (id: number) => (): HttpAnswer => ({ ...answer(null), body: Readable.from([Buffer.from(`id: ${id}\ndata: 0\n\n`)]) });
     serve(telling(1), () => problem(429, 'overloaded'), telling(2));

@@ -128,7 +128,9 @@ describe('client: worker', () => {
       },
     });
     const noMessage = Object.assign(new Error(''), { message: { code: 6 } });
-    const thrown = [{ code: 5 }, Object.create(null), noMessage, unreadable, new TypeError('')];
+    const { proxy, revoke } = Proxy.revocable({}, {});
+    revoke();
+    const thrown = [{ code: 5 }, Object.create(null), noMessage, unreadable, proxy, new TypeError('')];
     const running = worker().onTask('t', ({ payload }) => Promise.reject(thrown[Number(payload)]));
     await cluster.outcome(running.start());
 
@@ -140,6 +142,7 @@ describe('client: worker', () => {
       '{ code: 5 }',
       '[Object: null prototype] {}',
       '{ code: 6 }',
+      'the handler threw an error that has no readable message',
       'the handler threw an error that has no readable message',
       'TypeError',
     ]);
