@@ -129,13 +129,15 @@ function oneByOne(handler: RequestListener, pieces: Pieces): RequestListener {
     const free = pieces.holdWaiting(request);
     // The socket is not paused, because only a read shows that the client has left. A large body pauses it by itself.
     const goOn = (): void => {
-      waiting.set(socket, (waiting.get(socket) ?? 1) - 1);
       free();
       // After the last answer of a connection, Node would neither send nor close another one.
       if (socket.writable) serve();
     };
     // Node reads 2 MiB of a socket in one turn. Requests that are refused at once would all be served in that turn.
-    before.once('close', () => setImmediate(goOn));
+    before.once('close', () => {
+      waiting.set(socket, (waiting.get(socket) ?? 1) - 1);
+      setImmediate(goOn);
+    });
     return undefined;
   };
 }

@@ -88,6 +88,7 @@ export class ClientConnection {
   readonly #socket: StreamSocket;
   readonly #node: StreamService;
   readonly #timers: Timers;
+  readonly #logger: Logger;
   readonly #room: StreamPlace;
   readonly #caller: Caller;
   readonly #replies: Replies;
@@ -124,6 +125,7 @@ export class ClientConnection {
     this.#arrivals = new Arrivals(this.#room.messages, () => socket.terminate());
     this.#node = node;
     this.#timers = timers;
+    this.#logger = logger;
     this.#replies = new Replies(socket, this.#room, timers, () => this.#sayHello());
     socket.on('message', (data) => this.#onMessage(data));
     socket.on('pong', () => {
@@ -454,8 +456,12 @@ export class ClientConnection {
     if (this.#subscriptions.size >= maxSubscriptions)
       throw new QuorateError(failure('overloaded', `too many subscriptions on this stream; the limit is ${maxSubscriptions}`));
     if (!this.#room.requests.take(subscriptionBytes)) throw new QuorateError(tooMuch);
-    const feed = new EventFeed(this.#node, this.#room.events, after, (events) => {
+    const send = (events: Uint8Array): void => {
       if (this.#caller.refusalOf('read') === undefined) this.#replies.send(eventsReply(events, id));
+    };
+    const feed = new EventFeed(this.#node, this.#room.events, after, send, (error) => {
+      this.#logger.error({ err: error }, 'cannot send events, so the stream is closed');
+      this.#socket.terminate();
     });
     this.#subscriptions.set(id, () => {
       feed.end();

@@ -8,7 +8,7 @@ type Json = Record<string, unknown>;
 /** The OpenAPI 3.1 document, generated from the schemas of requests and responses. */
 export function openApi(routes: readonly Route[], version: string): Json {
   const schemas = new Schemas();
-  const problem = { description: 'Error', content: { 'application/problem+json': { schema: schemas.of(problemAnswer, 'output') } } };
+  const problem = { description: 'Error', content: problemContent(schemas) };
   const paths: Record<string, Json> = {};
   for (const route of routes) {
     const path = route.path.replace('*', '{key}').replaceAll(/:(\w+)/g, '{$1}');
@@ -46,6 +46,8 @@ const readHeaders = {
   ),
 };
 
+const problemContent = (schemas: Schemas) => ({ 'application/problem+json': { schema: schemas.of(problemAnswer, 'output') } });
+
 const bearer = (description: string): Json => ({ type: 'http', scheme: 'bearer', description });
 
 const securitySchemes = {
@@ -80,7 +82,7 @@ function operation({ method, path, needs, summary, params, query, body, answers 
       content:
         typeof answer === 'string'
           ? { [answer]: { schema: { type: 'string' } } }
-          : { 'application/json': { schema: schemas.of(answer, 'output') } },
+          : { 'application/json': { schema: schemas.of(answer, 'output') }, ...(Number(status) >= 400 && problemContent(schemas)) },
     },
   ]);
   return {

@@ -24,6 +24,7 @@ export class EventFeed {
   readonly #turns: ClientTurns;
   readonly #kinds: readonly string[];
   readonly #send: (events: Uint8Array) => void;
+  readonly #fail: (error: unknown) => void;
   #place: EventPlace;
   #unsubscribe = (): void => {};
   /** True until it has sent all past events, or was ended. */
@@ -34,12 +35,14 @@ export class EventFeed {
     turns: ClientTurns,
     { from, ts, kinds }: { readonly from: number; readonly ts: number; readonly kinds: readonly string[] },
     send: (events: Uint8Array) => void,
+    fail: (error: unknown) => void,
   ) {
     this.#node = node;
     this.#turns = turns;
     this.#place = { index: from, ts };
     this.#kinds = kinds;
     this.#send = send;
+    this.#fail = fail;
   }
 
   /** Sends the next part of the past and returns its approximate size. */
@@ -55,20 +58,28 @@ export class EventFeed {
     if (part.length > 0) this.#send(encodeEvents(part));
     for (const event of part) this.#place = placeAfter(this.#place, event);
     this.isBehind = part.length < past.length;
-    if (!this.isBehind)
-      this.#unsubscribe = followInTurns(this.#node, this.#turns, (events) => {
-        const wanted = this.#wanted(events);
-        if (wanted.length === 0) return 0;
-        const packed = this.#packed(events, wanted);
-        this.#send(packed);
-        return priceOfTelling(wanted.length, packed.length);
-      });
+    if (!this.isBehind) this.#unsubscribe = followInTurns(this.#node, this.#turns, (events) => this.#tell(events));
     return bytes;
   }
 
   end(): void {
     this.isBehind = false;
     this.#unsubscribe();
+  }
+
+  /** An error ends only this subscription. All nodes have the same events, so it would otherwise end them all. */
+  #tell(events: readonly ToldEvent[]): number {
+    const wanted = this.#wanted(events);
+    if (wanted.length === 0) return 0;
+    try {
+      const packed = this.#packed(events, wanted);
+      this.#send(packed);
+      return priceOfTelling(wanted.length, packed.length);
+    } catch (error) {
+      this.end();
+      this.#fail(error);
+      return wanted.length;
+    }
   }
 
   /** Packs the wanted ones of new events, once for all subscriptions that want the same. */

@@ -1,4 +1,4 @@
-import { cp, mkdir, readdir, readFile, realpath, rm, stat, statfs, symlink, writeFile } from 'node:fs/promises';
+import { access, constants, cp, mkdir, readdir, readFile, realpath, rm, stat, statfs, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { codeOf } from '../core/errors.ts';
 import { isUnreadable, patiently, readReadable, syncPath } from './files.ts';
@@ -38,6 +38,8 @@ export async function copyStore(directory: string, copy: string, { isRebuilt, is
   const guards = (await readdir(from)).filter((name) => name.startsWith('guard-'));
   const [database, snapshots] = [await filesOf(from, 'db'), await filesOf(from, snapshotsDirectory)];
   await checkRoomFor(directory, [...guards, ...database, ...(isForReading ? [] : snapshots)], dirname(copy));
+  // Otherwise the error would name the link.
+  if (isForReading && database.includes(lockFile)) await access(join(from, lockFile), constants.W_OK);
   const copyFile = (name: string): Promise<void> => copyReadable(join(from, name), join(copy, name));
   try {
     for (const name of ['db', snapshotsDirectory]) await mkdir(join(copy, name), { recursive: true, mode: 0o700 });

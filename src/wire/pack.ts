@@ -2,8 +2,8 @@ import { isNativeAccelerationEnabled, Packr } from 'msgpackr';
 import { readPlain } from './read-plain.ts';
 
 // Plain msgpack, without the record extension and shared structures. So each value can be read by itself, by any
-// release and in any language.
-const packr = new Packr({ useRecords: false, moreTypes: false, mapsAsObjects: true, int64AsType: 'number' });
+// release and in any language. Clients choose keys, and `toJSON` is one like any other.
+const packr = new Packr({ useRecords: false, moreTypes: false, useToJSON: false, mapsAsObjects: true, int64AsType: 'number' });
 
 /**
  * Encodes plain data: null, booleans, numbers, strings, bytes, arrays, and objects with string keys. The caller may

@@ -74,7 +74,7 @@ describe('api: readers of events', () => {
     const context = { header: () => undefined, by: 'reader', check() {}, signal: connection.signal, reply } as never;
     void eventRoutes(node)[0]?.handle({ params: {}, query: { from: '7' }, body: undefined }, context);
     const send = (bytes: Uint8Array): void => void overStream.push(Buffer.from(bytes).toString());
-    new EventFeed(node, eventTurns(systemTimers).of(''), { from: 7, ts: 0, kinds: [] }, send).goOn();
+    new EventFeed(node, eventTurns(systemTimers).of(''), { from: 7, ts: 0, kinds: [] }, send, () => {}).goOn();
 
     const events = [
       { kind: 'task', index: 6, task: 'task-earlier', progress: 0.1 },

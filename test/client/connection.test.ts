@@ -371,6 +371,19 @@ describe('api: stream', () => {
     expect(client.replies.filter(([id]) => id === 1)).to.have.length(1);
   });
 
+  it('closes only the stream when an event cannot be packed', async () => {
+    const cluster = new MemoryCluster();
+    const [reader, other] = [new RawClient(cluster), new RawClient(cluster)];
+    await reader.ask([7, 'sub', 0, [], 0]);
+    let isClosed = false;
+    reader.socket.on('close', () => (isClosed = true));
+
+    cluster.tell([{ kind: 'key', index: 1, key: Symbol('no data') } as never]);
+
+    expect((await other.ask([1, 'status']))[0]).to.have.length(3);
+    expect(isClosed).to.equal(true);
+  });
+
   it('tells a subscription nothing more once it is ended', async () => {
     const cluster = new MemoryCluster();
     const client = new RawClient(cluster);

@@ -163,10 +163,14 @@ export class MemoryCluster implements Surroundings {
     const entry = 'op' in command ? { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command } : command;
     const events: StateEvent[] = [];
     const result = this.state.apply(this.state.index + 1, Math.ceil(this.now()) + 1, entry, events);
+    this.tell(events);
+    return result;
+  }
+
+  tell(events: StateEvent[]): void {
     this.events.push(...events);
     this.pushed += this.#listeners.size * events.length;
     for (const listener of this.#listeners) listener(events);
-    return result;
   }
 
   /** Makes the nodes forget all earlier events. */

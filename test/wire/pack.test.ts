@@ -7,6 +7,13 @@ import { readPlain } from '../../src/wire/read-plain.ts';
 const nested = (depth: number): unknown => (depth === 0 ? 'text' : depth % 2 === 0 ? [nested(depth - 1)] : { inner: nested(depth - 1) });
 
 describe('wire: plain msgpack', () => {
+  it('takes the names of built-in methods for keys like any other', () => {
+    const names = ['toJSON', ...Object.getOwnPropertyNames(Object.prototype).filter((name) => name !== '__proto__')];
+    const value = Object.fromEntries(names.map((name) => [name, 1]));
+
+    expect(JSON.stringify(unpack(pack(value)))).to.equal(JSON.stringify(value));
+  });
+
   it('decodes all plain data, of every size', () => {
     const sizes = [0, 1, 15, 16, 31, 32, 255, 256, 65_535, 65_536];
     const data = [

@@ -44,7 +44,9 @@ const rateText = (rate: Rate): string => `${rate.count}/${durationText(rate.perM
 
 const accountsOf = ({ budget = {}, spent = {} }: Queue) =>
   Object.entries(budget).flatMap(([unit, terms]) =>
-    typeof terms === 'number' ? [] : [{ used: `${spent[unit] ?? 0} of ${terms.limit} ${unit}`, reserve: terms.reserve }],
+    typeof terms === 'number'
+      ? []
+      : [{ used: `${Object.hasOwn(spent, unit) ? spent[unit] : 0} of ${terms.limit} ${unit}`, reserve: terms.reserve }],
   );
 
 const runningText = ({ running, maxRunning }: Queue): string => `${running}${maxRunning === undefined ? '' : ` of ${maxRunning}`}`;
