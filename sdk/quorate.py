@@ -51,6 +51,12 @@ _log = logging.getLogger("quorate")
 _now = time.monotonic
 
 _FINAL = ("succeeded", "dead", "cancelled", "expired")
+# Codes of a task in a bulk submission that say nothing about the task itself, with their statuses.
+_TEMPORARY = {
+    "overloaded": 429,
+    **dict.fromkeys(("no_quorum", "no_leader", "unavailable", "raft_divergence"), 503),
+    **dict.fromkeys(("outcome_unknown", "timeout", "aborted", "session_expired", "internal"), 504),
+}
 _MAX_BODY_BYTES = 1024 * 1024
 _MAX_OUTPUT_BYTES = 64 * 1024
 _MAX_IDLE_CONNECTIONS = 32
@@ -265,14 +271,17 @@ class Client:
         query = _fields(**query, wait=f"{math.ceil(1000 * wait)}ms" if wait > 0 else None)
         target = f"{path}?{urlencode(query, quote_via=quote)}" if query else path
         key = uuid.uuid4().hex if method in ("POST", "PUT") else None
+        return self._repeat(partial(self._nodes.ask, method, target, body), key, method != "GET", wait)
+
+    def _repeat(self, ask: Callable[[float, Any], Any], key: str | None, is_write: bool, wait: float = 0) -> Any:
         end, failures, is_unsure = _now() + wait + self._timeout, 0, False
         while True:
             try:
-                return self._nodes.ask(method, target, body, wait + max(min(_ANSWER, end - _now()), 0.1), key)
+                return ask(wait + max(min(_ANSWER, end - _now()), 0.1), key)
             except QuorateError as error:
                 if not error.is_temporary:
                     raise
-                is_unsure |= method != "GET" and (error.code == "outcome_unknown" or error.status in (500, 504))
+                is_unsure |= is_write and (error.code == "outcome_unknown" or error.status in (500, 504))
                 pause = error.data.get("retryAfter", 1) if error.status == 429 else _pause(failures)
                 if _now() + pause >= end or (is_unsure and key is None):
                     if is_unsure:
@@ -285,11 +294,30 @@ class Client:
         """Returns `id` and `state`. Takes the fields of POST /v1/tasks, such as requires, after and max_attempts."""
         return self.request("POST", "/v1/tasks", _fields(type=type, payload=payload, **fields))
 
-    def submit_all(self, tasks: Iterable[dict[str, Any]]) -> list[Record]:
-        """Submits up to 1000 tasks at once. A refused one has a `code` in the answer, and no `state`."""
-        return [
-            Record(item) for item in self.request("POST", "/v1/tasks", [_fields(**task) for task in tasks])["items"]
-        ]
+    def submit_all(self, tasks: Iterable[dict[str, Any]], *, idempotency_key: str | None = None) -> list[Record]:
+        """Submits up to 1000 tasks at once. A refused one has a `code` in the answer, and no `state`.
+
+        After the error `outcome_unknown`, any of them may exist. The same call with the `idempotencyKey` in the error's
+        `data` submits the rest.
+        """
+        body, key = [_fields(**task) for task in tasks], idempotency_key or uuid.uuid4().hex
+        items: list[Record] = []
+
+        def ask(timeout: float, key: str) -> None:
+            answers = [Record(item) for item in self._nodes.ask("POST", "/v1/tasks", body, timeout, key)["items"]]
+            items[:] = [old if "state" in old else new for old, new in zip(items or answers, answers)]
+            worst = max(items, key=_status_of, default=None)
+            if worst is not None and _status_of(worst):
+                raise QuorateError(worst.code, worst.detail, _status_of(worst))
+
+        try:
+            self._repeat(ask, key, True)
+        except QuorateError as error:
+            if error.code == "outcome_unknown" or (items and not error.is_temporary):
+                raise QuorateError("outcome_unknown", error.detail, error.status, {"idempotencyKey": key}) from error
+            if not items:
+                raise
+        return items
 
     def task(self, id: str, *, wait: float = 0) -> Record:
         return self.request("GET", _path("tasks", id), wait=wait)
@@ -328,6 +356,10 @@ class Client:
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+
+def _status_of(item: Record) -> int:
+    return _TEMPORARY.get(item.get("code", ""), 0)
 
 
 def _has_ended(task: Record, end: float) -> bool:
@@ -596,6 +628,9 @@ class Worker:
         # A task that is still held when the agent is removed loses an attempt.
         while _now() < self._patience_ends + _LEAVE and not all(ctx._is_reported for ctx in list(self._held.values())):
             time.sleep(_LOOK)
+        for ctx in list(self._held.values()):
+            if ctx._has_returned and not ctx._is_reported:
+                _log.warning("no node has confirmed the end of task %s, so it may run again", ctx._task.id)
         self._has_ended = True
         self._must_beat.set()
         # Requeues what is still held. If no node takes this, the cluster marks the agent down after its ttl.
@@ -680,7 +715,11 @@ class Worker:
             self._is_drained, self._drain_ends = True, _now() + answer.drain.get("withinMs", math.inf) / 1000
 
     def _claim(self) -> None:
+        looked = _now()
         while not self._is_stopping and not self._is_drained:
+            if _now() - looked >= _POLL:
+                self._release_strays()
+                looked = _now()
             self._slot_is_free.clear()
             room, generation = self._concurrency - len(self._held), self._generation
             if room <= 0:
@@ -700,6 +739,20 @@ class Worker:
                 if claimed["fence"] not in self._held:
                     ctx = self._held[claimed["fence"]] = Context(claimed)
                     _start(self._hold, ctx)
+
+    def _release_strays(self) -> None:
+        """Returns the tasks of claims whose answer was lost with a node. They would take up slots for a whole lease."""
+        known, query = set(self._held), {"consistency": "local"}
+        with contextlib.suppress(QuorateError):
+            while True:
+                page = self._nodes.ask("GET", _path("agents", self.name, f"/tasks?{urlencode(query)}"))
+                for task in page["items"] if page.generation == self._generation else ():
+                    if task["fence"] not in known:
+                        body = {"fence": task["fence"], "begun": False}
+                        self._nodes.ask("POST", _path("tasks", task["taskId"], "/release"), body)
+                if "cursor" not in page:
+                    return
+                query["cursor"] = page.cursor
 
     def _hold(self, ctx: Context) -> None:
         """Renews the lease while the handler runs, and reports the end."""
@@ -774,14 +827,14 @@ class Worker:
             try:
                 self._nodes.ask("POST", path, body, _ANSWER, key)
                 return
-            except (TypeError, ValueError, RecursionError) as error:
-                return self._refuse(ctx, f"the result is not JSON: {error}")
             except QuorateError as error:
                 if verb == "complete" and error.status in (400, 413):
                     return self._refuse(ctx, f"the result was rejected: {error.detail}")
                 if not error.is_temporary or _now() >= end:
                     _log.warning("attempt %d of task %s doesn't count: %s", ctx.attempt, ctx._task.id, error)
                     return
+            except Exception as error:
+                return self._refuse(ctx, f"the result is not JSON: {error}")
             failures += 1
             time.sleep(_pause(failures))
             # A node whose disk is full takes no result, but keeps the task for this agent.

@@ -26,6 +26,8 @@ export async function submitInBulk(
 ): Promise<readonly SubmittedTask[]> {
   const answers: SubmittedTask[] = [];
   const failures: QuorateError[] = [];
+  if (typeof tasks?.[Symbol.iterator] !== 'function')
+    throw new QuorateError(failure('invalid_argument', 'the tasks must be an array, or another iterable that is not asynchronous'));
   const all = [...tasks];
   const rest = all.entries();
   const isAborted = (): boolean => signal?.aborted === true;

@@ -180,6 +180,46 @@ def test_a_write_whose_answer_is_lost_takes_effect_once():
     equal(refusal(Client(endpoints).delete, "gone"), "outcome_unknown")
 
 
+def spoil(nodes, suffix, change):
+    """Passes the first answer with items to a request for that path through `change`."""
+    ask, left = nodes.ask, [None]
+
+    def spoiled(method, path, *rest):
+        answer = ask(method, path, *rest)
+        if path.endswith(suffix) and answer["items"] and left:
+            left.pop()
+            return change(answer)
+        return answer
+
+    nodes.ask = spoiled
+
+
+def test_a_bulk_submission_that_is_cut_short_submits_each_task_once():
+    def cut_short(answer):
+        return {"items": [answer["items"][0], {"id": "?", "code": "outcome_unknown", "detail": "no leader"}]}
+
+    tasks, patient, hasty = [{"type": "bulk"}] * 2, Client(), Client(timeout=0)
+    spoil(patient._nodes, "/v1/tasks", cut_short)
+    equal([item.state for item in patient.submit_all(tasks)], ["pending"] * 2)
+    spoil(hasty._nodes, "/v1/tasks", cut_short)
+    try:
+        hasty.submit_all(tasks)
+    except QuorateError as error:
+        equal(error.code, "outcome_unknown")
+        client.submit_all(tasks, idempotency_key=error.data["idempotencyKey"])
+    else:
+        raise AssertionError("nothing was raised")
+    equal(len(client.request("GET", "/v1/tasks", type="bulk")["items"]), 4)
+
+
+def test_a_task_whose_claim_lost_its_answer_runs_long_before_its_lease_ends():
+    worker = Worker(name="stray")
+    worker.on("stray")(lambda task, ctx: "done")
+    spoil(worker._nodes, "/claims", lambda _: {"items": []})
+    with running(worker):
+        equal(client.wait(client.submit("stray", lease_ms=600_000, max_attempts=1).id, 40).state, "succeeded")
+
+
 def test_a_worker_reports_results_failures_progress_output_and_usage():
     worker = Worker(name="a-1", capabilities=["python"], concurrency=8, token=token("work", agents="a-*").token)
     parent = f"00-{'1' * 32}-{'2' * 16}-01"
