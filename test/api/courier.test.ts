@@ -51,6 +51,15 @@ describe('api: spans on their way to a collector', () => {
     expect(receiver.spans.map(({ name }) => name)).to.deep.equal(['recent \ufffd']);
   });
 
+  it('a batch that cannot be made is dropped and counted, and the next one is sent', async () => {
+    courier.add(() => expect.fail('a bug'), 512);
+    add('next');
+
+    await courier.stop();
+
+    expect(courier.counts).to.deep.equal({ sent: 1, dropped: 512 });
+  });
+
   it('beyond the limit they are dropped and counted, and never made, while one request hangs', async () => {
     receiver.answer = () => 'hang';
     add('first', 512);

@@ -177,3 +177,18 @@ describe('node: metrics of tasks', () => {
     expect(counts).to.have.length(101).and.include('quorate_task_run_seconds_count{type="other"} 3');
   });
 });
+
+describe('node: the span of a vote', () => {
+  it('links to the task that its subject names, and takes any other text', () => {
+    const log = new WorkLog();
+    log.submit('{a}b');
+    const spans: TraceSpan[] = [];
+    const voteOf = (id: string) => ({ id, kind: 'task-approve', subject: `task:${id}`, state: 'decided', ballots: [] }) as never;
+    const send = (source: () => readonly TraceSpan[]): void => void spans.push(...source());
+    const traces = new Traces({ shares: everything, slowMs: 1 }, { state: () => log.state, voteOf, isOld: () => false, send });
+
+    traces.onEvents(['_x', '-', '{a}b'].map((proposal) => ({ kind: 'vote', proposal, subjects: [''], ended: true, ts: 1 }) as never));
+
+    expect(spans.map(({ link }) => link !== undefined)).to.deep.equal([false, false, true]);
+  });
+});

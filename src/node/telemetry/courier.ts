@@ -141,7 +141,7 @@ export class Courier<T> {
       const last = this.#due.findIndex((parcel) => (size += parcel.size) >= this.#receiver.batchSize);
       const batch = this.#due.splice(0, last < 0 ? this.#due.length : last + 1);
       this.#dueSize -= size;
-      const failure = await this.#deliver(batch);
+      const failure = await this.#deliver(batch).catch(String);
       if (failure !== undefined) this.#drop(size, failure);
     }
   }

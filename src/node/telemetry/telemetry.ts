@@ -52,11 +52,10 @@ export class Telemetry {
 
   constructor({ traces, notify }: TelemetrySettings, parts: TelemetryParts) {
     const { replica, clusterId, version, sign, clock, logger } = parts;
-    const { events, id } = replica;
     this.#parts = parts;
     this.#sampling = traces;
     this.#metrics = new TaskMetrics(parts.queueStats, clock.unixMs());
-    events.subscribe((batch) => this.#metrics.onEvents(batch));
+    this.#tell(this.#metrics);
     const keepMs = sendingMs + 2 * parts.electionTimeoutMs;
     const leader = () => (replica.raft.role === 'leader' ? 'self' : replica.raft.leader === undefined ? 'none' : 'other');
     const ports: CourierPorts = { leader, keepMs, clock, logger };
@@ -71,14 +70,25 @@ export class Telemetry {
       // Nothing names the node, so that the spans of a second leader equal those of the first.
       const resource = { 'service.name': 'quorate', 'service.version': version, 'quorate.cluster.id': clusterId, ...traces.resource };
       const spans = (this.#spans = new Courier(collectorOf({ ...traces, resource }), ports));
-      const maker = new Traces(traces, { ...sources, send: (source, count) => spans.add(source, count) });
-      events.subscribe((batch) => maker.onEvents(batch));
+      this.#tell(new Traces(traces, { ...sources, send: (source, count) => spans.add(source, count) }));
     }
     if (notify !== undefined) {
-      const notices = (this.#notices = new Courier(webhookOf(notify, { cluster: clusterId, node: id, sign, clock }), ports));
-      const finder = (this.#notifications = new Notifications({ ...sources, clock, send: (notice) => notices.add(notice, 1) }));
-      events.subscribe((batch) => finder.onEvents(batch));
+      const notices = (this.#notices = new Courier(webhookOf(notify, { cluster: clusterId, node: replica.id, sign, clock }), ports));
+      this.#notifications = new Notifications({ ...sources, clock, send: (notice) => notices.add(notice, 1) });
+      this.#tell(this.#notifications);
     }
+  }
+
+  /** A bug in a mere observer must not end the node, because all nodes get the same events. */
+  #tell(observer: Pick<Traces, 'onEvents'>): void {
+    const { replica, logger } = this.#parts;
+    replica.events.subscribe((batch) => {
+      try {
+        observer.onEvents(batch);
+      } catch (error) {
+        logger.error({ err: error }, 'some events are missing in metrics, traces or notifications');
+      }
+    });
   }
 
   /** Gives a task the context of its attempt. Without traces it keeps the submitter's, because no span lies between. */

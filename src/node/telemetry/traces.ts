@@ -1,4 +1,4 @@
-import { taskId, type TaskId } from '../../core/ids.ts';
+import { isTaskId, taskId, type TaskId } from '../../core/ids.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { EventGap, NodeEvent } from '../../replica/event-log.ts';
 import type { ClusterState } from '../../state/state.ts';
@@ -164,8 +164,8 @@ export class Traces {
   }
 
   #decisionSpan({ id, kind, subject, state, outcome, ballots, quorum, n }: VoteView, startTs: number, endTs: number): TraceSpan {
-    const approved = kind === 'task-approve' ? /^task:([\w.:@-]{1,128})$/.exec(subject)?.[1] : undefined;
-    const task = approved === undefined ? undefined : this.#parts.state().tasks.get(taskId(approved));
+    const approved = kind === 'task-approve' ? (/^task:(.+)$/.exec(subject)?.[1] ?? '') : '';
+    const task = isTaskId(approved) ? this.#parts.state().tasks.get(taskId(approved)) : undefined;
     const error = state === 'decided' ? undefined : outcome;
     const attributes = {
       'quorate.vote.id': id,
