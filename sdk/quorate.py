@@ -39,6 +39,7 @@ import ssl
 import threading
 import time
 import uuid
+from collections import deque
 from collections.abc import Awaitable, Iterable, Iterator, Sequence
 from concurrent.futures import CancelledError, ThreadPoolExecutor
 from functools import partial
@@ -91,6 +92,10 @@ class QuorateError(Exception):
     def is_temporary(self) -> bool:
         """True if the error says nothing about the request itself."""
         return self.status >= 500 or self.status in (0, 408, 429) or self.code == "session_expired"
+
+    @property
+    def _is_unsure(self) -> bool:
+        return self.code == "outcome_unknown" or self.status in (500, 504)
 
 
 class Fatal(Exception):
@@ -281,7 +286,7 @@ class Client:
             except QuorateError as error:
                 if not error.is_temporary:
                     raise
-                is_unsure |= is_write and (error.code == "outcome_unknown" or error.status in (500, 504))
+                is_unsure |= is_write and error._is_unsure
                 pause = error.data.get("retryAfter", 1) if error.status == 429 else _pause(failures)
                 if _now() + pause >= end or (is_unsure and key is None):
                     if is_unsure:
@@ -302,19 +307,28 @@ class Client:
         """
         body, key = [_fields(**task) for task in tasks], idempotency_key or uuid.uuid4().hex
         items: list[Record] = []
+        # An earlier call with this key may have taken effect.
+        is_unsure = idempotency_key is not None
 
         def ask(timeout: float, key: str) -> None:
-            answers = [Record(item) for item in self._nodes.ask("POST", "/v1/tasks", body, timeout, key)["items"]]
-            items[:] = [old if "state" in old else new for old, new in zip(items or answers, answers)]
-            worst = max(items, key=_status_of, default=None)
-            if worst is not None and _status_of(worst):
-                raise QuorateError(worst.code, worst.detail, _status_of(worst))
+            nonlocal is_unsure
+            try:
+                answers = self._nodes.ask("POST", "/v1/tasks", body, timeout, key)["items"]
+                items[:] = [Record(old if "state" in old else new) for old, new in zip(items or answers, answers)]
+                worst = max(items, key=_status_of, default=Record())
+                # A full queue is a refusal, unless an earlier try may have got the task in.
+                if _status_of(worst) > (0 if is_unsure else 429):
+                    raise QuorateError(worst.code, worst.detail, _status_of(worst))
+            except QuorateError as error:
+                is_unsure |= error._is_unsure
+                raise
 
         try:
             self._repeat(ask, key, True)
         except QuorateError as error:
-            if error.code == "outcome_unknown" or (items and not error.is_temporary):
-                raise QuorateError("outcome_unknown", error.detail, error.status, {"idempotencyKey": key}) from error
+            error.data["idempotencyKey"] = key
+            if is_unsure and (items or error.is_temporary):
+                raise QuorateError("outcome_unknown", error.detail, error.status, error.data) from error
             if not items:
                 raise
         return items
@@ -537,6 +551,8 @@ class Worker:
         self._generation, self._interval = 0, 1.0
         # By fence, because a task may come again while its earlier attempt is still ending.
         self._held: dict[int, Context] = {}
+        # The last attempts whose end no node has confirmed. They have begun, so they are no strays.
+        self._unconfirmed: deque[int] = deque(maxlen=concurrency + 1024)
         self._slot_is_free, self._must_beat = threading.Event(), threading.Event()
         self._has_run = self._is_stopping = self._is_drained = self._has_ended = False
         self._drain_ends = self._patience_ends = math.inf
@@ -656,6 +672,8 @@ class Worker:
                     raise
                 if failures == 6:
                     _log.warning("agent %s waits for the cluster: %s", self.name, error)
+                if rest == "/claims" and error._is_unsure:
+                    self._release_strays()
             failures += 1
             time.sleep(_pause(failures))
         return None
@@ -742,7 +760,7 @@ class Worker:
 
     def _release_strays(self) -> None:
         """Returns the tasks of claims whose answer was lost with a node. They would take up slots for a whole lease."""
-        known, query = set(self._held), {"consistency": "local"}
+        known, query = {*list(self._held), *self._unconfirmed.copy()}, {"consistency": "local"}
         with contextlib.suppress(QuorateError):
             while True:
                 page = self._nodes.ask("GET", _path("agents", self.name, f"/tasks?{urlencode(query)}"))
@@ -832,6 +850,7 @@ class Worker:
                     return self._refuse(ctx, f"the result was rejected: {error.detail}")
                 if not error.is_temporary or _now() >= end:
                     _log.warning("attempt %d of task %s doesn't count: %s", ctx.attempt, ctx._task.id, error)
+                    self._unconfirmed.append(ctx.fence)
                     return
             except Exception as error:
                 return self._refuse(ctx, f"the result is not JSON: {error}")

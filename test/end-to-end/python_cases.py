@@ -220,6 +220,30 @@ def test_a_task_whose_claim_lost_its_answer_runs_long_before_its_lease_ends():
         equal(client.wait(client.submit("stray", lease_ms=600_000, max_attempts=1).id, 40).state, "succeeded")
 
 
+def test_a_task_whose_result_no_node_took_is_not_returned_as_untouched():
+    worker, runs = Worker(name="unheard"), []
+    worker.on("unheard")(lambda task, ctx: runs.append(task.id))
+    ask = worker._nodes.ask
+
+    def refuse_results(method, path, *rest):
+        if path.endswith("/complete"):
+            raise QuorateError("forbidden", "not now", 403)
+        return ask(method, path, *rest)
+
+    worker._nodes.ask = refuse_results
+    with running(worker):
+        id = client.submit("unheard", lease_ms=600_000).id
+        until(lambda: runs and not worker._held)
+        worker._release_strays()
+        equal((client.task(id).state, runs), ("running", [id]))
+
+
+def test_a_full_queue_refuses_the_rest_of_a_bulk_submission_at_once():
+    client.request("PUT", "/v1/queues/narrow", {"maxWaiting": 1})
+    items = Client(timeout=600).submit_all([{"type": "narrow", "queue": "narrow"}] * 2)
+    equal([item.get("code") for item in items], [None, "overloaded"])
+
+
 def test_a_worker_reports_results_failures_progress_output_and_usage():
     worker = Worker(name="a-1", capabilities=["python"], concurrency=8, token=token("work", agents="a-*").token)
     parent = f"00-{'1' * 32}-{'2' * 16}-01"
