@@ -185,7 +185,8 @@ function endBadly(error: Error, end: Ending, logger: ReturnType<typeof createLog
   const reason = restarts.get(codeOf(error));
   if (reason !== undefined) return end.stop(reason);
   logger.fatal({ err: error }, 'the node cannot continue');
-  return end.fail(new CliError(exitCodes.error, error.message, 'see the log above, then restart the node', { cause: error }));
+  const first = codeOf(error) === 'full' ? 'free the disk' : 'see the log above';
+  return end.fail(new CliError(exitCodes.error, error.message, `${first}, then restart the node`, { cause: error }));
 }
 
 async function serveClients(

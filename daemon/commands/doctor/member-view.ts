@@ -63,7 +63,9 @@ export const viewsOf = (
     asked.members.map(async ({ nodeId, name, http, voter, spare, labels }) => {
       const isMember = (status: Status | undefined): boolean => status?.nodeId === nodeId && status.clusterId === asked.clusterId;
       const way = wayTo({ voter }, session);
-      const found = nodeId === asked.nodeId ? asked : await askStatus(http, way);
+      const there = await askStatus(http, way);
+      // The node that was asked has answered already, but its address in the log may be another node's.
+      const found = nodeId === asked.nodeId && (there === undefined || isMember(there)) ? asked : there;
       if (found !== undefined && isMember(found)) {
         const hasForgotten = found.role === 'leader' && !found.members.some((one) => one.nodeId === asked.nodeId);
         const misplaced = `${name} leads a cluster of its own, without ${asked.name}: it started from scratch on an empty disk`;

@@ -185,9 +185,11 @@ describe('daemon: health of a cluster', () => {
 
     const checks = healthChecks(asked, seen);
     expect(failed(checks)).to.deep.equal(['addresses']);
-    expect(checks.find(({ name }) => name === 'addresses')?.detail).to.equal(
-      `node-2 answers at http://new, but the cluster looks for it at ${http}; at the address of node-3 (${http}) answers node-3 of cluster copy`,
-    );
+    expect(checks.find(({ name }) => name === 'addresses')?.detail.split('; ')).to.deep.equal([
+      `at the address of node-1 (${http}) answers node-3 of cluster copy`,
+      `node-2 answers at http://new, but the cluster looks for it at ${http}`,
+      `at the address of node-3 (${http}) answers node-3 of cluster copy`,
+    ]);
     expect(setupChecks(seen).at(-1)?.ok).to.equal(false);
   });
 
