@@ -307,18 +307,20 @@ class Client:
         """
         body, key = [_fields(**task) for task in tasks], idempotency_key or uuid.uuid4().hex
         items: list[Record] = []
-        # An earlier call with this key may have taken effect.
-        is_unsure = idempotency_key is not None
+        is_unsure, pause, is_ordered = False, 0.5, any(task.get("inOrder") for task in body)
 
         def ask(timeout: float, key: str) -> None:
-            nonlocal is_unsure
+            nonlocal is_unsure, pause
             try:
-                answers = self._nodes.ask("POST", "/v1/tasks", body, timeout, key)["items"]
+                # With too little time, a last try would put a clear answer in doubt.
+                answers = self._nodes.ask("POST", "/v1/tasks", body, _ANSWER if items else timeout, key)["items"]
+                has_gained = any("state" in new and "state" not in old for old, new in zip(items, answers))
+                pause = 1 if has_gained else 2 * pause
                 items[:] = [Record(old if "state" in old else new) for old, new in zip(items or answers, answers)]
                 worst = max(items, key=_status_of, default=Record())
-                # A full queue is a refusal, unless an earlier try may have got the task in.
-                if _status_of(worst) > (0 if is_unsure else 429):
-                    raise QuorateError(worst.code, worst.detail, _status_of(worst))
+                # A queue may have taken a later task. A repeat would hide that it has overtaken those before it.
+                if _status_of(worst) > (429 if is_ordered and not is_unsure else 0):
+                    raise QuorateError(worst.code, worst.detail, _status_of(worst), {"retryAfter": pause})
             except QuorateError as error:
                 is_unsure |= error._is_unsure
                 raise

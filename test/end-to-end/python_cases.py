@@ -238,9 +238,16 @@ def test_a_task_whose_result_no_node_took_is_not_returned_as_untouched():
         equal((client.task(id).state, runs), ("running", [id]))
 
 
-def test_a_full_queue_refuses_the_rest_of_a_bulk_submission_at_once():
+def test_a_bulk_submission_waits_for_room_in_its_queue():
+    client.request("PUT", "/v1/queues/slow", {"intake": {"count": 2, "perMs": 500}})
+    items = Client(timeout=40).submit_all([{"type": "slow", "queue": "slow"}] * 4)
+    equal([item.state for item in items], ["pending"] * 4)
+
+
+def test_a_full_queue_refuses_the_rest_of_an_ordered_bulk_submission_at_once():
     client.request("PUT", "/v1/queues/narrow", {"maxWaiting": 1})
-    items = Client(timeout=600).submit_all([{"type": "narrow", "queue": "narrow"}] * 2)
+    task = {"type": "narrow", "queue": "narrow", "key": "narrow", "in_order": True}
+    items = Client(timeout=600).submit_all([task] * 2, idempotency_key="narrow")
     equal([item.get("code") for item in items], [None, "overloaded"])
 
 
