@@ -57,23 +57,25 @@ export interface Answer {
 export const viewsOf = (
   asked: Status,
   session: Pick<Session, 'at' | 'atLearner'>,
-  answers: readonly Answer[] = [],
+  answers?: readonly Answer[],
 ): Promise<readonly MemberView[]> =>
   Promise.all(
     asked.members.map(async ({ nodeId, name, http, voter, spare, labels }) => {
       const isMember = (status: Status | undefined): boolean => status?.nodeId === nodeId && status.clusterId === asked.clusterId;
       const way = wayTo({ voter }, session);
-      const there = await askStatus(http, way);
-      // The node that was asked has answered already, but its address in the log may be another node's.
-      const found = nodeId === asked.nodeId && (there === undefined || isMember(there)) ? asked : there;
+      const isAsked = nodeId === asked.nodeId;
+      // The node that was asked has answered already. But `doctor` also checks that its address is not another node's.
+      const found = isAsked && answers === undefined ? asked : await askStatus(http, way);
+      const stranger =
+        found && !isMember(found) ? `at the address of ${name} (${http}) answers ${found.name} of cluster ${found.clusterId}` : undefined;
+      if (isAsked) return { nodeId, name, http, voter, spare, labels, status: asked, ...(stranger && { misplaced: stranger }) };
       if (found !== undefined && isMember(found)) {
         const hasForgotten = found.role === 'leader' && !found.members.some((one) => one.nodeId === asked.nodeId);
         const misplaced = `${name} leads a cluster of its own, without ${asked.name}: it started from scratch on an empty disk`;
         if (!hasForgotten || found.commitIndex > asked.commitIndex) return { nodeId, name, http, voter, spare, labels, status: found };
         return { nodeId, name, http, voter, spare, labels, status: undefined, misplaced };
       }
-      const elsewhere = answers.find(({ status }) => isMember(status));
-      const stranger = found && `at the address of ${name} (${http}) answers ${found.name} of cluster ${found.clusterId}`;
+      const elsewhere = answers?.find(({ status }) => isMember(status));
       const misplaced = elsewhere === undefined ? stranger : `${name} answers at ${elsewhere.url}, but the cluster looks for it at ${http}`;
       const refusal = misplaced === undefined ? await refusalOf(http, way) : undefined;
       const wantsToken = !voter && refusal?.status === 401;

@@ -191,6 +191,7 @@ describe('daemon: health of a cluster', () => {
       `at the address of node-3 (${http}) answers node-3 of cluster copy`,
     ]);
     expect(setupChecks(seen).at(-1)?.ok).to.equal(false);
+    expect(seen[0]?.status).to.equal(asked);
   });
 
   it('notices a member that started from scratch on an empty disk and leads alone', async () => {
