@@ -47,8 +47,9 @@ export async function whyNoWork(ask: Asker, agent: AgentStanding, types: readonl
   return commonest.map(([why, count]) => `${count} × ${why}`).join('; ') || 'nothing waits';
 }
 
+/** An item that its cell has refused may have no id. */
 const submittedSchema = z.object({
-  items: z.array(z.object({ id: z.string(), state: z.string().optional(), code: z.string().optional(), detail: z.string().optional() })),
+  items: z.array(z.object({ id: z.string(), state: z.string(), code: z.string(), detail: z.string() }).partial()),
 });
 
 /** Submits tasks for any agent, or for the caller's swarm if its token is only for that. */
@@ -85,7 +86,8 @@ export const submitWorkTool = mcpTool({
   async run({ items: tasks }, call) {
     const items = await submitAll(tasks, call);
     const refused = items.filter(({ state }) => state === undefined);
-    const flaw = refused.length === 0 ? '' : ` ${refused.length} refused, such as ${refused[0]?.id}: ${refused[0]?.detail}.`;
+    const [first] = refused;
+    const flaw = first ? ` ${refused.length} refused, such as ${first.id ?? `item ${items.indexOf(first) + 1}`}: ${first.detail}.` : '';
     const text = `Submitted ${counted(items.length - refused.length, 'piece')} of work.${flaw}`;
     return { text, data: { items }, next: 'wait for a result, or take_work' };
   },
