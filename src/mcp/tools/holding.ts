@@ -118,9 +118,10 @@ export const reportTool = mcpTool({
     const body = { fence: held.fence, progress, ...report };
     const { leaseMs, cancelRequested } = await ask.send(leaseSchema, 'POST', `${workPath(work)}/heartbeat`, body);
     const { budget, spent } = (await ask.get(budgetSchema, `/v1/queues/${segment(held.queue)}`).catch(unless('forbidden'))) ?? {};
+    const used = new Map(Object.entries(spent ?? {}));
     const left = Object.entries(budget ?? {}).flatMap(([unit, amounts]) => {
       const { data } = z.object({ limit: z.number() }).safeParse(amounts);
-      return data === undefined ? [] : [[unit, Math.max(0, data.limit - (new Map(Object.entries(spent ?? {})).get(unit) ?? 0))]];
+      return data === undefined ? [] : [[unit, Math.max(0, data.limit - (used.get(unit) ?? 0))]];
     });
     return {
       text: cancelRequested ? `Work ${work} was cancelled. Stop working on it.` : `Noted. Work ${work} is still yours.`,
