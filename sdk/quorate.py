@@ -307,22 +307,23 @@ class Client:
         """
         body, key = [_fields(**task) for task in tasks], idempotency_key or uuid.uuid4().hex
         items: list[Record] = []
-        is_unsure, pause, is_ordered = False, 0.5, any(task.get("inOrder") for task in body)
+        is_unsure, is_ordered = False, any(task.get("inOrder") for task in body)
 
         def ask(timeout: float, key: str) -> None:
-            nonlocal is_unsure, pause
+            nonlocal is_unsure
             try:
                 # With too little time, a last try would put a clear answer in doubt.
                 answers = self._nodes.ask("POST", "/v1/tasks", body, _ANSWER if items else timeout, key)["items"]
-                has_gained = any("state" in new and "state" not in old for old, new in zip(items, answers))
-                pause = 1 if has_gained else 2 * pause
                 items[:] = [Record(old if "state" in old else new) for old, new in zip(items or answers, answers)]
                 worst = max(items, key=_status_of, default=Record())
                 # A queue may have taken a later task. A repeat would hide that it has overtaken those before it.
                 if _status_of(worst) > (429 if is_ordered and not is_unsure else 0):
-                    raise QuorateError(worst.code, worst.detail, _status_of(worst), {"retryAfter": pause})
+                    raise QuorateError(worst.code, worst.detail, _status_of(worst))
             except QuorateError as error:
                 is_unsure |= error._is_unsure
+                # A full queue asks for a pause that is longer than the whole call may take.
+                if error.status == 429 and not is_ordered:
+                    error.data["retryAfter"] = min(error.data.get("retryAfter", 2), 2)
                 raise
 
         try:

@@ -244,6 +244,22 @@ def test_a_bulk_submission_waits_for_room_in_its_queue():
     equal([item.state for item in items], ["pending"] * 4)
 
 
+def test_a_bulk_submission_waits_for_a_queue_that_is_full_from_the_start():
+    client.request("PUT", "/v1/queues/full", {"maxWaiting": 1})
+    first, patient = client.submit("full", queue="full"), Client(timeout=25)
+    ask = patient._nodes.ask
+
+    def make_room_after_a_refusal(*args):
+        try:
+            return ask(*args)
+        except QuorateError:
+            refusal(client.cancel, first.id)
+            raise
+
+    patient._nodes.ask = make_room_after_a_refusal
+    equal(patient.submit_all([{"type": "full", "queue": "full"}])[0].state, "pending")
+
+
 def test_a_full_queue_refuses_the_rest_of_an_ordered_bulk_submission_at_once():
     client.request("PUT", "/v1/queues/narrow", {"maxWaiting": 1})
     task = {"type": "narrow", "queue": "narrow", "key": "narrow", "in_order": True}
