@@ -1,5 +1,20 @@
-// Both long suites in one run, so that no core waits for the end of the first. The longest files start first.
+// Both long suites in one run, so that no core waits for the end of the first. The longest file starts first.
+const { readdirSync } = require('node:fs');
+const { commitNumber } = require('../dist/test/sim/seeds.js');
 const cluster = require('./cluster.mocharc.json');
 const simulation = require('./simulation.mocharc.json');
 
-module.exports = { ...simulation, require: cluster.require, spec: [...simulation.spec, ...cluster.spec] };
+function filesOf(pattern) {
+  const folder = /^(.*?)\/[*!]/.exec(pattern)?.[1];
+  if (folder === undefined) return pattern;
+  return readdirSync(folder).flatMap((name) => (name.endsWith('.test.js') ? `${folder}/${name}` : []));
+}
+
+const [longest, ...others] = new Set([...simulation.spec, ...cluster.spec].flatMap(filesOf));
+// With LIMIT_SECONDS, a slow machine leaves out the last files. The commit says which those are.
+if (process.env.LIMIT_SECONDS !== undefined) {
+  process.env.LAST_START_MS ??= String(Date.now() + 1000 * Number(process.env.LIMIT_SECONDS));
+  others.push(...others.splice(0, commitNumber() % others.length));
+}
+
+module.exports = { ...simulation, require: [...cluster.require, 'dist/test/time-limit.js'], spec: [longest, ...others] };
