@@ -299,15 +299,19 @@ class Client:
         """Returns `id` and `state`. Takes the fields of POST /v1/tasks, such as requires, after and max_attempts."""
         return self.request("POST", "/v1/tasks", _fields(type=type, payload=payload, **fields))
 
-    def submit_all(self, tasks: Iterable[dict[str, Any]], *, idempotency_key: str | None = None) -> list[Record]:
+    def submit_all(
+        self, tasks: Iterable[dict[str, Any]], *, idempotency_key: str | None = None, resume: QuorateError | None = None
+    ) -> list[Record]:
         """Submits up to 1000 tasks at once. A refused one has a `code` in the answer, and no `state`.
 
-        After the error `outcome_unknown`, any of them may exist. The same call with the `idempotencyKey` in the error's
-        `data` submits the rest.
+        After the error `outcome_unknown`, any of them may exist. The same call with that error as `resume` submits the
+        rest. It raises `outcome_unknown` again rather than call a task refused that the first call may still create.
         """
-        body, key = [_fields(**task) for task in tasks], idempotency_key or uuid.uuid4().hex
+        body = [_fields(**task) for task in tasks]
+        key = resume.data["idempotencyKey"] if resume else idempotency_key or uuid.uuid4().hex
         items: list[Record] = []
-        is_unsure, is_ordered = False, any(task.get("inOrder") for task in body)
+        is_unsure = resume is not None and resume.code == "outcome_unknown"
+        is_ordered = any(task.get("inOrder") for task in body)
 
         def ask(timeout: float, key: str) -> None:
             nonlocal is_unsure

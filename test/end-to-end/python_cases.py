@@ -206,10 +206,18 @@ def test_a_bulk_submission_that_is_cut_short_submits_each_task_once():
         hasty.submit_all(tasks)
     except QuorateError as error:
         equal(error.code, "outcome_unknown")
-        client.submit_all(tasks, idempotency_key=error.data["idempotencyKey"])
+        client.submit_all(tasks, resume=error)
     else:
         raise AssertionError("nothing was raised")
     equal(len(client.request("GET", "/v1/tasks", type="bulk")["items"]), 4)
+
+
+def test_a_resumed_bulk_submission_calls_no_task_refused_that_may_still_be_created():
+    client.request("PUT", "/v1/queues/doubt", {"maxWaiting": 1})
+    tasks = [{"type": "doubt", "queue": "doubt"}] * 2
+    unknown = QuorateError("outcome_unknown", "no answer", 503, {"idempotencyKey": "doubt"})
+    equal(refusal(lambda: Client(timeout=3).submit_all(tasks, resume=unknown)), "outcome_unknown")
+    equal(len(client.request("GET", "/v1/tasks", type="doubt")["items"]), 1)
 
 
 def test_a_task_whose_claim_lost_its_answer_runs_long_before_its_lease_ends():
