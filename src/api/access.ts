@@ -45,7 +45,7 @@ export function browserGuard(
     if (host !== undefined && host.length > maxHostLength)
       return problem(421, 'foreign_host', 'the header Host is longer than a host name');
     const own = host === undefined ? undefined : urlOf(`${socket instanceof TLSSocket ? 'https' : 'http'}://${host}`);
-    if (host !== undefined && (own === undefined || !isKnown(own.hostname)))
+    if (host !== undefined && (own === undefined || host.includes('@') || !isKnown(own.hostname)))
       return problem(
         421,
         'foreign_host',

@@ -17,6 +17,7 @@ describe('api: the guard for browsers', () => {
     ['an allowed name', { host: 'quorate.example' }, undefined],
     ['a name that was rebound to this node', { host: 'evil.example:7401' }, 421],
     ['a host that is too long to parse', { host: `${'a'.repeat(16_000)}@localhost` }, 421],
+    ['a host with a user name', { host: 'evil.example@127.0.0.1' }, 421],
     ['a host that is none', { host: 'a b' }, 421],
     ["the node's own page", { host: 'localhost:7401', origin: 'http://localhost:7401' }, undefined],
     ["the node's own page at the default port", { host: 'localhost:80', origin: 'http://localhost' }, undefined],
