@@ -391,8 +391,10 @@ export class ClientConnection {
   }
 
   #beat({ agent, generation, report }: Beat): Promise<BeatAnswer> {
+    // In this order, so that an agent that is new here isn't called for a second heartbeat.
+    const answer = this.#node.heartbeat(agent, generation, report, { hasRoom: this.#replies.hasRoom });
     this.#speaksFor(agent, generation);
-    return this.#node.heartbeat(agent, generation, report, { hasRoom: this.#replies.hasRoom });
+    return answer;
   }
 
   /** A broadcast to all agents of one client may be more than it may leave unread. */

@@ -357,8 +357,8 @@ export class Assembly {
       isHere: (agent) => {
         const known = replica.state.registry.get(agent);
         if (known === undefined || known.state === 'down') return false;
-        // Until an agent is first heard, it belongs to the node where it registered.
-        const by = liveness.sign(known)?.by;
+        // Until an agent's first heartbeat, it belongs to the node where it registered.
+        const by = liveness.sign(known)?.heartbeat?.by;
         return by === undefined ? known.node === this.#options.name : by === id;
       },
       tokenOf: (agent) => replica.state.registry.get(agent)?.by,

@@ -172,6 +172,8 @@ export class Broadcasts {
   listen(agent: AgentId, listener: () => void): () => void {
     const listeners = this.#listeners.get(agent) ?? new Set();
     this.#listeners.set(agent, listeners.add(listener));
+    // An agent that comes from another node may only claim for a while. Its messages follow its heartbeat.
+    if (!this.#ports.isHere(agent)) listener();
     return () => {
       listeners.delete(listener);
       if (listeners.size === 0) this.#listeners.delete(agent);

@@ -15,6 +15,8 @@ export interface SignOfLife {
    * The node that heard it. Undefined if the source is the log, or a new leader that restarts every agent's timeout.
    */
   readonly by?: NodeId | undefined;
+  /** Its last heartbeat, whose node keeps its messages. Claims and renewals may go to other nodes, and fetch none. */
+  readonly heartbeat?: { readonly by: NodeId; readonly atMs: number } | undefined;
   /** The agent's last report about itself, and its time. */
   readonly said?: { readonly report: Report; readonly atMs: number } | undefined;
 }
@@ -68,6 +70,14 @@ const calmEachMs = 5000;
 export const heartbeatMsOf = (ttlMs: number): number => Math.floor(ttlMs / 2);
 const suspectAfterMs = (ttlMs: number): number => heartbeatMsOf(ttlMs) * 1.25;
 
+const later = <T extends { readonly atMs: number }>(a: T | undefined, b: T | undefined): T | undefined =>
+  (a?.atMs ?? Number.NEGATIVE_INFINITY) >= (b?.atMs ?? Number.NEGATIVE_INFINITY) ? a : b;
+
+/** The sign of life of a heartbeat that arrived at the node `by`. */
+export function heartbeatSign(by: NodeId, atMs: number, report?: Report): SignOfLife {
+  return { atMs, by, heartbeat: { by, atMs }, said: report && { report, atMs } };
+}
+
 /**
  * When each agent was last heard, by which node, and its last report. The data comes from this node's requests and from
  * gossip, and is lost on a restart. The leader uses its own copy to propose that an agent is down; every node uses its
@@ -113,10 +123,10 @@ export class Liveness {
       this.#seen.set(agent, { ...sign, generation, listenedMs });
     } else if (seen.generation === generation) {
       const newest = sign.atMs >= seen.atMs ? sign : seen;
-      const said = (sign.said?.atMs ?? Number.NEGATIVE_INFINITY) >= (seen.said?.atMs ?? Number.NEGATIVE_INFINITY) ? sign.said : seen.said;
+      const [said, heartbeat] = [later(sign.said, seen.said), later(sign.heartbeat, seen.heartbeat)];
       const cutMs = seen.cutMs !== undefined && newest.atMs <= seen.cutMs ? seen.cutMs : undefined;
       const latest = { atMs: newest.atMs, listenedMs: Math.max(listenedMs, seen.listenedMs), cutMs };
-      this.#seen.set(agent, { generation, ...latest, by: newest.by ?? sign.by ?? seen.by, said });
+      this.#seen.set(agent, { generation, ...latest, by: newest.by ?? sign.by ?? seen.by, said, heartbeat });
     }
   }
 

@@ -5,6 +5,7 @@ import type { ClusterState } from '../state/state.ts';
 import type { Frame } from '../wire/frames.ts';
 import type { QuestionOf, Reply, Report } from '../wire/questions.ts';
 import type { Context } from './context.ts';
+import { heartbeatSign } from './liveness.ts';
 import { inFrames } from './outbox.ts';
 
 type AliveFrame = Extract<Frame, { readonly kind: 'alive' }>;
@@ -44,7 +45,7 @@ export class Pulse {
     if (leader.id === undefined || !(leader.id === self ? leader.isServing : links.isReachable(leader.id, atMs))) return undefined;
     if (!isSame(liveness.sign(agent)?.said?.report, report)) return undefined;
     liveness.listen(atMs);
-    liveness.beat(id, generation, { atMs, by: self, said: { report, atMs } });
+    liveness.beat(id, generation, heartbeatSign(self, atMs, report));
     this.#note(self, id, generation);
     return beatReply(applier.state, id);
   }
@@ -72,7 +73,7 @@ export class Pulse {
     // A leader may tell of agents that this node doesn't know yet.
     if (from !== leader.id) budgets.charge(prices.agent * known.length + prices.item * (agents.length - known.length));
     for (const { agent, generation } of known) {
-      liveness.beat(agent, generation, { atMs: nowMs, by: node });
+      liveness.beat(agent, generation, heartbeatSign(node, nowMs));
       if (leader.isServing && from === node) this.#note(node, agent, generation);
     }
   }

@@ -55,6 +55,21 @@ describe('end to end: clients and workers', function () {
       expect(error instanceof QuorateError && error.isDefinite).to.equal(true);
     });
 
+    it('keeps the messages of an agent at the node of its heartbeats, although its claims go to another', async () => {
+      const [beats, claims, sender] = cluster.endpoints.map((endpoint) => `${endpoint}/v1`);
+      const { generation } = await client.agents.register({ id: 'split', capabilities: ['split'], swarms: ['split'] });
+      const beat = (): Promise<unknown> => served(`${beats}/agents/split/heartbeat`, posting({ generation }));
+      await beat();
+      await until('the claims to be known at the node of the heartbeats', async () => {
+        await post(`${claims}/agents/split/claims`, { generation, waitMs: 0 });
+        return (await json(`${beats}/agents/split`))?.['heardBy'] === 'node-2' || undefined;
+      });
+
+      await served(`${sender}/swarms/split/broadcast`, posting({ message: 1 }));
+
+      expect(await beat()).to.deep.include({ commands: [{ type: 'message', swarm: 'split', message: 1 }] });
+    });
+
     it('carries out every write once when its connection breaks again and again', async () => {
       const writes = Array.from({ length: 200 }, async (_, i) => {
         if (i % 20 === 0) client.reconnect();

@@ -116,6 +116,15 @@ describe('node: broadcasts to a swarm', () => {
     expect(told).to.equal(1);
   });
 
+  it('call an agent for a heartbeat as soon as it listens at another node than its own', () => {
+    const { at } = cluster(homes);
+    const called: NodeId[] = [];
+
+    for (const node of [n1, n2]) at(node).listen(a1, () => called.push(node));
+
+    expect(called).to.deep.equal([n2]);
+  });
+
   it("don't wait for a node that does not answer, and don't count its agents", () => {
     const { send, timers } = cluster(homes, [n3]);
 

@@ -71,7 +71,7 @@ export class AgentGossip {
     const toldMs = clock.monotonicMs() - ((own && gossip.saidMs(own)) ?? Number.NEGATIVE_INFINITY);
     const isDue = toldMs >= heartbeatMsOf(ttlMs) / tellingsPerInterval;
     if (!isDue && (said?.atMs !== atMs || !this.#reports.serve(self, 1, () => {}))) return;
-    const word = said && { report: said.report, ageMs: Math.max(0, Math.round(atMs - said.atMs)) };
+    const word = said && { report: said.report, ageMs: Math.max(0, Math.ceil(atMs - said.atMs)) };
     gossip.write(key, encodeAgentWord({ said: word }), { generation, role: node === nameOf(self) ? 'owner' : 'observer' });
   }
 
@@ -119,7 +119,10 @@ export class AgentGossip {
       // its full time.
       const atMs = Math.min(nowMs, gossip.saidMs(sibling) ?? nowMs);
       const said = sibling === winner && word.said !== undefined ? { report: word.said.report, atMs: atMs - word.said.ageMs } : undefined;
-      this.#parts.onBeat(id, sibling.generation, { atMs, by: sibling.dot.node, said });
+      const by = sibling.dot.node;
+      // An older report came with a claim, and its writer may have learned it from another node.
+      const heartbeat = word.said?.ageMs === 0 ? { by, atMs } : undefined;
+      this.#parts.onBeat(id, sibling.generation, { atMs, by, said, heartbeat });
     }
   }
 

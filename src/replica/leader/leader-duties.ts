@@ -18,7 +18,7 @@ import type { ClusterState } from '../../state/state.ts';
 import { fenceOf, isTerminal, maxAssignmentsPerCommand, type StoredTask, type Task } from '../../tasks/task.ts';
 import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Links } from '../links.ts';
-import type { Liveness } from '../liveness.ts';
+import { heartbeatSign, type Liveness } from '../liveness.ts';
 import { beatReply } from '../pulse.ts';
 import type { Pipeline, Proposed } from '../requests/pipeline.ts';
 import type { TaskProgress } from '../task-progress.ts';
@@ -145,11 +145,7 @@ export class LeaderDuties {
       case 'beat': {
         const refused = refusalOfAgent(question, state);
         if (refused !== undefined) return respond(refused);
-        this.#liveness.beat(question.agent, question.generation, {
-          atMs: nowMs,
-          by: from,
-          said: { report: question.report, atMs: nowMs },
-        });
+        this.#liveness.beat(question.agent, question.generation, heartbeatSign(from, nowMs, question.report));
         // The agent wants no more work. Only a command in the log can keep new tasks from it.
         if (question.report.status === 'draining' && state.registry.get(question.agent)?.state === 'up')
           this.#pipeline.add({ op: 'DrainAgent', agent: question.agent, generation: state.version < 2 ? undefined : question.generation });

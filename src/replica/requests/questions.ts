@@ -7,6 +7,7 @@ import type { Agent } from '../../registry/agent.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { Question, Reply } from '../../wire/questions.ts';
 import type { Context } from '../context.ts';
+import { heartbeatSign } from '../liveness.ts';
 import { inFrames } from '../outbox.ts';
 import { Budgets, prices } from '../../intake/budgets.ts';
 import { FairTokens } from '../../intake/fair-queue.ts';
@@ -120,8 +121,7 @@ export class Questions {
     if (agent === undefined) return undefined;
     const atMs = clock.monotonicMs();
     liveness.listen(atMs);
-    const said = question.kind === 'beat' ? { report: question.report, atMs } : undefined;
-    liveness.beat(agent.id, agent.generation, { atMs, by: id, said });
+    liveness.beat(agent.id, agent.generation, question.kind === 'beat' ? heartbeatSign(id, atMs, question.report) : { atMs, by: id });
     onHeard?.(agent);
     return agent.id;
   }

@@ -4,7 +4,7 @@ import { type AgentId, agentId, type NodeId, nodeId } from '../../../src/core/id
 import type { GossipEntry, Sibling, WriterRole } from '../../../src/gossip/entry.ts';
 import { stampMs } from '../../../src/gossip/hybrid-clock.ts';
 import { AgentGossip } from '../../../src/node/gossip/agent-gossip.ts';
-import type { SignOfLife } from '../../../src/replica/liveness.ts';
+import { heartbeatSign, type SignOfLife } from '../../../src/replica/liveness.ts';
 import type { Agent } from '../../../src/registry/agent.ts';
 import { decodeAgentWord, encodeAgentWord } from '../../../src/wire/gossip.ts';
 
@@ -129,9 +129,7 @@ describe('node: gossip about agents', () => {
 
     const signs = there.takes(here);
 
-    expect(signs).to.deep.equal([
-      { atMs: 0, by: n1, said: { report: { ...busy, latencyMs: undefined, successRate: undefined }, atMs: 0 } },
-    ]);
+    expect(signs).to.deep.equal([heartbeatSign(n1, 0, { ...busy, latencyMs: undefined, successRate: undefined })]);
   });
 
   it('is sent at once with a new report, else a few times per heartbeat interval, with the age of the report', () => {
@@ -153,7 +151,7 @@ describe('node: gossip about agents', () => {
 
     const there = new Teller(n2);
     there.nowMs = 6000;
-    expect(there.takes(teller).map(({ atMs, said: word }) => [atMs, word?.atMs])).to.deep.equal([[3000, 1001]]);
+    expect(there.takes(teller).map((sign) => [sign.atMs, sign.said?.atMs, sign.heartbeat])).to.deep.equal([[3000, 1001, undefined]]);
   });
 
   it("uses the latest contact with an agent from any node, even though the agent's own node has priority for its report", () => {
