@@ -11,10 +11,7 @@ function filesOf(pattern) {
 }
 
 const [longest, ...others] = new Set([...simulation.spec, ...cluster.spec].flatMap(filesOf));
-// With LIMIT_SECONDS, a slow machine leaves out the last files. The commit says which those are.
-if (process.env.LIMIT_SECONDS !== undefined) {
-  process.env.LAST_START_MS ??= String(Date.now() + 1000 * Number(process.env.LIMIT_SECONDS));
-  others.push(...others.splice(0, commitNumber() % others.length));
-}
+// With a time limit, a slow machine leaves out the last files. The commit says which those are.
+if (process.env.LAST_START_MS !== undefined) others.push(...others.splice(0, commitNumber() % others.length));
 
 module.exports = { ...simulation, require: [...cluster.require, 'dist/test/time-limit.js'], spec: [longest, ...others] };

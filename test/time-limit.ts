@@ -1,4 +1,4 @@
-/** Skips each file that would start after `LAST_START_MS`, and names it. See long.mocharc.cjs. */
+/** Skips each file that would start after `LAST_START_MS`, and names it. `.ci/run` sets that time. */
 export const mochaHooks: Mocha.RootHookObject = {
   beforeAll(this: Mocha.Context) {
     if (Date.now() <= Number(process.env['LAST_START_MS'] ?? Infinity)) return;
