@@ -308,9 +308,11 @@ class Client:
         rest. It raises `outcome_unknown` again rather than call a task refused that the first call may still create.
         """
         body = [_fields(**task) for task in tasks]
+        if resume is not None and not (body and "idempotencyKey" in resume.data):
+            raise ValueError("resume needs an error of submit_all, and the same tasks; an iterator may be used up")
         key = resume.data["idempotencyKey"] if resume else idempotency_key or uuid.uuid4().hex
         items: list[Record] = []
-        is_unsure = resume is not None and resume.code == "outcome_unknown"
+        is_unsure = resume is not None and resume.data.get("isUnsure", True)
         is_ordered = any(task.get("inOrder") for task in body)
 
         def ask(timeout: float, key: str) -> None:
@@ -333,7 +335,7 @@ class Client:
         try:
             self._repeat(ask, key, True)
         except QuorateError as error:
-            error.data["idempotencyKey"] = key
+            error.data.update(idempotencyKey=key, isUnsure=is_unsure)
             if is_unsure and (items or error.is_temporary):
                 raise QuorateError("outcome_unknown", error.detail, error.status, error.data) from error
             if not items:

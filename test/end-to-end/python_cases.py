@@ -218,6 +218,11 @@ def test_a_resumed_bulk_submission_calls_no_task_refused_that_may_still_be_creat
     unknown = QuorateError("outcome_unknown", "no answer", 503, {"idempotencyKey": "doubt"})
     equal(refusal(lambda: Client(timeout=3).submit_all(tasks, resume=unknown)), "outcome_unknown")
     equal(len(client.request("GET", "/v1/tasks", type="doubt")["items"]), 1)
+    try:
+        client.submit_all(iter([]), resume=unknown)
+    except ValueError:
+        return
+    raise AssertionError("an iterator that is used up was taken")
 
 
 def test_a_task_whose_claim_lost_its_answer_runs_long_before_its_lease_ends():
