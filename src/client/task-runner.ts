@@ -55,7 +55,7 @@ const progressMs = 1000;
 const reportMs = 60_000;
 const maxRetryMs = 2000;
 
-const reasons = { lost: 'the lease is lost', cancelled: 'the task was cancelled', released: 'the worker is stopping' } as const;
+const reasons = { lost: 'the lease is lost', cancelled: 'the task was cancelled', released: 'the worker stops or is drained' } as const;
 
 /**
  * The tasks that a worker holds. It runs the handlers, renews the leases and reports the results. Quick tasks come

@@ -9,7 +9,7 @@ import { eventsFromNow, type Follow } from '../../cli/cells.ts';
 
 export const withinFlag = [
   '--within <duration>',
-  'after this long, tasks that still run move to other agents, at the latest when their leases end; waits, and prints for each task whether it finished or moved',
+  'after this long, tasks that still run move to other agents, at the latest when their leases end, and at the cost of an attempt if the agent is silent; waits, and prints for each task whether it finished or moved',
   durationFrom('0', '1d'),
 ] as const;
 

@@ -64,7 +64,7 @@ export function addDlqCommands(program: Command, context: Context): void {
       });
       const { purged } = z.object({ purged: z.number() }).parse(answer);
       printer.value(answer, () => `deleted ${purged} dead tasks`);
-      if (purged === 0) printer.note('A dead task stays while another task waits for it; see `quorate dlq list`');
+      if (purged === 0) printer.note('No dead task matches, or other tasks wait for those that do; see `quorate dlq list`');
     },
   );
 }

@@ -117,7 +117,8 @@ export const agentRoutes = (node: NodeService): Route[] => [
     method: 'DELETE',
     path: '/v1/agents/:id',
     needs: 'work',
-    summary: 'Deregister an agent; its running tasks are requeued. With `generation`, only if it has not registered again since',
+    summary:
+      'Deregister an agent; its running tasks are requeued if they have attempts left. With `generation`, only if it has not registered again since',
     params: idParams,
     query: deregisterQuery,
     answers: { 200: agentChangeAnswer },
