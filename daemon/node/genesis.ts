@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { mkdir, readFile } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
@@ -86,6 +86,19 @@ const genesisSchema = z.strictObject({
     .optional(),
 });
 
+/** Checksum of the fields from which a node builds the first state. With other values it would serve another state. */
+const checksumOf = ({ stateVersion, token }: Pick<Genesis, 'stateVersion' | 'token'>): string =>
+  createHash('sha256').update(`${stateVersion} ${token}`).digest('hex').slice(0, 8);
+
+/** Makes the random id a UUID of version 8 that ends with the checksum. Ids of other forms have none. */
+function withChecksum(genesis: Genesis): Genesis {
+  const { clusterId } = genesis;
+  return { ...genesis, clusterId: `${clusterId.slice(0, 14)}8${clusterId.slice(15, 28)}${checksumOf(genesis)}` };
+}
+
+const fitsChecksum = (genesis: Genesis): boolean =>
+  !/^\w{8}-\w{4}-8\w{3}-\w{4}-\w{12}$/.test(genesis.clusterId) || genesis.clusterId.endsWith(checksumOf(genesis));
+
 /** @throws CliError with the invalid field. */
 export function parseGenesis(text: string, path: string): Genesis {
   let value: unknown;
@@ -94,7 +107,11 @@ export function parseGenesis(text: string, path: string): Genesis {
   } catch (error) {
     throw new CliError(exitCodes.error, `the genesis ${path} is not JSON: ${messageOf(error)}`, 'restore it from another node');
   }
-  const parsed = genesisSchema.safeParse(value);
+  const changed = {
+    path: ['clusterId'],
+    message: "doesn't fit stateVersion and token (to change these before the founding, choose a new id)",
+  };
+  const parsed = genesisSchema.refine(fitsChecksum, changed).safeParse(value);
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;
   throw new CliError(
@@ -203,7 +220,7 @@ export async function foundCells(
   const cells = founded.map(({ genesis, nodes }, number) => ({
     number,
     nodes,
-    genesis: of === 1 ? genesis : { ...genesis, token: first.genesis.token, cell: { number, of } },
+    genesis: withChecksum(of === 1 ? genesis : { ...genesis, token: first.genesis.token, cell: { number, of } }),
   }));
   return { cells, tokenText: first.tokenText };
 }

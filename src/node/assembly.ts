@@ -358,7 +358,8 @@ export class Assembly {
         const known = replica.state.registry.get(agent);
         if (known === undefined || known.state === 'down') return false;
         // Until an agent's first heartbeat, it belongs to the node where it registered.
-        return liveness.beatsHere(known, links, this.#ports.clock.monotonicMs()) ?? known.node === this.#options.name;
+        const by = liveness.sign(known)?.heartbeat?.by;
+        return by === undefined ? known.node === this.#options.name : by === id;
       },
       tokenOf: (agent) => replica.state.registry.get(agent)?.by,
       send: (to, frame) => this.#transmit(to, frame),

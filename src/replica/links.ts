@@ -11,8 +11,6 @@ export class Links {
   readonly #silenceMs: number;
   /** In listened time. */
   readonly #heardMs = new Map<NodeId, number>();
-  /** When each peer was heard first, or again after it was lost, by the monotonic clock. */
-  readonly #backMs = new Map<NodeId, number>();
   /** When each peer last passed on a request of a client, also in listened time. */
   readonly #askedMs = new Map<NodeId, number>();
   #listenedMs = 0;
@@ -32,7 +30,6 @@ export class Links {
   }
 
   heard(peer: NodeId, nowMs: number): void {
-    if (!this.isReachable(peer, nowMs)) this.#backMs.set(peer, nowMs);
     this.#heardMs.set(peer, this.#listened(nowMs));
   }
 
@@ -47,7 +44,6 @@ export class Links {
   lost(peer: NodeId): void {
     this.#askedMs.delete(peer);
     this.#heardMs.delete(peer);
-    this.#backMs.delete(peer);
   }
 
   /** Sets whether too few of the voters that this node hears report that they hear it. */
@@ -58,11 +54,6 @@ export class Links {
   isReachable(peer: NodeId, nowMs: number): boolean {
     const heardMs = this.#heardMs.get(peer);
     return peer === this.#self || (heardMs !== undefined && this.#listened(nowMs) - heardMs < this.#silenceMs);
-  }
-
-  /** True if the peer has been heard without a break since that time. */
-  isSteady(peer: NodeId, sinceMs: number, nowMs: number): boolean {
-    return this.isReachable(peer, nowMs) && (this.#backMs.get(peer) ?? -Infinity) <= sinceMs;
   }
 
   /**

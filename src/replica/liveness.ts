@@ -4,7 +4,6 @@ import type { Agent } from '../registry/agent.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import type { Report } from '../wire/questions.ts';
-import type { Links } from './links.ts';
 
 export type EffectiveStatus = 'available' | 'busy' | 'draining' | 'suspect' | 'down';
 
@@ -28,8 +27,6 @@ interface Seen extends SignOfLife {
   readonly listenedMs: number;
   /** When this node lost a connection of the agent; undefined if the agent was heard since. */
   readonly cutMs?: number | undefined;
-  /** When this node itself last got a heartbeat of the agent. */
-  readonly hereMs: number | undefined;
 }
 
 /** Why an agent is suspect or down. */
@@ -68,8 +65,6 @@ const shortestHeartbeatMs = 500;
  * longer than with its links.
  */
 const calmEachMs = 5000;
-/** Time in which a node that was frozen reads, and tells the others, what has waited in its sockets. */
-const backlogMs = 1000;
 
 /** An agent should send two heartbeats per time to live. It is suspect after 1.25 intervals of silence. */
 export const heartbeatMsOf = (ttlMs: number): number => Math.floor(ttlMs / 2);
@@ -124,14 +119,13 @@ export class Liveness {
   beat(agent: AgentId, generation: number, sign: SignOfLife): void {
     const seen = this.#seen.get(agent);
     const listenedMs = this.#health.listenedMs(sign.atMs);
-    const hereMs = sign.heartbeat?.by === this.#self ? sign.atMs : undefined;
     if (seen === undefined || seen.generation < generation) {
-      this.#seen.set(agent, { ...sign, generation, listenedMs, hereMs });
+      this.#seen.set(agent, { ...sign, generation, listenedMs });
     } else if (seen.generation === generation) {
       const newest = sign.atMs >= seen.atMs ? sign : seen;
       const [said, heartbeat] = [later(sign.said, seen.said), later(sign.heartbeat, seen.heartbeat)];
       const cutMs = seen.cutMs !== undefined && newest.atMs <= seen.cutMs ? seen.cutMs : undefined;
-      const latest = { atMs: newest.atMs, listenedMs: Math.max(listenedMs, seen.listenedMs), cutMs, hereMs: hereMs ?? seen.hereMs };
+      const latest = { atMs: newest.atMs, listenedMs: Math.max(listenedMs, seen.listenedMs), cutMs };
       this.#seen.set(agent, { generation, ...latest, by: newest.by ?? sign.by ?? seen.by, said, heartbeat });
     }
   }
@@ -184,15 +178,6 @@ export class Liveness {
   /** The last sign of life of the agent's current registration. */
   sign({ id, generation }: Agent): SignOfLife | undefined {
     return this.#seenOf(id, generation);
-  }
-
-  /** Whether the agent sends its heartbeats to this node. Undefined until its first one. */
-  beatsHere({ id, generation, ttlMs }: Agent, links: Pick<Links, 'isSteady'>, nowMs: number): boolean | undefined {
-    const { heartbeat, hereMs = -Infinity } = this.#seenOf(id, generation) ?? {};
-    if (heartbeat === undefined) return undefined;
-    if (heartbeat.by === this.#self) return true;
-    // A node that was frozen reports old heartbeats as new. Their agents have moved on.
-    return nowMs - hereMs < ttlMs && !links.isSteady(heartbeat.by, heartbeat.atMs - backlogMs, nowMs);
   }
 
   /** Undefined if the agent is not suspected, or if it was marked down before this node could know the reason. */

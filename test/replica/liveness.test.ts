@@ -1,7 +1,6 @@
 import { expect } from 'chai';
 import { agentId, nodeId } from '../../src/core/ids.ts';
-import { Links } from '../../src/replica/links.ts';
-import { heartbeatSign, Liveness } from '../../src/replica/liveness.ts';
+import { Liveness } from '../../src/replica/liveness.ts';
 import type { Agent } from '../../src/registry/agent.ts';
 
 const [n1, n2] = [nodeId('n1'), nodeId('n2')];
@@ -65,21 +64,6 @@ describe('node: when agents were last heard', () => {
 
     expect(liveness.sign(agent)).to.include({ atMs: 300, by: n2 });
     expect(liveness.sign(agent)?.said).to.deep.equal(said);
-  });
-
-  it("believes that an agent's heartbeats have moved, unless a node says so that has just been frozen", () => {
-    const [{ liveness }, links] = [new Listener(), new Links(n1, 500, 0)];
-    const beatsHereAfter = (fromMs: number, toMs: number): boolean | undefined => {
-      for (let nowMs = 0; nowMs <= toMs - fromMs; nowMs += tickMs) {
-        links.onTick(fromMs + nowMs);
-        if (fromMs + nowMs >= 1000) links.heard(n2, fromMs + nowMs);
-      }
-      liveness.beat(agent.id, 2, heartbeatSign(n2, toMs));
-      return liveness.beatsHere(agent, links, toMs);
-    };
-    liveness.beat(agent.id, 2, heartbeatSign(n1, 900));
-
-    expect([beatsHereAfter(0, 1100), beatsHereAfter(1100, 2100)]).to.deep.equal([true, false]);
   });
 
   it('knows who heard the agent, also if the log tells of its registration later', () => {

@@ -57,6 +57,15 @@ describe('daemon: cluster init', () => {
     }
   });
 
+  it('writes a genesis that is refused once its first state would differ from that of the other nodes', async () => {
+    const genesis = await initCluster({ nodes: 3, directory: parent, httpPort: 7401, peerPort: 7501 });
+    const reading = (change: object) => () => parseGenesis(JSON.stringify({ ...genesis, ...change }), 'genesis.json');
+
+    for (const change of [{ stateVersion: 4 }, { stateVersion: undefined }, { token: '0'.repeat(64) }, { token: undefined }])
+      expect(reading(change)).to.throw("clusterId doesn't fit stateVersion and token");
+    expect(reading({ stateVersion: 4, clusterId: 'chosen-by-hand' })).to.not.throw();
+  });
+
   it('says in the genesis whether voters are guarded only when it was asked to', async () => {
     const ports = { httpPort: 7401, peerPort: 7501 };
 
