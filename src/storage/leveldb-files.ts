@@ -24,7 +24,7 @@ type Rest = (bytes: number) => Promise<void>;
  * @throws Damage
  */
 export async function checkTables(path: string, read: (path: string) => Promise<Uint8Array> = readFile, rest?: Rest): Promise<void> {
-  for (const number of (await filesInUse(path)).tables) {
+  for (const [number, size] of (await filesInUse(path)).tables) {
     const name = fileName(number, 'ldb');
     const bytes = await unlessGone(() => patiently(`the file db/${name}`, () => read(join(path, name))));
     if (bytes === undefined) {
@@ -34,6 +34,7 @@ export async function checkTables(path: string, read: (path: string) => Promise<
     }
     const { blocks = [], found } = blocksOf(bytes);
     if (found !== undefined) throw new Damage(`the file db/${name} has ${found}`);
+    if (bytes.length !== size) throw new Damage(`the file db/${name} has ${bytes.length} bytes instead of ${size}`);
     for (const block of blocks) {
       if (!isWhole(bytes, block)) throw new Damage(`the file db/${name} has a damaged block at byte ${block.offset}`);
       await rest?.(block.size);
@@ -187,22 +188,22 @@ export function* blockRecords(block: Uint8Array): Generator<{ readonly key: Uint
   }
 }
 
-/** Numbers of the tables, and of the oldest log that is needed; 0 for none. */
+/** The sizes of the tables by their numbers, and the number of the oldest log that is needed; 0 for none. */
 interface FileList {
-  readonly tables: Set<number>;
+  readonly tables: Map<number, number>;
   log: number;
 }
 
 /** The newest MANIFEST, LevelDB's list of files. Empty if it can't be read. */
 async function filesInUse(path: string): Promise<FileList> {
-  const live: FileList = { tables: new Set(), log: 0 };
+  const live: FileList = { tables: new Map(), log: 0 };
   try {
     const current = (await readFile(join(path, 'CURRENT'), 'utf8')).trimEnd();
     if (!/^MANIFEST-\d+$/.test(current)) return live;
     for (const edit of logRecords(await readFile(join(path, current)))) applyEdit(edit, live);
     return live;
   } catch {
-    return { tables: new Set(), log: 0 };
+    return { tables: new Map(), log: 0 };
   }
 }
 
@@ -265,8 +266,7 @@ function applyEdit(edit: Uint8Array, live: FileList): void {
         break;
       case 7: // new file: level, number, size, smallest and largest key
         reader.next();
-        live.tables.add(reader.next());
-        reader.next();
+        live.tables.set(reader.next(), reader.next());
         reader.skip(reader.next());
         reader.skip(reader.next());
         break;

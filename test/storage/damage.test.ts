@@ -162,6 +162,22 @@ describe('storage: damage to the files', () => {
     expect(await refusals(sound, damages)).to.be.at.least(40);
   });
 
+  it('is found when a table is replaced by a shorter one that is intact', async () => {
+    const directory = await copyOf(sound);
+    const other = new Level(join(directory, 'other'));
+    await other.put('key', 'value');
+    await other.close();
+    // Opening moves the log into a table.
+    await other.open();
+    await other.close();
+    const tableIn = async (folder: string): Promise<string> =>
+      join(directory, folder, (await readdir(join(directory, folder))).find((name) => name.endsWith('.ldb')) ?? '');
+
+    await cp(await tableIn('other'), await tableIn('db'));
+
+    expect(await answer(directory)).to.equal(refused);
+  });
+
   it('is found, or changes nothing, whichever file is gone', async () => {
     const names = await filesIn(sound);
 
