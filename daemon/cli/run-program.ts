@@ -18,9 +18,14 @@ const lastResortMs = 12_000;
 /** After a second signal, the time that calls to the file system have left. */
 const lastCallsMs = 500;
 
+/** Under `npx`, one Ctrl-C may arrive twice within this time: from the terminal, and passed on by npm. */
+const echoMs = 300;
+let signalledMs = -Infinity;
+
 const signals = ['SIGINT', 'SIGTERM'] as const;
 
 function onSignal(signal: NodeJS.Signals): void {
+  if (performance.now() - signalledMs < echoMs) return;
   // A second signal ends the process as soon as it doesn't wait for the disk.
   if (interrupt.signal.aborted) {
     for (const each of signals) process.off(each, onSignal);
@@ -32,6 +37,7 @@ function onSignal(signal: NodeJS.Signals): void {
     return;
   }
   interrupt.abort(signal);
+  signalledMs = performance.now();
   setTimeout(kill, lastResortMs).unref();
 }
 

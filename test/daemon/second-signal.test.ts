@@ -11,7 +11,8 @@ const programOf = (job: string): string => `
   import { runProgram } from '${new URL('../../daemon/cli/run-program.js', import.meta.url).href}';
   await runProgram(({ interrupt, out }) => ({
     parseAsync() {
-      interrupt.addEventListener('abort', () => out('stopping'));
+      // An earlier signal would count as the first one.
+      interrupt.addEventListener('abort', () => setTimeout(() => out('stopping'), 400));
       const job = ${job};
       // By then the call has reached the disk.
       setTimeout(() => out('reading'), 100);
@@ -41,4 +42,18 @@ describe('a second signal', function () {
         await rm(cwd, { recursive: true });
       }
     });
+
+  it('counts as the first one if it follows at once, as when npx passes Ctrl-C on', async () => {
+    const job = `new Promise((resolve) => {
+      setInterval(() => {}, 1000);
+      interrupt.addEventListener('abort', () => {
+        process.once('SIGINT', resolve);
+        process.kill(process.pid, 'SIGINT');
+      });
+    })`;
+    const child = spawn(process.execPath, ['--input-type=module', '-e', programOf(job)]);
+    child.stdout.once('data', () => child.kill('SIGINT'));
+
+    expect(await once(child, 'exit')).to.deep.equal([0, null]);
+  });
 });
