@@ -242,7 +242,6 @@ export class Worker {
    */
   async drain({ deadlineMs = 10_000, signal }: { readonly deadlineMs?: number; readonly signal?: AbortSignal } = {}): Promise<void> {
     await Promise.all(this.#all.map((each) => each.#drain(deadlineMs, signal)));
-    this.#runner.reportUnconfirmed();
   }
 
   async #drain(deadlineMs: number, signal: AbortSignal | undefined): Promise<void> {
@@ -265,17 +264,20 @@ export class Worker {
     signal?.removeEventListener('abort', wake);
     this.#runner.giveUpAll('released');
     await this.#allEnded(this.#surroundings.now() + graceMs);
+    // Before the deregistration, which may take longer than the program has left.
+    this.#runner.reportUnconfirmed();
     this.#ended.abort();
     // Requeues at once what is still running. If another process has taken over the name, it keeps its registration. If
     // no node accepts this now, the cluster marks the agent down after its ttl.
     if (this.#generation > 0)
       await this.#client.agents.deregister(id, { generation: this.#generation, cell, timeoutMs }).catch((error: unknown) => {
-        if (!isForgotten(error) && !isTemporary(error)) this.#onError(error);
+        if (!isForgotten(error) && !isTemporary(error) && !this.#client.closed.aborted) this.#onError(error);
       });
   }
 
   /** Without its client, the worker can neither keep its tasks nor report them. */
   #abandon(): void {
+    if (this.#isLeaving) this.#runner.reportUnconfirmed();
     this.#isLeaving = true;
     this.#stopping.abort();
     this.#ended.abort();

@@ -140,6 +140,29 @@ describe('end to end: clients and workers', function () {
         return (existsSync(path) && Number(readFileSync(path, 'utf8'))) || undefined;
       });
 
+    it('ends by itself, and warns of its result, if it is stopped while no node answers', async () => {
+      const go = join(cluster.directory, 'unheard-go');
+      const child = work(
+        'unheard',
+        `read payload; echo $$ > ${join(cluster.directory, 'unheard')}; until [ -e ${go} ]; do sleep 0.05; done`,
+      );
+      let said = '';
+      child.stderr?.on('data', (data) => (said += String(data)));
+      await submit('unheard', 'unheard', { leaseMs: 600_000 });
+      await pidIn('unheard');
+      for (const node of [1, 2, 3]) process.kill(cluster.pid(node), 'SIGSTOP');
+      try {
+        writeFileSync(go, '');
+        child.kill('SIGTERM');
+
+        expect(await once(child, 'close')).to.deep.equal([0, null]);
+        expect(said).to.include('no node confirmed it before the drain ended');
+      } finally {
+        for (const node of [1, 2, 3]) process.kill(cluster.pid(node), 'SIGCONT');
+        await whole();
+      }
+    });
+
     it("completes with the command's output, and fails with the end of its stderr", async () => {
       work(
         'echo',

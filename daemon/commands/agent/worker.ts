@@ -42,11 +42,10 @@ export interface CommandWorkerOptions {
 const final: ReadonlySet<string> = new Set(['invalid_argument', 'unauthorized', 'forbidden']);
 /** Delay between attempts to register. */
 const retryMs = 1000;
-/**
- * Time that a stopping worker gives its running tasks. With the rest of the shutdown it stays below 10 s, after which
- * the worker may be killed.
- */
+/** Time that a stopping worker gives its running tasks. */
 const drainMs = 6_500;
+/** Time after which it stops waiting for nodes that don't answer. After 10 s, a container's worker may be killed. */
+const leaveMs = 9_500;
 
 /**
  * Runs a command for each task or vote. A task's payload is on stdin; stdout becomes its result. Kills the command if
@@ -82,6 +81,7 @@ export async function runCommands(options: CommandWorkerOptions, stop: AbortSign
     log(`agent ${agent.id} registered, generation ${worker.generation}`);
     const end = AbortSignal.any([stop, refused.signal]);
     if (!end.aborted) await new Promise((resolve) => end.addEventListener('abort', resolve, { once: true }));
+    setTimeout(() => client.close(), leaveMs).unref();
     await worker.drain({ deadlineMs: drainMs });
     if (!stop.aborted) refused.signal.throwIfAborted();
   } finally {
