@@ -1,6 +1,9 @@
 import { majority } from '../core/quorum.ts';
 import type { NodeId } from '../core/ids.ts';
 
+/** Time in which a node that was frozen reads, and tells the others, what has waited in its sockets. */
+const backlogMs = 1000;
+
 /**
  * Which peers this node hears. Frames of any kind count. A peer is lost when its connection closes, or after an
  * election timeout of silence. Time in which this node didn't listen, because it was paused or starved, doesn't count
@@ -11,6 +14,8 @@ export class Links {
   readonly #silenceMs: number;
   /** In listened time. */
   readonly #heardMs = new Map<NodeId, number>();
+  /** When each peer was heard first, or again after it was lost, by the monotonic clock. */
+  readonly #backMs = new Map<NodeId, number>();
   /** When each peer last passed on a request of a client, also in listened time. */
   readonly #askedMs = new Map<NodeId, number>();
   #listenedMs = 0;
@@ -30,6 +35,7 @@ export class Links {
   }
 
   heard(peer: NodeId, nowMs: number): void {
+    if (!this.isReachable(peer, nowMs)) this.#backMs.set(peer, nowMs);
     this.#heardMs.set(peer, this.#listened(nowMs));
   }
 
@@ -55,6 +61,9 @@ export class Links {
     const heardMs = this.#heardMs.get(peer);
     return peer === this.#self || (heardMs !== undefined && this.#listened(nowMs) - heardMs < this.#silenceMs);
   }
+
+  /** True if the peer came back around that time. If it was frozen, it took old requests for new ones then. */
+  readonly wasWaking = (peer: NodeId, atMs: number): boolean => Math.abs(atMs - (this.#backMs.get(peer) ?? -Infinity)) < backlogMs;
 
   /**
    * True if this node and fewer than a majority of the voters hear each other, so that nothing can be decided here.

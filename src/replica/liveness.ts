@@ -4,6 +4,7 @@ import type { Agent } from '../registry/agent.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import type { Report } from '../wire/questions.ts';
+import type { Links } from './links.ts';
 
 export type EffectiveStatus = 'available' | 'busy' | 'draining' | 'suspect' | 'down';
 
@@ -87,11 +88,13 @@ export function heartbeatSign(by: NodeId, atMs: number, report?: Report): SignOf
 export class Liveness {
   readonly #self: NodeId;
   readonly #health: LocalHealth;
+  readonly #wasWaking: Links['wasWaking'];
   readonly #seen = new Map<AgentId, Seen>();
   readonly #accusations = new Map<AgentId, Accusation>();
 
-  constructor(self: NodeId, nowMs: number) {
+  constructor(self: NodeId, nowMs: number, wasWaking: Links['wasWaking'] = () => false) {
     this.#self = self;
+    this.#wasWaking = wasWaking;
     // Counts up to half an interval of each pause as listened time. Otherwise a node that often stalls on a slow disk
     // would never detect dead agents.
     this.#health = new LocalHealth(shortestHeartbeatMs / 2, shortestHeartbeatMs, nowMs, calmEachMs);
@@ -123,7 +126,9 @@ export class Liveness {
       this.#seen.set(agent, { ...sign, generation, listenedMs });
     } else if (seen.generation === generation) {
       const newest = sign.atMs >= seen.atMs ? sign : seen;
-      const [said, heartbeat] = [later(sign.said, seen.said), later(sign.heartbeat, seen.heartbeat)];
+      // A node that was frozen reports old heartbeats as new. Their agents have moved on, perhaps to this node.
+      const isOld = seen.heartbeat?.by === this.#self && sign.heartbeat !== undefined && this.#wasWaking(sign.heartbeat.by, sign.atMs);
+      const [said, heartbeat] = [later(sign.said, seen.said), isOld ? seen.heartbeat : later(sign.heartbeat, seen.heartbeat)];
       const cutMs = seen.cutMs !== undefined && newest.atMs <= seen.cutMs ? seen.cutMs : undefined;
       const latest = { atMs: newest.atMs, listenedMs: Math.max(listenedMs, seen.listenedMs), cutMs };
       this.#seen.set(agent, { generation, ...latest, by: newest.by ?? sign.by ?? seen.by, said, heartbeat });

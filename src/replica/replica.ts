@@ -89,8 +89,8 @@ export class Replica {
     const start = { index: snapshot?.index ?? 0, term: snapshot?.term ?? 0 };
     this.id = id;
     this.guard = guard;
-    this.liveness = new Liveness(id, nowMs);
     this.links = new Links(id, electionTimeoutMs, nowMs);
+    this.liveness = new Liveness(id, nowMs, this.links.wasWaking);
     this.events = new EventLog(start.index);
     const counters = (this.counters = newCounters());
     this.#inbox = new Inbox(budgets, this.counters);

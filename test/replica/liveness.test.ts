@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { agentId, nodeId } from '../../src/core/ids.ts';
-import { Liveness } from '../../src/replica/liveness.ts';
+import { Links } from '../../src/replica/links.ts';
+import { heartbeatSign, Liveness } from '../../src/replica/liveness.ts';
 import type { Agent } from '../../src/registry/agent.ts';
 
 const [n1, n2] = [nodeId('n1'), nodeId('n2')];
@@ -64,6 +65,20 @@ describe('node: when agents were last heard', () => {
 
     expect(liveness.sign(agent)).to.include({ atMs: 300, by: n2 });
     expect(liveness.sign(agent)?.said).to.deep.equal(said);
+  });
+
+  it("believes that an agent's heartbeats have moved, unless a node says so that has just been frozen", () => {
+    const links = new Links(n1, 500, 0);
+    const liveness = new Liveness(n1, 0, links.wasWaking);
+    const nodeAfterReport = (atMs: number): unknown => {
+      liveness.beat(agent.id, 2, heartbeatSign(n2, atMs));
+      return liveness.sign(agent)?.heartbeat?.by;
+    };
+    liveness.beat(agent.id, 2, heartbeatSign(n1, 900));
+
+    links.heard(n2, 1000);
+
+    expect([nodeAfterReport(1100), nodeAfterReport(2100)]).to.deep.equal([n1, n2]);
   });
 
   it('knows who heard the agent, also if the log tells of its registration later', () => {
