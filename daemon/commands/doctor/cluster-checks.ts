@@ -67,7 +67,7 @@ function disksCheck(views: readonly MemberView[]): Check {
   return {
     name: 'disks',
     ok: short.length === 0,
-    detail: short.length === 0 ? 'all members have free disk space' : `low disk space on ${short.join(', ')}`,
+    detail: short.length === 0 ? 'all members that answer have free disk space' : `low disk space on ${short.join(', ')}`,
     next: 'delete keys, or enlarge the disk; see docs/operations.md, "When a disk fills up"',
   };
 }
@@ -238,7 +238,10 @@ export function setupChecks(views: readonly MemberView[]): readonly Check[] {
     {
       name: 'versions',
       ok: versions.size <= 1,
-      detail: versions.size <= 1 ? `all members run ${[...versions].join('')}` : `members run ${[...versions].toSorted().join(' and ')}`,
+      detail:
+        versions.size <= 1
+          ? `all members that answer run ${[...versions].join('')}`
+          : `members run ${[...versions].toSorted().join(' and ')}`,
       next: 'restart the older ones with the new version; then see `quorate upgrade status`',
     },
     {

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
+import { ApiError } from '../../cli/http.ts';
 import { jsonOf } from '../../cli/payload.ts';
 import type { Session } from '../../cli/session.ts';
 import { traceHeaders } from './task-flags.ts';
@@ -43,7 +44,9 @@ export async function submitMany(text: string, id: string, { http, printer, cont
       if (!(error instanceof CliError)) throw error;
       // The node names a field by the task's place in the batch.
       const why = error.message.replace(/^body (\d+)\.?/, (_, place) => `line ${batch[Number(place)]?.at}: `);
-      throw withStep(error, againWith(id), `${why}; ${submitted} of ${lines.length} tasks were submitted before`);
+      const isRefused = error instanceof ApiError && error.status < 500;
+      const unsure = isRefused ? '' : `, and perhaps those of lines ${batch[0]?.at} to ${batch.at(-1)?.at}`;
+      throw withStep(error, againWith(id), `${why}; ${submitted} of ${lines.length} tasks were submitted before${unsure}`);
     });
     for (const item of answerSchema.parse(answer).items) {
       if (item.code === undefined) submitted++;
