@@ -91,7 +91,7 @@ const checksumOf = ({ stateVersion, token }: Pick<Genesis, 'stateVersion' | 'tok
   createHash('sha256').update(`${stateVersion} ${token}`).digest('hex').slice(0, 8);
 
 /** Makes the random id a UUID of version 8 that ends with the checksum. Ids of other forms have none. */
-function withChecksum(genesis: Genesis): Genesis {
+export function withChecksum(genesis: Genesis): Genesis {
   const { clusterId } = genesis;
   return { ...genesis, clusterId: `${clusterId.slice(0, 14)}8${clusterId.slice(15, 28)}${checksumOf(genesis)}` };
 }

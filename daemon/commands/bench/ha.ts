@@ -10,7 +10,7 @@ import { Http, pause } from '../../cli/http.ts';
 import type { PauseFigures } from '../../cli/pauses.ts';
 import { type RegionPlan, textOfLayout } from '../../cli/regions.ts';
 import type { DevCluster } from '../../dev/dev-cluster.ts';
-import { parseGenesis } from '../../node/genesis.ts';
+import { parseGenesis, withChecksum } from '../../node/genesis.ts';
 import { BusyCores, sampleMs } from './busy-cores.ts';
 import { ChaosChecks, type Verdict } from './chaos-checks.ts';
 import { withChaosCluster } from './chaos-cluster.ts';
@@ -102,7 +102,8 @@ async function foundEarlier(directory: string, flags: readonly string[], { from,
   const text = await readFile(path, 'utf8').catch(() => {
     throw usageError(`${from ?? executable} has created no cluster`, 'name bin/quorate.js of a release that is built');
   });
-  if (from === undefined) await writeFile(path, JSON.stringify({ ...parseGenesis(text, path), stateVersion: newestStateVersion - 1 }));
+  if (from === undefined)
+    await writeFile(path, JSON.stringify(withChecksum({ ...parseGenesis(text, path), stateVersion: newestStateVersion - 1 })));
 }
 
 function stageOf(cluster: DevCluster, endpoints: readonly string[], { executable, interrupt, seconds }: HaOptions): Stage {
