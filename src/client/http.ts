@@ -3,6 +3,7 @@ import { codeOf, type Failure, failure, failureCode, type FailureCode, QuorateEr
 import { jsonOf } from './arguments.ts';
 import { type Look, NodeWatch, watchMs } from './node-watch.ts';
 import { Lane } from './lane.ts';
+import { piecesOf } from './pieces.ts';
 import type { HttpAnswer } from './secure-fetch.ts';
 import type { Surroundings } from './surroundings.ts';
 import { limit, pause } from './timers.ts';
@@ -101,6 +102,7 @@ export class Http {
   readonly #calls: Lane;
   readonly #waits: Lane;
   #current = 0;
+  #isDoubting = false;
   /** Endpoints that have begun an answer. */
   readonly #answered = new Set<string>();
   readonly #watch: NodeWatch;
@@ -156,6 +158,7 @@ export class Http {
         const mayLeave = isRepeatable && (!isLast || (worst?.status ?? 0) > 0);
         return await this.#once(endpoint, method, path, { ...init, body, isRepeatable, waitMs, mayLeave });
       } catch (error) {
+        if (init.signal?.aborted === true) void this.#passIfSilent(endpoint, at);
         if (!(error instanceof HttpError) || !mayGoOn(error, isRepeatable)) throw lastWord(worst, error);
         worst = worse(worst, error);
         hasLeft ||= error.code === 'timeout' && error.status === 0;
@@ -165,6 +168,14 @@ export class Http {
       }
     }
     throw worst ?? new HttpError(failure('unavailable', 'no endpoint is known'), 0);
+  }
+
+  /** Callers that give up early would begin each request at the same frozen node. */
+  async #passIfSilent(endpoint: string, at: number): Promise<void> {
+    if (this.#isDoubting) return;
+    this.#isDoubting = true;
+    await this.#knock(endpoint, this.#lookMs).catch(() => (this.#current = Math.max(this.#current, at + 1)));
+    this.#isDoubting = false;
   }
 
   /**
@@ -423,29 +434,6 @@ function parseJson(text: string): unknown {
     return JSON.parse(text);
   } catch {
     return undefined;
-  }
-}
-
-/**
- * `wait` starts the timeout for the next chunk and returns the function that stops it: the reader's own time doesn't
- * count.
- */
-async function* piecesOf(
-  body: AsyncIterable<Uint8Array>,
-  wait: () => () => void,
-  failed: (error: unknown) => HttpError,
-): AsyncGenerator<Uint8Array> {
-  let stop = wait();
-  try {
-    for await (const piece of body) {
-      stop();
-      yield piece;
-      stop = wait();
-    }
-  } catch (error) {
-    throw failed(error);
-  } finally {
-    stop();
   }
 }
 

@@ -99,6 +99,8 @@ export class ClientStream {
   #endWatch = (): void => {};
   /** Counted, not timed: a client that was itself frozen has missed one check, not many. */
   #silentLooks = 0;
+  /** A caller has given up since the last answer. An answer is still due, or impatient callers would never move on. */
+  #isDoubted = false;
   #patientUntilMs = 0;
   #deafLooks = 0;
   #leaderlessLooks = 0;
@@ -143,6 +145,7 @@ export class ClientStream {
     this.#connect();
     let write: PendingWrite | undefined;
     const end = limit(this.#surroundings, limits, (why) => {
+      this.#isDoubted = true;
       if (write !== undefined) this.#session.giveUp(write, why, why.code === 'timeout' ? this.#unreached(why) : unsent);
     });
     write = this.#session.write(command, idempotencyKey, (result) => {
@@ -250,6 +253,7 @@ export class ClientStream {
   #giveUp(id: number, why: Failure): void {
     const request = this.#requests.get(id);
     if (request === undefined) return;
+    this.#isDoubted = true;
     const gaveUp: SessionReply = { ok: false, failure: why.code === 'timeout' ? this.#unreached(why) : why };
     if (!patient.has(request.kind) || this.#connection?.isOpen !== true) {
       this.#requests.delete(id);
@@ -302,7 +306,7 @@ export class ClientStream {
   #use(connection: StreamConnection): void {
     this.#connection = connection;
     this.#openedMs = this.#surroundings.now();
-    this.#silentLooks = 0;
+    [this.#silentLooks, this.#isDoubted] = [0, false];
     this.#deafLooks = 0;
     this.#isLeaderless = false;
     this.#watch();
@@ -321,8 +325,8 @@ export class ClientStream {
     this.#postponed.clear();
     const isDue = !this.#session.isIdle || [...this.#requests.values()].some(({ kind }) => !patient.has(kind));
     const quietLooks = this.#subscriptions.size > 0 ? maxQuietLooks : this.#requests.size > 0 ? maxClaimingLooks : Infinity;
-    if (!isDue && this.#deafLooks >= quietLooks) this.#ask('status', [], () => {});
-    this.#silentLooks = isDue ? this.#silentLooks + 1 : 0;
+    if (!isDue && (this.#isDoubted || this.#deafLooks >= quietLooks)) this.#ask('status', [], () => {});
+    this.#silentLooks = isDue || this.#isDoubted ? this.#silentLooks + 1 : 0;
     this.#leaderlessLooks = this.#isLeaderless && this.#subscriptions.size > 0 ? this.#leaderlessLooks + 1 : 0;
     const isCutOff = this.#leaderlessLooks > maxLeaderlessLooks;
     const nowMs = this.#surroundings.now();
@@ -414,7 +418,7 @@ export class ClientStream {
     // The client has left this node and repeats its requests elsewhere.
     if (this.#connection !== connection) return;
     if (this.#silentLooks > maxSilentLooks) this.#patientUntilMs = this.#surroundings.now() + patientMs;
-    this.#silentLooks = 0;
+    [this.#silentLooks, this.#isDoubted] = [0, false];
     if (reply[1] === 0) [this.#failures, this.#refusal] = [0, undefined];
     if (this.#session.onReply(reply)) return;
     const id = Number(reply[0]);

@@ -171,6 +171,14 @@ export class TaskRunner {
     }
   }
 
+  /** Releases the tasks whose handlers ignore that they should. They would lose an attempt when the agent leaves. */
+  async releaseStuck(timeoutMs: number): Promise<void> {
+    const stuck = [...this.#busy].filter(({ givenUp }) => givenUp === 'released');
+    for (const held of stuck) held.givenUp = 'lost';
+    const { tasks } = this.#parts.client;
+    await Promise.allSettled(stuck.map(({ task, usage }) => tasks.release(task.taskId, task.fence, { usage, timeoutMs })));
+  }
+
   /** Reports the results that the cluster has not confirmed, because the program may end now. */
   reportUnconfirmed(): void {
     const error = new QuorateError(failure('outcome_unknown', 'no node confirmed it before the drain ended; the task may run again'));

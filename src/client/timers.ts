@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import type { Timers } from '../core/clock.ts';
-import { failure, type Failure } from '../core/errors.ts';
+import { failure, type Failure, QuorateError } from '../core/errors.ts';
 
 export interface Limits {
   /** Aborts the wait. A request that was sent may still take effect. */
@@ -12,8 +12,12 @@ export interface Limits {
 /**
  * Calls `giveUp` once: when the signal aborts or has aborted, or when the time is up. The returned function cancels
  * that.
+ *
+ * @throws QuorateError if the signal is none: untyped programs may pass its controller.
  */
 export function limit(timers: Pick<Timers, 'after'>, { signal, timeoutMs }: Limits, giveUp: (why: Failure) => void): () => void {
+  if (signal && typeof signal.addEventListener !== 'function')
+    throw new QuorateError(failure('invalid_argument', 'the signal is no AbortSignal; of a controller, pass controller.signal'));
   let end = (): void => {};
   const onAbort = (): void => {
     end();
@@ -32,7 +36,7 @@ export function limit(timers: Pick<Timers, 'after'>, { signal, timeoutMs }: Limi
     cancel?.();
     signal?.removeEventListener('abort', onAbort);
   };
-  if (signal !== undefined) {
+  if (signal) {
     // Many calls may share a signal, and Node.js would warn of a leak.
     setMaxListeners(0, signal);
     signal.addEventListener('abort', onAbort);
@@ -45,7 +49,7 @@ export const pause = (timers: Pick<Timers, 'after'>, ms: number, ...signals: rea
   new Promise((resolve) => {
     if (signals.some((signal) => signal?.aborted === true)) return resolve();
     // Not `AbortSignal.any`: each call would take memory for as long as the signals live.
-    const limits = [{ timeoutMs: ms }, ...signals.map((signal) => ({ signal, timeoutMs: Infinity }))];
+    const limits = [...signals.map((signal) => ({ signal, timeoutMs: Infinity })), { timeoutMs: ms }];
     const ends = limits.map((each) =>
       limit(timers, each, () => {
         for (const end of ends) end();

@@ -266,8 +266,9 @@ export class Worker {
     await this.#allEnded(this.#surroundings.now() + graceMs);
     // Before the deregistration, which may take longer than the program has left.
     this.#runner.reportUnconfirmed();
+    await this.#runner.releaseStuck(drainMs);
     this.#ended.abort();
-    // Requeues at once what is still running. If another process has taken over the name, it keeps its registration. If
+    // Requeues at once what is still held. If another process has taken over the name, it keeps its registration. If
     // no node accepts this now, the cluster marks the agent down after its ttl.
     if (this.#generation > 0)
       await this.#client.agents.deregister(id, { generation: this.#generation, cell, timeoutMs }).catch((error: unknown) => {

@@ -121,6 +121,19 @@ describe('client: HTTP', () => {
     expect(error).to.have.property('message').that.includes(`the certificate of ${url} is refused`);
   });
 
+  it('passes a frozen node also if the caller has given up before its time was over', async () => {
+    serve(hang, () => answer('well'));
+    const [client, caller] = [http(), new AbortController()];
+    cluster.after(500, () => caller.abort());
+    expect(await codeOf(client.request('GET', '/v1/status', { signal: caller.signal }))).to.equal('aborted');
+    await cluster.run(3500);
+    asked = [];
+
+    await cluster.outcome(client.request('GET', '/v1/status'));
+
+    expect(asked).to.deep.equal(['n2 /v1/status']);
+  });
+
   it('leaves a node that hangs time for the others, and remembers who answered', async () => {
     serve(hang, () => answer('well'));
     const client = http();

@@ -28,6 +28,8 @@ export class MemoryNode {
   isEarlier = false;
   /** Accepts requests and answers none, until this ends; it never carries out the writes. */
   isSilent = false;
+  /** Reads nothing from its connections, not even a request for its status. */
+  isFrozen = false;
   /** Accepts a write and crashes before it answers. */
   breaks = false;
   isDown = false;
@@ -124,7 +126,7 @@ export class MemoryCluster implements Surroundings {
     };
     return VirtualSocket.connect(
       (_from, job) => void this.after(this.travelMs, job),
-      () => (node === undefined || node.isDown ? undefined : { enter: (job) => job(), accept }),
+      () => (node === undefined || node.isDown ? undefined : { enter: (job) => void (node.isFrozen || job()), accept }),
     );
   }
 

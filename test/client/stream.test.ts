@@ -45,6 +45,20 @@ describe('client: a call where a node cannot serve', () => {
       expect(await outcome(call, 'silent', 'ok')).to.equal('ok');
     });
 
+    it(`${call}: leaves a frozen node also if each caller gives up after a second`, async () => {
+      const cluster = new MemoryCluster(2);
+      const client = cluster.client({ timeoutMs: 1000 });
+      const attempt = (): Promise<string> => cluster.outcome(Promise.resolve(calls[call]?.(client)).then(() => 'ok', codeOf));
+      await attempt();
+      for (const node of cluster.nodes.slice(0, 1)) node.isFrozen = true;
+
+      expect(await attempt()).to.equal('timeout');
+      await cluster.run(2500);
+
+      expect(await attempt()).to.equal('ok');
+      client.close();
+    });
+
     it(`${call}: fails for certain when every node refused it for certain`, async () => {
       expect(await outcome(call, 'no_quorum', 'no_quorum')).to.equal('no_quorum');
       expect(await outcome(call, 'no_quorum')).to.equal('no_quorum');
@@ -54,6 +68,20 @@ describe('client: a call where a node cannot serve', () => {
       expect(await outcome(call, 'invalid_argument', 'ok')).to.equal('invalid_argument');
     });
   }
+
+  it('refuses a controller in place of its signal, and leaves no timer that would throw', async () => {
+    const cluster = new MemoryCluster(1);
+    const client = cluster.client();
+    const options = { signal: new AbortController() as never };
+
+    const codes = await cluster.outcome(
+      Promise.all([client.kv.put('k', 'v', options).catch(codeOf), client.tasks.get('t', options).catch(codeOf)]),
+    );
+    await cluster.run(60_000);
+
+    expect(codes).to.deep.equal(['invalid_argument', 'invalid_argument']);
+    client.close();
+  });
 
   it('fails many writes for certain when every node refused them all for certain', async () => {
     for (const nodes of [1, 3]) {

@@ -232,6 +232,17 @@ describe('client: claims of a worker', () => {
       expect(isDrained).to.equal(true);
     });
 
+  it('releases a task whose handler ignores the end of the drain, so that it loses no attempt', async () => {
+    const running = worker({}).onTask('t', () => new Promise(() => {}));
+    await cluster.outcome(running.start());
+    await cluster.outcome(client.tasks.submit({ id: 'deaf', type: 't', maxAttempts: 1 }));
+    await cluster.run(500);
+
+    await cluster.outcome(running.drain({ deadlineMs: 100 }));
+
+    expect(cluster.state.tasks.get(taskId('deaf'))).to.include({ state: 'pending', attempt: 0 });
+  });
+
   it('says so if its drain ends before the cluster has taken a result', async () => {
     const running = worker({}).onTask('t', timed);
     await cluster.outcome(running.start());
