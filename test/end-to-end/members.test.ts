@@ -123,8 +123,9 @@ describe('end to end: members that come, move and go', function () {
     const second = urlOf('second');
     await succeeds('the second to lead', 'third', 'member', 'transfer-leader', 'second');
 
-    await remove('second');
+    const removed = await at('second', 'member', 'remove', 'second');
 
+    expect(removed.code, removed.stderr).to.equal(0);
     await until('the second to know', async () => (await statusOf('second'))?.['removed'] === true || undefined);
     expect(await json(`${second}/v1/kv/before`)).to.include({ status: 503, code: 'unavailable' });
     expect(await json(`${second}/v1/kv/before?consistency=local`)).to.include({ value: '1' });

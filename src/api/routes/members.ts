@@ -142,7 +142,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
     answers: { 200: membersAnswer },
     handle: async ({ params, body, by, signal }) => {
       const id = idOf(node, params.nodeId);
-      await change(node, { by, signal, certificate: body?.certificate }, { type: 'remove', node: id });
+      await remove(node, { by, signal, certificate: body?.certificate }, id);
       // A node that removed itself can't read from the cluster any more.
       if (id === node.status().nodeId) return { body: { items: node.status().members.filter((member) => member.nodeId !== id) } };
       return current(node, signal);
@@ -161,12 +161,11 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
       const { name, nodeId: id } = node.status();
       // The leader removes this node even if the client stops waiting, and then the node must still stop.
       const { signal } = new AbortController();
-      const removed = await change(node, { signal, certificate }, { type: 'remove', node: id }).then(
+      const removed = await remove(node, { signal, certificate }, id).then(
         () => true,
         (error: unknown) => {
-          // The node may learn of its removal before the leader's answer arrives.
-          if (!node.isRemoved && !force) throw error;
-          return node.isRemoved;
+          if (!force) throw error;
+          return false;
         },
       );
       onLeft();
@@ -303,6 +302,12 @@ async function change(node: NodeService, { by, signal, certificate: context = ''
   for (const each of changes) await node.audit({ op: 'AskChange', ...each }, { by, signal });
   await withNames(node, node.changeMembers({ transition: 'auto', changes, context }, { signal }));
 }
+
+const remove = (node: NodeService, asker: Asker, id: NodeId): Promise<void> =>
+  change(node, asker, { type: 'remove', node: id }).catch((error: unknown) => {
+    // A node may learn of its own removal before the leader's answer arrives.
+    if (id !== node.status().nodeId || !node.isRemoved) throw error;
+  });
 
 /**
  * Awaits a request to the leader. If it is rejected, replaces node ids in the error by names, which are easier to read.
