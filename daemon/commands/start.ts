@@ -38,7 +38,8 @@ export function addStartCommand(program: Command, context: Context): void {
     const dataDir = flags.dataDir ?? env['QUORATE_DATA_DIR'];
     if (dataDir === undefined || dataDir === '') throw usageError('no data directory is given', 'set --data-dir or QUORATE_DATA_DIR');
     const url = flags.join ?? env['QUORATE_JOIN'];
-    if (url !== undefined && !URL.canParse(url)) throw usageError(`--join: ${url} is not a URL`, 'write it like http://127.0.0.1:7401');
+    if (url !== undefined && !(/^https?:\/\//i.test(url) && URL.canParse(url)))
+      throw usageError(`--join: ${url} is not a URL`, 'write it like http://127.0.0.1:7401');
     if (flags.spare === true && url === undefined)
       throw usageError('--spare is for a node that joins', 'add --join URL --token TOKEN, or leave it out');
     // Ignores QUORATE_TOKEN, which may be set for client commands in the same shell.

@@ -46,12 +46,26 @@ function check(address: string, mayBeLoopback: boolean, next: string): void {
   if (port === '0') throw usageError(`other nodes can't connect to port 0: the system chooses another port at each start`, next);
 }
 
+/** Ends the advice to choose another port. The others keep dialling the one that they know. */
+export const tellMembers = '; for a member, then tell the others with `quorate member add`';
+
+export const atOtherPorts =
+  'the members know this node by other ports than its settings name; unless those are forwarded, tell them with `quorate member add`';
+
+const portsOf = ({ http, peer }: Addresses): string => `${new URL(http).port} ${peer.split(':').at(-1)}`;
+
+/** Compares only ports, because a node may listen on all addresses of its machine. */
+export function hasOtherPorts(known: Addresses, { httpPort, peerPort, httpTls, advertiseHttp, advertisePeer }: Hosts): boolean {
+  const http = advertiseHttp ?? `${httpTls === undefined ? 'http' : 'https'}://localhost:${httpPort}`;
+  return URL.canParse(known.http) && URL.canParse(http) && portsOf(known) !== portsOf({ http, peer: advertisePeer ?? `:${peerPort}` });
+}
+
 /** Explains why the client port can't be opened. */
 export function cannotListen(error: unknown, { httpHost, httpPort }: Pick<NodeSettings, 'httpHost' | 'httpPort'>): CliError {
   const isTaken = codeOf(error) === 'EADDRINUSE';
   const why = isTaken ? `the port ${hostPort(httpHost, httpPort)} is in use` : messageOf(error);
   const next = isTaken
-    ? 'stop the process that uses it, or set --http-port'
+    ? `stop the process that uses it, or set --http-port${tellMembers}`
     : 'set --http-host to an address of this machine, and --http-port to a port that this user may open';
   return new CliError(exitCodes.error, why, next, { cause: error });
 }

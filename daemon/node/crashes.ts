@@ -13,7 +13,7 @@ export class Crashes {
   readonly #path: string;
   /** For each crash the time of the start that followed it. */
   #times: readonly number[] = [];
-  #noted = Promise.resolve();
+  #noted: Promise<void> | undefined;
 
   constructor(dataDir: string) {
     this.#path = join(dataDir, 'crashes.json');
@@ -27,6 +27,7 @@ export class Crashes {
   readonly agesMs = (): readonly number[] => this.#times.map((ms) => Math.max(0, Date.now() - ms));
 
   async noteStop(): Promise<void> {
+    if (this.#noted === undefined) return;
     await this.#noted;
     await this.#write(false);
   }

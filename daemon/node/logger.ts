@@ -1,4 +1,5 @@
-import { writeSync } from 'node:fs';
+import { constants, openSync, writeSync } from 'node:fs';
+import { isatty } from 'node:tty';
 import { type DestinationStream, pino } from 'pino';
 import { codeOf } from '../../src/core/errors.ts';
 import { inSources } from '../cli/stack-traces.ts';
@@ -62,7 +63,19 @@ export class LogFile implements DestinationStream {
   }
 }
 
-export const logLines = (): RecentLines => new RecentLines(new LogFile(2));
+/** A write to a terminal blocks after Ctrl-S, or when ssh stalls. So a terminal is opened again, not to block. */
+function openStderr(): number {
+  try {
+    return isatty(2) ? openSync('/dev/stderr', constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY) : 2;
+  } catch {
+    // The terminal may belong to another user.
+    return 2;
+  }
+}
+
+let stderr: number | undefined;
+
+export const logLines = (): RecentLines => new RecentLines(new LogFile((stderr ??= openStderr())));
 
 /** Writes JSON lines with time, level and the node's name. */
 export const createLogger = ({ name, logLevel }: Pick<NodeSettings, 'name' | 'logLevel'>, lines: RecentLines) =>

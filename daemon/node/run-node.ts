@@ -12,7 +12,7 @@ import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { isThere } from '../cli/files.ts';
 import { pause } from '../cli/http.ts';
 import { operatorToken } from '../cli/operator-token.ts';
-import { cannotListen, hostPort, isLoopback } from './addresses.ts';
+import { atOtherPorts, cannotListen, hasOtherPorts, hostPort, isLoopback, tellMembers } from './addresses.ts';
 import { CellKeeper, recordOf } from './cells.ts';
 import { type NodeSettings, settingsOf } from './config.ts';
 import { Crashes } from './crashes.ts';
@@ -82,7 +82,8 @@ export async function runNode(
     autoApprove: settings.votesAutoApprove,
     logger,
     onFatal: (error) => endBadly(error, end, logger),
-  }).catch((error: unknown) => {
+  }).catch(async (error: unknown) => {
+    if (adviceFor(error) !== undefined) await crashes.noteStop();
     throw cannotStart(error);
   });
   const chaos = faultsOf(node, settings, { dataDir, devFaults }, logger);
@@ -101,6 +102,8 @@ export async function runNode(
       onPromotion: succession.take,
     });
     logger.info(addressesOf(settings, api.port), 'ready');
+    const known = node.peers.infoOf(node.service.status().nodeId);
+    if (known !== undefined && hasOtherPorts(known, settings)) logger.warn({ http: known.http, peer: known.peer }, atOtherPorts);
     const stopFaults = devFaults ? followFaults((links) => chaos.partition(links), join(dataDir, faultsFile), logger) : () => {};
     if (joining !== undefined && !isNew) await findMembers(node, joining.url, ask, context.interrupt, logger);
     const rollCalls = Promise.all([
@@ -315,7 +318,7 @@ function cannotStart(error: unknown): CliError {
 
 function adviceFor(error: unknown): string | undefined {
   const code = codeOf(error);
-  if (code === 'port_in_use' || code === 'EADDRINUSE') return 'stop what uses the port, or choose another with --peer-port';
+  if (code === 'port_in_use' || code === 'EADDRINUSE') return `stop what uses the port, or choose another with --peer-port${tellMembers}`;
   if (deniedCodes.has(code)) return asOwner;
   if (code === 'cannot_listen') return 'set --peer-host to an address of this machine, and --peer-port to a port that this user may open';
   return undefined;
