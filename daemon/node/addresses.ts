@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { createServer, isIPv6 } from 'node:net';
 import { codeOf } from '../../src/core/errors.ts';
+import type { Logger } from '../../src/core/logger.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import type { NodeSettings } from './config.ts';
 
@@ -49,15 +50,17 @@ function check(address: string, mayBeLoopback: boolean, next: string): void {
 /** Ends the advice to choose another port. The others keep dialling the one that they know. */
 export const tellMembers = '; for a member, then tell the others with `quorate member add`';
 
-export const atOtherPorts =
+const atOtherPorts =
   'the members know this node by other ports than its settings name; unless those are forwarded, tell them with `quorate member add`';
 
 const portsOf = ({ http, peer }: Addresses): string => `${new URL(http).port} ${peer.split(':').at(-1)}`;
 
-/** Compares only ports, because a node may listen on all addresses of its machine. */
-export function hasOtherPorts(known: Addresses, { httpPort, peerPort, httpTls, advertiseHttp, advertisePeer }: Hosts): boolean {
+/** Warns if the members know the node by other ports. Hosts aren't compared, because it may listen on all of them. */
+export function checkPorts(known: Addresses | undefined, hosts: Hosts, logger: Logger): void {
+  const { httpPort, peerPort, httpTls, advertiseHttp, advertisePeer = `:${peerPort}` } = hosts;
   const http = advertiseHttp ?? `${httpTls === undefined ? 'http' : 'https'}://localhost:${httpPort}`;
-  return URL.canParse(known.http) && URL.canParse(http) && portsOf(known) !== portsOf({ http, peer: advertisePeer ?? `:${peerPort}` });
+  if (known === undefined || !URL.canParse(known.http) || !URL.canParse(http)) return;
+  if (portsOf(known) !== portsOf({ http, peer: advertisePeer })) logger.warn({ http: known.http, peer: known.peer }, atOtherPorts);
 }
 
 /** Explains why the client port can't be opened. */

@@ -12,7 +12,7 @@ import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { isThere } from '../cli/files.ts';
 import { pause } from '../cli/http.ts';
 import { operatorToken } from '../cli/operator-token.ts';
-import { atOtherPorts, cannotListen, hasOtherPorts, hostPort, isLoopback, tellMembers } from './addresses.ts';
+import { cannotListen, checkPorts, hostPort, isLoopback, tellMembers } from './addresses.ts';
 import { CellKeeper, recordOf } from './cells.ts';
 import { type NodeSettings, settingsOf } from './config.ts';
 import { Crashes } from './crashes.ts';
@@ -82,10 +82,7 @@ export async function runNode(
     autoApprove: settings.votesAutoApprove,
     logger,
     onFatal: (error) => endBadly(error, end, logger),
-  }).catch(async (error: unknown) => {
-    if (adviceFor(error) !== undefined) await crashes.noteStop();
-    throw cannotStart(error);
-  });
+  }).catch((error: unknown) => cannotStart(error, crashes));
   const chaos = faultsOf(node, settings, { dataDir, devFaults }, logger);
   const succession = new Succession(node, dataDir, logger, () => end.stop(superseded));
   let reason: string | undefined;
@@ -102,8 +99,7 @@ export async function runNode(
       onPromotion: succession.take,
     });
     logger.info(addressesOf(settings, api.port), 'ready');
-    const known = node.peers.infoOf(node.service.status().nodeId);
-    if (known !== undefined && hasOtherPorts(known, settings)) logger.warn({ http: known.http, peer: known.peer }, atOtherPorts);
+    checkPorts(node.peers.infoOf(node.service.status().nodeId), settings, logger);
     const stopFaults = devFaults ? followFaults((links) => chaos.partition(links), join(dataDir, faultsFile), logger) : () => {};
     if (joining !== undefined && !isNew) await findMembers(node, joining.url, ask, context.interrupt, logger);
     const rollCalls = Promise.all([
@@ -310,10 +306,13 @@ class Ending {
   }
 }
 
-function cannotStart(error: unknown): CliError {
-  if (error instanceof CliError) return error;
+async function cannotStart(error: unknown, crashes: Crashes): Promise<never> {
+  if (error instanceof CliError) throw error;
+  const advice = adviceFor(error);
+  // A port in use is no crash of the program.
+  if (advice !== undefined) await crashes.noteStop();
   const why = messageOf(error).split('\n')[0]?.replace(/\.$/, '') ?? '';
-  return new CliError(exitCodes.error, why, adviceFor(error), { cause: error });
+  throw new CliError(exitCodes.error, why, advice, { cause: error });
 }
 
 function adviceFor(error: unknown): string | undefined {

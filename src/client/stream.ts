@@ -99,7 +99,7 @@ export class ClientStream {
   #endWatch = (): void => {};
   /** Counted, not timed: a client that was itself frozen has missed one check, not many. */
   #silentLooks = 0;
-  /** A caller has given up since the last answer. An answer is still due, or impatient callers would never move on. */
+  /** A caller has stopped waiting since the last answer. One is still due, or impatient callers would never move on. */
   #isDoubted = false;
   #patientUntilMs = 0;
   #deafLooks = 0;
