@@ -11,7 +11,10 @@ function filesOf(pattern) {
 }
 
 const [longest, ...others] = new Set([...simulation.spec, ...cluster.spec].flatMap(filesOf));
-// With a time limit, a slow machine leaves out the last files. The commit says which those are.
-if (process.env.LAST_START_MS !== undefined) others.push(...others.splice(0, commitNumber() % others.length));
+const quick = others.filter((file) => /^dist\/test\/(api|transport)\//.test(file));
+const slow = others.filter((file) => !quick.includes(file));
+// With a time limit, a slow machine leaves out the last files. The commit says which of the slow ones those are.
+slow.push(...slow.splice(0, commitNumber() % slow.length));
+const spec = process.env.LAST_START_MS === undefined ? [longest, ...others] : [longest, ...quick, ...slow];
 
-module.exports = { ...simulation, require: [...cluster.require, 'dist/test/time-limit.js'], spec: [longest, ...others] };
+module.exports = { ...simulation, require: [...cluster.require, 'dist/test/time-limit.js'], spec };
