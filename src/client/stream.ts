@@ -6,7 +6,7 @@ import { farMs, scoutMs, Scouts } from './scouts.ts';
 import { ClientSession, encoded, mayPass, type PendingWrite, type SessionReply, type WriteDone } from './session.ts';
 import { replyOf, StreamConnection } from './stream-connection.ts';
 import type { Surroundings } from './surroundings.ts';
-import { limit, type Limits } from './timers.ts';
+import { checkSignal, limit, type Limits } from './timers.ts';
 
 interface PendingRequest {
   readonly kind: string;
@@ -176,6 +176,7 @@ export class ClientStream {
         settle({ ok: false, failure: this.#isClosed ? closed : unsent });
         return;
       }
+      checkSignal(limits.signal);
       const id = this.#ask(kind, args, settle);
       end = limit(this.#surroundings, limits, (why) => this.#giveUp(id, why));
     });
@@ -325,7 +326,7 @@ export class ClientStream {
     this.#postponed.clear();
     const isDue = !this.#session.isIdle || [...this.#requests.values()].some(({ kind }) => !patient.has(kind));
     const quietLooks = this.#subscriptions.size > 0 ? maxQuietLooks : this.#requests.size > 0 ? maxClaimingLooks : Infinity;
-    if (!isDue && (this.#isDoubted || this.#deafLooks >= quietLooks)) this.#ask('status', [], () => {});
+    if (!isDue && (this.#isDoubted || this.#deafLooks >= quietLooks)) this.#ask('status', [], unheeded);
     this.#silentLooks = isDue || this.#isDoubted ? this.#silentLooks + 1 : 0;
     this.#leaderlessLooks = this.#isLeaderless && this.#subscriptions.size > 0 ? this.#leaderlessLooks + 1 : 0;
     const isCutOff = this.#leaderlessLooks > maxLeaderlessLooks;
@@ -382,7 +383,7 @@ export class ClientStream {
     this.#session.onDisconnected();
     this.#postponed.clear();
     for (const [id, { kind, done }] of this.#requests) {
-      if (kind === cancelled && this.#requests.delete(id)) done({ ok: false, failure: closed });
+      if ((kind === cancelled || done === unheeded) && this.#requests.delete(id)) done({ ok: false, failure: closed });
     }
   }
 
@@ -481,5 +482,7 @@ export class ClientStream {
   }
 }
 
+/** Takes the answer to a request that only asks whether the node answers. No other node gets that request. */
+const unheeded = (): void => {};
 const closed = failure('unavailable', 'the client is closed');
 const unsent = failure('aborted', 'the caller aborted the request before it was sent');

@@ -43,6 +43,8 @@ const maxClaimedText = 1024 * 1024;
 const maxUntakenText = 1024 * 1024;
 /** How often to check waiting tasks, and the leases of running ones. */
 const watchMs = 50;
+/** How long the release of a task may take whose handler still runs. */
+const releaseMs = 1000;
 /** How long a handler may go on after its signal has aborted, before `onError` learns of it. */
 const patienceMs = 10_000;
 const retryMs = 250;
@@ -171,12 +173,15 @@ export class TaskRunner {
     }
   }
 
-  /** Releases the tasks whose handlers ignore that they should. They would lose an attempt when the agent leaves. */
-  async releaseStuck(timeoutMs: number): Promise<void> {
-    const stuck = [...this.#busy].filter(({ givenUp }) => givenUp === 'released');
+  /**
+   * Releases the tasks whose handlers are slow to stop, if their leases end by `untilMs`. They would lose an attempt at
+   * the end of the lease, or when the agent leaves.
+   */
+  async releaseStuck(untilMs = Infinity): Promise<void> {
+    const stuck = [...this.#busy].filter(({ givenUp, leaseEndsMs }) => givenUp === 'released' && leaseEndsMs <= untilMs);
     for (const held of stuck) held.givenUp = 'lost';
     const { tasks } = this.#parts.client;
-    await Promise.allSettled(stuck.map(({ task, usage }) => tasks.release(task.taskId, task.fence, { usage, timeoutMs })));
+    await Promise.allSettled(stuck.map(({ task, usage }) => tasks.release(task.taskId, task.fence, { usage, timeoutMs: releaseMs })));
   }
 
   /** Reports the results that the cluster has not confirmed, because the program may end now. */
@@ -362,11 +367,12 @@ export class TaskRunner {
         if (held.news.isFresh && held.renewMs < Infinity) held.renewMs = Math.min(held.renewMs, nowMs + progressMs);
         if (nowMs >= held.renewMs && held.givenUp === undefined) void this.#renew(held);
       }
+      void this.releaseStuck(nowMs + watchMs);
       const { size } = this.#waiting;
       this.giveBack(maxWaitMs);
       // Each task that came now would be returned. If dozens of workers return it one after the other, it is dead.
       if (this.#waiting.size < size || this.room <= 0) this.#parts.onBehind();
-      if ([...this.#held.values()].some(({ givenUp, untaken }) => givenUp === undefined || untaken > 0)) this.#watch();
+      if ([...this.#held.values()].some(({ givenUp, untaken }) => (givenUp ?? 'released') === 'released' || untaken > 0)) this.#watch();
     });
   }
 

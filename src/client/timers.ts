@@ -9,15 +9,18 @@ export interface Limits {
   readonly timeoutMs: number;
 }
 
+/** @throws QuorateError if the signal is none: untyped programs may pass its controller. */
+export function checkSignal(signal: AbortSignal | undefined): void {
+  if (signal && typeof signal.addEventListener !== 'function')
+    throw new QuorateError(failure('invalid_argument', 'the signal is no AbortSignal; of a controller, pass controller.signal'));
+}
+
 /**
  * Calls `giveUp` once: when the signal aborts or has aborted, or when the time is up. The returned function cancels
  * that.
- *
- * @throws QuorateError if the signal is none: untyped programs may pass its controller.
  */
 export function limit(timers: Pick<Timers, 'after'>, { signal, timeoutMs }: Limits, giveUp: (why: Failure) => void): () => void {
-  if (signal && typeof signal.addEventListener !== 'function')
-    throw new QuorateError(failure('invalid_argument', 'the signal is no AbortSignal; of a controller, pass controller.signal'));
+  checkSignal(signal);
   let end = (): void => {};
   const onAbort = (): void => {
     end();

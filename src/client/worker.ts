@@ -266,7 +266,7 @@ export class Worker {
     await this.#allEnded(this.#surroundings.now() + graceMs);
     // Before the deregistration, which may take longer than the program has left.
     this.#runner.reportUnconfirmed();
-    await this.#runner.releaseStuck(drainMs);
+    await this.#runner.releaseStuck();
     this.#ended.abort();
     // Requeues at once what is still held. If another process has taken over the name, it keeps its registration. If
     // no node accepts this now, the cluster marks the agent down after its ttl.

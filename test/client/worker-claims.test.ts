@@ -232,16 +232,18 @@ describe('client: claims of a worker', () => {
       expect(isDrained).to.equal(true);
     });
 
-  it('releases a task whose handler ignores the end of the drain, so that it loses no attempt', async () => {
-    const running = worker({}).onTask('t', () => new Promise(() => {}));
-    await cluster.outcome(running.start());
-    await cluster.outcome(client.tasks.submit({ id: 'deaf', type: 't', maxAttempts: 1 }));
-    await cluster.run(500);
+  for (const leaseMs of [2000, 60_000])
+    it(`releases a task with a lease of ${leaseMs} ms whose handler ignores the end of the drain`, async () => {
+      const running = worker({}).onTask('t', () => new Promise(() => {}));
+      await cluster.outcome(running.start());
+      await cluster.outcome(client.tasks.submit({ id: 'deaf', type: 't', maxAttempts: 1, leaseMs }));
+      await cluster.run(500);
 
-    await cluster.outcome(running.drain({ deadlineMs: 100 }));
+      void running.drain({ deadlineMs: 100 });
+      await cluster.run(Math.min(leaseMs - 510, 3000));
 
-    expect(cluster.state.tasks.get(taskId('deaf'))).to.include({ state: 'pending', attempt: 0 });
-  });
+      expect(cluster.state.tasks.get(taskId('deaf'))).to.include({ state: 'pending', attempt: 0 });
+    });
 
   it('says so if its drain ends before the cluster has taken a result', async () => {
     const running = worker({}).onTask('t', timed);
