@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { createServer, isIPv6 } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import { codeOf } from '../../src/core/errors.ts';
 import type { Logger } from '../../src/core/logger.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
@@ -55,8 +56,12 @@ const atOtherPorts =
 
 const portsOf = ({ http, peer }: Addresses): string => `${new URL(http).port} ${peer.split(':').at(-1)}`;
 
+/** Time in which a node learns the addresses that the members were told while it was down. */
+const catchUpMs = 5000;
+
 /** Warns if the members know the node by other ports. Hosts aren't compared, because it may listen on all of them. */
-export function checkPorts(known: Addresses | undefined, hosts: Hosts, logger: Logger): void {
+export async function checkPorts(knownNow: () => Addresses | undefined, hosts: Hosts, logger: Logger, signal: AbortSignal): Promise<void> {
+  const known = await pause(catchUpMs, undefined, { signal }).then(knownNow, () => undefined);
   const { httpPort, peerPort, httpTls, advertiseHttp, advertisePeer = `:${peerPort}` } = hosts;
   const http = advertiseHttp ?? `${httpTls === undefined ? 'http' : 'https'}://localhost:${httpPort}`;
   if (known === undefined || !URL.canParse(known.http) || !URL.canParse(http)) return;

@@ -65,12 +65,14 @@ export class LogFile implements DestinationStream {
 
 /** A write to a terminal blocks after Ctrl-S, or when ssh stalls. So a terminal is opened again, not to block. */
 function openStderr(): number {
-  try {
-    return isatty(2) ? openSync('/dev/stderr', constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY) : 2;
-  } catch {
-    // The terminal may belong to another user.
-    return 2;
+  for (const path of isatty(2) ? ['/dev/stderr', '/dev/tty'] : []) {
+    try {
+      return openSync(path, constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY);
+    } catch {
+      // After `su`, the terminal belongs to another user, and can be opened only as the controlling one.
+    }
   }
+  return 2;
 }
 
 let stderr: number | undefined;

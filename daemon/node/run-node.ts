@@ -99,12 +99,12 @@ export async function runNode(
       onPromotion: succession.take,
     });
     logger.info(addressesOf(settings, api.port), 'ready');
-    checkPorts(node.peers.infoOf(node.service.status().nodeId), settings, logger);
     const stopFaults = devFaults ? followFaults((links) => chaos.partition(links), join(dataDir, faultsFile), logger) : () => {};
     if (joining !== undefined && !isNew) await findMembers(node, joining.url, ask, context.interrupt, logger);
     const rollCalls = Promise.all([
       callRoll(node, ask, 2 * settings.electionTimeoutMs, rollCall.signal),
       followCells(rollCall.signal),
+      checkPorts(() => node.peers.infoOf(node.service.status().nodeId), settings, logger, rollCall.signal),
       succession.run(reachOf(dataDir, settings, rollCall.signal), rollCall.signal),
       findTwin(node, ask, rollCall.signal).then((url) => url !== undefined && end.fail(runsTwice(dataDir, url))),
     ]);
