@@ -170,7 +170,7 @@ const pageSize = 1000;
  * another node.
  */
 export async function* everyItem<T>(
-  http: () => Http,
+  http: () => Pick<Http, 'request'>,
   path: string,
   page: z.ZodType<{ items: T[]; cursor?: string | null | undefined }>,
   query: Readonly<Record<string, string | undefined>>,

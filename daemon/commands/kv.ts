@@ -7,7 +7,7 @@ import { durationFrom, durationText, type PageFlags, wholeNumber, withPages } fr
 import { eventsFromNow } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
-import { ApiError, everyItem } from '../cli/http.ts';
+import { ApiError, everyItem, type Http } from '../cli/http.ts';
 import { textOf } from '../cli/payload.ts';
 import { openSession, type Session } from '../cli/session.ts';
 
@@ -137,9 +137,11 @@ async function watch(name: string, isPrefix: boolean, { http, printer, settings:
     versions.delete(key);
     printer.event({ key, deleted: true }, () => `${key}  does not exist`);
   };
+  /** The first values fail at once, as those of `kv get` do. Later reads outlast a restart or an election. */
+  let reader: Pick<Http, 'request'> = http;
   const read = async (key: string): Promise<z.infer<typeof keySchema>[]> => {
     try {
-      return [keySchema.parse(await http.request('GET', pathOf(key), { query: { consistency } }))];
+      return [keySchema.parse(await reader.request('GET', pathOf(key), { query: { consistency } }))];
     } catch (error) {
       if (error instanceof ApiError && error.code === 'not_found') return [];
       throw error;
@@ -147,7 +149,7 @@ async function watch(name: string, isPrefix: boolean, { http, printer, settings:
   };
   const showAll = async (): Promise<void> => {
     const gone = new Set(versions.keys());
-    const items = isPrefix ? everyItem(() => http, '/v1/kv', pageOf(keySchema), { prefix: name, consistency }) : await read(name);
+    const items = isPrefix ? everyItem(() => reader, '/v1/kv', pageOf(keySchema), { prefix: name, consistency }) : await read(name);
     for await (const item of items) {
       gone.delete(item.key);
       show(item);
@@ -158,6 +160,7 @@ async function watch(name: string, isPrefix: boolean, { http, printer, settings:
   const follow = await eventsFromNow({ http });
   await showAll();
   if (!isPrefix && versions.size === 0) showMissing(name);
+  reader = { request: (_method, path, init) => http.awaited(path, { ...init }) };
   for await (const { data } of follow('key')) {
     const { index, key, version } = changeSchema.parse(data);
     // A gap: the node no longer has all events, so everything is read again.

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { failure, QuorateError } from '../../../src/core/errors.ts';
 import { type LocalNode, localNode } from '../../api/local-node.ts';
 import { until } from '../../end-to-end/dev-cluster.ts';
 import { run, runWith } from '../run.ts';
@@ -39,6 +40,26 @@ describe('daemon: keys', () => {
     const { code, err } = await run('kv', 'put', '..', 'x', ...at);
 
     expect([code, err]).to.deep.equal([2, "quorate: kv put: .. can't be a key: no URL can name it\n"]);
+  });
+
+  it('are still watched after a read has failed for want of a quorum', async () => {
+    const { service } = node.node;
+    const readPoint = service.readPoint.bind(service);
+    const putUnread = async (): Promise<void> => {
+      service.readPoint = () => {
+        service.readPoint = readPoint;
+        return Promise.reject(new QuorateError(failure('no_quorum', 'only a minority')));
+      };
+      await put('shaky', 'later')();
+    };
+
+    await watched(
+      ['shaky'],
+      [
+        ['does not exist', putUnread],
+        ['later', nothing],
+      ],
+    );
   });
 
   it('are watched one at a time, from before they exist', async () => {
