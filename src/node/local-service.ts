@@ -477,10 +477,10 @@ export class LocalService implements NodeService {
 
   // Waits.
 
-  async waitForTask(task: TaskId, waitMs: number, signal?: Interruption): Promise<Task | undefined> {
+  async waitForTask(task: TaskId, waitMs: number, signal?: Interruption, as?: Freshness): Promise<Task | undefined> {
     const find = (): Task | undefined => this.#replica.state.tasks.get(task);
     const hasEnded = (): boolean => isTerminal(find()?.state ?? 'succeeded');
-    await this.#waits.until(`task ${task}`, hasEnded, waitMs, signal);
+    await this.#waits.until(`task ${task}`, hasEnded, waitMs, signal, as);
     return find();
   }
 
@@ -488,12 +488,12 @@ export class LocalService implements NodeService {
     return this.#roomWaits.until(request);
   }
 
-  async waitForKey(key: string, than: LogIndex, waitMs: number, signal?: Interruption): Promise<void> {
+  async waitForKey(key: string, than: LogIndex, waitMs: number, signal?: Interruption, as?: Freshness): Promise<void> {
     const isNewer = (): boolean => {
       const version = this.#replica.state.keys.get(key)?.version;
       // A client that has seen a missing key since the last deletion waits until the key exists.
       return version === undefined ? than > 0 && than < this.#deletions.newest(key) : version > than;
     };
-    await this.#waits.until(`key ${key}`, isNewer, waitMs, signal);
+    await this.#waits.until(`key ${key}`, isNewer, waitMs, signal, as);
   }
 }

@@ -409,14 +409,14 @@ export interface NodeService {
   release(tasks: readonly HandedTask[], wasSent: boolean): void;
 
   /** Resolves with the task when it is terminal, or in its current state after `waitMs`; undefined if unknown. */
-  waitForTask(task: TaskId, waitMs: number, signal?: Interruption): Promise<Task | undefined>;
+  waitForTask(task: TaskId, waitMs: number, signal?: Interruption, as?: Freshness): Promise<Task | undefined>;
   /** Resolves when the queue may have room for so many tasks, or after `waitMs`. */
   waitForRoom(request: RoomRequest): Promise<void>;
   /**
    * Resolves when the key's version is greater than `version`, when the key is missing and may have been deleted after
-   * `version` (unless that is 0), or after `waitMs`.
+   * `version` (unless that is 0), or after `waitMs`. Both waits end early if a read `as` this would lose its quorum.
    */
-  waitForKey(key: string, version: LogIndex, waitMs: number, signal?: Interruption): Promise<void>;
+  waitForKey(key: string, version: LogIndex, waitMs: number, signal?: Interruption, as?: Freshness): Promise<void>;
 
   /**
    * Events after `index`, oldest first, as far as this node still has them. `ts` is the time of the last event at that

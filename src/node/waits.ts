@@ -3,11 +3,13 @@ import type { Timers } from '../core/clock.ts';
 import { type Answer, failure, QuorateError } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
 import type { EventGap, EventLog, NodeEvent } from '../replica/event-log.ts';
+import type { Freshness } from '../replica/requests/reads.ts';
 import type { Interruption } from './service.ts';
 
 /** Limit of waiting requests at one node; each costs a few hundred bytes. */
 const maxWaits = 100_000;
 
+type Look = (isCutOff: boolean) => void;
 type Subject = `task ${string}` | `key ${string}`;
 
 /**
@@ -15,7 +17,7 @@ type Subject = `task ${string}` | `key ${string}`;
  */
 export class Waits {
   readonly #timers: Pick<Timers, 'after'>;
-  readonly #bySubject = new Map<Subject, Set<() => void>>();
+  readonly #bySubject = new Map<Subject, Set<Look>>();
   #size = 0;
 
   constructor(events: EventLog, timers: Pick<Timers, 'after'>) {
@@ -26,21 +28,22 @@ export class Waits {
   }
 
   /**
-   * Resolves when the condition on the subject holds, after `waitMs`, or when the signal aborts.
+   * Resolves when the condition on the subject holds, after `waitMs`, or when the signal aborts. For a reader that
+   * needs a quorum, also when this node loses it: the change may happen elsewhere.
    *
    * @throws QuorateError if too many requests wait.
    */
-  async until(subject: Subject, holds: () => boolean, waitMs: number, signal: Interruption | undefined): Promise<void> {
+  async until(subject: Subject, holds: () => boolean, waitMs: number, signal?: Interruption, as: Freshness = 'local'): Promise<void> {
     if (holds()) return;
     const watch = (end: () => void): (() => void) =>
-      this.#watch(subject, () => {
-        if (holds()) end();
+      this.#watch(subject, (isCutOff) => {
+        if (holds() || (isCutOff && (as === 'linearizable' || as === 'leader'))) end();
       });
     await waitUntil(this.#timers, watch, waitMs, signal);
   }
 
   /** Calls `look` whenever the subject may have changed, until the returned function is called. */
-  #watch(subject: Subject, look: () => void): () => void {
+  #watch(subject: Subject, look: Look): () => void {
     if (this.#size >= maxWaits)
       throw new QuorateError(failure('overloaded', `this node has ${maxWaits} waiting requests, which is the limit; ask another node`));
     const looks = this.#bySubject.get(subject) ?? new Set();
@@ -58,10 +61,12 @@ export class Waits {
     else if (event.kind === 'key') this.#wake(this.#bySubject.get(`key ${event.key}`));
     // After a gap in the events, any subject may have changed.
     else if (event.kind === 'gap') for (const looks of this.#bySubject.values()) this.#wake(looks);
+    else if (event.kind === 'partition' && (event.state === 'minority' || event.state === 'no_quorum'))
+      for (const looks of this.#bySubject.values()) this.#wake(looks, true);
   }
 
-  #wake(looks: ReadonlySet<() => void> = new Set()): void {
-    for (const look of looks) look();
+  #wake(looks: ReadonlySet<Look> = new Set(), isCutOff = false): void {
+    for (const look of looks) look(isCutOff);
   }
 }
 

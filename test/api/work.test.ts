@@ -5,7 +5,7 @@ import type { AgentRegistration, SeatState } from '../../src/client/types.ts';
 import { createWorker, type Worker } from '../../src/client/worker.ts';
 import type { QuorateError } from '../../src/core/errors.ts';
 import type { NodeService } from '../../src/node/service.ts';
-import { until } from '../end-to-end/dev-cluster.ts';
+import { served, until } from '../end-to-end/dev-cluster.ts';
 import { eventually } from '../transport/support.ts';
 import { type LocalNode, localNode } from './local-node.ts';
 
@@ -289,6 +289,21 @@ describe('api: queues, gates and groups', () => {
     await earlier.stop();
 
     expect(statuses).to.deep.equal([200, 200]);
+  });
+
+  it('a result with usage is taken by a cluster whose state version has no usage yet', async () => {
+    const earlier = await localNode({}, undefined, 2);
+    const send = async (method: string, path: string, body: object): Promise<Record<string, unknown>> =>
+      await served(`${earlier.base}/v1/${path}`, { method, body: JSON.stringify(body) });
+    const { generation } = await send('PUT', 'agents/a', { capabilities: ['any'] });
+    await send('POST', 'tasks', { id: 't', type: 'any' });
+    const { items } = await send('POST', 'agents/a/claims', { generation, waitMs: 30_000 });
+    const [{ fence }] = items as [{ fence: number }];
+
+    const completed = await send('POST', 'tasks/t/complete', { fence, result: 1, usage: { usd: 0.1 } });
+    await earlier.stop();
+
+    expect(completed).to.include({ state: 'succeeded' });
   });
 
   it('a question is listed however many tasks are pending before it', async () => {

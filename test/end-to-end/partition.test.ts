@@ -65,7 +65,11 @@ describe('end to end: partitions of real processes', function () {
     const endpoint = cluster.endpoints[mute - 1] ?? '';
     const others = [1, 2, 3, 4, 5].filter((number) => number !== mute);
 
+    const waiting = json(`${endpoint}/v1/kv/simplex?index=0&wait=60s`, { signal: AbortSignal.timeout(45_000) });
+    await json(`${endpoint}/v1/kv/simplex`);
+
     await dev('partition', `${mute}>${others.join(',')}`);
+    expect(await waiting, 'an open wait').to.include({ status: 503 });
     await until('it to know', async () => ((await stateOf(endpoint)) === 'minority' ? true : undefined));
     await refuses(endpoint, 'simplex');
     const startMs = performance.now();

@@ -48,7 +48,7 @@ export const kvRoutes = (node: NodeService): Route[] => [
       check({ keys: [key] });
       await read(consistency);
       if (index !== undefined) {
-        await node.waitForKey(key, index, wait, signal);
+        await node.waitForKey(key, index, wait, signal, consistency);
         await read(consistency);
       }
       const record = node.state().keys.get(key);

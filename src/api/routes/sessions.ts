@@ -96,7 +96,7 @@ export const sessionRoutes = (node: NodeService): Route[] => [
       check({ keys: [key] });
       await read(consistency);
       if (seen !== undefined) {
-        await node.waitForKey(key, seen, wait, signal);
+        await node.waitForKey(key, seen, wait, signal, consistency);
         await read(consistency);
       }
       const entry = node.state().keys.get(key);

@@ -41,11 +41,13 @@ export const taskRoutes = (node: NodeService): Route[] => [
     query: submitQuery,
     body: tasksBody,
     answers: { 200: submittedAnswer, 201: taskChangeAnswer },
-    handle: ({ body, query: { wait = 0 }, idempotencyKey, header, submit, by, signal, turn, keep }) => {
+    handle: async ({ body, query: { wait = 0 }, idempotencyKey, header, submit, by, signal, turn, keep }) => {
       // One task that waits for room keeps the commands and results of all others.
       if (Array.isArray(body)) keep(body.length * submissionBytes);
+      // An old state version drops fields, and this node may only have missed the upgrade.
+      if (node.state().version < 3) await node.readPoint('linearizable', { signal });
       const submitter = { node, submit, by, key: idempotencyKey, header, waitMs: wait, signal };
-      return Array.isArray(body) ? submitMany(submitter, body) : submitOne(submitter, body, turn);
+      return await (Array.isArray(body) ? submitMany(submitter, body) : submitOne(submitter, body, turn));
     },
   }),
   route({
@@ -87,7 +89,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
     handle: async ({ params: { id }, query: { consistency, wait }, read, signal }) => {
       await read(consistency);
       if (wait !== undefined) {
-        await node.waitForTask(taskId(id), wait, signal);
+        await node.waitForTask(taskId(id), wait, signal, consistency);
         await read(consistency);
       }
       const task = node.state().tasks.get(taskId(id));
@@ -121,7 +123,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
         throw new QuorateError(
           failure('too_large', `the result is ${Math.ceil(text.length / 1024)} KiB of JSON; the limit is ${maxResultLength / 1024} KiB`),
         );
-      const command = { op: 'CompleteTask', task: taskId(id), fence, result: text, usage } as const;
+      const command = { op: 'CompleteTask', task: taskId(id), fence, result: text, usage: ifKnown(node, usage) } as const;
       return stateAnswer(id, await submit(command, idempotencyKey));
     },
   }),
@@ -135,7 +137,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
     body: failBody,
     answers: { 200: taskChangeAnswer },
     handle: async ({ params: { id }, body: { fence, error, retryable, usage }, idempotencyKey, submit }) => {
-      const command = { op: 'FailTask', task: taskId(id), fence, error, retryable, usage } as const;
+      const command = { op: 'FailTask', task: taskId(id), fence, error, retryable, usage: ifKnown(node, usage) } as const;
       return stateAnswer(id, await submit(command, idempotencyKey));
     },
   }),
@@ -149,7 +151,14 @@ export const taskRoutes = (node: NodeService): Route[] => [
     body: releaseBody,
     answers: { 200: taskChangeAnswer },
     handle: async ({ params: { id }, body: { fence, usage, to, begun }, idempotencyKey, submit }) => {
-      const command = { op: 'ReleaseTask', task: taskId(id), fence, usage, to, begun: begun ? undefined : false } as const;
+      const command = {
+        op: 'ReleaseTask',
+        task: taskId(id),
+        fence,
+        usage: ifKnown(node, usage),
+        to,
+        begun: begun ? undefined : false,
+      } as const;
       return stateAnswer(id, await submit(command, idempotencyKey));
     },
   }),
@@ -184,6 +193,9 @@ export const taskRoutes = (node: NodeService): Route[] => [
   gateRoute('approval', 'approve', 'Approve a task that waits for a person, or reject it'),
   gateRoute('after', 'submit', 'Let a task go on without the predecessors that it waits for, or cancel it'),
 ];
+
+/** Usage counts from state version 3. Before, a refusal would make the worker drop its result. */
+const ifKnown = <T>(node: NodeService, usage: T): T | undefined => (node.state().version < 3 ? undefined : usage);
 
 /** A repeat renews the lease too, because its agent counts from then. Its output was taken the first time. */
 function renewedAnswer(node: NodeService, task: TaskId, fence: number, body: unknown): RouteAnswer {

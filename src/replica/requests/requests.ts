@@ -42,6 +42,8 @@ const behindDetail = 'this node has yet to catch up with the log; ask another no
 type Done<T> = (answer: Answer<T>) => void;
 export type ReplyTo<Q extends Question> = Extract<Reply, { readonly kind: Q['kind'] }>;
 
+const versionUnsure = failure('unavailable', "this node may have missed a change of the cluster's state version; try again");
+
 /**
  * Entry point of requests to this node. If a request can't be decided here, it is rejected at once. Otherwise it waits,
  * with a deadline, in the queue for its kind: commands, reads, questions to the leader or claims. Each request is
@@ -73,8 +75,7 @@ export class Requests {
     done: Done<CommandResult>,
     by?: string,
   ): void {
-    const refused = this.#refusalOf(command);
-    if (refused !== undefined) return done({ ok: false, failure: refused });
+    if (this.#refuses(command, undefined, done)) return undefined;
     if (command.op === 'TakeTask') this.#queues.deliveries.take(command, this.#deadline(timeoutMs), done, by);
     else this.#queues.pipeline.submit(command, idempotencyKey, this.#deadline(timeoutMs), done, by);
     return this.#context.turns.ask();
@@ -82,8 +83,7 @@ export class Requests {
 
   /** Proposes a command of a client's own session, already encoded. */
   submitEncoded(command: SessionCommand, bytes: Uint8Array, done: Done<CommandResult>): void {
-    const refused = this.#refusalOf(command.command, fieldCountOf(bytes));
-    if (refused !== undefined) return done({ ok: false, failure: refused });
+    if (this.#refuses(command.command, fieldCountOf(bytes), done)) return undefined;
     this.#queues.pipeline.submitEncoded(command, bytes, this.#deadline(undefined), done);
     return this.#context.turns.ask();
   }
@@ -301,11 +301,16 @@ export class Requests {
     return this.#isMinority(this.#context.clock.monotonicMs()) ? failure('no_quorum', minorityDetail) : undefined;
   }
 
-  /** Reason to reject a command. Members of the previous release would stop at one above the state version. */
-  #refusalOf(command: Command, size?: number): Failure | undefined {
+  /** True if it rejects the command. Members of the previous release would stop at one above the state version. */
+  #refuses(command: Command, size: number | undefined, done: Done<CommandResult>): boolean {
     const { id, applier } = this.#context;
     const refused = this.#refusal() ?? this.#refusalBehind() ?? refusalOfWriter(this.#context, id, command);
-    return refused ?? notYetKnown(command, applier.state.version, size);
+    const tooNew = (): Failure | undefined => notYetKnown(command, applier.state.version, size);
+    if (refused !== undefined) done({ ok: false, failure: refused });
+    else if (tooNew() === undefined) return false;
+    // This node may only have missed the end of the upgrade, and the command may have taken effect through another.
+    else this.read('linearizable', undefined, (read) => done({ ok: false, failure: (read.ok && tooNew()) || versionUnsure }));
+    return true;
   }
 
   /** Reason to reject what waits for this node to apply the log. */

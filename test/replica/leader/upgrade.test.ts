@@ -9,7 +9,7 @@ import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import { decodeFrame } from '../../../src/wire/frames.ts';
 import type { Reply } from '../../../src/wire/questions.ts';
-import { contextOf } from '../support.ts';
+import { contextOf, withholdEntries } from '../support.ts';
 
 const [n1, n2, n3, learner] = [nodeId('n1'), nodeId('n2'), nodeId('n3'), nodeId('n4')];
 const hourMs = 3_600_000;
@@ -221,5 +221,30 @@ describe('replica: an upgrade that is finished through a follower', () => {
     world.runUntil(9_000_000);
 
     expect(codes).to.deep.equal(['upgrade_unfinished']);
+  });
+
+  it('is not called unfinished by a node that has only missed its end', () => {
+    const world = new World({ seed: 7, plan: { ...calmPlan, nodes: 3, founders: 3, stateVersion: 4 } });
+    const codes: string[] = [];
+    world.trouble(Infinity);
+    world.start();
+    world.runUntil(3_000_000);
+    const [leader, behind] = [world.replica(world.leader ?? 0), world.leader === 0 ? 1 : 0];
+    const follower = world.replica(behind);
+    const lock = { op: 'PutKey', key: 'lock', value: '', ifVersion: 0, ttlMs: 60_000 } as const;
+    const put = (): void =>
+      follower?.requests.submit(lock, undefined, 5000, (answer) => void codes.push(answer.ok ? 'ok' : answer.failure.code));
+    put();
+    world.runUntil(4_000_000);
+    const restore = withholdEntries(world.network, behind);
+    leader?.requests.upgrade({ without: follower === undefined ? [] : [follower.id] }, 5000, () => {});
+    world.runUntil(7_000_000);
+    expect([leader?.state.version, follower?.state.version]).to.deep.equal([5, 4]);
+
+    put();
+    restore();
+    world.runUntil(13_000_000);
+
+    expect(codes).to.deep.equal(['upgrade_unfinished', 'unavailable']);
   });
 });
