@@ -41,13 +41,13 @@ export const taskRoutes = (node: NodeService): Route[] => [
     query: submitQuery,
     body: tasksBody,
     answers: { 200: submittedAnswer, 201: taskChangeAnswer },
-    handle: async ({ body, query: { wait = 0 }, idempotencyKey, header, submit, by, signal, turn, keep }) => {
+    handle: ({ body, query: { wait = 0 }, idempotencyKey, header, submit, by, signal, turn, keep }) => {
       // One task that waits for room keeps the commands and results of all others.
       if (Array.isArray(body)) keep(body.length * submissionBytes);
-      // An old state version drops fields, and this node may only have missed the upgrade.
-      if (node.state().version < 3) await node.readPoint('linearizable', { signal });
       const submitter = { node, submit, by, key: idempotencyKey, header, waitMs: wait, signal };
-      return await (Array.isArray(body) ? submitMany(submitter, body) : submitOne(submitter, body, turn));
+      const send = (): Promise<RouteAnswer> => (Array.isArray(body) ? submitMany(submitter, body) : submitOne(submitter, body, turn));
+      // An old state version drops fields, and this node may only have missed the upgrade.
+      return node.state().version < 3 ? node.readPoint('linearizable', { signal }).then(send) : send();
     },
   }),
   route({
