@@ -222,9 +222,9 @@ function addRoleCommands(member: Command, context: Context): void {
     .action(async (name: string | undefined, _flags: unknown, command: Command) => {
       const session = openSession(command, context);
       const members = await membersOf(session);
-      const body = name === undefined ? {} : { to: named(members, name).nodeId };
+      const body = name === undefined ? {} : { to: memberNamed(members, name).nodeId };
       const answer = await session.http.request('POST', '/v1/leader/transfer', { body });
-      session.printer.value(answer, () => `${named(members, z.object({ leader: z.string() }).parse(answer).leader).name} leads`);
+      session.printer.value(answer, () => `${memberNamed(members, z.object({ leader: z.string() }).parse(answer).leader).name} leads`);
     });
 }
 
@@ -281,10 +281,10 @@ const asOperator = ({ at, atLearner, settings: { token = '' } }: Session, url: s
 const membersOf = async ({ http }: Session): Promise<readonly Member[]> =>
   membersSchema.parse(await http.request('GET', '/v1/members')).items;
 
-const find = async (session: Session, name: string): Promise<Member> => named(await membersOf(session), name);
+const find = async (session: Session, name: string): Promise<Member> => memberNamed(await membersOf(session), name);
 
 /** Finds a member by its id or name. */
-function named(members: readonly Member[], name: string): Member {
+export function memberNamed(members: readonly Member[], name: string): Member {
   const found = members.find((member) => member.nodeId === name) ?? members.find((member) => member.name === name);
   if (found === undefined) throw new CliError(exitCodes.notFound, `there is no member ${name}`, '`quorate member list` shows the members');
   return found;

@@ -1,4 +1,5 @@
-import { type EventPlace, isNoticed, placeAfter, type ToldEvent } from '../replica/event-log.ts';
+import { type EventPlace, placeAfter, type ToldEvent } from '../replica/event-log.ts';
+import { isNoticed } from '../wire/stream.ts';
 
 /** Server-sent events that end with an id. */
 export interface EventsText {

@@ -1,4 +1,5 @@
 import { type Failure, QuorateError } from '../core/errors.ts';
+import { isNoticed } from '../wire/stream.ts';
 import type { ClientStream, Subscription } from './stream.ts';
 import type { ClusterEvent, EventOptions } from './types.ts';
 
@@ -37,7 +38,7 @@ export async function* eventsOf(
       for (const event of events.filter(isEvent)) {
         waiting.push(event);
         if (event.index > index) [index, ts] = [event.index, 0];
-        if (event.kind === 'vote' || event.kind === 'partition' || event.kind === 'divergence' || event.kind === 'autopilot') ts = event.ts;
+        if (isNoticed(event) && 'ts' in event) ts = event.ts;
       }
       if (waiting.length >= maxWaiting) pause();
       wake();

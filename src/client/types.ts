@@ -407,7 +407,7 @@ export interface VoteEvent {
   readonly outcome?: string;
 }
 
-/** Event about a split, a member, diverged logs or autopilot. Its other fields are described in `docs/stream.md`. */
+/** Event about a split, a new leader, diverged logs or autopilot. `docs/stream.md` describes its other fields. */
 export interface OtherEvent {
   readonly kind: 'partition' | 'member' | 'divergence' | 'autopilot';
   readonly index: number;

@@ -19,7 +19,7 @@ import { NodeGossip } from './gossip/node-gossip.ts';
 import { LocalService } from './local-service.ts';
 import { NodePlacement } from './node-placement.ts';
 import { NodePartition } from './partition/node-partition.ts';
-import { MemberWatch, Peers } from './peers.ts';
+import { Peers } from './peers.ts';
 import { needsPeople, votesBeside } from './replica-votes.ts';
 import { StartCount } from './start-count.ts';
 import { StoreCheck } from './store-check.ts';
@@ -46,8 +46,7 @@ export class Assembly {
   readonly #epochs: VoteEpochs | undefined;
   readonly #placement: NodePlacement;
   readonly #broadcasts: Broadcasts;
-  readonly #memberWatch = new MemberWatch();
-  #hasNewMembers = true;
+  #notedLeader: NodeId | undefined;
   #connections: Connections | undefined;
 
   constructor(options: AssemblyOptions, ports: AssemblyPorts, contents: StoreContents) {
@@ -96,7 +95,7 @@ export class Assembly {
     this.#epochs?.follow();
     this.votes?.tick();
     this.service.steps.tick();
-    this.#followMembers();
+    this.#noteLeader();
   }
 
   /** Resolves when nothing is sent any more. */
@@ -160,15 +159,14 @@ export class Assembly {
   };
 
   /** Called between turns, because a turn appends its own events, which have lower indices. */
-  #followMembers(): void {
+  #noteLeader(): void {
     const { raft, appliedIndex: index, appliedTerm, events } = this.replica;
+    const { leader: node, term } = raft;
     // A leader counts once it has committed an entry.
-    const leader = appliedTerm === raft.term ? raft.leader : undefined;
-    if (!this.#hasNewMembers && (leader ?? this.#memberWatch.leader) === this.#memberWatch.leader) return;
-    this.#hasNewMembers = false;
-    const news = this.#memberWatch.follow(this.peers.members(), leader);
-    const ts = this.#ports.clock.unixMs();
-    if (news.length > 0) events.append(news.map((one) => ({ kind: 'member', index, ts, term: raft.term, ...one })));
+    if (node === undefined || node === this.#notedLeader || appliedTerm !== term) return;
+    this.#notedLeader = node;
+    const name = this.peers.nameOf(node) ?? node;
+    events.note({ kind: 'member', index, ts: this.#ports.clock.unixMs(), change: 'leader', node, name, term });
   }
 
   #makeReplica({ stored, state }: StoreContents): Replica {
@@ -201,7 +199,6 @@ export class Assembly {
         onMembers: () => {
           this.peers.follow();
           this.gossip.followMembers();
-          this.#hasNewMembers = true;
         },
         onHeard: (agent) => this.gossip.heard(agent),
         onRefused: (peer) => this.#connections?.rest(peer),

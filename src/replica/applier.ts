@@ -208,7 +208,7 @@ export class Applier {
       else if (entry.kind === 'rejoin') guarded.onRejoin(entry, this.#state);
       else if (entry.kind === 'guarded') this.#listener.onGuarded(entry, guarded.apply(entry, this.#state, events));
       else if (entry.kind === 'configuration') {
-        guarded.onConfiguration(entry.index, this.#state);
+        guarded.onConfiguration(entry, this.#state, events);
         this.#listener.onConfiguration(entry.index);
         membersChanged = true;
       }

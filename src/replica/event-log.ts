@@ -3,6 +3,7 @@ import type { LogIndex, NodeId } from '../core/ids.ts';
 import type { HealReport } from '../partition/heal/heal-report.ts';
 import type { Standing } from '../partition/partition-state.ts';
 import type { StateEvent } from '../tasks/events.ts';
+import { isNoticed } from '../wire/stream.ts';
 import type { Odd } from './audit/peer-logs.ts';
 import { type BallotEvent, eventsOf, type VoteNews } from '../voting/vote-views.ts';
 
@@ -32,15 +33,14 @@ export interface PartitionEvent extends Standing {
   readonly report: HealReport | undefined;
 }
 
-/** A node joined, became a voter, stopped being one, left, or became leader. Each node notices it by itself. */
-export interface MemberEvent {
+/** A member became leader. The log doesn't name leaders, so each node notices this by itself. */
+interface LeaderEvent {
   readonly kind: 'member';
   readonly index: LogIndex;
   readonly ts: number;
-  readonly change: 'joined' | 'promoted' | 'demoted' | 'left' | 'leader';
+  readonly change: 'leader';
   readonly node: NodeId;
   readonly name: string;
-  /** This node's term at that time. */
   readonly term: number;
 }
 
@@ -67,7 +67,7 @@ export interface EventGap {
 }
 
 type At = { readonly index: LogIndex; readonly ts: number };
-type LoggedEvent = StateEvent | DivergenceEvent | PartitionEvent | MemberEvent | AutopilotEvent;
+type LoggedEvent = StateEvent | DivergenceEvent | PartitionEvent | LeaderEvent | AutopilotEvent;
 
 /**
  * An event with its position. A vote is not in the log, so its index is only the last one that this node had applied.
@@ -86,13 +86,6 @@ export function toldOf(events: readonly (NodeEvent | EventGap)[]): readonly Told
   }
   return told;
 }
-
-/**
- * Whether this node noticed the event by itself, so that its index only says when. All nodes derive the other events
- * from the log alike.
- */
-export const isNoticed = ({ kind }: { readonly kind: ToldEvent['kind'] }): boolean =>
-  kind === 'vote' || kind === 'partition' || kind === 'divergence' || kind === 'autopilot';
 
 /**
  * Whether an event that happens now is new to a reader that began after `index`. A node that lags behind reaches events
@@ -193,7 +186,7 @@ export class EventLog {
    */
   after(index: LogIndex, ts = 0): readonly (NodeEvent | EventGap)[] {
     const from = firstIndex(this.#events.length, (at) => (this.#events[at]?.index ?? 0) >= index);
-    // Progress and changes of members may stand between the noticed events of an index.
+    // Progress may stand between the noticed events of an index.
     const events = withNewestProgress(
       this.#events.slice(from).filter((event) => event.index > index || (isNoticed(event) && event.ts > ts)),
     );

@@ -1,4 +1,4 @@
-import type { AgentId, LogIndex, TaskId } from '../core/ids.ts';
+import type { AgentId, LogIndex, NodeId, TaskId } from '../core/ids.ts';
 import type { AgentState } from '../registry/agent.ts';
 import type { TaskState } from './task.ts';
 
@@ -25,6 +25,9 @@ export type QueueChange =
 
 /** Changes of a reservation. `lost`: its agent is down, has left or has registered again. */
 export type ReservationChange = 'granted' | 'renewed' | 'released' | 'expired' | 'lost';
+
+/** Changes of a member. `promoted`: it became a voter. `demoted`: it stopped being one. */
+export type MemberStep = 'joined' | 'promoted' | 'demoted' | 'left';
 
 /** An attempt that has ended. Its outcome is `other` if it says nothing about the agent. */
 export interface EndedAttempt {
@@ -107,6 +110,15 @@ type Change =
       readonly path: string;
       readonly fence: number;
       readonly change: ReservationChange;
+    }
+  | {
+      readonly kind: 'member';
+      readonly index: LogIndex;
+      readonly ts: number;
+      readonly change: MemberStep;
+      readonly node: NodeId;
+      readonly name: string;
+      readonly term: number;
     }
   /** A decision of the members was carried out. */
   | {

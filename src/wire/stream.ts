@@ -65,6 +65,15 @@ export function* streamMessages(replies: readonly (StreamReply | Uint8Array)[]):
 
 const isEncoded = (reply: StreamReply | Uint8Array): reply is Uint8Array => reply instanceof Uint8Array;
 
+const noticedKinds = new Set(['vote', 'partition', 'divergence', 'autopilot']);
+
+/**
+ * Whether a node noticed the event by itself, so that its index only says when. All nodes derive the other events
+ * from the log alike.
+ */
+export const isNoticed = (event: { readonly kind: string; readonly change?: string }): boolean =>
+  noticedKinds.has(event.kind) || event.change === 'leader';
+
 /** Packs events, which any number of subscriptions may get. */
 export const encodeEvents = (events: readonly unknown[]): Uint8Array => pack(events);
 

@@ -91,6 +91,31 @@ describe('end to end: members that come, move and go', function () {
     await succeeds('a healthy cluster', 'node-1', 'status', '--check');
   });
 
+  it('every node reports the same changes of members at the same indices, also after its restart', async () => {
+    const changesAt = async (name: string): Promise<string[]> => {
+      const { body } = await fetch(`${urlOf(name)}/v1/events?from=0&kinds=member`, { signal: AbortSignal.timeout(30_000) });
+      let text = '';
+      for await (const chunk of body?.pipeThrough(new TextDecoderStream()) ?? []) if (/promoted.*third.*\n/.test((text += chunk))) break;
+      return [...text.matchAll(/"index":(\d+).*"change":"(joined|promoted)".*"name":"(\w+)"/g)].map((found) => found.slice(1).join(' '));
+    };
+
+    const [second, third] = [await changesAt('second'), await changesAt('third')];
+
+    expect(second.map((line) => line.replace(/^\d+ /, ''))).to.deep.equal([
+      'joined second',
+      'promoted second',
+      'joined third',
+      'promoted third',
+    ]);
+    expect(third).to.deep.equal(second);
+  });
+
+  it('explain leader asks the member that it is given', async () => {
+    const told = await succeeds('an explanation', 'node-1', 'explain', 'leader', 'third', '-o', 'json');
+
+    expect(JSON.parse(told)).to.have.nested.property('status.name', 'third');
+  });
+
   it('a node that is asked to leave stays if the others could not go on without it', async () => {
     await succeeds('the second to lead', 'third', 'member', 'transfer-leader', 'second');
     await daemons.kill('node-1');

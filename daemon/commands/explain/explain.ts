@@ -14,6 +14,7 @@ import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { lostStores, viewsOf } from '../doctor/member-view.ts';
+import { memberNamed } from '../member.ts';
 import { historySchema, partitionSchema } from '../partition/answers.ts';
 import { mendedText } from '../partition/partition.ts';
 import {
@@ -49,7 +50,8 @@ export function addExplainCommands(program: Command, context: Context): void {
   explain
     .command('leader')
     .description('show the leader, or explain why there is none')
-    .action(async (_flags: unknown, command: Command) => showLeader(session(command)));
+    .argument('[id]', 'name or id of the member whose view is wanted (default: the node at --endpoints)')
+    .action(async (id: string | undefined, _flags: unknown, command: Command) => showLeader(session(command), id));
   explain
     .command('partition')
     .description('explain which links are down and whether this side has a quorum, or a past split')
@@ -137,10 +139,16 @@ async function onlyElsewhere(id: string, able: readonly AgentAnswer[], { http }:
   ];
 }
 
-async function showLeader(session: Session): Promise<void> {
-  const answer = await session.http.request('GET', '/v1/status');
+async function memberAt(session: Session, id: string): Promise<Session['http']> {
+  const member = memberNamed(statusSchema.parse(await session.http.request('GET', '/v1/status')).members, id);
+  return wayTo(member, session).at(member.http, session.settings.timeoutMs);
+}
+
+async function showLeader(session: Session, id: string | undefined): Promise<void> {
+  const http = id === undefined ? session.http : await memberAt(session, id);
+  const answer = await http.request('GET', '/v1/status');
   const status = statusSchema.parse(answer);
-  const partition = await session.http.request('GET', '/v1/partition');
+  const partition = await http.request('GET', '/v1/partition');
   const lost = lostStores(status, await viewsOf(status, session));
   show(session, explainLeader(status, partitionSchema.parse(partition), lost), { status: answer, partition });
 }

@@ -44,7 +44,7 @@ export async function submitMany(text: string, id: string, { http, printer, cont
       if (!(error instanceof CliError)) throw error;
       // The node names a field by the task's place in the batch.
       const why = error.message.replace(/^body (\d+)\.?/, (_, place) => `line ${batch[Number(place)]?.at}: `);
-      const isRefused = error instanceof ApiError && error.status < 500;
+      const isRefused = error instanceof ApiError && error.status >= 400 && error.status < 500;
       const unsure = isRefused ? '' : `, and perhaps those of lines ${batch[0]?.at} to ${batch.at(-1)?.at}`;
       throw withStep(error, againWith(id), `${why}; ${submitted} of ${lines.length} tasks were submitted before${unsure}`);
     });

@@ -1,25 +1,43 @@
 import { emptyBytes } from '../../core/bytes.ts';
-import type { LogIndex } from '../../core/ids.ts';
+import type { LogIndex, NodeId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
+import { members } from '../../raft/configuration.ts';
 import type { Configuration, Entry } from '../../raft/messages.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { decodeRejoin, isCertainLoss } from '../../raft/rejoin.ts';
 import type { CommandResult } from '../../state/results.ts';
-import type { StateEvent } from '../../tasks/events.ts';
+import type { MemberStep, StateEvent } from '../../tasks/events.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { failure } from '../../core/errors.ts';
+import type { ReplicaPorts } from '../replica-options.ts';
 import type { Guard } from './guard.ts';
 
 export interface GuardedLogParts {
-  readonly raft: Pick<Raft, 'applyConfigChange'>;
+  readonly raft: Pick<Raft, 'applyConfigChange' | 'configuration'>;
   /**
    * Undefined in a cluster without certificates. Then guarded entries have no effect, and membership changes need no
    * check.
    */
   readonly guard?: Guard | undefined;
   readonly logger: Logger;
+  readonly placing?: ReplicaPorts['placing'];
   /** Called when a configuration takes effect. */
   onConfiguration?(index: LogIndex, configuration: Configuration): void;
+}
+
+interface Changed {
+  readonly change: MemberStep;
+  readonly node: NodeId;
+}
+
+function changesBetween(before: Configuration, after: Configuration): Changed[] {
+  const [was, is] = [members(before), members(after)];
+  return [...new Set([...was, ...is])].flatMap((node): Changed[] => {
+    if (!was.includes(node)) return [{ change: 'joined', node }];
+    if (!is.includes(node)) return [{ change: 'left', node }];
+    const isVoter = after.voters.includes(node);
+    return isVoter === before.voters.includes(node) ? [] : [{ change: isVoter ? 'promoted' : 'demoted', node }];
+  });
 }
 
 /**
@@ -29,6 +47,8 @@ export interface GuardedLogParts {
  */
 export class GuardedLog {
   readonly #parts: GuardedLogParts;
+  /** The effects of the configuration entries that the state has not reached. */
+  readonly #changes = new WeakMap<Entry, readonly Changed[]>();
 
   constructor(parts: GuardedLogParts) {
     this.#parts = parts;
@@ -39,7 +59,9 @@ export class GuardedLog {
     const { raft, guard, logger } = this.#parts;
     const isPermitted = guard === undefined || guard.enter(entry);
     if (!isPermitted) logger.error({ index: entry.index }, 'ignored a committed change of the voters that has no valid certificate');
+    const before = raft.configuration;
     const configuration = raft.applyConfigChange(isPermitted ? entry : { ...entry, data: emptyBytes });
+    this.#changes.set(entry, changesBetween(before, configuration));
     this.#parts.onConfiguration?.(entry.index, configuration);
   }
 
@@ -50,9 +72,13 @@ export class GuardedLog {
     if (version > 1 && isCertainLoss(nonce) && voter !== undefined) epochs.noteLoss(voter.nodeId);
   }
 
-  /** Enters the epoch that begins where the state has arrived, if there is one. */
-  onConfiguration(index: LogIndex, state: ClusterState): void {
-    const record = this.#parts.guard?.takeLink(index);
+  /** Reports the changes of the members where the state has arrived, and enters the epoch that begins there, if any. */
+  onConfiguration(entry: Entry, state: ClusterState, events: StateEvent[]): void {
+    const { guard, placing } = this.#parts;
+    const { index, term } = entry;
+    for (const { change, node } of this.#changes.get(entry) ?? [])
+      events.push({ kind: 'member', index, ts: state.ts, change, node, name: placing?.infoOf(node)?.name ?? node, term });
+    const record = guard?.takeLink(index);
     if (record !== undefined) state.enterEpoch(record);
   }
 

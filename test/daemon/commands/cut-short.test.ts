@@ -35,7 +35,7 @@ async function against(answer: (asked: string, before: number, url: string, targ
   });
   const address = server.address();
   const url = `http://127.0.0.1:${typeof address === 'object' ? address?.port : ''}`;
-  const ended = await runWith({ interrupt: stop.signal }, ...args, '--endpoints', url);
+  const ended = await runWith({ interrupt: stop.signal, readStdin: async () => '{"type":"t"}' }, ...args, '--endpoints', url);
   server.closeAllConnections();
   server.close();
   return ended;
@@ -131,6 +131,14 @@ describe('dlq retry of many tasks', () => {
 
     expect(code).to.equal(4);
     expect(err).to.contain('at least 2 of 3 dead tasks were requeued');
+  });
+});
+
+describe('task submit --from', () => {
+  it('names the lines whose outcome is unknown if no answer comes', async () => {
+    const { err } = await against(() => 'hang', 'task', 'submit', '--from', '-', '--timeout', '300ms');
+
+    expect(err).to.contain('perhaps those of lines 1 to 1');
   });
 });
 
