@@ -8,7 +8,7 @@ import { Http } from './http.ts';
 import { noteMissing } from './missing-cells.ts';
 import { readToken, tokenIn } from './operator-token.ts';
 import { Printer } from './output.ts';
-import { clientSettings, type ClientSettings, type Environment, type GlobalFlags } from './settings.ts';
+import { clientSettings, type ClientSettings, type Environment, type GlobalFlags, misspelledVariables } from './settings.ts';
 
 /** Everything that a client command needs. */
 export interface Session {
@@ -57,6 +57,7 @@ export const operatorFlag = [
 function sessionOf(command: Command, context: Context, dataDir: string | undefined): Session {
   const { env, interrupt } = context;
   const flags = command.optsWithGlobals<GlobalFlags>();
+  for (const warning of misspelledVariables(env)) context.err(`${warning}\n`);
   const cluster = clusterInUse(flags, env);
   const given = clientSettings(flags, env, cluster);
   const { endpoints, timeoutMs, maxAgeMs, format } = given;

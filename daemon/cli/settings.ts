@@ -74,6 +74,27 @@ export function clientSettings(flags: GlobalFlags, env: Environment, nodes: Node
   });
 }
 
+export const clientVariables = [
+  'CONTEXT',
+  'ENDPOINTS',
+  'TOKEN',
+  'TOKEN_FILE',
+  'CA',
+  'CLIENT_CERT',
+  'CLIENT_KEY',
+  'TIMEOUT',
+  'CONSISTENCY',
+  'OUTPUT',
+];
+
+/** Warnings of variables that are one letter off. Other unknown ones may be meant for a node in the same shell. */
+export function misspelledVariables(env: Environment): readonly string[] {
+  return Object.keys(env).flatMap((given) => {
+    const meant = clientVariables.find((name) => editDistance(given, `QUORATE_${name}`) === 1);
+    return meant === undefined || !given.startsWith('QUORATE_') ? [] : `${given} is ignored: did you mean QUORATE_${meant}?`;
+  });
+}
+
 /** `--max-age` makes reads local. */
 function agedReads({ maxAge, consistency = 'local' }: GlobalFlags): Partial<ClientSettings> {
   if (maxAge === undefined) return {};

@@ -2,7 +2,7 @@ import { parse as parseToml, TomlError } from 'smol-toml';
 import type { GossipSettings, NodeConfig } from '../../src/index.ts';
 import { list } from '../cli/arguments.ts';
 import { messageOf, usageError } from '../cli/errors.ts';
-import { type Environment, nearest } from '../cli/settings.ts';
+import { clientVariables, type Environment, nearest } from '../cli/settings.ts';
 import { formerKeys, isNodeKey, keyHelp, nodeDefaults, type NodeKeys, nodeKeys } from './keys.ts';
 
 /** Settings of one node. Names and ports are checked; paths are as written. */
@@ -53,25 +53,12 @@ export interface NodeSettings {
 
 const knownKeys = Object.keys(keyHelp);
 
-/** Variables that aren't keys: some configure client commands, others are set by `agent run` for its children. */
-const clientVariables = [
-  'CONTEXT',
-  'ENDPOINTS',
-  'TOKEN',
-  'TOKEN_FILE',
-  'CA',
-  'CLIENT_CERT',
-  'CLIENT_KEY',
-  'TIMEOUT',
-  'CONSISTENCY',
-  'OUTPUT',
-  'DATA_DIR',
-  'JOIN',
-  'JOIN_TOKEN',
-  'JOIN_TOKEN_FILE',
-];
+/** Variables that aren't keys: those of client commands, of `start`, and those that `agent run` sets. */
+const startVariables = ['DATA_DIR', 'JOIN', 'JOIN_TOKEN', 'JOIN_TOKEN_FILE'];
 const childVariables = ['TASK_ID', 'TASK_TYPE', 'ATTEMPT', 'FENCE', 'VOTE_ID', 'VOTE_KIND', 'VOTE_SUBJECT'];
-const otherVariables: ReadonlySet<string> = new Set([...clientVariables, ...childVariables].map((name) => `QUORATE_${name}`));
+const otherVariables: ReadonlySet<string> = new Set(
+  [...clientVariables, ...startVariables, ...childVariables].map((name) => `QUORATE_${name}`),
+);
 
 /**
  * Kubernetes sets such variables for services whose names begin with "quorate", also QUORATE_HTTP_PORT=tcp://… for

@@ -12,7 +12,7 @@ import { examples } from '../../daemon/commands/examples.ts';
 import { keyTexts } from '../../daemon/node/keys.ts';
 import { parseLines } from '../../daemon/commands/task/submit-many.ts';
 import { bareContext } from '../../daemon/cli/context.ts';
-import { run } from './run.ts';
+import { run, runWith } from './run.ts';
 import { exitCodeOf } from '../../daemon/cli/errors.ts';
 import { nearest } from '../../daemon/cli/settings.ts';
 import { executable } from '../end-to-end/dev-cluster.ts';
@@ -69,6 +69,14 @@ describe('daemon: usage errors', () => {
 
     expect((await run('member', 'list', ...nobody)).err).to.contain('--consistency has no effect on `quorate member list`');
     expect((await run('kv', 'get', 'a', ...nobody)).err).not.to.contain('no effect');
+  });
+
+  it('warns of a variable that is one letter off', async () => {
+    const env = { QUORATE_ENDPOINT: 'http://127.0.0.1:2', QUORATE_HTTP_PORT: '7070' };
+    const { err } = await runWith({ env }, 'member', 'list', '--endpoints', 'http://127.0.0.1:1');
+
+    expect(err).to.contain('QUORATE_ENDPOINT is ignored: did you mean QUORATE_ENDPOINTS?');
+    expect(err).not.to.contain('QUORATE_HTTP_PORT');
   });
 
   it('ends help with 0', async () => {
