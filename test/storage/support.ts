@@ -24,7 +24,7 @@ export const meta = (index: number, term = 1): SnapshotMeta => ({ index, term, c
 /** Poorly compressible bytes that depend on the seed. */
 export function noise(length: number, seed: number): Uint8Array {
   const random = new SeededRandom(seed);
-  return Uint8Array.from({ length }, () => random.below(256));
+  return new Uint8Array(length).map(() => random.below(256));
 }
 
 export interface EntryFields {
