@@ -1,4 +1,4 @@
-import type { NodeId } from '../core/ids.ts';
+import type { NodeId, Term } from '../core/ids.ts';
 import { Budgets } from '../intake/budgets.ts';
 import { Promotions } from '../replica/leader/promotions.ts';
 import { Replica } from '../replica/replica.ts';
@@ -46,12 +46,14 @@ export class Assembly {
   readonly #epochs: VoteEpochs | undefined;
   readonly #placement: NodePlacement;
   readonly #broadcasts: Broadcasts;
-  #notedLeader: NodeId | undefined;
+  /** The last term whose leader was reported, perhaps before a restart. */
+  #notedTerm: Term;
   #connections: Connections | undefined;
 
   constructor(options: AssemblyOptions, ports: AssemblyPorts, contents: StoreContents) {
     this.#options = options;
     this.#ports = ports;
+    this.#notedTerm = contents.stored.hardState.currentTerm;
     const { clock, files, logger } = ports;
     this.#budgets = new Budgets<NodeId>(clock, undefined, (peer) => this.#connections?.rest(peer));
     this.startCount = new StartCount({ files, boot: options.boot, logger, onFatal: (error) => ports.onFatal(error) });
@@ -163,8 +165,8 @@ export class Assembly {
     const { raft, appliedIndex: index, appliedTerm, events } = this.replica;
     const { leader: node, term } = raft;
     // A leader counts once it has committed an entry.
-    if (node === undefined || node === this.#notedLeader || appliedTerm !== term) return;
-    this.#notedLeader = node;
+    if (node === undefined || term === this.#notedTerm || appliedTerm !== term) return;
+    this.#notedTerm = term;
     const name = this.peers.nameOf(node) ?? node;
     events.note({ kind: 'member', index, ts: this.#ports.clock.unixMs(), change: 'leader', node, name, term });
   }

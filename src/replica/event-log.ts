@@ -102,8 +102,9 @@ export interface EventPlace {
   readonly ts: number;
 }
 
-/** The place of a reader that has got one more event. */
+/** The place of a reader that has got one more event. It never goes back, also if this node lags behind the reader. */
 export function placeAfter(place: EventPlace, event: ToldEvent): EventPlace {
+  if (event.index < place.index) return place;
   if (isNoticed(event) && 'ts' in event) return { index: event.index, ts: event.ts };
   return event.index === place.index ? place : { index: event.index, ts: 0 };
 }

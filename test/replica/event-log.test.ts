@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { digest } from '../../src/byzantine/digest.ts';
 import { split } from '../../src/byzantine/ballots/witness.ts';
-import { taskId } from '../../src/core/ids.ts';
-import { EventLog, type NodeEvent, toldOf } from '../../src/replica/event-log.ts';
+import { nodeId, taskId } from '../../src/core/ids.ts';
+import { EventLog, type NodeEvent, placeAfter, toldOf } from '../../src/replica/event-log.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
 
 const event = (index: number): StateEvent => ({ kind: 'key', index, ts: 0, key: 'k', version: index });
@@ -15,6 +15,13 @@ describe('node: event log', () => {
 
     expect(log.after(299_998).map(({ index }) => index)).to.deep.equal([299_999, 300_000]);
     expect(log.after(5)[0]?.kind).to.equal('gap');
+  });
+
+  it('keeps the place of a reader that is ahead of the node', () => {
+    const noticed = { kind: 'member', index: 866, ts: 9, change: 'leader', node: nodeId('n1'), name: 'n1', term: 2 } as const;
+
+    expect(placeAfter({ index: 908, ts: 0 }, noticed)).to.deep.equal({ index: 908, ts: 0 });
+    expect(placeAfter({ index: 866, ts: 0 }, noticed)).to.deep.equal({ index: 866, ts: 9 });
   });
 
   it('tells each item of a proposal, and counts each', () => {

@@ -12,6 +12,7 @@ import {
 } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
+import { ApiError } from '../../cli/http.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { lostStores, viewsOf } from '../doctor/member-view.ts';
 import { memberNamed } from '../member.ts';
@@ -141,7 +142,13 @@ async function onlyElsewhere(id: string, able: readonly AgentAnswer[], { http }:
 
 async function memberAt(session: Session, id: string): Promise<Session['http']> {
   const member = memberNamed(statusSchema.parse(await session.http.request('GET', '/v1/status')).members, id);
-  return wayTo(member, session).at(member.http, session.settings.timeoutMs);
+  const http = wayTo(member, session).at(member.http, session.settings.timeoutMs);
+  await http.request('GET', '/v1/status').catch((cause: unknown) => {
+    if (!(cause instanceof ApiError) || cause.status !== 0) throw cause;
+    const advice = 'start it, or leave out the name for the view of another node';
+    throw new CliError(exitCodes.unavailable, `${member.name} doesn't answer at ${member.http}`, advice, { cause });
+  });
+  return http;
 }
 
 async function showLeader(session: Session, id: string | undefined): Promise<void> {

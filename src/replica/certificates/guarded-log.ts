@@ -35,8 +35,8 @@ function changesBetween(before: Configuration, after: Configuration): Changed[] 
   return [...new Set([...was, ...is])].flatMap((node): Changed[] => {
     if (!was.includes(node)) return [{ change: 'joined', node }];
     if (!is.includes(node)) return [{ change: 'left', node }];
-    const isVoter = after.voters.includes(node);
-    return isVoter === before.voters.includes(node) ? [] : [{ change: isVoter ? 'promoted' : 'demoted', node }];
+    if (!before.voters.includes(node)) return after.voters.includes(node) ? [{ change: 'promoted', node }] : [];
+    return [...after.learners, ...after.learnersNext].includes(node) ? [{ change: 'demoted', node }] : [];
   });
 }
 

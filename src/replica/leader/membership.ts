@@ -5,6 +5,7 @@ import { majority } from '../../core/quorum.ts';
 import { prices } from '../../intake/budgets.ts';
 import { changeConfiguration, isJoint, isVoter, members } from '../../raft/configuration.ts';
 import { type ConfigurationChange, leaveJoint } from '../../raft/configuration-change.ts';
+import type { Raft } from '../../raft/raft.ts';
 import type { MemberTable } from '../../state/members.ts';
 import type { QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
@@ -56,6 +57,8 @@ const maxWaiting = 256;
 const transferPauseMs = 60_000;
 /** How long a node may take from its record in the table until it is a member. */
 const joiningMs = 120_000;
+/** How much too early the time of a member's event may be. */
+const maxStaleMs = 1000;
 
 /**
  * The leader's part in membership changes (thesis §4) and leadership transfer (§3.10). A client may repeat a request,
@@ -220,7 +223,7 @@ export class Membership {
       if (table.get(node)?.promote !== true) continue;
       const certified = this.#certified(promotion, this.#refusal(promotion, nowMs) === undefined);
       if (certified === undefined || (this.#refusal(certified, nowMs) ?? this.#forbids(certified)) !== undefined) continue;
-      raft.proposeConfigChange(certified);
+      this.#propose(certified);
       return;
     }
   }
@@ -285,13 +288,20 @@ export class Membership {
     const successor = this.#successor(change, nowMs);
     if (successor !== undefined) return this.#handOver(successor, nowMs, postpone);
     asked.onProposing?.();
-    const proposed = raft.proposeConfigChange(change);
+    const proposed = this.#propose(change);
     if (proposed.ok) this.#change = { change: text, index: proposed.index, waiting: [respond] };
     else if (proposed.refused === 'transferring') postpone();
     else if (proposed.refused === 'invalid-change')
       respond(refused('invalid_argument', proposed.reason ?? 'the change is not valid for the current members'));
     else if (proposed.refused !== 'not-leader') respond(refused('change_pending', `the change can't be made now: ${proposed.refused}`));
     return undefined;
+  }
+
+  /** A configuration entry has no time, so its events have that of the command before it. */
+  #propose(change: ConfigurationChange): ReturnType<Raft['proposeConfigChange']> {
+    const { raft, applier } = this.#context;
+    if (this.#pipeline.now() - applier.state.ts > maxStaleMs) this.#pipeline.proposeNow({ op: 'Tick' });
+    return raft.proposeConfigChange(change);
   }
 
   #probe(): Probe {

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { calmPlan } from '../../../sim/plan/plan.ts';
 import { World } from '../../../sim/world/world.ts';
 import { nodeId, type NodeId } from '../../../src/core/ids.ts';
+import type { NodeEvent } from '../../../src/replica/event-log.ts';
 import { exchangeOf } from '../../../src/replica/leader/changes.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import type { Answer } from '../../../src/core/errors.ts';
@@ -11,6 +12,9 @@ import type { Configuration } from '../../../src/raft/messages.ts';
 const second = 1_000_000;
 const change = (...changes: MemberChange[]): ConfigurationChange => ({ transition: 'auto', changes, context: '' });
 const [n1, n2, n3, n4] = ['n1', 'n2', 'n3', 'n4'].map(nodeId) as [NodeId, NodeId, NodeId, NodeId];
+
+const memberEvents = ({ events }: Replica): Extract<NodeEvent, { kind: 'member' }>[] =>
+  events.after(0).filter((event) => event.kind === 'member');
 
 /** Nodes of a virtual cluster. All run, and the first `founders` are its members. */
 class Cluster {
@@ -98,6 +102,35 @@ describe('node: changes of the members', () => {
     expect(leader.raft.configuration.learners).to.deep.equal(['n5']);
   });
 
+  it('reports a late promotion with its own time', () => {
+    const cluster = new Cluster(4, 3);
+    const leader = cluster.replica(cluster.leader());
+    const member = { nodeId: n4, name: 'node-4', http: 'http://h:1', peer: 'h:2', promote: true };
+    cluster.world.machine(3).crash();
+    leader.requests.submit({ op: 'PutMember', member }, undefined, undefined, () => {});
+    cluster.change(cluster.leader(), change({ type: 'add-learner', node: n4 }));
+
+    cluster.pass(20);
+    cluster.world.machine(3).start();
+    cluster.pass(6);
+
+    const [joined, promoted] = memberEvents(leader).filter(({ node }) => node === n4);
+    expect(Number(promoted?.ts) - Number(joined?.ts)).to.be.above(20_000);
+  });
+
+  it('reports no leader again after a restart', () => {
+    const cluster = new Cluster(3, 3);
+    const follower = cluster.follower();
+    const leaders = (): number => memberEvents(cluster.replica(follower)).filter((event) => event.change === 'leader').length;
+    const before = leaders();
+
+    cluster.world.machine(follower).crash();
+    cluster.world.machine(follower).start();
+    cluster.pass(3);
+
+    expect([before, leaders()]).to.deep.equal([1, 0]);
+  });
+
   it('a node that does not become a member loses its name and its room', () => {
     const cluster = new Cluster(3, 3);
     const leader = cluster.replica(cluster.leader());
@@ -146,6 +179,8 @@ describe('node: changes of the members', () => {
 
     expect(answer?.ok === true && answer.value.outgoing).to.deep.equal([]);
     expect(answer?.ok === true && answer.value.voters).to.deep.equal([n1, n2, n3, n4].filter((node) => node !== removed));
+    const changes = memberEvents(cluster.replica(cluster.leader())).flatMap((event) => (event.node === removed ? event.change : []));
+    expect(changes).to.deep.equal(['left']);
   });
 
   it('a leader that is to be removed transfers leadership first, so no node waits for an election timeout', () => {
