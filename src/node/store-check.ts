@@ -85,7 +85,7 @@ export class StoreCheck {
       const isReplaced = error !== undefined && snapshot !== undefined && replica.snapshots.replaceDamaged(snapshot, error);
       if (!isReplaced && error instanceof StorageError && error.code === 'damaged') return this.onDamage(error);
       if (error === undefined) logger.info({}, 'checked the store: no damage');
-      else if (!isReplaced) logger.warn({ err: error }, 'could not check the store');
+      else if (!isReplaced) logger.warn({ err: error.cause ?? error }, 'could not check the store');
       this.#after(everyMs, () => this.#check());
     });
   }

@@ -1,5 +1,5 @@
 import { constants } from 'node:fs';
-import { type FileHandle, open, readFile, rename, rm, statfs } from 'node:fs/promises';
+import { type FileHandle, mkdir, open, readFile, rename, rm, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { callbackify } from 'node:util';
@@ -86,6 +86,7 @@ const logBytes = 16 * 1024 * 1024;
  * space.
  */
 export async function appendFile(path: string, parts: readonly Uint8Array[], { sync, canWait = false }: AppendOptions): Promise<void> {
+  await restoreDirectory(dirname(path));
   await withFile(path, 'a', async (file) => {
     if (canWait) {
       const { bavail, bsize } = await statfs(path);
@@ -100,15 +101,31 @@ export async function appendFile(path: string, parts: readonly Uint8Array[], { s
   if (sync) await syncPath(dirname(path));
 }
 
+/** Makes a lost directory again: the next snapshot may be the only way to save the state. */
+const restoreDirectory = (path: string): Promise<void> =>
+  mkdir(path, { mode: 0o700 }).then(
+    () => syncPath(dirname(path)),
+    // Mostly it exists. The write reports any other error.
+    () => {},
+  );
+
 /** Reads `length` bytes from `offset` on; fewer at the end of the file, none if it doesn't exist. */
-export async function readPart(path: string, offset: number, length: number): Promise<Uint8Array> {
+export function readPart(path: string, offset: number, length: number): Promise<Uint8Array> {
+  return readSnapshot(() =>
+    withFile(path, 'r', async (file) => {
+      const { buffer, bytesRead } = await file.read(new Uint8Array(length), 0, length, offset);
+      return buffer.subarray(0, bytesRead);
+    }),
+  );
+}
+
+/** Like `readPart`, but from the disk and not from the system's cache. */
+export const readPartAtRest = (path: string, offset: number, length: number): Promise<Uint8Array> =>
+  readSnapshot(() => readPastCache(path, offset, length));
+
+async function readSnapshot(read: () => Promise<Uint8Array>): Promise<Uint8Array> {
   try {
-    return await patiently('the current snapshot', () =>
-      withFile(path, 'r', async (file) => {
-        const { buffer, bytesRead } = await file.read(new Uint8Array(length), 0, length, offset);
-        return buffer.subarray(0, bytesRead);
-      }),
-    );
+    return await patiently('the current snapshot', read);
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return emptyBytes;
     throw error;

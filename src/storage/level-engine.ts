@@ -5,8 +5,9 @@ import { emptyBytes } from '../core/bytes.ts';
 import type { Logger } from '../core/logger.ts';
 import type { AppendOptions, StorageEngine, Operation, SlotNumber } from './engine.ts';
 import { type GuardFiles, readGuardFiles } from './guard-files.ts';
-import { appendFile, patiently, readPart, readPastCache } from './files.ts';
+import { appendFile, readPart, readPartAtRest } from './files.ts';
 import { checkOpenDatabase } from './leveldb-files.ts';
+import { Damage } from './storage-error.ts';
 import type { CheckPace, Done } from './store.ts';
 
 /** The type of `level` on Node. Its own types leave out what a browser's store lacks. */
@@ -78,8 +79,7 @@ export class LevelEngine implements StorageEngine {
   }
 
   readAtRest(name: string, offset: number, length: number, done: (error: Error | undefined, bytes: Uint8Array) => void): void {
-    const read = patiently('the current snapshot', () => readPastCache(this.#pathOf(name), offset, length));
-    void answer(read, (error, bytes = emptyBytes) => done(error, bytes));
+    void answer(readPartAtRest(this.#pathOf(name), offset, length), (error, bytes = emptyBytes) => done(error, bytes));
   }
 
   checkDatabase(pace: CheckPace, done: Done): void {
@@ -119,6 +119,8 @@ export class LevelEngine implements StorageEngine {
   }
 
   async #checkDatabase(rest: (bytes: number) => Promise<void>): Promise<void> {
+    // A start goes on without one of them.
+    if ((await readGuardFiles(this.#directory)).every((slot) => slot === undefined)) throw new Damage('the guard files are missing');
     const repaired = await checkOpenDatabase(join(this.#directory, 'db'), rest);
     if (repaired !== undefined)
       this.#logger?.error({ err: repaired }, 'the disk has lost data, which was still in memory and was written again: check the disk');

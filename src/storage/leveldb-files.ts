@@ -82,7 +82,12 @@ const isLog = (name: string): boolean => /^MANIFEST-|\.log$/.test(name);
 const isData = (name: string): boolean => isLog(name) || name.endsWith('.ldb');
 
 async function checkFiles(path: string, read: (path: string) => Promise<Uint8Array>, rest: Rest): Promise<void> {
-  for (const name of (await readdir(path)).filter(isLog)) {
+  const { log } = await filesInUse(path);
+  const names = await readdir(path);
+  // A running database deletes a log after the list names the next one.
+  if (log !== 0 && !names.includes(fileName(log, 'log')) && (await filesInUse(path)).log === log)
+    throw new Damage(`the file db/${fileName(log, 'log')} is missing`);
+  for (const name of names.filter(isLog)) {
     const bytes = await unlessGone(() => patiently(`the file db/${name}`, () => read(join(path, name))));
     try {
       for (const record of logRecords(bytes ?? emptyBytes)) await rest(record.length);

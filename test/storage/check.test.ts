@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdir, mkdtemp, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, open, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
@@ -52,6 +52,33 @@ describe('storage: a check of a store in use', () => {
         expect(String(failure)).to.match(found);
       }));
   }
+
+  for (const [what, folder, name, harm, found] of [
+    ["LevelDB's log is missing", 'db', /\.log$/, rm, /db\/\d+\.log is missing/],
+    ["LevelDB's log has lost its end", 'db', /\.log$/, (path: string) => truncate(path, 5000), /db\/\d+\.log has a damaged record/],
+    ["LevelDB's log is empty", 'db', /\.log$/, (path: string) => truncate(path), /db\/\d+\.log has a damaged record/],
+    ['the guard files are missing', '.', /^guard-/, rm, /guard files are missing/],
+    ['the snapshot is missing', 'snapshots', /./, rm, /chunk 0 of the current snapshot/],
+  ] as const) {
+    it(`finds that ${what}`, () =>
+      withStore(async (store, directory) => {
+        for (const file of await readdir(join(directory, folder))) if (name.test(file)) await harm(join(directory, folder, file));
+
+        const failure = await check(store).catch((error: unknown) => error);
+
+        expect(failure).to.be.instanceOf(StorageError).and.to.include({ code: 'damaged' });
+        expect(String(failure)).to.match(found);
+      }));
+  }
+
+  it('is whole again with a new snapshot, if the directory of the snapshots was lost', () =>
+    withStore(async (store, directory) => {
+      await rm(join(directory, 'snapshots'), { recursive: true });
+
+      await saveSnapshot(store, meta(300), [noise(3000, 3)]);
+
+      await check(store);
+    }));
 
   it('writes again what only the disk has lost, while the cache of the system still has it', async function () {
     const folder = await mkdtemp(join(tmpdir(), 'quorate-disk-'));
