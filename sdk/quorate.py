@@ -804,6 +804,9 @@ class Worker:
                     handler.join(_LOOK)
                 end = _now() + _PATIENCE
                 while handler.is_alive() and _now() < min(end, self._patience_ends):
+                    # Otherwise the key of a cancelled task would go to the next one while its handler runs.
+                    if ctx._why == "cancelled" and ctx._is_due():
+                        ctx._renew(self._nodes)
                     handler.join(_LOOK)
             if ctx._why is None:
                 verb, body = outcome[0]

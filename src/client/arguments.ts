@@ -32,6 +32,7 @@ const agentFields = [
 
 /** The command that submits a task. `made`: its id if it has none. */
 export function submission(task: TaskSubmission, made: string): CommandOf<'SubmitTask'> {
+  if (typeof task !== 'object' || task === null) throw new QuorateError(failure('invalid_argument', 'the task is not an object'));
   const payload: unknown = JSON.parse(jsonOf('payload', task.payload, maxPayloadLength));
   checkFields('task', task, taskFields);
   // A node may check the digest, so it covers only what is sent: no null, and no other fields of the backoff.
@@ -128,6 +129,9 @@ export function checkLength(what: string, text: unknown, max: number): void {
     throw new QuorateError(failure('too_large', `the ${what.slice(0, 200)} is ${kib(text.length)}; the limit is ${kib(max)}`));
   if (halfPair.test(text)) throw new QuorateError(failure('invalid_argument', `the ${what.slice(0, 200)} has half of a surrogate pair`));
 }
+
+/** A name as a part of a URL's path. @throws QuorateError for half of a surrogate pair. */
+export const inPath = (name: string): string => named(() => encodeURIComponent(name));
 
 /** @throws QuorateError if the text is not a valid name. */
 export const taskNamed = (id: string): TaskId => named(() => taskId(id));

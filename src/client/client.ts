@@ -15,6 +15,7 @@ import {
   checkUsage,
   freshnessOf,
   headerKey,
+  inPath,
   isJudge,
   jsonOf,
   submission,
@@ -155,7 +156,7 @@ export class QuorateClient {
       this.#result(id, options.signal),
     /** The last 64 KiB of the task's output, which is volatile. With `after`, only what follows that answer. */
     output: (id: string, { after, ...options }: ReadOptions & { readonly after?: TaskOutput | undefined } = {}): Promise<TaskOutput> =>
-      this.#get(`/v1/tasks/${encodeURIComponent(id)}/output`, options, { from: after?.end, fence: after?.fence }),
+      this.#get(`/v1/tasks/${inPath(id)}/output`, options, { from: after?.end, fence: after?.fence }),
     /** All tasks, in order of submission, fetched page by page. */
     list: (query: TaskQuery = {}, options: ReadOptions = {}): AsyncGenerator<TaskRecord> => this.#list('/v1/tasks', { ...query }, options),
     cancel: (id: string, options: WriteOptions = {}): Promise<TaskAnswer> =>
@@ -293,7 +294,7 @@ export class QuorateClient {
     drain: (id: string, options: DrainOptions = {}): Promise<{ index: number }> => this.#leave('DrainAgent', id, options),
     /** Removes the agent. Its tasks are requeued. `generation` as in `drain`. */
     deregister: (id: string, options: RegisteredOptions = {}): Promise<{ index: number }> => this.#leave('DeregisterAgent', id, options),
-    get: (id: string, options: ReadOptions = {}): Promise<AgentRecord> => this.#get(`/v1/agents/${encodeURIComponent(id)}`, options),
+    get: (id: string, options: ReadOptions = {}): Promise<AgentRecord> => this.#get(`/v1/agents/${inPath(id)}`, options),
     /** All agents that match, fetched page by page. */
     list: (query: AgentQuery = {}, options: ReadOptions = {}): AsyncGenerator<AgentRecord> => {
       const [all, any, none] = [query.all, query.any, query.none].map((names) => names?.join(','));
@@ -371,7 +372,7 @@ export class QuorateClient {
   }
 
   #gate(id: string, gate: 'approval' | 'after', open: boolean, { by, reason, ...options }: GateOptions): Promise<TaskAnswer> {
-    return this.#send('POST', `/v1/tasks/${encodeURIComponent(id)}/gates/${gate}`, { open, by, reason }, options);
+    return this.#send('POST', `/v1/tasks/${inPath(id)}/gates/${gate}`, { open, by, reason }, options);
   }
 
   async #leave(
@@ -453,7 +454,7 @@ export class QuorateClient {
     const endMs = this.surroundings.now() + (wholeMs ?? 0);
     for (;;) {
       const partMs = wholeMs === undefined ? undefined : Math.min(endMs - this.surroundings.now(), this.#waitMs);
-      const task = await this.#get<TaskRecord>(`/v1/tasks/${encodeURIComponent(id)}`, options, {}, partMs);
+      const task = await this.#get<TaskRecord>(`/v1/tasks/${inPath(id)}`, options, {}, partMs);
       if (isTerminal(task.state) || this.surroundings.now() >= endMs) return task;
     }
   }

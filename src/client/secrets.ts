@@ -6,6 +6,7 @@ import { systemClock, systemTimers } from '../core/system-time.ts';
 import { createSealKey } from '../crypto/sealing.ts';
 import { isOwnKey, type SealedSecret, type SealKeyRecord } from '../state/secrets.ts';
 import { epochsOf, type FileText, foundingOf } from '../verify/chain.ts';
+import { inPath } from './arguments.ts';
 import type { Method, RequestOptions } from './http.ts';
 import { mayPass } from './session.ts';
 import { pause } from './timers.ts';
@@ -57,7 +58,7 @@ const epochTimeoutMs = 3000;
 /** Longest wait for a vote in one request. */
 const voteWaitMs = 30_000;
 
-const pathOf = (name: string): string => `/v1/secrets/${encodeURIComponent(name)}`;
+const pathOf = (name: string): string => `/v1/secrets/${inPath(name)}`;
 const refused = (...why: Parameters<typeof failure>): QuorateError => new QuorateError(failure(...why));
 
 /**
@@ -176,7 +177,7 @@ interface Decision {
 }
 
 const decisionOf = (connection: Connection, vote: string, waitMs: number): Promise<Decision> =>
-  ask(connection, 'GET', `/v1/votes/${encodeURIComponent(vote)}`, { waitMs });
+  ask(connection, 'GET', `/v1/votes/${inPath(vote)}`, { waitMs });
 
 const outages: ReadonlySet<string> = new Set([...mayPass, 'overloaded']);
 

@@ -295,8 +295,8 @@ export class TaskRunner {
         progress: (fraction, note) => held.news.setProgress(fraction, note),
         output: (text) => held.news.write(text),
       };
-      const result = await handler(workerTask(held), context);
-      this.#resultLength = held.untaken = lengthOf(result);
+      const { result, length } = copyOf(await handler(workerTask(held), context));
+      this.#resultLength = held.untaken = length;
       this.#untakenText += held.untaken;
       return { ok: true, result };
     } catch (error) {
@@ -365,15 +365,20 @@ export class TaskRunner {
         if (nowMs >= held.leaseEndsMs) this.#giveUp(held, 'lost');
         if (this.#parts.client.isCutOffFrom(held.task.taskId)) this.#setAside(held);
         if (held.news.isFresh && held.renewMs < Infinity) held.renewMs = Math.min(held.renewMs, nowMs + progressMs);
-        if (nowMs >= held.renewMs && held.givenUp === undefined) void this.#renew(held);
+        if (nowMs >= held.renewMs && this.#isRenewed(held)) void this.#renew(held);
       }
       void this.releaseStuck(nowMs + watchMs);
       const { size } = this.#waiting;
       this.giveBack(maxWaitMs);
       // Each task that came now would be returned. If dozens of workers return it one after the other, it is dead.
       if (this.#waiting.size < size || this.room <= 0) this.#parts.onBehind();
-      if ([...this.#held.values()].some(({ givenUp, untaken }) => (givenUp ?? 'released') === 'released' || untaken > 0)) this.#watch();
+      if ([...this.#held.values()].some((held) => this.#isRenewed(held) || held.givenUp === 'released' || held.untaken > 0)) this.#watch();
     });
+  }
+
+  /** A cancelled task stays held while its handler runs. Otherwise its key would go to the next task. */
+  #isRenewed(held: Held): boolean {
+    return held.givenUp === undefined || (held.givenUp === 'cancelled' && this.#busy.has(held));
   }
 
   /** Its cell doesn't answer. It must not take up a slot, or the room for results, that the other cells could use. */
@@ -393,7 +398,7 @@ export class TaskRunner {
     try {
       const { leaseMs, cancelRequested } = await this.#parts.client.tasks.heartbeat(task.taskId, task.fence, progress, {
         ...news,
-        signal: abort.signal,
+        signal: held.givenUp === undefined ? abort.signal : undefined,
         usage: held.usage,
         timeoutMs: Math.ceil(task.leaseMs / 3),
       });
@@ -402,7 +407,7 @@ export class TaskRunner {
       held.renewMs = this.#surroundings.now() + leaseMs / 3;
       if (cancelRequested) this.#giveUp(held, 'cancelled');
     } catch (error) {
-      if (held.givenUp !== undefined) return true;
+      if (!this.#isRenewed(held)) return true;
       if (isTemporary(error)) {
         held.renewMs = this.#surroundings.now() + retryMs;
         this.#parts.onTrouble(error, held.task.taskId);
@@ -426,12 +431,16 @@ export class TaskRunner {
 
 const nothing: Outcome = { ok: true, result: undefined };
 
-/** Length of a result as JSON; 0 for one that the client rejects. */
-function lengthOf(result: unknown): number {
+/**
+ * A copy of a result, and its length as JSON: the next handler may change the object before it is sent. One that the
+ * client rejects stays as it is.
+ */
+function copyOf(result: unknown): { readonly result: unknown; readonly length: number } {
   try {
-    return JSON.stringify(result ?? null).length;
+    const text = JSON.stringify(result ?? null);
+    return { result: typeof result === 'object' ? JSON.parse(text) : result, length: text.length };
   } catch {
-    return 0;
+    return { result, length: 0 };
   }
 }
 

@@ -1,3 +1,4 @@
+import { inPath } from './arguments.ts';
 import type { CallOptions, ReadOptions, WriteOptions } from './types.ts';
 import type { HttpCalls } from './work-calls.ts';
 
@@ -61,12 +62,12 @@ export interface ReservationAnswer {
   }[];
 }
 
-const mailboxOf = (agent: string): string => `/v1/agents/${encodeURIComponent(agent)}/messages`;
+const mailboxOf = (agent: string): string => `/v1/agents/${inPath(agent)}/messages`;
 
 export const messageCalls = ({ send, get }: HttpCalls) => ({
   /** The message waits in the log until each recipient has read it. */
   send: ({ to, ...message }: NewMessage, options: WriteOptions = {}) => {
-    const path = 'agent' in to ? mailboxOf(to.agent) : `/v1/swarms/${encodeURIComponent(to.swarm)}/messages`;
+    const path = 'agent' in to ? mailboxOf(to.agent) : `/v1/swarms/${inPath(to.swarm)}/messages`;
     return send<{ number: number; recipients: string[] }>('POST', path, message, options);
   },
   /** The unread messages. They stay until `read` is called. */
@@ -83,5 +84,5 @@ export const reservationCalls = ({ send, list }: HttpCalls) => ({
   list: ({ agent, ...options }: ReadOptions & { readonly agent?: string | undefined } = {}) =>
     list<ReservationRecord>('/v1/reservations', options, { agent }),
   release: (id: string, options: CallOptions = {}) =>
-    send<{ index: number }>('DELETE', `/v1/reservations/${encodeURIComponent(id)}`, undefined, options),
+    send<{ index: number }>('DELETE', `/v1/reservations/${inPath(id)}`, undefined, options),
 });

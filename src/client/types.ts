@@ -75,8 +75,8 @@ export interface KeyChange {
 
 export interface TaskSubmission {
   /**
-   * 1 to 128 letters, digits and `._:@-`; random when absent. With an id of your own, a repeated submission has no
-   * effect.
+   * 1 to 128 letters, digits and `._:@-`, beginning with a letter or digit; random when absent. With an id of your own,
+   * a repeated submission has no effect.
    */
   readonly id?: string | undefined;
   /** Selects the worker's handler. */

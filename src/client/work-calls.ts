@@ -1,4 +1,5 @@
 import type { StrategyName } from '../tasks/strategies/all.ts';
+import { inPath } from './arguments.ts';
 import type { Method, RequestOptions } from './http.ts';
 import type { QueueStatsRecord } from './queue-stats.ts';
 import type { CallOptions, GroupCheckpoint, ReadOptions, TaskSubmission, WaitReason, WriteOptions } from './types.ts';
@@ -95,7 +96,7 @@ export interface HttpCalls {
   readonly list: <T>(path: string, options: ReadOptions, query?: RequestOptions['query']) => AsyncGenerator<T>;
 }
 
-const pathOf = (table: string, name: string, action = ''): string => `/v1/${table}/${encodeURIComponent(name)}${action}`;
+const pathOf = (table: string, name: string, action = ''): string => `/v1/${table}/${inPath(name)}${action}`;
 
 export const queueCalls = ({ send, list }: HttpCalls) => ({
   list: (options: ReadOptions = {}) => list<QueueRecord>('/v1/queues', options),

@@ -288,7 +288,7 @@ export class Worker {
   }
 
   async #allEnded(endMs: number, signal?: AbortSignal): Promise<void> {
-    const leftMs = (): number => (signal?.aborted === true ? 0 : endMs - this.#surroundings.now());
+    const leftMs = (): number => (signal?.aborted === true || this.#ended.signal.aborted ? 0 : endMs - this.#surroundings.now());
     while ((this.#isClaiming || this.#runner.size > 0) && leftMs() > 0) await this.#slotFree(leftMs());
   }
 

@@ -38,6 +38,56 @@ describe('client: claims of a worker', () => {
     await cluster.outcome(running.drain());
   });
 
+  it('reports each result as it was when its handler returned', async () => {
+    const reused = { n: -1 };
+    const running = worker({ concurrency: 1 }).onTask('t', async ({ payload }) => {
+      reused.n = Number(payload);
+      await new Promise<void>((resolve) => cluster.after(1, resolve));
+      return reused;
+    });
+    const numbers = Array.from({ length: 12 }, (_, n) => n);
+    await cluster.outcome(running.start());
+
+    await cluster.outcome(client.tasks.submitAll(numbers.map((n) => ({ id: `t${n}`, type: 't', payload: n }))));
+    await cluster.run(1000);
+
+    expect(numbers.map((n) => cluster.state.tasks.get(taskId(`t${n}`))?.result)).to.deep.equal(numbers.map((n) => `{"n":${n}}`));
+    await cluster.outcome(running.drain());
+  });
+
+  it('renews the lease of a cancelled task while the handler cleans up', async () => {
+    const running = worker({}).onTask('t', timed);
+    await cluster.outcome(running.start());
+    await cluster.outcome(client.tasks.submit({ id: 'a', type: 't', payload: 7000, leaseMs: 2000 }));
+    await cluster.run(500);
+
+    await cluster.outcome(client.tasks.cancel('a'));
+    await cluster.run(2000);
+    const { heartbeat } = client.tasks;
+    let renewals = 0;
+    client.tasks.heartbeat = (...given) => (renewals++, heartbeat(...given));
+    await cluster.run(5000);
+
+    expect(renewals).to.be.within(5, 8);
+    expect([cluster.state.tasks.get(taskId('a'))?.state, errors]).to.deep.equal(['cancelled', []]);
+    await cluster.outcome(running.drain());
+  });
+
+  it('ends its drain when the client is closed, although a handler hangs', async () => {
+    const running = worker({}).onTask('t', () => new Promise(() => {}));
+    await cluster.outcome(running.start());
+    await cluster.outcome(client.tasks.submit({ type: 't' }));
+    await cluster.run(500);
+    let isDrained = false;
+    void running.drain({ deadlineMs: 600_000 }).then(() => (isDrained = true));
+    await cluster.run(500);
+
+    client.close();
+    await cluster.run(10);
+
+    expect(isDrained).to.equal(true);
+  });
+
   for (const how of ['closed', 'drained'])
     it(`leaves no timer behind if it is ${how} while it first asks for the seat of its group`, async () => {
       const { heartbeat } = client.agents;

@@ -342,6 +342,22 @@ def test_a_handler_is_told_of_a_cancel_and_of_a_drain():
         equal(client.request("GET", "/v1/agents/told").status, "draining")
 
 
+def test_a_cancelled_task_stays_held_beyond_its_lease_while_its_handler_cleans_up():
+    worker, begun = Worker(name="tidy"), []
+
+    @worker.on("tidy")
+    def handle(task, ctx):
+        begun.append(ctx)
+        ctx.sleep(60)
+        time.sleep(5)
+
+    with running(worker):
+        task = client.submit("tidy", lease_ms=3000).id
+        until(lambda: begun)
+        client.cancel(task)
+        assert client.wait(task).history[-1].get("reason") != "lease_expired"
+
+
 def test_a_worker_registers_again_but_yields_to_another_process_and_ends_without_its_token():
     worker, begun = waiting_worker("twice")
     with running(worker) as end:
