@@ -38,7 +38,7 @@ export async function* eventsOf(
       for (const event of events.filter(isEvent)) {
         waiting.push(event);
         if (event.index > index) [index, ts] = [event.index, 0];
-        if (isNoticed(event) && 'ts' in event) ts = event.ts;
+        if (event.index === index && isNoticed(event) && 'ts' in event) ts = event.ts;
       }
       if (waiting.length >= maxWaiting) pause();
       wake();

@@ -1,4 +1,4 @@
-import type { NodeId, Term } from '../core/ids.ts';
+import type { NodeId } from '../core/ids.ts';
 import { Budgets } from '../intake/budgets.ts';
 import { Promotions } from '../replica/leader/promotions.ts';
 import { Replica } from '../replica/replica.ts';
@@ -46,14 +46,11 @@ export class Assembly {
   readonly #epochs: VoteEpochs | undefined;
   readonly #placement: NodePlacement;
   readonly #broadcasts: Broadcasts;
-  /** The last term whose leader was reported, perhaps before a restart. */
-  #notedTerm: Term;
   #connections: Connections | undefined;
 
   constructor(options: AssemblyOptions, ports: AssemblyPorts, contents: StoreContents) {
     this.#options = options;
     this.#ports = ports;
-    this.#notedTerm = contents.stored.hardState.currentTerm;
     const { clock, files, logger } = ports;
     this.#budgets = new Budgets<NodeId>(clock, undefined, (peer) => this.#connections?.rest(peer));
     this.startCount = new StartCount({ files, boot: options.boot, logger, onFatal: (error) => ports.onFatal(error) });
@@ -97,7 +94,6 @@ export class Assembly {
     this.#epochs?.follow();
     this.votes?.tick();
     this.service.steps.tick();
-    this.#noteLeader();
   }
 
   /** Resolves when nothing is sent any more. */
@@ -159,17 +155,6 @@ export class Assembly {
     if (ms < 1) timers.defer(job);
     else timers.after(ms, job);
   };
-
-  /** Called between turns, because a turn appends its own events, which have lower indices. */
-  #noteLeader(): void {
-    const { raft, appliedIndex: index, appliedTerm, events } = this.replica;
-    const { leader: node, term } = raft;
-    // A leader counts once it has committed an entry.
-    if (node === undefined || term === this.#notedTerm || appliedTerm !== term) return;
-    this.#notedTerm = term;
-    const name = this.peers.nameOf(node) ?? node;
-    events.note({ kind: 'member', index, ts: this.#ports.clock.unixMs(), change: 'leader', node, name, term });
-  }
 
   #makeReplica({ stored, state }: StoreContents): Replica {
     const ports = this.#ports;

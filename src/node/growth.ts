@@ -64,6 +64,7 @@ const growth: Readonly<Record<Command['op'], 1 | 2 | undefined>> = {
   ReleaseTask: little,
   ReportCopy: little,
   BeginRequest: little,
+  BeginTerm: little,
   ReportUsage: little,
   RequeueTasks: little,
   RevokeToken: little,

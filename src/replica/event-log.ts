@@ -33,17 +33,6 @@ export interface PartitionEvent extends Standing {
   readonly report: HealReport | undefined;
 }
 
-/** A member became leader. The log doesn't name leaders, so each node notices this by itself. */
-interface LeaderEvent {
-  readonly kind: 'member';
-  readonly index: LogIndex;
-  readonly ts: number;
-  readonly change: 'leader';
-  readonly node: NodeId;
-  readonly name: string;
-  readonly term: number;
-}
-
 /** A new finding of autopilot. Only the leader has these events, and they are not derived from the log. */
 interface AutopilotEvent {
   readonly kind: 'autopilot';
@@ -67,7 +56,7 @@ export interface EventGap {
 }
 
 type At = { readonly index: LogIndex; readonly ts: number };
-type LoggedEvent = StateEvent | DivergenceEvent | PartitionEvent | LeaderEvent | AutopilotEvent;
+type LoggedEvent = StateEvent | DivergenceEvent | PartitionEvent | AutopilotEvent;
 
 /**
  * An event with its position. A vote is not in the log, so its index is only the last one that this node had applied.

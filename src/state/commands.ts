@@ -8,6 +8,7 @@ import { askDecision } from './commands/ask-decision.ts';
 import { assignTasks } from './commands/assign-tasks.ts';
 import { auditState } from './commands/audit-state.ts';
 import { beginRequest } from './commands/begin-request.ts';
+import { beginTerm } from './commands/begin-term.ts';
 import { cancelAck } from './commands/cancel-ack.ts';
 import { cancelTask } from './commands/cancel-task.ts';
 import { checkpointSeat } from './commands/checkpoint-seat.ts';
@@ -94,6 +95,7 @@ const types = [
   putLayout,
   putAutopilot,
   recordExchange,
+  beginTerm,
   forgetMember,
   putJoinToken,
   joinMember,

@@ -27,7 +27,7 @@ export type QueueChange =
 export type ReservationChange = 'granted' | 'renewed' | 'released' | 'expired' | 'lost';
 
 /** Changes of a member. `promoted`: it became a voter. `demoted`: it stopped being one. */
-export type MemberStep = 'joined' | 'promoted' | 'demoted' | 'left';
+export type MemberStep = 'joined' | 'promoted' | 'demoted' | 'left' | 'leader';
 
 /** An attempt that has ended. Its outcome is `other` if it says nothing about the agent. */
 export interface EndedAttempt {

@@ -71,8 +71,7 @@ const noticedKinds = new Set(['vote', 'partition', 'divergence', 'autopilot']);
  * Whether a node noticed the event by itself, so that its index only says when. All nodes derive the other events
  * from the log alike.
  */
-export const isNoticed = (event: { readonly kind: string; readonly change?: string }): boolean =>
-  noticedKinds.has(event.kind) || event.change === 'leader';
+export const isNoticed = ({ kind }: { readonly kind: string }): boolean => noticedKinds.has(kind);
 
 /** Packs events, which any number of subscriptions may get. */
 export const encodeEvents = (events: readonly unknown[]): Uint8Array => pack(events);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { digest } from '../../src/byzantine/digest.ts';
 import { split } from '../../src/byzantine/ballots/witness.ts';
-import { nodeId, taskId } from '../../src/core/ids.ts';
+import { taskId } from '../../src/core/ids.ts';
 import { EventLog, type NodeEvent, placeAfter, toldOf } from '../../src/replica/event-log.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
 
@@ -18,7 +18,7 @@ describe('node: event log', () => {
   });
 
   it('keeps the place of a reader that is ahead of the node', () => {
-    const noticed = { kind: 'member', index: 866, ts: 9, change: 'leader', node: nodeId('n1'), name: 'n1', term: 2 } as const;
+    const noticed = { kind: 'divergence', index: 866, ts: 9, odd: 'self', differing: [], detail: '' } as const;
 
     expect(placeAfter({ index: 908, ts: 0 }, noticed)).to.deep.equal({ index: 908, ts: 0 });
     expect(placeAfter({ index: 866, ts: 0 }, noticed)).to.deep.equal({ index: 866, ts: 9 });

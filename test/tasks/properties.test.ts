@@ -56,6 +56,7 @@ const ops: readonly Step['op'][] = [
   'PutLayout',
   'PutAutopilot',
   'RecordExchange',
+  'BeginTerm',
   'OpenSession',
   'PutKey',
   'DeleteKey',
@@ -232,6 +233,8 @@ function commandOf(step: Step, state: ClusterState): Command {
       return { op: step.op, queue: queueOf(step) };
     case 'PutAutopilot':
       return { op: step.op, mode: step.bit ? 'act' : undefined, replaceAfterMs: step.bit ? undefined : 9000, stableForMs: undefined };
+    case 'BeginTerm':
+      return { op: step.op, node: nodeId('n1'), name: 'node-1', term: 2 };
     case 'RecordExchange':
       return { op: step.op, old: nodeId('n1'), new: nodeId('n2') };
     case 'PutLayout':

@@ -88,6 +88,7 @@ const commands: readonly Command[] = [
   { op: 'PutQueue', queue: 'q', patch: '{"weight":2}', paused: true, who: 'kim', reason: undefined },
   { op: 'DeleteQueue', queue: 'q' },
   { op: 'PutAutopilot', mode: 'act', replaceAfterMs: 60_000, stableForMs: undefined },
+  { op: 'BeginTerm', node: nodeId('n1'), name: 'node-1', term: 2 },
   { op: 'RecordExchange', old: nodeId('n1'), new: nodeId('n2') },
   { op: 'PutLayout', layout: { survive: 'region', voters: { a: 2, b: 2, c: 2 }, leaders: ['b', 'a'] }, ifVersion: 0 },
   { op: 'PutRoutes', rules: [{ id: 'r', when: { type: { re: 'a.*' } }, to: [{ queue: 'q', weight: 2 }], by: 'user' }], ifVersion: 0 },

@@ -95,10 +95,12 @@ export class Leader {
 
   /** Starts serving. */
   begin(nowMs: number): void {
-    this.#duties.begin(this.#context.applier.state, nowMs);
+    const { id, raft, applier, placing } = this.#context;
+    if (applier.state.version >= 5) this.#propose({ op: 'BeginTerm', node: id, name: placing?.infoOf(id)?.name ?? id, term: raft.term });
+    this.#duties.begin(applier.state, nowMs);
     this.#keyTimers.begin();
     this.#membership.begin(nowMs);
-    this.#commitTimes.note(this.#context.raft.commitIndex, nowMs);
+    this.#commitTimes.note(raft.commitIndex, nowMs);
     this.#answerEarly(nowMs);
   }
 

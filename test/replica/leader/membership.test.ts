@@ -118,17 +118,18 @@ describe('node: changes of the members', () => {
     expect(Number(promoted?.ts) - Number(joined?.ts)).to.be.above(20_000);
   });
 
-  it('reports no leader again after a restart', () => {
+  it('every node reports each leader at the same index, also one that was down meanwhile', () => {
     const cluster = new Cluster(3, 3);
-    const follower = cluster.follower();
-    const leaders = (): number => memberEvents(cluster.replica(follower)).filter((event) => event.change === 'leader').length;
-    const before = leaders();
+    const first = cluster.leader();
 
-    cluster.world.machine(follower).crash();
-    cluster.world.machine(follower).start();
+    cluster.world.machine(first).crash();
+    cluster.pass(5);
+    cluster.world.machine(first).start();
     cluster.pass(3);
 
-    expect([before, leaders()]).to.deep.equal([1, 0]);
+    const [reported = [], ...others] = [0, 1, 2].map((node) => memberEvents(cluster.replica(node)));
+    expect(reported.map(({ node }) => node)).to.deep.equal([first, cluster.leader()].map((node) => `n${node + 1}`));
+    expect(others).to.deep.equal([reported, reported]);
   });
 
   it('a node that does not become a member loses its name and its room', () => {

@@ -97,6 +97,8 @@ describe('node: a claim that names a task', () => {
     cluster.pass(500);
 
     cluster.take(follower, t1);
+    // Otherwise the other claim may be first.
+    cluster.passUntil(() => world.replica(world.leader ?? 0)?.state.tasks.get(t1)?.state === 'assigned');
     cluster.claim(follower);
     cluster.pass(2000);
 

@@ -67,14 +67,13 @@ describe('node: snapshots', () => {
 
     for (let round = 0; round < 5; round++) cluster.write(200);
 
-    const { counters, raft, state } = cluster.replica(leader);
+    const { counters, raft } = cluster.replica(leader);
     expect(counters.snapshotsTaken).to.be.greaterThan(1);
     expect(raft.status().firstIndex).to.be.greaterThan(500);
-    const hash = state.hash();
     cluster.world.machine(leader).crash();
     cluster.world.machine(leader).start();
     cluster.pass(3);
-    expect(cluster.replica(leader).state.hash()).to.equal(hash);
+    expect(cluster.replica(leader).state.hash()).to.equal(cluster.replica((leader + 1) % 3).state.hash());
   });
 
   it('the log may grow as long as the state, also after a restart', () => {
