@@ -19,7 +19,8 @@ function marksOf(seconds: number, text: string, ...kinds: readonly string[]): re
 
 describe('simulator: faults that follow events', () => {
   it('kills each new leader 3 ms after its election', () => {
-    const marks = marksOf(4, 'on election after 3ms for 0.01s kill leader', 'leader', 'crash');
+    // A step waits for the next event only once its fault is over, and an election may take a few milliseconds.
+    const marks = marksOf(4, 'on election after 3ms for 0.002s kill leader', 'leader', 'crash');
 
     const expected = marks.flatMap(({ kind, node, atUs }) => (kind === 'leader' ? [{ node, atUs: atUs + 3000 }] : []));
     expect(expected.length).to.be.at.least(2);
