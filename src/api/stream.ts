@@ -39,6 +39,9 @@ export function attachStream(
     // Browsers need one of the subprotocols that they offered. The token is not repeated if there is another.
     handleProtocols: (offered) => [...offered].toSorted((a, b) => Number(isToken(a)) - Number(isToken(b)))[0] ?? false,
   });
+  sockets.on('wsClientError', ({ message }, socket) => {
+    socket.end(rawProblem(problem(400, 'invalid_argument', message)), () => socket.destroy());
+  });
   const room = streamRoom(backgroundTimers);
   const reads = new CostlyReads(backgroundTimers, () => sockets.clients);
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
@@ -116,9 +119,11 @@ function tokenOf({ headers }: IncomingMessage): string | undefined {
   return bearerOf(headers.authorization) ?? offered?.find(isToken)?.slice(tokenProtocol.length);
 }
 
-function upgradeRefusal({ url = '/' }: IncomingMessage, node: NodeService): Problem | undefined {
+function upgradeRefusal({ url = '/', headers }: IncomingMessage, node: NodeService): Problem | undefined {
   const path = pathOf(url);
   if (path !== '/v1/stream') return problem(404, 'not_found', `there is no WebSocket at ${path}; use /v1/stream`);
+  // Browsers of version 8 name their origin in a header that the guard doesn't read.
+  if (headers['sec-websocket-version'] !== '13') return problem(400, 'invalid_argument', 'Sec-WebSocket-Version must be 13');
   const cell = node.cells && /[?&]cell=(\d{1,4})(?:&|$)/.exec(url)?.[1];
   if (node.cells !== undefined && cell !== undefined && Number(cell) !== node.cells.number)
     return problemOf(wrongCell(Number(cell), node.cells));

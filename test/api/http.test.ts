@@ -126,6 +126,17 @@ describe('api: HTTP, as the contract says', function () {
     expect(refused.body).to.include({ code: 'invalid_argument', path: 'labels' });
   });
 
+  for (const flaw of ['Version: 8', 'Version: 13\r\nSec-WebSocket-Protocol: a,,'])
+    it(`refuses a WebSocket with problem details: ${JSON.stringify(flaw)}`, async () => {
+      const socket = connect(Number(new URL(base).port), '127.0.0.1');
+      const upgrade = 'Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==';
+
+      socket.write(`GET /v1/stream HTTP/1.1\r\nHost: localhost\r\n${upgrade}\r\nSec-WebSocket-${flaw}\r\n\r\n`);
+
+      expect(String(await once(socket, 'data'))).to.match(/^HTTP\/1.1 400 [^]*"code":"invalid_argument"/);
+      socket.destroy();
+    });
+
   it('holds few of many large messages that never end', async () => {
     const { port } = new URL(base);
     const upgrade =
