@@ -513,8 +513,9 @@ class Context:
             timeout = max(min(self._lease / 3, _ANSWER), 0.1)
             answer = nodes.ask("POST", _path("tasks", self._task.id, "/heartbeat"), body, timeout)
         except QuorateError as error:
-            self._must_renew = True
+            self._must_renew = error.is_temporary
             if not error.is_temporary:
+                self._renewed = sent
                 self._stop("lost")
             return not error.is_temporary
         with self._lock:

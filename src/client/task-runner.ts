@@ -154,7 +154,11 @@ export class TaskRunner {
 
   /** Stops all handlers, or those of some tasks. */
   giveUpAll(why: 'lost' | 'released', isOf: (task: string) => boolean = () => true): void {
-    for (const held of this.#held.values()) if (isOf(held.task.taskId)) this.#giveUp(held, why);
+    for (const held of this.#held.values()) {
+      if (!isOf(held.task.taskId)) continue;
+      if (why === 'lost' && held.givenUp === 'cancelled') held.givenUp = why;
+      this.#giveUp(held, why);
+    }
   }
 
   /** Reports handlers that ignore their signal: each takes up a slot until it ends. Their cancelled tasks end now. */
@@ -175,10 +179,10 @@ export class TaskRunner {
 
   /**
    * Releases the tasks whose handlers are slow to stop, if their leases end by `untilMs`. They would lose an attempt at
-   * the end of the lease, or when the agent leaves.
+   * the end of the lease, or when the agent leaves. A release ends a cancelled task.
    */
   async releaseStuck(untilMs = Infinity): Promise<void> {
-    const stuck = [...this.#busy].filter(({ givenUp, leaseEndsMs }) => givenUp === 'released' && leaseEndsMs <= untilMs);
+    const stuck = [...this.#busy].filter(({ givenUp, leaseEndsMs }) => (givenUp ?? 'lost') !== 'lost' && leaseEndsMs <= untilMs);
     for (const held of stuck) held.givenUp = 'lost';
     const { tasks } = this.#parts.client;
     await Promise.allSettled(stuck.map(({ task, usage }) => tasks.release(task.taskId, task.fence, { usage, timeoutMs: releaseMs })));

@@ -93,6 +93,16 @@ export class MemoryCluster implements Surroundings {
     return new QuorateClient({ endpoints: this.nodes.map(({ url }) => url), ...options }, this);
   }
 
+  /** Lets a second pass, and counts the timers that are set in the time after it. */
+  async timersIn(ms: number): Promise<number> {
+    await this.run(1000);
+    const after = this.after.bind(this);
+    let timers = 0;
+    this.after = (inMs, job) => (timers++, after(inMs, job));
+    await this.run(ms);
+    return timers;
+  }
+
   /** Advances virtual time. */
   async run(ms: number): Promise<void> {
     const untilUs = this.#queue.nowUs + ms * 1000;

@@ -73,6 +73,22 @@ describe('client: claims of a worker', () => {
     await cluster.outcome(running.drain());
   });
 
+  for (const how of ['closed', 'drained'])
+    it(`leaves no timer behind if it is ${how} while the handler of a cancelled task hangs`, async () => {
+      const running = worker({}).onTask('t', () => new Promise(() => {}));
+      await cluster.outcome(running.start());
+      await cluster.outcome(client.tasks.submit({ id: 'a', type: 't', leaseMs: 3000 }));
+      await cluster.run(500);
+      await cluster.outcome(client.tasks.cancel('a'));
+      await cluster.run(2000);
+
+      if (how === 'drained') await cluster.outcome(running.drain({ deadlineMs: 500 }));
+      client.close();
+
+      expect(await cluster.timersIn(1000)).to.equal(0);
+      expect(cluster.state.tasks.get(taskId('a'))?.state).to.equal(how === 'drained' ? 'cancelled' : 'cancelling');
+    });
+
   it('ends its drain when the client is closed, although a handler hangs', async () => {
     const running = worker({}).onTask('t', () => new Promise(() => {}));
     await cluster.outcome(running.start());
@@ -106,11 +122,7 @@ describe('client: claims of a worker', () => {
       client.close();
       await cluster.run(60_000);
 
-      const after = cluster.after.bind(cluster);
-      let timers = 0;
-      cluster.after = (ms, job) => (timers++, after(ms, job));
-      await cluster.run(10_000);
-      expect(timers).to.equal(0);
+      expect(await cluster.timersIn(10_000)).to.equal(0);
       expect(outcome).to.include('aborted');
     });
 

@@ -296,7 +296,7 @@ describe('client: worker', () => {
     expect(task('a')?.state, 'nobody waits for the end of the lease').to.equal('cancelled');
     await cluster.outcome(running.drain());
     client.close();
-    expect(await timersIn(60_000), 'nothing keeps the process running').to.equal(0);
+    expect(await cluster.timersIn(60_000), 'nothing keeps the process running').to.equal(0);
   });
 
   it('ends each of two drains as soon as the tasks have ended', async () => {
@@ -325,19 +325,6 @@ describe('client: worker', () => {
     expect(task('a')?.state).to.equal('succeeded');
     await cluster.outcome(running.drain());
   });
-
-  /** Number of timers that are set in this time. */
-  async function timersIn(ms: number): Promise<number> {
-    await cluster.run(1000);
-    let timers = 0;
-    const after = cluster.after.bind(cluster);
-    cluster.after = (afterMs, job) => {
-      timers++;
-      return after(afterMs, job);
-    };
-    await cluster.run(ms);
-    return timers;
-  }
 
   it('keeps its tasks when it is started a second time', async () => {
     const running = worker().onTask('t', work(3000));
@@ -391,7 +378,7 @@ describe('client: worker', () => {
 
     client.close();
 
-    expect(await timersIn(60_000), 'nothing keeps the process running').to.equal(0);
+    expect(await cluster.timersIn(60_000), 'nothing keeps the process running').to.equal(0);
     expect(signals.map(({ aborted }) => aborted)).to.deep.equal([true]);
     expect(errors).to.deep.equal([]);
   });
