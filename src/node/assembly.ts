@@ -218,7 +218,7 @@ export class Assembly {
       timers,
       random: ports.randomOf('store'),
       logger,
-      onDamage: (error) => ports.onFatal(error),
+      onFatal: (error) => ports.onFatal(error),
     });
   }
 

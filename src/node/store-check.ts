@@ -23,8 +23,8 @@ interface StoreCheckParts {
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
-  /** The node must start again: opening the store repairs it. */
-  readonly onDamage: (error: Error) => void;
+  /** The node must stop. After damage it starts again, because opening the store repairs it. */
+  readonly onFatal: (error: Error) => void;
 }
 
 /** Bytes checked at once: a millisecond or two. With the pause between them, a check reads 1 MB a second. */
@@ -63,12 +63,21 @@ export class StoreCheck {
   /** The first check comes at a random time, so that the nodes of a cluster don't check at the same time. */
   start(): void {
     const { everyMs, random } = this.#parts;
-    this.#after(everyMs - random.below(Math.ceil(everyMs / 2)), () => this.#check());
+    this.#after(everyMs - random.below(Math.ceil(everyMs / 2)), () => this.#begin());
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#cancel();
+  }
+
+  #begin(): void {
+    const { store, onFatal } = this.#parts;
+    store.touch((error) => {
+      if (this.#isStopped) return;
+      if (error === undefined) this.#check();
+      else onFatal(error);
+    });
   }
 
   #check(): void {
@@ -86,7 +95,7 @@ export class StoreCheck {
       if (!isReplaced && error instanceof StorageError && error.code === 'damaged') return this.onDamage(error);
       if (error === undefined) logger.info({}, 'checked the store: no damage');
       else if (!isReplaced) logger.warn({ err: error.cause ?? error }, 'could not check the store');
-      this.#after(everyMs, () => this.#check());
+      this.#after(everyMs, () => this.#begin());
     });
   }
 
@@ -107,12 +116,12 @@ export class StoreCheck {
    * `looks`: how often they must have had it before.
    */
   #startAgain(error: Error, goal: LogIndex, looks: number): void {
-    const { replica, clock, onDamage } = this.#parts;
+    const { replica, clock, onFatal } = this.#parts;
     const { id, raft, links, divergence } = replica;
     const { voters } = raft.configuration;
     const isHeard = voters.length >= minVoters && voters.every((voter) => links.isReachable(voter, clock.monotonicMs()));
     const areWhole = isHeard && voters.every((voter) => voter === id || divergence.hasTold(voter, goal));
-    if (areWhole && looks === 0) return onDamage(error);
+    if (areWhole && looks === 0) return onFatal(error);
     // Another damaged node may wait for the same voter. If both started at once, what only they had would be lost.
     const left = isHeard ? looks - Number(areWhole) : looksApart * Math.max(0, voters.indexOf(id));
     return this.#after(retryMs, () => this.#startAgain(error, areWhole ? raft.commitIndex : goal, left));

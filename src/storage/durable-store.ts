@@ -237,15 +237,11 @@ export class DurableStore implements RaftStore, VoteStore, Checkable {
     return undefined;
   }
 
-  /** Writes a head first. A log that has lost its end looks whole, until the next write leaves a hole in it. */
-  check(...[pace, done]: Parameters<Checkable['check']>): void {
-    this.#enqueue(
-      (draft) => (draft.head = { ...draft.head }),
-      (error) => (error === undefined ? this.#checkFiles(pace, done) : done(error)),
-    );
+  touch(done: Done): void {
+    this.#enqueue((draft) => (draft.head = { ...draft.head }), done);
   }
 
-  #checkFiles(...[pace, done]: Parameters<Checkable['check']>): void {
+  check(...[pace, done]: Parameters<Checkable['check']>): void {
     const engine = this.#engine;
     const end = (error: unknown, damagedSnapshot?: LogIndex): void =>
       error instanceof Error ? done(this.#storageError('a read from', error), damagedSnapshot) : done(undefined);

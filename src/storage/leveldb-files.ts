@@ -83,10 +83,7 @@ const isData = (name: string): boolean => isLog(name) || name.endsWith('.ldb');
 
 async function checkFiles(path: string, read: (path: string) => Promise<Uint8Array>, rest: Rest): Promise<void> {
   const { log } = await filesInUse(path);
-  const names = await readdir(path);
-  // A running database deletes a log after the list names the next one.
-  if (log !== 0 && !names.includes(fileName(log, 'log')) && (await filesInUse(path)).log === log)
-    throw new Damage(`the file db/${fileName(log, 'log')} is missing`);
+  const names = (await unlessGone(() => readdir(path))) ?? [];
   for (const name of names.filter(isLog)) {
     const bytes = await unlessGone(() => patiently(`the file db/${name}`, () => read(join(path, name))));
     try {
@@ -95,6 +92,10 @@ async function checkFiles(path: string, read: (path: string) => Promise<Uint8Arr
       throw error instanceof RangeError ? new Damage(`the file db/${name} has ${error.message}`) : error;
     }
   }
+  if (log === 0) throw new Damage('the list of files in db is missing');
+  // A running database deletes a log after the list names the next one.
+  if (!names.includes(fileName(log, 'log')) && (await filesInUse(path)).log === log)
+    throw new Damage(`the file db/${fileName(log, 'log')} is missing`);
   await checkTables(path, read, rest);
 }
 
@@ -207,7 +208,9 @@ async function filesInUse(path: string): Promise<FileList> {
     if (!/^MANIFEST-\d+$/.test(current)) return live;
     for (const edit of logRecords(await readFile(join(path, current)))) applyEdit(edit, live);
     return live;
-  } catch {
+  } catch (error) {
+    // These say nothing about the files.
+    if (['EMFILE', 'ENFILE', 'ENOMEM'].includes(codeOf(error))) throw error;
     return { tables: new Map(), log: 0 };
   }
 }

@@ -181,6 +181,10 @@ export class MemoryStore implements RaftStore, VoteStore, Checkable {
     });
   }
 
+  touch(done: Done): void {
+    done(undefined);
+  }
+
   /** Memory holds no data at rest. */
   check(_pace: CheckPace, done: Done): void {
     this.#schedule(() => {

@@ -220,6 +220,7 @@ function markedWhenFilled(store: OpenedStore['store'], mark: () => Promise<void>
     compact: (index, term, done) => store.compact(index, term, done),
     readEntries: (range, done) => store.readEntries(range, done),
     readChunk: (index, chunk, done) => store.readChunk(index, chunk, done),
+    touch: (done) => store.touch(done),
     check: (pace, done) => store.check(pace, done),
     get logBytes() {
       return store.logBytes;

@@ -91,6 +91,8 @@ export type CheckPace = (bytes: number, goOn: () => void) => void;
 
 /** A store that can be checked while it is in use. */
 export interface Checkable {
+  /** Writes a head that changes nothing. A log that has lost its end looks whole, until a write leaves a hole in it. */
+  touch(done: Done): void;
   /**
    * Reads everything that lies on the disk, and fails with the damage that it finds. `snapshot` is the index of the
    * current snapshot if that alone is damaged.

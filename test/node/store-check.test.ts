@@ -9,12 +9,19 @@ import { damaged } from '../../src/storage/storage-error.ts';
 
 const ids = ['n1', 'n2', 'n3'].map(nodeId);
 
+interface Faults {
+  readonly away?: string;
+  readonly empty?: string;
+  readonly snapshot?: number;
+  readonly unwritten?: Error;
+}
+
 /** How often n1 asked for a new start, after its store was found damaged and it looked around ten times. */
-function startsWith(voters: number, { away, empty, snapshot }: { away?: string; empty?: string; snapshot?: number } = {}): number {
+function startsWith(voters: number, { away, empty, snapshot, unwritten }: Faults = {}): number {
   const jobs: (() => void)[] = [];
   let starts = 0;
   new StoreCheck({
-    store: { check: (_pace, done) => done(damaged('here', 'something is changed'), snapshot) },
+    store: { touch: (done) => done(unwritten), check: (_pace, done) => done(damaged('here', 'something is changed'), snapshot) },
     replica: {
       // The state of index 7 is in memory.
       snapshots: { replaceDamaged: (index) => index === 7 },
@@ -28,13 +35,17 @@ function startsWith(voters: number, { away, empty, snapshot }: { away?: string; 
     timers: { after: (_ms, job) => (jobs.push(job), () => {}), defer: (job) => job() },
     random: { below: () => 0 },
     logger: silentLogger,
-    onDamage: () => void starts++,
+    onFatal: () => void starts++,
   }).start();
   for (let look = 0; look < 10; look++) jobs.shift()?.();
   return starts;
 }
 
 describe('node: a damaged store', () => {
+  it('stops at once if the write before a check fails, like after any other', () => {
+    expect(startsWith(1, { unwritten: new Error('the disk failed') })).to.equal(1);
+  });
+
   it('brings a new start only if the others are a majority, which can elect a leader and repair the node', () => {
     expect([1, 2, 3].map((voters) => startsWith(voters))).to.deep.equal([0, 0, 1]);
   });

@@ -57,6 +57,9 @@ describe('storage: a check of a store in use', () => {
     ["LevelDB's log is missing", 'db', /\.log$/, rm, /db\/\d+\.log is missing/],
     ["LevelDB's log has lost its end", 'db', /\.log$/, (path: string) => truncate(path, 5000), /db\/\d+\.log has a damaged record/],
     ["LevelDB's log is empty", 'db', /\.log$/, (path: string) => truncate(path), /db\/\d+\.log has a damaged record/],
+    ["LevelDB's list of files is missing", 'db', /^MANIFEST/, rm, /list of files in db is missing/],
+    ["all of LevelDB's files are missing", 'db', /./, rm, /list of files in db is missing/],
+    ["LevelDB's directory is missing", '.', /^db$/, (path: string) => rm(path, { recursive: true }), /list of files in db is missing/],
     ['the guard files are missing', '.', /^guard-/, rm, /guard files are missing/],
     ['the snapshot is missing', 'snapshots', /./, rm, /chunk 0 of the current snapshot/],
   ] as const) {
@@ -64,6 +67,7 @@ describe('storage: a check of a store in use', () => {
       withStore(async (store, directory) => {
         for (const file of await readdir(join(directory, folder))) if (name.test(file)) await harm(join(directory, folder, file));
 
+        await settled((done) => store.touch(done));
         const failure = await check(store).catch((error: unknown) => error);
 
         expect(failure).to.be.instanceOf(StorageError).and.to.include({ code: 'damaged' });
