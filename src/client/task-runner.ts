@@ -179,10 +179,12 @@ export class TaskRunner {
 
   /**
    * Releases the tasks whose handlers are slow to stop, if their leases end by `untilMs`. They would lose an attempt at
-   * the end of the lease, or when the agent leaves. A release ends a cancelled task.
+   * the end of the lease, or when the agent leaves. Only then is a cancelled task released, which ends it.
    */
   async releaseStuck(untilMs = Infinity): Promise<void> {
-    const stuck = [...this.#busy].filter(({ givenUp, leaseEndsMs }) => (givenUp ?? 'lost') !== 'lost' && leaseEndsMs <= untilMs);
+    const stuck = [...this.#busy].filter(({ givenUp, leaseEndsMs }) =>
+      givenUp === 'cancelled' ? untilMs === Infinity : givenUp === 'released' && leaseEndsMs <= untilMs,
+    );
     for (const held of stuck) held.givenUp = 'lost';
     const { tasks } = this.#parts.client;
     await Promise.allSettled(stuck.map(({ task, usage }) => tasks.release(task.taskId, task.fence, { usage, timeoutMs: releaseMs })));

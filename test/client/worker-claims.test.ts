@@ -62,13 +62,16 @@ describe('client: claims of a worker', () => {
     await cluster.run(500);
 
     await cluster.outcome(client.tasks.cancel('a'));
-    await cluster.run(2000);
+    await cluster.run(1000);
     const { heartbeat } = client.tasks;
+    // A new leader may still hold the task after an outage that is longer than the lease.
+    client.tasks.heartbeat = () => Promise.reject(new QuorateError(failure('no_leader', 'an election')));
+    await cluster.run(2500);
     let renewals = 0;
     client.tasks.heartbeat = (...given) => (renewals++, heartbeat(...given));
-    await cluster.run(5000);
+    await cluster.run(3500);
 
-    expect(renewals).to.be.within(5, 8);
+    expect(renewals).to.be.within(3, 6);
     expect([cluster.state.tasks.get(taskId('a'))?.state, errors]).to.deep.equal(['cancelled', []]);
     await cluster.outcome(running.drain());
   });
