@@ -450,9 +450,12 @@ export class ClientStream {
   #moveOn(): boolean {
     const connection = this.#connection;
     if (connection === undefined || connection === this.#refusing) return true;
-    const sinceMs = this.#surroundings.now() - refusedMs;
+    const nowMs = this.#surroundings.now();
     const others = this.#endpoints.filter((endpoint) => endpoint !== connection.endpoint);
-    const isNew = this.#openedMs > sinceMs;
+    const isNew = this.#openedMs > nowMs - refusedMs;
+    // Back at a node that was left: a round takes longer if a node hangs.
+    const roundMs = isNew && this.#isShunned(connection.endpoint) ? this.#leftMs.get(connection.endpoint) : undefined;
+    const sinceMs = Math.min(nowMs - refusedMs, (roundMs ?? Infinity) - 1);
     if (others.length === 0 ? isNew : others.every((endpoint) => (this.#leftMs.get(endpoint) ?? -Infinity) > sinceMs)) return false;
     this.#refusing = connection;
     // Not at once: without the other answers of the same message, the outcome of their writes would be unknown.

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { VirtualSocket } from '../../sim/clients/virtual-socket.ts';
 import { QuorateClient } from '../../src/client/client.ts';
 import { realSurroundings } from '../../src/client/surroundings.ts';
 import { type FailureCode, QuorateError } from '../../src/core/errors.ts';
@@ -68,6 +69,25 @@ describe('client: a call where a node cannot serve', () => {
       expect(await outcome(call, 'invalid_argument', 'ok')).to.equal('invalid_argument');
     });
   }
+
+  for (const order of ['refusing dead hung', 'refusing hung dead', 'dead hung refusing', 'hung refusing dead'])
+    it(`says that the quorum is lost if the nodes are: ${order}`, async () => {
+      const cluster = new MemoryCluster(3);
+      const manners = order.split(' ');
+      for (const [i, node] of cluster.nodes.entries()) [node.refusal, node.isDown] = ['no_quorum', manners[i] === 'dead'];
+      const connect = cluster.connect.bind(cluster);
+      const hung = (): VirtualSocket =>
+        VirtualSocket.connect(
+          () => {},
+          () => undefined,
+        );
+      cluster.connect = (url) => (url.includes(`n${manners.indexOf('hung') + 1}:`) ? hung() : connect(url));
+      const client = cluster.client();
+
+      expect(await cluster.outcome(client.kv.get('k').catch(codeOf))).to.equal('no_quorum');
+      expect(cluster.now()).to.be.below(3000);
+      client.close();
+    });
 
   it('refuses a controller in place of its signal, and leaves no timer that would throw', async () => {
     const cluster = new MemoryCluster(1);
