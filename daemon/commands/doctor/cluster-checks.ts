@@ -89,11 +89,21 @@ export function chaosChecks(views: readonly MemberView[]): readonly Check[] {
 }
 
 /** Checks whether the cluster serves clients and whether all members are healthy. */
-export const healthChecks = (asked: Status, views: readonly MemberView[]): readonly Check[] => [
-  ...serviceChecks(asked, views),
-  ...memberChecks(asked, views),
-  ...drainChecks(views),
-];
+export function healthChecks(asked: Status, views: readonly MemberView[]): readonly Check[] {
+  const removal = missedRemoval(asked, views);
+  if (removal !== undefined) return [{ name: 'member', ok: false, detail: removal, next: stopIt }];
+  return [...serviceChecks(asked, views), ...memberChecks(asked, views), ...drainChecks(views)];
+}
+
+const stopIt = 'stop it, and name another node with --endpoints';
+
+/** A node believes in its removal only if enough of the voters that it knows say so. They may have left too. */
+function missedRemoval(asked: Status, views: readonly MemberView[]): string | undefined {
+  const isIn = ({ members }: Status): boolean => members.some(({ nodeId }) => nodeId === asked.nodeId);
+  if (asked.removed || !isIn(asked)) return undefined;
+  const leader = views.find(({ status }) => status?.role === 'leader' && status.commitIndex > asked.commitIndex && !isIn(status));
+  return leader && `${asked.name} was removed from the cluster, says ${leader.name}`;
+}
 
 /** A check only while a member is draining. It still answers and votes, but not for long. */
 function drainChecks(views: readonly MemberView[]): readonly Check[] {
@@ -141,7 +151,7 @@ function serviceChecks(asked: Status, views: readonly MemberView[]): readonly Ch
     name: 'member',
     ok: !asked.removed,
     detail: asked.removed ? `${asked.name} was removed from the cluster` : `${asked.name} is a member`,
-    next: 'stop it, and name another node with --endpoints',
+    next: stopIt,
   };
   // It reaches no majority and knows no leader because it was removed. That says nothing about the cluster.
   if (asked.removed) return [member];

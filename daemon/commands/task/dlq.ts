@@ -63,7 +63,7 @@ export function addDlqCommands(program: Command, context: Context): void {
         idempotencyKey: crypto.randomUUID(),
       });
       const { purged } = z.object({ purged: z.number() }).parse(answer);
-      printer.value(answer, () => `deleted ${purged} dead tasks`);
+      printer.value(answer, () => `deleted ${count(purged, 'dead task')}`);
       if (purged === 0) printer.note('No dead task matches, or other tasks wait for those that do; see `quorate dlq list`');
     },
   );

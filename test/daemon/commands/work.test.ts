@@ -234,7 +234,7 @@ describe('work: commands', () => {
     expect(await quorate('dlq retry')).to.include({ code: 2 });
     expect(await ok('dlq retry --queue left')).to.equal('requeued 1 dead task\n');
     expect(await ok('dlq purge --queue left')).to.equal('deleted 0 dead tasks\n');
-    expect(await ok('dlq purge --queue right')).to.equal('deleted 1 dead tasks\n');
+    expect(await ok('dlq purge --queue right')).to.equal('deleted 1 dead task\n');
   });
 
   it('shows a seat, moves it, and watches only its group', async () => {
