@@ -33,7 +33,7 @@ export class FirstAnswers {
     signal?: Interruption,
     turn = (): Promise<void> => Promise.resolve(),
   ): Promise<RouteAnswer> {
-    const name = nameOf(request);
+    const name = requestDigest(request);
     for (let others = this.#running.get(name); others !== undefined; others = this.#running.get(name)) {
       await waitAmong(others, signal);
       await turn();
@@ -61,7 +61,7 @@ export class FirstAnswers {
 
   /** Executes the request again when it is repeated, because the effect of the first answer was undone. */
   forget(request: readonly unknown[]): void {
-    const name = nameOf(request);
+    const name = requestDigest(request);
     const kept = this.#kept.get(name);
     if (kept === undefined) return;
     this.#kept.delete(name);
@@ -97,4 +97,5 @@ function waitAmong(repeats: Set<() => void>, signal: Interruption | undefined): 
   );
 }
 
-const nameOf = (request: readonly unknown[]): string => createHash('sha256').update(JSON.stringify(request)).digest('base64');
+/** A short name for a request and its key. */
+export const requestDigest = (request: readonly unknown[]): string => createHash('sha256').update(JSON.stringify(request)).digest('base64');

@@ -41,6 +41,7 @@ export function attachStream(
   });
   sockets.on('wsClientError', ({ message }, socket) => {
     socket.end(rawProblem(problem(400, 'invalid_argument', message)), () => socket.destroy());
+    node.onRequest({ method: 'GET', route: '/v1/stream', code: 400, seconds: 0 });
   });
   const room = streamRoom(backgroundTimers);
   const reads = new CostlyReads(backgroundTimers, () => sockets.clients);

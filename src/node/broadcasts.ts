@@ -1,8 +1,9 @@
+import { AgingMap } from '../core/aging-map.ts';
 import { type Answer, failure } from '../core/errors.ts';
 import type { AgentId, NodeId } from '../core/ids.ts';
 import { Room } from '../intake/room.ts';
 import type { ClusterState } from '../state/state.ts';
-import { decodeBroadcast, type Delivery, encodeBroadcast, groupAt } from '../wire/broadcast.ts';
+import { type Broadcast, decodeBroadcast, type Delivery, encodeBroadcast, groupAt } from '../wire/broadcast.ts';
 
 interface BroadcastPorts {
   readonly clusterTag: number;
@@ -61,6 +62,8 @@ const valueBytes = 32;
 const maxOpen = 2048;
 /** Time for nodes to answer. The agents of a later one are not counted. */
 const patienceMs = 1000;
+/** Limit of broadcasts whose keys are remembered. */
+const maxKeys = 10_000;
 
 /**
  * Messages to all agents of a swarm. They go in one hop from the receiving node to every other, and from there to the
@@ -80,6 +83,8 @@ export class Broadcasts {
   readonly #keptBack = new Set<AgentId>();
   readonly #open = new Map<number, Open>();
   readonly #openRoom = new Room<string | undefined>(maxOpen, Infinity);
+  /** The results of broadcasts at this node, by their keys. */
+  readonly #first = new AgingMap<string, Delivery>();
   #last = 0;
 
   constructor(ports: BroadcastPorts) {
@@ -87,7 +92,7 @@ export class Broadcasts {
   }
 
   /** `message` is JSON, and `by` the token that sends it. Calls back when all nodes have answered or the time is up. */
-  broadcast(swarm: string, message: string, done: (answer: Answer<Delivery>) => void, by?: string): void {
+  broadcast(swarm: string, message: string, done: (answer: Answer<Delivery>) => void, by?: string, key?: string): void {
     const { clusterTag, heard, send, defer } = this.#ports;
     if (!this.#openRoom.take(by, 0)) {
       done({ ok: false, failure: failure('overloaded', 'too many broadcasts are in progress at this node; try again later') });
@@ -95,8 +100,8 @@ export class Broadcasts {
     }
     const id = ++this.#last;
     const nodes = heard();
-    this.#open.set(id, { by, unanswered: new Set(nodes), delivery: this.#deliver(swarm, message), done });
-    const frame = encodeBroadcast(clusterTag, { kind: 'broadcast', id, swarm, message });
+    this.#open.set(id, { by, unanswered: new Set(nodes), delivery: this.#deliverOnce({ swarm, message, key }), done });
+    const frame = encodeBroadcast(clusterTag, { kind: 'broadcast', id, swarm, message, key });
     for (const node of nodes) send(node, frame);
     if (nodes.length === 0) this.#end(id);
     else defer(() => this.#end(id), patienceMs);
@@ -107,7 +112,7 @@ export class Broadcasts {
     const frame = decodeBroadcast(clusterTag, bytes);
     if (frame === undefined) return;
     if (frame.kind === 'broadcast') {
-      send(from, encodeBroadcast(clusterTag, { kind: 'delivery', id: frame.id, ...this.#deliver(frame.swarm, frame.message) }));
+      send(from, encodeBroadcast(clusterTag, { kind: 'delivery', id: frame.id, ...this.#deliverOnce(frame) }));
       return;
     }
     const open = this.#open.get(frame.id);
@@ -186,6 +191,15 @@ export class Broadcasts {
     this.#open.delete(id);
     this.#openRoom.free(open.by, 0);
     open.done({ ok: true, value: open.delivery });
+  }
+
+  /** A client may repeat its request at another node. */
+  #deliverOnce({ swarm, message, key }: Broadcast): Delivery {
+    if (key === undefined) return this.#deliver(swarm, message);
+    const delivery = this.#first.get(key) ?? this.#deliver(swarm, message);
+    this.#first.set(key, delivery);
+    if (this.#first.size > maxKeys) this.#first.delete(this.#first.oldest ?? key);
+    return delivery;
   }
 
   /** Delivers a message to the agents attached to this node. */

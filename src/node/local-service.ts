@@ -320,8 +320,8 @@ export class LocalService implements NodeService {
     return this.#parts.broadcasts.listen(agent, listener);
   }
 
-  broadcast(swarm: string, message: string, { signal, by }: TokenBounds = {}): Promise<Delivery> {
-    return settle((done) => this.#parts.broadcasts.broadcast(swarm, message, done, by), signal, true);
+  broadcast(swarm: string, message: string, { signal, by }: TokenBounds = {}, key?: string): Promise<Delivery> {
+    return settle((done) => this.#parts.broadcasts.broadcast(swarm, message, done, by, key), signal, true);
   }
 
   /**

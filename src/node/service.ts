@@ -330,8 +330,8 @@ export interface NodeService {
   /** The agent's connection closed without a goodbye. */
   onConnectionLost(agent: AgentId, generation: number): void;
   heartbeat(agent: AgentId, generation: number, report: HeardReport, options?: BeatOptions): Promise<BeatAnswer>;
-  /** Sends a message, as JSON, to all agents of a swarm. Best effort: it is not kept on disk. */
-  broadcast(swarm: string, message: string, options?: TokenBounds): Promise<Delivery>;
+  /** Sends a message, as JSON, to all agents of a swarm. Best effort: it is not kept on disk. `key` names repeats. */
+  broadcast(swarm: string, message: string, options?: TokenBounds, key?: string): Promise<Delivery>;
   /** The same for a change of a group's state, from the holder of its seat to the other members. */
   sendState(group: string, delta: StateDelta, options?: TokenBounds): Promise<Delivery>;
   /**

@@ -19,15 +19,24 @@ export interface Delivery {
   readonly reachable: number;
 }
 
+export interface Broadcast {
+  readonly swarm: string;
+  /** JSON. */
+  readonly message: string;
+  /** A digest that all copies of a client's request have in common. */
+  readonly key?: string | undefined;
+}
+
 /** A message to the agents of a swarm that are connected to a node, and its answer. */
 type BroadcastFrame =
-  | { readonly kind: 'broadcast'; readonly id: number; readonly swarm: string /** JSON. */; readonly message: string }
+  | ({ readonly kind: 'broadcast'; readonly id: number } & Broadcast)
   | ({ readonly kind: 'delivery'; readonly id: number } & Delivery);
 
 export const isBroadcastFrame = (frame: Uint8Array): boolean => frame[0] === broadcastMark;
 
 export function encodeBroadcast(clusterTag: number, frame: BroadcastFrame): Uint8Array {
-  const fields = frame.kind === 'broadcast' ? [frame.swarm, frame.message] : [frame.delivered, frame.reachable];
+  const fields: unknown[] = frame.kind === 'broadcast' ? [frame.swarm, frame.message] : [frame.delivered, frame.reachable];
+  if (frame.kind === 'broadcast' && frame.key !== undefined) fields.push(frame.key);
   return concatBytes([Uint8Array.of(broadcastMark), pack([clusterTag, frame.kind, frame.id, ...fields])]);
 }
 
@@ -39,7 +48,7 @@ export function decodeBroadcast(clusterTag: number, bytes: Uint8Array): Broadcas
   const id = r.int();
   const frame: BroadcastFrame =
     kind === 'broadcast'
-      ? { kind, id, swarm: r.text(maxNameLength + 1), message: r.text(maxBroadcastLength + deltaLength) }
+      ? { kind, id, swarm: r.text(maxNameLength + 1), message: r.text(maxBroadcastLength + deltaLength), key: r.optional(() => r.text(64)) }
       : { kind, id, delivered: r.int(), reachable: r.int() };
   return r.ok ? frame : undefined;
 }

@@ -52,6 +52,21 @@ describe('node: broadcasts to a swarm', () => {
     expect(at(n1).take(a2)).to.deep.equal([]);
   });
 
+  it('reach no agent twice if they are repeated with their key at another node', () => {
+    const { at } = cluster(homes);
+    const answers: Answer<Delivery>[] = [];
+
+    for (const [node, key] of [
+      [n1, 'k'],
+      [n2, 'k'],
+      [n3, 'other'],
+    ] as const)
+      at(node).broadcast('s', '1', (answer) => answers.push(answer), undefined, key);
+
+    expect(answers).to.deep.equal([1, 2, 3].map(() => ({ ok: true, value: { delivered: 3, reachable: 3 } })));
+    expect([...homes].map(([agent, node]) => at(node).take(agent).length)).to.deep.equal([2, 2, 2]);
+  });
+
   it('take little more memory than their text while they wait', () => {
     const agents = Array.from({ length: 16 }, (_, i) => agentId(`a${i}`));
     const broadcasts = new Broadcasts({

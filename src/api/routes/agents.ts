@@ -19,6 +19,7 @@ import {
   swarmsAnswer,
 } from '../answers.ts';
 import { knowRegistration } from '../callers.ts';
+import { requestDigest } from '../first-answers.ts';
 import { beginningOf } from '../first-copy.ts';
 import { indexHeader, resultOf, route, type Route, type RouteAnswer, type Sent, type Submit } from '../route.ts';
 import {
@@ -261,9 +262,10 @@ export const agentRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: broadcastBody,
     answers: { 200: broadcastAnswer },
-    handle: async ({ params: { name }, body: { message }, by, check, signal }) => {
+    handle: async ({ params: { name }, body: { message }, idempotencyKey, by, check, signal }) => {
       check({ swarms: [name] });
-      return { body: await node.broadcast(name, message, { signal, by }) };
+      const key = idempotencyKey && requestDigest([idempotencyKey, name, message]);
+      return { body: await node.broadcast(name, message, { signal, by }, key) };
     },
   }),
   route({
