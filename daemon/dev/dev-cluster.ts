@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
 import { open, readFile, rename, rm, writeFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { isAbsolute, join, resolve } from 'node:path';
 import * as z from 'zod';
 import type { Genesis } from '../../src/index.ts';
 import { countByRegion, textOfByRegion, totalOf } from '../../src/placement/layout.ts';
@@ -379,7 +379,9 @@ export class DevCluster {
       const command = readFileSync(`/proc/${pid}/cmdline`, 'utf8');
       // Empty for a dying process.
       if (command === '') return holdsFiles(pid);
-      return command.split('\0').includes(join(this.#directory, name));
+      // The directory may have had another name then, through a symbolic link.
+      const own = realOf(join(this.#directory, name));
+      return command.split('\0').some((word) => isAbsolute(word) && realOf(word) === own);
     } catch {
       return false;
     }
@@ -429,3 +431,5 @@ function signalTo({ pid }: DevNode, signal: NodeJS.Signals): void {
     // The process has already ended.
   }
 }
+
+const realOf = (path: string): string => (existsSync(path) ? realpathSync(path) : path);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
+import { devDirectory } from '../../daemon/cli/known-clusters.ts';
 import { freePorts, json, until } from './dev-cluster.ts';
 
 const execute = promisify(execFile);
@@ -85,6 +86,12 @@ describe('end to end: the package, installed in an empty folder', function () {
     await writeFile(join(app, 'program.js'), program);
 
     expect(await run(process.execPath, 'program.js')).to.equal('hello\n');
+  });
+
+  it('stops the cluster also by another name of its directory', async () => {
+    await symlink(app, join(folder, 'link'));
+
+    expect(await quorate('dev', 'down', '--dir', join(folder, 'link', devDirectory))).to.include('stopped 2 nodes');
   });
 
   describe('quorate/testing', () => {
