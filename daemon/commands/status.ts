@@ -133,7 +133,8 @@ async function showStatus(session: Session, endMs: number | undefined): Promise<
   );
   const worst = checks.find(({ ok, exitCode }) => !ok && exitCode === exitCodes.unavailable);
   if (worst !== undefined) printer.line(printer.colors.red([worst.detail, worst.next].join(': ')));
-  if (status.removed) printer.line(printer.colors.red(`${status.name} was removed from the cluster: stop it`));
+  const removal = checks.find(({ name, ok }) => name === 'member' && !ok);
+  if (removal !== undefined) printer.line(printer.colors.red(`${removal.detail}: stop it`));
   for (const { name, status: own } of views) {
     const divergence = own?.logChain.divergence ?? undefined;
     if (divergence !== undefined) printer.line(printer.colors.red(`${name}: RAFT_DIVERGENCE: ${divergence.detail}`));

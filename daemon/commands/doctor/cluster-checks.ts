@@ -98,11 +98,11 @@ export function healthChecks(asked: Status, views: readonly MemberView[]): reado
 const stopIt = 'stop it, and name another node with --endpoints';
 
 /** A node believes in its removal only if enough of the voters that it knows say so. They may have left too. */
-function missedRemoval(asked: Status, views: readonly MemberView[]): string | undefined {
+export function missedRemoval(asked: Status, views: readonly MemberView[]): string | undefined {
   const isIn = ({ members }: Status): boolean => members.some(({ nodeId }) => nodeId === asked.nodeId);
-  if (asked.removed || !isIn(asked)) return undefined;
-  const leader = views.find(({ status }) => status?.role === 'leader' && status.commitIndex > asked.commitIndex && !isIn(status));
-  return leader && `${asked.name} was removed from the cluster, says ${leader.name}`;
+  if (asked.removed || asked.leader !== null || !isIn(asked)) return undefined;
+  const other = views.find(({ status }) => status && canChangeMembers(status) && status.appliedIndex > asked.appliedIndex && !isIn(status));
+  return other && `${asked.name} was removed from the cluster, says ${other.name}`;
 }
 
 /** A check only while a member is draining. It still answers and votes, but not for long. */

@@ -5,7 +5,7 @@ import { exitCodes, interrupted } from '../../cli/errors.ts';
 import type { Http } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { secretsSchema } from '../secret.ts';
-import { type Check, chaosChecks, failOn, healthChecks, setupChecks, showChecks } from './cluster-checks.ts';
+import { type Check, chaosChecks, failOn, healthChecks, missedRemoval, setupChecks, showChecks } from './cluster-checks.ts';
 import { cellChecks } from './cell-checks.ts';
 import { layoutChecks } from './layout-checks.ts';
 import { openPorts, securityChecks, tokenChecks } from './security-checks.ts';
@@ -58,6 +58,8 @@ async function clusterChecks(session: Session): Promise<readonly Check[]> {
   const [asked] = statuses;
   if (asked === undefined) return [endpoints];
   const views = await viewsOf(asked, session, answers);
+  // The members that such a node knows say nothing about the cluster.
+  if (missedRemoval(asked, views) !== undefined) return [endpoints, ...healthChecks(asked, views)];
   return [
     endpoints,
     ...chaosChecks(views),

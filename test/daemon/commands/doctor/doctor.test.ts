@@ -250,11 +250,11 @@ describe('daemon: health of a cluster', () => {
 
   it('says of a node that has missed its removal that it is no member', () => {
     const asked = statusOf('node-3', { leader: null, partition: { state: 'minority', reachable: ['node-3'] } });
-    const leader = { commitIndex: 9, members: asked.members.slice(0, 1) };
+    const follower = { appliedIndex: 9, members: asked.members.slice(0, 2) };
 
-    const checks = healthChecks(asked, views({ 'node-1': leader, 'node-2': undefined, 'node-3': asked }));
+    const checks = healthChecks(asked, views({ 'node-1': undefined, 'node-2': follower, 'node-3': asked }));
 
-    expect(checks.map(({ ok, detail }) => [ok, detail])).to.deep.equal([[false, 'node-3 was removed from the cluster, says node-1']]);
+    expect(checks.map(({ ok, detail }) => [ok, detail])).to.deep.equal([[false, 'node-3 was removed from the cluster, says node-2']]);
   });
 
   it('says how to introduce a new node to a voter that missed its joining, not that a majority is lost', () => {
