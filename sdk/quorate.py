@@ -436,7 +436,7 @@ class Context:
     earlier holder. `traceparent`, `baggage` and `correlation` may be None.
     """
 
-    def __init__(self, claimed: dict[str, Any]) -> None:
+    def __init__(self, claimed: dict[str, Any], ttl: float) -> None:
         self.fence: int = claimed["fence"]
         self.attempt: int = claimed["attempt"]
         self.traceparent: str | None = claimed.get("traceparent")
@@ -444,7 +444,9 @@ class Context:
         self.correlation: str | None = claimed.get("correlation")
         self._task = Record({"id": claimed["taskId"], "queue": "default", "after": [], **claimed})
         self._lease: float = claimed["leaseMs"] / 1000
-        self._lease_ends, self._renewed, self._must_renew = _now() + self._lease, 0.0, False
+        # The cluster takes all tasks of an agent that is silent for its ttl.
+        self._safe = min(self._lease, ttl)
+        self._lease_ends, self._renewed, self._must_renew = _now() + self._safe, 0.0, False
         self._lock = threading.Lock()
         self._why: str | None = None
         self._has_returned = self._is_reported = False
@@ -510,7 +512,7 @@ class Context:
             )
         sent = _now()
         try:
-            timeout = max(min(self._lease / 3, _ANSWER), 0.1)
+            timeout = max(min(self._safe / 3, _ANSWER), 0.1)
             answer = nodes.ask("POST", _path("tasks", self._task.id, "/heartbeat"), body, timeout)
         except QuorateError as error:
             self._must_renew = error.is_temporary
@@ -522,13 +524,13 @@ class Context:
             taken = max(0, offset + len(output) - self._offset)
             self._output, self._offset = self._output[taken:], self._offset + taken
         # Counted from when it was sent, less a tenth, so the handler stops before the lease ends in the cluster.
-        self._renewed, self._lease_ends = sent, sent + 0.9 * answer.lease_ms / 1000
+        self._renewed, self._lease_ends = sent, sent + 0.9 * min(answer.lease_ms / 1000, self._safe)
         if answer.cancel_requested:
             self._stop("cancelled")
         return True
 
     def _is_due(self) -> bool:
-        return self._must_renew or _now() - self._renewed >= min(self._lease / 3, 1.0 if self._has_news else math.inf)
+        return self._must_renew or _now() - self._renewed >= min(self._safe / 3, 1.0 if self._has_news else math.inf)
 
 
 Handler = Callable[[Record, Context], Any]
@@ -765,7 +767,8 @@ class Worker:
                 continue
             for claimed in answer["items"] if answer else ():
                 if claimed["fence"] not in self._held:
-                    ctx = self._held[claimed["fence"]] = Context(claimed)
+                    ttl = self._registration.get("ttlMs", 10_000) / 1000
+                    ctx = self._held[claimed["fence"]] = Context(claimed, ttl)
                     _start(self._hold, ctx)
 
     def _release_strays(self) -> None:

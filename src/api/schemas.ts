@@ -4,6 +4,7 @@ import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { namePattern, nodeId, taskId, taskIdPattern } from '../core/ids.ts';
 import { compact } from '../core/object-of.ts';
 import {
+  defaultTtlMs,
   isReachableKey,
   dayMs,
   keyTtlMs,
@@ -141,7 +142,7 @@ export const agentBody = z
     ahead: z.number().int().min(0).max(maxAhead).optional().describe('tasks that it may claim beyond its concurrency'),
     weight: z.number().int().min(1).max(maxWeight).default(1),
     labels: labels.default({}),
-    ttlMs: z.number().int().min(ttlMs.min).max(maxSoftTtlMs).default(10_000).describe(softTtlRule),
+    ttlMs: z.number().int().min(ttlMs.min).max(maxSoftTtlMs).default(defaultTtlMs).describe(softTtlRule),
     role: z.enum(['primary', 'backup']).optional(),
     group: tag.optional(),
     soft: z.boolean().optional().describe('it keeps a task beyond its lease for as long as nothing else could use it'),

@@ -6,7 +6,7 @@ import type { Command } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import { keyConflict } from '../state/submission.ts';
 import { isTerminal } from '../tasks/task.ts';
-import { maxErrorLength, maxResultLength } from '../state/bounds.ts';
+import { defaultTtlMs, maxErrorLength, maxResultLength } from '../state/bounds.ts';
 import { isOfEarlierRelease, ofKind, orNone } from './answers.ts';
 import {
   agentNamed,
@@ -233,7 +233,7 @@ export class QuorateClient {
     register: async (agent: AgentRegistration, options: WriteOptions = {}): Promise<{ generation: number; heartbeatMs: number }> => {
       checkAgent(agent);
       if (isJudge(agent)) this.#cells.keepToGiven();
-      const ttlMs = agent.ttlMs ?? 10_000;
+      const ttlMs = agent.ttlMs ?? defaultTtlMs;
       const { name } = await this.#request<ClusterStatus>('status', [], options);
       const { value } = await this.#write(
         {

@@ -18,6 +18,8 @@ export interface Held {
    * answered yet: how long to try.
    */
   leaseEndsMs: number;
+  /** The same for the agent's time to live, if that is shorter than the lease: each renewal is a sign of life. */
+  ttlEndsMs: number;
   /** When to renew the lease next; Infinity while that is under way. */
   renewMs: number;
   readonly news: TaskNews;
@@ -40,6 +42,7 @@ export function newlyHeld(task: ClaimedTask, nowMs: number): Held {
     sinceMs: nowMs,
     begin: undefined,
     leaseEndsMs: nowMs + task.leaseMs,
+    ttlEndsMs: Infinity,
     renewMs: Infinity,
     news: new TaskNews(),
     usage: undefined,

@@ -12,6 +12,8 @@ import type { AgentReport, ClaimedTask } from './types.ts';
 export interface TaskRunnerParts {
   readonly client: QuorateClient;
   readonly concurrency: number;
+  /** The agent's time to live. */
+  readonly ttlMs: number;
   /** The handler for tasks of this type. */
   readonly handlerOf: (type: string) => TaskHandler | undefined;
   /** Called when a task has ended or a handler is free. */
@@ -57,7 +59,11 @@ const progressMs = 1000;
 const reportMs = 60_000;
 const maxRetryMs = 2000;
 
-const reasons = { lost: 'the lease is lost', cancelled: 'the task was cancelled', released: 'the worker stops or is drained' } as const;
+const reasons = {
+  lost: 'the lease is lost',
+  cancelled: 'the task was cancelled',
+  released: 'the worker stops, is drained or is cut off',
+} as const;
 
 /**
  * The tasks that a worker holds. It runs the handlers, renews the leases and reports the results. Quick tasks come
@@ -66,8 +72,8 @@ const reasons = { lost: 'the lease is lost', cancelled: 'the task was cancelled'
  *
  * No handler begins before the log says that the task has arrived here: until then, its node may give it to another
  * agent. Each lease is counted from when the last renewal was *sent*, less a tenth, so the handler stops before its
- * lease ends in the cluster. An agent that is marked down or replaced loses its tasks earlier. A result carries the
- * task's fence, so it can safely be repeated until the cluster answers.
+ * lease ends in the cluster. So is the agent's time to live, after which the cluster takes all its tasks. A result
+ * carries the task's fence, so it can safely be repeated until the cluster answers.
  */
 export class TaskRunner {
   readonly #parts: TaskRunnerParts;
@@ -156,8 +162,8 @@ export class TaskRunner {
   giveUpAll(why: 'lost' | 'released', isOf: (task: string) => boolean = () => true): void {
     for (const held of this.#held.values()) {
       if (!isOf(held.task.taskId)) continue;
-      if (why === 'lost' && held.givenUp === 'cancelled') held.givenUp = why;
-      this.#giveUp(held, why);
+      if (why === 'lost') this.#lose(held);
+      else this.#giveUp(held, why);
     }
   }
 
@@ -207,7 +213,7 @@ export class TaskRunner {
   /** Tells the cluster that the tasks have arrived. That renews their leases. */
   async #receive(taken: readonly Held[]): Promise<void> {
     const sentMs = this.#surroundings.now();
-    const timeoutMs = Math.ceil(Math.min(...taken.map(({ task }) => task.leaseMs)) / 3);
+    const timeoutMs = this.#thirdOf(Math.min(...taken.map(({ task }) => task.leaseMs)));
     const isReceived = await this.#parts.client.tasks
       .receive(
         taken.map(({ task }) => task),
@@ -219,7 +225,7 @@ export class TaskRunner {
       );
     for (const held of taken) {
       // The first renewal begins the attempt, so that has to wait for a handler (`#occupy`).
-      if (isReceived) held.leaseEndsMs = sentMs + 0.9 * held.task.leaseMs;
+      if (isReceived) this.#extend(held, sentMs, held.task.leaseMs);
       // If an agent was lost with the task before, or this is the last attempt, it has to begin in the log first.
       // Otherwise a task that crashes its agents at once would come back.
       void this.#hold(held, isReceived && held.task.mustBegin === false);
@@ -254,7 +260,7 @@ export class TaskRunner {
     // Handlers that only compute would follow each other without a pause: no result, heartbeat or task would leave.
     while (held.givenUp === undefined && this.#surroundings.now() > this.#watchDueMs + watchMs) await pause(this.#surroundings, 1);
     // Handlers may have blocked this process, or it slept, so that `#watch` came too late.
-    if (this.#surroundings.now() >= held.leaseEndsMs) this.#giveUp(held, 'lost');
+    this.#expire(held, this.#surroundings.now());
     const outcome = held.givenUp === undefined ? await this.#call(held) : nothing;
     if (outcome !== nothing && held.givenUp === undefined) this.#successRate += (Number(outcome.ok) - this.#successRate) / 16;
     // Nothing is left to start.
@@ -368,7 +374,7 @@ export class TaskRunner {
       this.#watchDueMs = Infinity;
       const nowMs = this.#surroundings.now();
       for (const held of this.#held.values()) {
-        if (nowMs >= held.leaseEndsMs) this.#giveUp(held, 'lost');
+        this.#expire(held, nowMs);
         if (this.#parts.client.isCutOffFrom(held.task.taskId)) this.#setAside(held);
         if (held.news.isFresh && held.renewMs < Infinity) held.renewMs = Math.min(held.renewMs, nowMs + progressMs);
         if (nowMs >= held.renewMs && this.#isRenewed(held)) void this.#renew(held);
@@ -406,11 +412,11 @@ export class TaskRunner {
         ...news,
         signal: held.givenUp === undefined ? abort.signal : undefined,
         usage: held.usage,
-        timeoutMs: Math.ceil(task.leaseMs / 3),
+        timeoutMs: this.#thirdOf(task.leaseMs),
       });
       onTaken();
-      held.leaseEndsMs = sentMs + 0.9 * leaseMs;
-      held.renewMs = this.#surroundings.now() + leaseMs / 3;
+      this.#extend(held, sentMs, leaseMs);
+      held.renewMs = this.#surroundings.now() + this.#thirdOf(leaseMs);
       if (cancelRequested) this.#giveUp(held, 'cancelled');
     } catch (error) {
       if (!this.#isRenewed(held)) return true;
@@ -419,9 +425,31 @@ export class TaskRunner {
         this.#parts.onTrouble(error, held.task.taskId);
         return false;
       }
-      this.#giveUp(held, 'lost');
+      this.#lose(held);
     }
     return true;
+  }
+
+  /** The time between renewals. */
+  #thirdOf(leaseMs: number): number {
+    return Math.ceil(Math.min(leaseMs, this.#parts.ttlMs) / 3);
+  }
+
+  #extend(held: Held, sentMs: number, leaseMs: number): void {
+    held.leaseEndsMs = sentMs + 0.9 * leaseMs;
+    if (this.#parts.ttlMs < leaseMs) held.ttlEndsMs = sentMs + 0.9 * this.#parts.ttlMs;
+  }
+
+  #expire(held: Held, nowMs: number): void {
+    if (nowMs >= held.leaseEndsMs) this.#giveUp(held, 'lost');
+    // Released, because after an outage of the whole cluster the agent isn't down, and the lease may last for hours.
+    else if (nowMs >= held.ttlEndsMs && this.#busy.has(held)) this.#giveUp(held, 'released');
+  }
+
+  /** The cluster doesn't hold the task for this worker any more, also if it was cancelled. */
+  #lose(held: Held): void {
+    if (held.givenUp === 'cancelled') held.givenUp = 'lost';
+    this.#giveUp(held, 'lost');
   }
 
   #giveUp(held: Held, why: keyof typeof reasons): void {

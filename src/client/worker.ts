@@ -1,6 +1,6 @@
 import { cellOf, cellsFrom } from '../core/cell.ts';
 import { failure, QuorateError } from '../core/errors.ts';
-import { maxAhead, maxTags } from '../state/bounds.ts';
+import { defaultTtlMs, maxAhead, maxTags } from '../state/bounds.ts';
 import { maxClaimWaitMs } from '../wire/limits.ts';
 import { failedWith, isForgotten, isTemporary, replacement } from './answers.ts';
 import { isJudge } from './arguments.ts';
@@ -98,6 +98,7 @@ export class Worker {
     return new TaskRunner({
       client: this.#client,
       concurrency: this.#agent.concurrency ?? 1,
+      ttlMs: this.#agent.ttlMs ?? defaultTtlMs,
       handlerOf: (type) => this.#handlers.get(type) ?? this.#handlers.get('*'),
       onChange: () => this.#wake(),
       onBehind: () => this.#withdrawAll(),

@@ -102,3 +102,6 @@ export const maxScheduleNameLength = 100;
 export const maxDateTs = 253_402_300_799_000;
 /** Items of one ExpireLeases or AgentsDown command. */
 export const maxItems = 4096;
+
+/** An agent's time to live, unless it names one. */
+export const defaultTtlMs = 10_000;

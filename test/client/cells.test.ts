@@ -29,7 +29,7 @@ describe('client: cells', () => {
     const { generation } = await cluster.outcome(client.agents.register({ id: 'w', capabilities: [], concurrency }));
     const tasks = await cluster.outcome(client.agents.claim('w', generation, { max: concurrency }, { cell: 1 }));
     const hooks = { onChange: nothing, onBehind: nothing, onTrouble: nothing, onError: nothing };
-    const runner = new TaskRunner({ client, concurrency, handlerOf: () => handler, ...hooks });
+    const runner = new TaskRunner({ client, concurrency, ttlMs: 600_000, handlerOf: () => handler, ...hooks });
     runner.take(tasks);
     return runner;
   }

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { expect } from 'chai';
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { TaskHandler } from '../../src/client/handler.ts';
@@ -52,6 +53,26 @@ describe('client: claims of a worker', () => {
     await cluster.run(1000);
 
     expect(numbers.map((n) => cluster.state.tasks.get(taskId(`t${n}`))?.result)).to.deep.equal(numbers.map((n) => `{"n":${n}}`));
+    await cluster.outcome(running.drain());
+  });
+
+  it('stops a handler with a long lease before its agent may be marked down, and releases the task later', async () => {
+    const abortedMs: number[] = [];
+    const running = worker({ ttlMs: 6000 }).onTask('t', async (_task, { signal }) => {
+      if (abortedMs.length === 0) await once(signal, 'abort').then(() => abortedMs.push(cluster.now()));
+    });
+    await cluster.outcome(running.start());
+    await cluster.outcome(client.tasks.submit({ id: 'a', type: 't', leaseMs: 3_600_000 }));
+    await cluster.run(20_000);
+
+    const cutMs = cluster.now();
+    for (const node of cluster.nodes) node.isSilent = true;
+    await cluster.run(30_000);
+    for (const node of cluster.nodes) node.isSilent = false;
+    await cluster.run(30_000);
+
+    expect(abortedMs[0]).to.be.within(cutMs + 3000, cutMs + 5500);
+    expect(cluster.state.tasks.get(taskId('a'))).to.include({ state: 'succeeded', attempt: 1 });
     await cluster.outcome(running.drain());
   });
 
