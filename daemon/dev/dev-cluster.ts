@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
 import { open, readFile, rename, rm, writeFile } from 'node:fs/promises';
-import { isAbsolute, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
 import type { Genesis } from '../../src/index.ts';
 import { countByRegion, textOfByRegion, totalOf } from '../../src/placement/layout.ts';
@@ -71,7 +71,7 @@ export class DevCluster {
   #isDetached = true;
 
   constructor(directory: string, executable: string, interrupt: AbortSignal) {
-    this.#directory = resolve(directory);
+    this.#directory = realOf(resolve(directory));
     this.#executable = executable;
     this.#interrupt = interrupt;
   }
@@ -379,9 +379,7 @@ export class DevCluster {
       const command = readFileSync(`/proc/${pid}/cmdline`, 'utf8');
       // Empty for a dying process.
       if (command === '') return holdsFiles(pid);
-      // The directory may have had another name then, through a symbolic link.
-      const own = realOf(join(this.#directory, name));
-      return command.split('\0').some((word) => isAbsolute(word) && realOf(word) === own);
+      return command.split('\0').includes(join(this.#directory, name));
     } catch {
       return false;
     }
@@ -432,4 +430,5 @@ function signalTo({ pid }: DevNode, signal: NodeJS.Signals): void {
   }
 }
 
-const realOf = (path: string): string => (existsSync(path) ? realpathSync(path) : path);
+/** The path without symbolic links, so that a directory has one name. Its end need not exist yet. */
+const realOf = (path: string): string => (existsSync(path) ? realpathSync(path) : join(realOf(dirname(path)), basename(path)));
