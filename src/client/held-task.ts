@@ -88,3 +88,16 @@ export function reportError({ task, givenUp }: Held, error: unknown): unknown {
     cause: error,
   });
 }
+
+/**
+ * A copy of a result, and its length as JSON: the next handler may change the object before it is sent. One that the
+ * client rejects stays as it is.
+ */
+export function copyOf(result: unknown): { readonly result: unknown; readonly length: number } {
+  try {
+    const text = JSON.stringify(result ?? null);
+    return { result: typeof result === 'object' ? JSON.parse(text) : result, length: text.length };
+  } catch {
+    return { result, length: 0 };
+  }
+}

@@ -4,7 +4,7 @@ import { maxAhead, maxPayloadLength } from '../state/bounds.ts';
 import { asUnknown, failedWith, isTemporary, messageOf } from './answers.ts';
 import type { QuorateClient } from './client.ts';
 import { FatalTaskError, type TaskContext, type TaskHandler } from './handler.ts';
-import { type Held, newlyHeld, reportError, workerTask } from './held-task.ts';
+import { copyOf, type Held, newlyHeld, reportError, workerTask } from './held-task.ts';
 import type { Surroundings } from './surroundings.ts';
 import { pause } from './timers.ts';
 import type { AgentReport, ClaimedTask } from './types.ts';
@@ -50,6 +50,8 @@ const releaseMs = 1000;
 /** How long a handler may go on after its signal has aborted, before `onError` learns of it. */
 const patienceMs = 10_000;
 const retryMs = 250;
+/** After this process was blocked, the time in which a renewal may show that its agent is still up. */
+const wakingMs = 1000;
 /** Longest time for which new progress or output waits for a renewal of the lease, which carries it. */
 const progressMs = 1000;
 /**
@@ -371,9 +373,11 @@ export class TaskRunner {
     if (this.#watchDueMs < Infinity) return;
     this.#watchDueMs = this.#surroundings.now() + watchMs;
     this.#surroundings.after(watchMs, () => {
-      this.#watchDueMs = Infinity;
       const nowMs = this.#surroundings.now();
+      const wasBlocked = nowMs > this.#watchDueMs + wakingMs;
+      this.#watchDueMs = Infinity;
       for (const held of this.#held.values()) {
+        if (wasBlocked) held.ttlEndsMs = Math.max(held.ttlEndsMs, nowMs + wakingMs);
         this.#expire(held, nowMs);
         if (this.#parts.client.isCutOffFrom(held.task.taskId)) this.#setAside(held);
         if (held.news.isFresh && held.renewMs < Infinity) held.renewMs = Math.min(held.renewMs, nowMs + progressMs);
@@ -416,7 +420,7 @@ export class TaskRunner {
       });
       onTaken();
       this.#extend(held, sentMs, leaseMs);
-      held.renewMs = this.#surroundings.now() + this.#thirdOf(leaseMs);
+      held.renewMs = this.#surroundings.now() + (this.#parts.ttlMs < leaseMs ? this.#parts.ttlMs / 10 : leaseMs / 3);
       if (cancelRequested) this.#giveUp(held, 'cancelled');
     } catch (error) {
       if (!this.#isRenewed(held)) return true;
@@ -430,20 +434,24 @@ export class TaskRunner {
     return true;
   }
 
-  /** The time between renewals. */
+  /** How long to wait for the answer to a renewal. */
   #thirdOf(leaseMs: number): number {
     return Math.ceil(Math.min(leaseMs, this.#parts.ttlMs) / 3);
   }
 
   #extend(held: Held, sentMs: number, leaseMs: number): void {
     held.leaseEndsMs = sentMs + 0.9 * leaseMs;
-    if (this.#parts.ttlMs < leaseMs) held.ttlEndsMs = sentMs + 0.9 * this.#parts.ttlMs;
+    // The cluster adds a tenth to a lease, and nothing to the time to live.
+    if (this.#parts.ttlMs < leaseMs) held.ttlEndsMs = sentMs + 0.8 * this.#parts.ttlMs;
   }
 
   #expire(held: Held, nowMs: number): void {
     if (nowMs >= held.leaseEndsMs) this.#giveUp(held, 'lost');
+    if (nowMs < held.ttlEndsMs || held.givenUp !== undefined || !this.#busy.has(held)) return;
     // Released, because after an outage of the whole cluster the agent isn't down, and the lease may last for hours.
-    else if (nowMs >= held.ttlEndsMs && this.#busy.has(held)) this.#giveUp(held, 'released');
+    this.#giveUp(held, 'released');
+    const detail = `task ${held.task.taskId} is stopped: no node has answered for most of the agent's ttlMs (${this.#parts.ttlMs})`;
+    this.#parts.onError(new QuorateError(failure('unavailable', detail)));
   }
 
   /** The cluster doesn't hold the task for this worker any more, also if it was cancelled. */
@@ -464,19 +472,6 @@ export class TaskRunner {
 }
 
 const nothing: Outcome = { ok: true, result: undefined };
-
-/**
- * A copy of a result, and its length as JSON: the next handler may change the object before it is sent. One that the
- * client rejects stays as it is.
- */
-function copyOf(result: unknown): { readonly result: unknown; readonly length: number } {
-  try {
-    const text = JSON.stringify(result ?? null);
-    return { result: typeof result === 'object' ? JSON.parse(text) : result, length: text.length };
-  } catch {
-    return { result, length: 0 };
-  }
-}
 
 /** Even `instanceof` throws for some values, such as a revoked proxy. */
 function isFatal(error: unknown): boolean {

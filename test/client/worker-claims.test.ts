@@ -71,8 +71,28 @@ describe('client: claims of a worker', () => {
     for (const node of cluster.nodes) node.isSilent = false;
     await cluster.run(30_000);
 
-    expect(abortedMs[0]).to.be.within(cutMs + 3000, cutMs + 5500);
+    expect(abortedMs[0]).to.be.within(cutMs + 4100, cutMs + 4900);
+    expect(errors.map(String).join()).to.include('task a is stopped');
     expect(cluster.state.tasks.get(taskId('a'))).to.include({ state: 'succeeded', attempt: 1 });
+    await cluster.outcome(running.drain());
+  });
+
+  it('stops no handler with a long lease that has blocked the process for less than the time to live', async () => {
+    let [runs, blockedMs] = [0, 0];
+    const now = cluster.now.bind(cluster);
+    cluster.now = () => now() + blockedMs;
+    const running = worker({}).onTask('t', async (task, context) => {
+      runs++;
+      await timed(task, context);
+      blockedMs += 9000;
+      await timed(task, context);
+    });
+    await cluster.outcome(running.start());
+
+    await cluster.outcome(client.tasks.submit({ id: 'a', type: 't', payload: 3000, leaseMs: 60_000 }));
+    await cluster.run(10_000);
+
+    expect([runs, cluster.state.tasks.get(taskId('a'))?.state]).to.deep.equal([1, 'succeeded']);
     await cluster.outcome(running.drain());
   });
 
