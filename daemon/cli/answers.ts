@@ -27,6 +27,7 @@ export const statusSchema = z.object({
   members: z.array(memberSchema),
   removed: z.boolean().default(false),
   isDraining: z.boolean().optional(),
+  isCatchingUp: z.boolean().optional(),
   partition: z.object({ state: z.string(), reachable: z.array(z.string()) }),
   lost: z.enum(['store', 'log']).nullable().default(null),
   httpHost: z.string().optional(),

@@ -10,7 +10,7 @@ import { openSession, type Session } from '../cli/session.ts';
 import { type Check, chaosOf, damageOf, failOn, healthChecks, stateDivergence } from './doctor/cluster-checks.ts';
 import { type MemberView, viewsOf } from './doctor/member-view.ts';
 import { withoutTls } from './doctor/security-checks.ts';
-import { statusOfCells } from './doctor/cell-checks.ts';
+import { cellHealth, statusOfCells } from './doctor/cell-checks.ts';
 
 const probes = ['live', 'ready'] as const;
 type Probe = (typeof probes)[number];
@@ -37,8 +37,8 @@ export function addStatusCommands(program: Command, context: Context): void {
       const endMs = wait === undefined ? undefined : performance.now() + wait;
       if (typeof check === 'string') return await probe(session, check, endMs);
       if (endMs !== undefined) await waitUntilHealthy(session, endMs);
-      const checks = await showStatus(session, endMs).catch(failSilent);
-      if (check || wait !== undefined) failOn(checks);
+      const { status, checks } = await showStatus(session, endMs).catch(failSilent);
+      if (check || wait !== undefined) failOn([...checks, ...(await otherCellChecks(status, session))]);
       return undefined;
     });
 }
@@ -88,7 +88,8 @@ async function waitUntilHealthy(session: Session, endMs: number): Promise<void> 
   while (!interrupt.aborted && performance.now() < endMs) {
     try {
       const status = statusSchema.parse(await http.request('GET', '/v1/status', limitOf(session, endMs)));
-      if (healthChecks(status, await viewsOf(status, session)).every(({ ok }) => ok)) return;
+      const checks = [...healthChecks(status, await viewsOf(status, session)), ...(await otherCellChecks(status, session))];
+      if (checks.every(({ ok }) => ok)) return;
     } catch (error) {
       // Otherwise no node answers yet.
       if (error instanceof CliError && error.exitCode === exitCodes.denied) throw error;
@@ -102,6 +103,7 @@ function healthOf({ status, misplaced, voter, isStarting, wantsToken }: MemberVi
   if (status?.isDraining === true) return 'draining';
   // A node that has just joined can't tell yet that it had nothing to lose.
   if (status !== undefined && status.lost !== null) return voter ? `lost its ${status.lost}` : 'catching up';
+  if (status?.isCatchingUp === true && status.partition.state === 'healthy') return 'catching up';
   if (status?.disk.isShort === true && status.partition.state === 'healthy') return 'low disk space';
   if (status !== undefined) return status.partition.state;
   if (isStarting === true) return 'starting';
@@ -109,7 +111,7 @@ function healthOf({ status, misplaced, voter, isStarting, wantsToken }: MemberVi
   return misplaced === undefined ? 'no answer' : 'no answer as member';
 }
 
-async function showStatus(session: Session, endMs: number | undefined): Promise<readonly Check[]> {
+async function showStatus(session: Session, endMs: number | undefined): Promise<{ status: Status; checks: readonly Check[] }> {
   const { http, printer } = session;
   const answer = await http.request('GET', '/v1/status', limitOf(session, endMs));
   const status = statusSchema.parse(answer);
@@ -125,7 +127,7 @@ async function showStatus(session: Session, endMs: number | undefined): Promise<
   }));
   if (printer.format !== 'table') {
     printer.value({ ...z.looseObject({}).parse(answer), nodes: rows }, () => '');
-    return checks;
+    return { status, checks };
   }
   const leader = status.members.find(({ nodeId }) => nodeId === status.leader?.nodeId);
   printer.line(
@@ -161,7 +163,13 @@ async function showStatus(session: Session, endMs: number | undefined): Promise<
     /answer|^lost|^low/.test(row.health) ? printer.colors.red(row.health) : row.health,
   ]);
   if (status.cell !== undefined && http.cell === undefined) await showOtherCells(status.cell, session);
-  return checks;
+  return { status, checks };
+}
+
+/** None if the cluster has no cells, or one is named with `--cell`. */
+async function otherCellChecks({ cell }: Status, session: Session): Promise<readonly Check[]> {
+  if (cell === undefined || session.http.cell !== undefined) return [];
+  return await cellHealth(cell.number, await statusOfCells(session.http, cell.of), session);
 }
 
 async function showOtherCells(own: NonNullable<Status['cell']>, { http, printer }: Session): Promise<void> {

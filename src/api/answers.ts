@@ -97,6 +97,7 @@ export const statusAnswer = named(
     members: z.array(member),
     removed: z.boolean(),
     isDraining: z.boolean().optional().describe('present while the node sends its clients away before it stops'),
+    isCatchingUp: z.boolean().optional().describe('present while the node is not ready because it lacks entries'),
     partition: z.object({
       state: partitionState,
       reachable: z.array(text),

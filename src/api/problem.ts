@@ -56,6 +56,8 @@ export function problem(status: number, code: string, detail: string, data: Read
   return { ...data, type: 'about:blank', title: STATUS_CODES[status] ?? 'Error', status, code, detail };
 }
 
+export const removedNode: Failure = { code: 'unavailable', detail: 'this node was removed from the cluster; use another node' };
+
 export const problemOf = (failure: Failure): Problem => problem(statuses[failure.code], failure.code, failure.detail, failure.data);
 
 /** The path of a request target. It isn't parsed as a URL, because `//` is a valid path but not a valid URL. */

@@ -13,7 +13,7 @@ import { ClientConnection } from './connection.ts';
 import { CostlyReads } from './costly-reads.ts';
 import { failureOf } from './stream-requests.ts';
 import type { NodeDrain } from './node-drain.ts';
-import { pathOf, problem, problemOf, rawProblem, type Problem } from './problem.ts';
+import { pathOf, problem, problemOf, rawProblem, removedNode, type Problem } from './problem.ts';
 import { sourceOf } from './source.ts';
 import { streamRoom } from './stream-room.ts';
 
@@ -128,5 +128,5 @@ function upgradeRefusal({ url = '/', headers }: IncomingMessage, node: NodeServi
   const cell = node.cells && /[?&]cell=(\d{1,4})(?:&|$)/.exec(url)?.[1];
   if (node.cells !== undefined && cell !== undefined && Number(cell) !== node.cells.number)
     return problemOf(wrongCell(Number(cell), node.cells));
-  return node.isRemoved ? problem(503, 'unavailable', 'this node was removed from the cluster; use another node') : undefined;
+  return node.isRemoved ? problemOf(removedNode) : undefined;
 }

@@ -48,6 +48,7 @@ export function statusOf(
     members,
     removed: peers.isRemoved,
     ...(replica.requests.isDraining && { isDraining: true }),
+    ...((replica.requests.isBehind || replica.isInstalling) && { isCatchingUp: true }),
     partition: {
       state: partition.state,
       reachable: members.filter(({ nodeId }) => links.isReachable(nodeId, nowMs)).map((member) => member.name),

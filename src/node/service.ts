@@ -44,6 +44,8 @@ export interface NodeStatus {
   readonly cell?: Cell;
   /** Set while the node sends its clients away before it stops. */
   readonly isDraining?: true;
+  /** Present while the node is not ready because it lacks entries. */
+  readonly isCatchingUp?: true;
   readonly version: string;
   /** The labels of this node; null without them. */
   readonly region: string | null;

@@ -297,5 +297,6 @@ describe('end to end: two cells that ask for tokens', function () {
     expect(listed).to.include({ code: 4 });
     expect(listed.stdout).to.contain('left');
     expect(listed.stderr).to.contain('the items of cell 1 are missing');
+    expect((await command('status', '--check')).code).to.equal(8);
   });
 });

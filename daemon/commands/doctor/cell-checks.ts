@@ -63,19 +63,25 @@ export const statusOfCells = (http: Http, of: number): Promise<readonly (Status 
     ),
   );
 
-/** The health of the other cells, and whether all have the same tokens, queues and routes. None with one cell. */
-export async function cellChecks({ cell: own }: Status, session: Session): Promise<readonly Check[]> {
-  if (own === undefined) return [];
-  const statuses = await statusOfCells(session.http, own.of);
+/** The health of all cells but one. */
+export async function cellHealth(own: number, statuses: readonly (Status | undefined)[], session: Session): Promise<readonly Check[]> {
   const health = statuses.map(async (status, cell): Promise<Check[]> => {
     const name = `cell ${cell}`;
-    if (cell === own.number) return [];
+    if (cell === own) return [];
     if (status === undefined)
       return [{ name, ok: false, detail: 'no node of it answers this one', next: "start its nodes, or correct the node's cells.json" }];
     const bad = healthChecks(status, await viewsOf(status, session)).filter(({ ok }) => !ok);
     const detail = bad.map((check) => check.detail).join('; ') || 'has a leader, and all members answer';
     return [{ name, ok: bad.length === 0, detail, next: `see \`quorate status --cell ${cell}\`` }];
   });
+  return (await Promise.all(health)).flat();
+}
+
+/** The health of the other cells, and whether all have the same tokens, queues and routes. None with one cell. */
+export async function cellChecks({ cell: own }: Status, session: Session): Promise<readonly Check[]> {
+  if (own === undefined) return [];
+  const statuses = await statusOfCells(session.http, own.of);
+  const health = cellHealth(own.number, statuses, session);
   const up = cellsFrom(0, own.of).filter((cell) => statuses[cell] !== undefined);
   const same = subjects.map(async ({ name, read, next }): Promise<Check[]> => {
     // Tokens are for administrators, and a cell may have no leader.
@@ -86,5 +92,5 @@ export async function cellChecks({ cell: own }: Status, session: Session): Promi
     const detail = found.slice(0, 5).join('; ') || `the same in ${cells.length} of ${own.of} cells`;
     return [{ name: `${name} of cells`, ok: found.length === 0, detail, next }];
   });
-  return (await Promise.all([...health, ...same])).flat();
+  return (await Promise.all([health, ...same])).flat();
 }

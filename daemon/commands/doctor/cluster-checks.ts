@@ -92,7 +92,7 @@ export function chaosChecks(views: readonly MemberView[]): readonly Check[] {
 export function healthChecks(asked: Status, views: readonly MemberView[]): readonly Check[] {
   const removal = missedRemoval(asked, views);
   if (removal !== undefined) return [{ name: 'member', ok: false, detail: removal, next: stopIt }];
-  return [...serviceChecks(asked, views), ...memberChecks(asked, views), ...drainChecks(views)];
+  return [...serviceChecks(asked, views), ...memberChecks(asked, views), ...readyChecks(views), ...drainChecks(views)];
 }
 
 const stopIt = 'stop it, and name another node with --endpoints';
@@ -103,6 +103,13 @@ export function missedRemoval(asked: Status, views: readonly MemberView[]): stri
   if (asked.removed || asked.leader !== null || !isIn(asked)) return undefined;
   const other = views.find(({ status }) => status && canChangeMembers(status) && status.appliedIndex > asked.appliedIndex && !isIn(status));
   return other && `${asked.name} was removed from the cluster, says ${other.name}`;
+}
+
+/** A check only while a member catches up with its leader. The cluster can't count on it yet. */
+function readyChecks(views: readonly MemberView[]): readonly Check[] {
+  const names = views.flatMap(({ name, status }) => (status?.isCatchingUp === true && status.leader !== null ? name : []));
+  if (names.length === 0) return [];
+  return [{ name: 'ready', ok: false, detail: `catching up: ${names.join(', ')}`, next: 'wait, and stop no other node meanwhile' }];
 }
 
 /** A check only while a member is draining. It still answers and votes, but not for long. */

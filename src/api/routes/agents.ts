@@ -21,6 +21,7 @@ import {
 import { knowRegistration } from '../callers.ts';
 import { requestDigest } from '../first-answers.ts';
 import { beginningOf } from '../first-copy.ts';
+import { removedNode } from '../problem.ts';
 import { indexHeader, resultOf, route, type Route, type RouteAnswer, type Sent, type Submit } from '../route.ts';
 import {
   agentBody,
@@ -264,6 +265,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
     answers: { 200: broadcastAnswer },
     handle: async ({ params: { name }, body: { message }, idempotencyKey, by, check, signal }) => {
       check({ swarms: [name] });
+      if (node.isRemoved) throw new QuorateError(removedNode);
       const key = idempotencyKey && requestDigest([idempotencyKey, name, message]);
       return { body: await node.broadcast(name, message, { signal, by }, key) };
     },

@@ -6,6 +6,7 @@ import type { NodeService } from '../../node/service.ts';
 import { type EventsText, eventsText, idLine, unpooled } from '../event-texts.ts';
 import { followInTurns, priceOfTelling } from '../new-events.ts';
 import { RowEvents } from '../row-events.ts';
+import { removedNode } from '../problem.ts';
 import { route, type Route } from '../route.ts';
 import { eventsQuery } from '../schemas.ts';
 import { sourceOf } from '../source.ts';
@@ -44,7 +45,7 @@ export function eventRoutes(node: NodeService): Route[] {
       query: eventsQuery,
       answers: { 200: 'text/event-stream' },
       handle: ({ query: { from, kinds }, header, by, check, signal, reply }) => {
-        if (node.isRemoved) throw new QuorateError(failure('unavailable', 'this node was removed from the cluster; use another node'));
+        if (node.isRemoved) throw new QuorateError(removedNode);
         const last = /^(\d{1,16})(?:\.(\d{1,16}))?$/.exec(header('last-event-id') ?? '');
         const start = last === null ? from : Number(last[1]);
         let place =

@@ -257,6 +257,12 @@ describe('daemon: health of a cluster', () => {
     expect(checks.map(({ ok, detail }) => [ok, detail])).to.deep.equal([[false, 'node-3 was removed from the cluster, says node-2']]);
   });
 
+  it('fails with 8 while a member catches up, so that a script stops no other one', () => {
+    const checks = healthChecks(statusOf('node-1'), views({ 'node-3': { isCatchingUp: true } }));
+
+    expect([failed(checks), exitCodeOf(checks)]).to.deep.equal([['ready'], 8]);
+  });
+
   it('says how to introduce a new node to a voter that missed its joining, not that a majority is lost', () => {
     const alone = { leader: null, partition: { state: 'minority', reachable: [] } };
     const asked = statusOf('node-3', { ...alone, appliedIndex: 5 });
