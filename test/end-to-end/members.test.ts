@@ -155,7 +155,7 @@ describe('end to end: members that come, move and go', function () {
     expect(await json(`${second}/v1/kv/before`)).to.include({ status: 503, code: 'unavailable' });
     expect(await json(`${second}/v1/kv/before?consistency=local`)).to.include({ value: '1' });
     expect(await json(`${second}/readyz`)).to.include({ status: 503 });
-    expect((await at('second', 'swarm', 'broadcast', 's', '1')).code).to.equal(4);
+    expect(await inProcess('--endpoints', second, 'swarm', 'broadcast', 's', '1')).to.include({ code: 4 });
     expect((await statusOf('third'))?.['removed']).to.equal(false);
   });
 });
