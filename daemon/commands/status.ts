@@ -37,8 +37,9 @@ export function addStatusCommands(program: Command, context: Context): void {
       const endMs = wait === undefined ? undefined : performance.now() + wait;
       if (typeof check === 'string') return await probe(session, check, endMs);
       if (endMs !== undefined) await waitUntilHealthy(session, endMs);
-      const { status, checks } = await showStatus(session, endMs).catch(failSilent);
-      if (check || wait !== undefined) failOn([...checks, ...(await otherCellChecks(status, session))]);
+      const found = await lookAt(session, endMs).catch(failSilent);
+      showStatus(session, found);
+      if (check || wait !== undefined) failOn(await allChecks(found, session));
       return undefined;
     });
 }
@@ -83,13 +84,10 @@ async function probe(session: Session, check: Probe, endMs: number | undefined):
 
 /** Returns when the cluster is healthy or the time is over. @throws CliError if the nodes refuse the token. */
 async function waitUntilHealthy(session: Session, endMs: number): Promise<void> {
-  const { http, context } = session;
-  const { interrupt } = context;
+  const { interrupt } = session.context;
   while (!interrupt.aborted && performance.now() < endMs) {
     try {
-      const status = statusSchema.parse(await http.request('GET', '/v1/status', limitOf(session, endMs)));
-      const checks = [...healthChecks(status, await viewsOf(status, session)), ...(await otherCellChecks(status, session))];
-      if (checks.every(({ ok }) => ok)) return;
+      if ((await allChecks(await lookAt(session, endMs), session)).every(({ ok }) => ok)) return;
     } catch (error) {
       // Otherwise no node answers yet.
       if (error instanceof CliError && error.exitCode === exitCodes.denied) throw error;
@@ -111,11 +109,29 @@ function healthOf({ status, misplaced, voter, isStarting, wantsToken }: MemberVi
   return misplaced === undefined ? 'no answer' : 'no answer as member';
 }
 
-async function showStatus(session: Session, endMs: number | undefined): Promise<{ status: Status; checks: readonly Check[] }> {
-  const { http, printer } = session;
+interface Found {
+  readonly answer: unknown;
+  readonly status: Status;
+  readonly views: readonly MemberView[];
+  /** None if the cluster has no cells, or one is named with `--cell`. */
+  readonly cells: readonly (Status | undefined)[];
+}
+
+async function lookAt(session: Session, endMs: number | undefined): Promise<Found> {
+  const { http } = session;
   const answer = await http.request('GET', '/v1/status', limitOf(session, endMs));
   const status = statusSchema.parse(answer);
-  const views = await viewsOf(status, session);
+  const of = http.cell === undefined ? (status.cell?.of ?? 0) : 0;
+  const [views, cells] = await Promise.all([viewsOf(status, session), statusOfCells(http, of, limitOf(session, endMs, 1))]);
+  return { answer, status, views, cells };
+}
+
+const allChecks = async ({ status, views, cells }: Found, session: Session): Promise<readonly Check[]> => [
+  ...healthChecks(status, views),
+  ...(await cellHealth(status.cell?.number ?? 0, cells, session)),
+];
+
+function showStatus({ printer }: Session, { answer, status, views, cells }: Found): void {
   const checks = healthChecks(status, views);
   const rows = views.map(({ status: own, misplaced, isStarting, wantsToken, ...member }) => ({
     ...member,
@@ -127,7 +143,7 @@ async function showStatus(session: Session, endMs: number | undefined): Promise<
   }));
   if (printer.format !== 'table') {
     printer.value({ ...z.looseObject({}).parse(answer), nodes: rows }, () => '');
-    return { status, checks };
+    return;
   }
   const leader = status.members.find(({ nodeId }) => nodeId === status.leader?.nodeId);
   printer.line(
@@ -162,19 +178,12 @@ async function showStatus(session: Session, endMs: number | undefined): Promise<
     text(row.appliedIndex),
     /answer|^lost|^low/.test(row.health) ? printer.colors.red(row.health) : row.health,
   ]);
-  if (status.cell !== undefined && http.cell === undefined) await showOtherCells(status.cell, session);
-  return { status, checks };
+  showOtherCells(status.cell?.number, cells, printer);
 }
 
-/** None if the cluster has no cells, or one is named with `--cell`. */
-async function otherCellChecks({ cell }: Status, session: Session): Promise<readonly Check[]> {
-  if (cell === undefined || session.http.cell !== undefined) return [];
-  return await cellHealth(cell.number, await statusOfCells(session.http, cell.of), session);
-}
-
-async function showOtherCells(own: NonNullable<Status['cell']>, { http, printer }: Session): Promise<void> {
-  for (const [cell, status] of (await statusOfCells(http, own.of)).entries()) {
-    if (cell === own.number) continue;
+function showOtherCells(own: number | undefined, cells: Found['cells'], printer: Session['printer']): void {
+  for (const [cell, status] of cells.entries()) {
+    if (cell === own) continue;
     const leader = status?.members.find(({ nodeId }) => nodeId === status.leader?.nodeId)?.name;
     const facts = status && `leader ${leader ?? 'none'}   term ${status.term}   commit ${status.commitIndex}   ${status.partition.state}`;
     const line = `cell ${cell}   ${facts ?? 'does not answer'}   (quorate status --cell ${cell})`;

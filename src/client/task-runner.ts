@@ -50,8 +50,6 @@ const releaseMs = 1000;
 /** How long a handler may go on after its signal has aborted, before `onError` learns of it. */
 const patienceMs = 10_000;
 const retryMs = 250;
-/** After this process was blocked, the time in which a renewal may show that its agent is still up. */
-const wakingMs = 1000;
 /** Longest time for which new progress or output waits for a renewal of the lease, which carries it. */
 const progressMs = 1000;
 /**
@@ -373,11 +371,9 @@ export class TaskRunner {
     if (this.#watchDueMs < Infinity) return;
     this.#watchDueMs = this.#surroundings.now() + watchMs;
     this.#surroundings.after(watchMs, () => {
-      const nowMs = this.#surroundings.now();
-      const wasBlocked = nowMs > this.#watchDueMs + wakingMs;
       this.#watchDueMs = Infinity;
+      const nowMs = this.#surroundings.now();
       for (const held of this.#held.values()) {
-        if (wasBlocked) held.ttlEndsMs = Math.max(held.ttlEndsMs, nowMs + wakingMs);
         this.#expire(held, nowMs);
         if (this.#parts.client.isCutOffFrom(held.task.taskId)) this.#setAside(held);
         if (held.news.isFresh && held.renewMs < Infinity) held.renewMs = Math.min(held.renewMs, nowMs + progressMs);
@@ -450,7 +446,7 @@ export class TaskRunner {
     if (nowMs < held.ttlEndsMs || held.givenUp !== undefined || !this.#busy.has(held)) return;
     // Released, because after an outage of the whole cluster the agent isn't down, and the lease may last for hours.
     this.#giveUp(held, 'released');
-    const detail = `task ${held.task.taskId} is stopped: no node has answered for most of the agent's ttlMs (${this.#parts.ttlMs})`;
+    const detail = `task ${held.task.taskId} is stopped: no node answered, or this process was blocked, for most of the agent's ttlMs`;
     this.#parts.onError(new QuorateError(failure('unavailable', detail)));
   }
 

@@ -77,14 +77,14 @@ describe('client: claims of a worker', () => {
     await cluster.outcome(running.drain());
   });
 
-  it('stops no handler with a long lease that has blocked the process for less than the time to live', async () => {
+  it('stops no handler with a long lease that has blocked the process for 7 tenths of the time to live', async () => {
     let [runs, blockedMs] = [0, 0];
     const now = cluster.now.bind(cluster);
     cluster.now = () => now() + blockedMs;
     const running = worker({}).onTask('t', async (task, context) => {
       runs++;
       await timed(task, context);
-      blockedMs += 9000;
+      blockedMs += 6900;
       await timed(task, context);
     });
     await cluster.outcome(running.start());
@@ -93,6 +93,22 @@ describe('client: claims of a worker', () => {
     await cluster.run(10_000);
 
     expect([runs, cluster.state.tasks.get(taskId('a'))?.state]).to.deep.equal([1, 'succeeded']);
+    await cluster.outcome(running.drain());
+  });
+
+  it('begins no task with a long lease that has waited while the process was blocked for the time to live', async () => {
+    let blockedMs = 0;
+    const now = cluster.now.bind(cluster);
+    cluster.now = () => now() + blockedMs;
+    const running = worker({ ttlMs: 3000 }).onTask('t', ({ payload }) => Promise.resolve(void (blockedMs += Number(payload))));
+    await cluster.outcome(running.start());
+    await cluster.outcome(client.tasks.submit({ type: 't', payload: 0 }));
+    await cluster.run(100);
+
+    await cluster.outcome(client.tasks.submitAll([6000, 0].map((payload, i) => ({ id: `t${i}`, type: 't', payload, leaseMs: 60_000 }))));
+    await cluster.run(1000);
+
+    expect(cluster.state.tasks.get(taskId('t1'))?.history[2]).to.include({ state: 'pending', reason: 'released' });
     await cluster.outcome(running.drain());
   });
 

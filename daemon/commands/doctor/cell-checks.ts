@@ -56,10 +56,15 @@ function differences(cells: readonly { readonly cell: number; readonly has: Hold
 }
 
 /** The status of each cell through the node that is asked; undefined for a cell that doesn't answer. */
-export const statusOfCells = (http: Http, of: number): Promise<readonly (Status | undefined)[]> =>
+export const statusOfCells = (
+  http: Http,
+  of: number,
+  limit: { readonly timeoutMs?: number } = {},
+): Promise<readonly (Status | undefined)[]> =>
   Promise.all(
     cellsFrom(0, of).map(
-      async (cell) => statusSchema.safeParse(await http.request('GET', '/v1/status', { query: { cell } }).catch(() => undefined)).data,
+      async (cell) =>
+        statusSchema.safeParse(await http.request('GET', '/v1/status', { query: { cell }, ...limit }).catch(() => undefined)).data,
     ),
   );
 
@@ -69,7 +74,9 @@ export async function cellHealth(own: number, statuses: readonly (Status | undef
     const name = `cell ${cell}`;
     if (cell === own) return [];
     if (status === undefined)
-      return [{ name, ok: false, detail: 'no node of it answers this one', next: "start its nodes, or correct the node's cells.json" }];
+      return [
+        { name, ok: false, detail: `no node of ${name} answers this one`, next: "start its nodes, or correct the node's cells.json" },
+      ];
     const bad = healthChecks(status, await viewsOf(status, session)).filter(({ ok }) => !ok);
     const detail = bad.map((check) => check.detail).join('; ') || 'has a leader, and all members answer';
     return [{ name, ok: bad.length === 0, detail, next: `see \`quorate status --cell ${cell}\`` }];

@@ -6,6 +6,7 @@ import type { Seat } from '../../registry/seats.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { indexOfFence } from '../../tasks/task.ts';
 import { broadcastAnswer } from '../answers.ts';
+import { removedNode } from '../problem.ts';
 import { indexHeader, resultOf, route, type Route, type RouteAnswer } from '../route.ts';
 import { deltaBody, noQuery, readQuery } from '../schemas.ts';
 import { pageByName } from '../views.ts';
@@ -80,6 +81,7 @@ export const groupRoutes = (node: NodeService): Route[] => [
       if (node.state().index < indexOfFence(body.fence)) await node.readPoint('linearizable', { signal });
       const { fence, holder } = seatOf(node, name);
       check({ group: name });
+      if (node.isRemoved) throw new QuorateError(removedNode);
       if (fence !== body.fence || holder === undefined)
         throw new QuorateError(failure('stale_fence', 'the seat is no longer held under this fence', { fence }));
       return { body: await node.sendState(name, body, { signal, by }) };
