@@ -7,7 +7,7 @@ import { damagedStores, freeBytes, keepReserve } from '../storage/node-store.ts'
 import type { Command } from '../state/commands.ts';
 import type { ClusterState } from '../state/state.ts';
 import { refusedFrom } from './growth.ts';
-import { bytesOfState } from './state-bytes.ts';
+import { bytesOfState } from '../state/state-bytes.ts';
 
 interface DiskSpaceParts {
   readonly dataDir: string;

@@ -405,7 +405,9 @@ export class DurableStore implements RaftStore, VoteStore, Checkable {
     const canWait = staging !== this.#arriving;
     this.#engine.appendFile(snapshotFile(staging.id), records, { sync, canWait }, (error) => {
       if (isDiskFull(error)) {
-        return done(new StorageError('full', `the disk has no space left for a snapshot in ${this.#directory}`, { cause: error }));
+        const full = new StorageError('full', `the disk has no space left for a snapshot in ${this.#directory}`, { cause: error });
+        // The next start would need room before it deletes the file.
+        return canWait ? done(full) : this.#engine.removeFile(snapshotFile(staging.id), () => done(full));
       }
       if (error !== undefined) this.#fail(error);
       if (this.#failure === undefined && !this.#isClosing) return done(undefined);

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { codeOf } from '../../src/core/errors.ts';
 import { appendFile, writeDurably } from '../../src/storage/files.ts';
-import { withDirectory } from './support.ts';
+import { openLevelStore } from '../../src/storage/level-store.ts';
+import { identity, meta, save, withDirectory } from './support.ts';
 
 describe('storage: a small file written durably', () => {
   it('takes the place of an older one, is readable by its owner alone, and leaves nothing else behind', () =>
@@ -43,6 +44,23 @@ describe('storage: a file that grows', () => {
         const error = await appendFile(join(directory, 'snapshot'), parts, { sync: false }).catch(codeOf);
 
         expect(error).to.equal('ENOSPC');
+      } finally {
+        spawnSync('umount', [directory]);
+      }
+    });
+  });
+
+  it("is deleted if a leader's snapshot doesn't fit, so that the next start has room", function () {
+    return withDirectory(async (directory) => {
+      if (spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'quorate-test', directory]).status !== 0) return this.skip();
+      try {
+        const { store } = await openLevelStore({ directory, identity });
+        const snapshotChunk = { snapshot: meta(9), chunk: 0, chunks: 2, data: new Uint8Array(2_000_000) };
+
+        const error = await save(store, { snapshotChunk }).catch(codeOf);
+        await store.close();
+
+        expect([error, await readdir(join(directory, 'snapshots'))]).to.deep.equal(['full', []]);
       } finally {
         spawnSync('umount', [directory]);
       }

@@ -7,6 +7,7 @@ import { StorageError } from '../../storage/storage-error.ts';
 import type { RaftStore, StoredState } from '../../storage/store.ts';
 import type { SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
 import { ClusterState } from '../../state/state.ts';
+import { bytesOfState } from '../../state/state-bytes.ts';
 import type { StateLimits } from '../../tasks/limits.ts';
 import type { Reply } from '../../wire/questions.ts';
 import { decodeSnapshot, encodeSnapshot } from '../../wire/snapshot.ts';
@@ -45,6 +46,15 @@ export function isLong(
   );
 }
 
+interface Weight {
+  /** Memory of the state in the newest snapshot, and of the present one at `atMs`. */
+  readonly before: number;
+  readonly now: number;
+  readonly atMs: number;
+}
+
+const weightOf = (state: ClusterState): Weight => ({ before: bytesOfState(state), now: Infinity, atMs: -Infinity });
+
 /** Pause between snapshots of a node whose disk is almost full. */
 const shortPauseMs = 10_000;
 /**
@@ -54,6 +64,8 @@ const shortPauseMs = 10_000;
 const patience = 4;
 /** Share of `snapshotBytes` that is kept of the log, for followers that are a little behind. */
 const keptShare = 0.25;
+/** Pause between two looks at the size of the state. */
+const weighMs = 1000;
 /** Longest time for which a request for a fresh snapshot lets others read the newest one. */
 const maxDeferMs = 60_000;
 /** Limit of requests that wait for a fresh snapshot. */
@@ -85,6 +97,7 @@ export class SnapshotKeeper {
   #isWrong = false;
   /** Size of the newest snapshot in bytes. */
   #size = 0;
+  #weight: Weight = { before: 0, now: 0, atMs: -Infinity };
   #takenMs = -Infinity;
   /** Set after a full disk. */
   #pausedUntilMs = -Infinity;
@@ -100,7 +113,7 @@ export class SnapshotKeeper {
   constructor(context: Context, log: LogChain, newest: StoredState['snapshot']) {
     this.#context = context;
     this.#log = log;
-    if (newest !== undefined) this.#become(newest.meta, newest.chunks);
+    if (newest !== undefined) this.#become(newest.meta, newest.chunks, context.applier.state);
   }
 
   /** Size of the newest snapshot. */
@@ -301,9 +314,10 @@ export class SnapshotKeeper {
     const next = (): void => {
       if (chunk < chunks) return this.#readChunk(meta.index, chunk, onChunk);
       this.#installing = undefined;
-      this.#become(meta, chunks);
+      const installed = state.finish();
+      this.#become(meta, chunks, installed);
       this.#context.counters.snapshotsInstalled++;
-      done(state.finish());
+      done(installed);
       return this.#answer();
     };
     const onChunk = (data: Uint8Array | undefined): void => {
@@ -326,9 +340,19 @@ export class SnapshotKeeper {
   }
 
   /** The size is estimated from the number of chunks, for a snapshot that was not written by this process. */
-  #become(meta: SnapshotMeta, chunks: number): void {
+  #become(meta: SnapshotMeta, chunks: number, state: ClusterState): void {
     this.#newest = meta;
     this.#size = chunks * this.#context.chunkBytes;
+    this.#weight = weightOf(state);
+  }
+
+  /** True if half of a large snapshot was deleted. A follower would get all of it, and may have no room for that. */
+  get #hasShrunk(): boolean {
+    const { applier, clock, snapshotBytes } = this.#context;
+    if (this.#size < snapshotBytes / patience) return false;
+    const atMs = clock.monotonicMs();
+    if (atMs >= this.#weight.atMs + weighMs) this.#weight = { ...this.#weight, now: bytesOfState(applier.state), atMs };
+    return this.#weight.now < this.#weight.before / 2;
   }
 
   #isDue(bytes: number): boolean {
@@ -340,6 +364,7 @@ export class SnapshotKeeper {
     // A reader would have to start again, so it may finish while the log is short.
     const mayReplace = !this.#isRead || bytes >= snapshotBytes / patience;
     if (mayReplace && this.#needsRoom) return true;
+    if (this.#hasShrunk && !this.#isRead && !this.#isLogNeeded(bytes)) return true;
     if (!isLong({ bytes, commands }, { snapshotBytes, stateBytes: this.#size })) return false;
     return this.#isOverdue(bytes) || !(this.#isRead || this.#isLogNeeded(bytes));
   }
@@ -375,6 +400,7 @@ export class SnapshotKeeper {
     const { index, term } = applier;
     const meta: SnapshotMeta = { index, term, configuration: raft.configuration, chain: this.#log.head.chain };
     const frozen = applier.state.freeze();
+    const weight = weightOf(applier.state);
     let bytes = 0;
     const measured = function* (): Generator<Uint8Array> {
       for (const chunk of encodeSnapshot(frozen.records, chunkBytes)) {
@@ -394,7 +420,7 @@ export class SnapshotKeeper {
           return logger.warn({ err: error }, `no room for a snapshot: trying again in ${shortPauseMs / 1000} s`);
         }
         if (error !== undefined) throw error;
-        this.#size = bytes;
+        [this.#size, this.#weight] = [bytes, weight];
         this.#cutLog(meta);
       });
     });

@@ -76,6 +76,21 @@ describe('node: snapshots', () => {
     expect(cluster.replica(leader).state.hash()).to.equal(cluster.replica((leader + 1) % 3).state.hash());
   });
 
+  it('a snapshot is replaced once most of its state is deleted, so that a follower with a small disk can take it', () => {
+    const cluster = new Cluster();
+    const leader = cluster.replica(cluster.leader);
+    cluster.write(100, 5000);
+    leader.freshSnapshot(leader.appliedIndex, () => {});
+    cluster.pass(2);
+    const before = leader.snapshots.stateBytes;
+
+    for (let i = 0; i < 98; i++)
+      leader.requests.submit({ op: 'DeleteKey', key: `key-${i}`, ifVersion: undefined }, undefined, 5000, () => {});
+    cluster.pass(4);
+
+    expect(leader.snapshots.stateBytes).to.be.below(before / 4);
+  });
+
   it('the log may grow as long as the state, also after a restart', () => {
     const cluster = new Cluster();
     const node = (cluster.leader + 1) % 3;

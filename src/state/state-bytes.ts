@@ -1,4 +1,4 @@
-import type { ClusterState } from '../state/state.ts';
+import type { ClusterState } from './state.ts';
 
 /**
  * Approximate memory of a state: its text, and what each item takes besides it. Items of which there are few count with
