@@ -47,13 +47,13 @@ export function isLong(
 }
 
 interface Weight {
-  /** Memory of the state in the newest snapshot, and of the present one at `atMs`. */
-  readonly before: number;
+  /** The most memory that the state has taken since the newest snapshot, and what it took at `atMs`. */
+  readonly most: number;
   readonly now: number;
   readonly atMs: number;
 }
 
-const weightOf = (state: ClusterState): Weight => ({ before: bytesOfState(state), now: Infinity, atMs: -Infinity });
+const weightOf = (state: ClusterState): Weight => ({ most: bytesOfState(state), now: Infinity, atMs: -Infinity });
 
 /** Pause between snapshots of a node whose disk is almost full. */
 const shortPauseMs = 10_000;
@@ -97,7 +97,7 @@ export class SnapshotKeeper {
   #isWrong = false;
   /** Size of the newest snapshot in bytes. */
   #size = 0;
-  #weight: Weight = { before: 0, now: 0, atMs: -Infinity };
+  #weight: Weight = { most: 0, now: 0, atMs: -Infinity };
   #takenMs = -Infinity;
   /** Set after a full disk. */
   #pausedUntilMs = -Infinity;
@@ -346,13 +346,16 @@ export class SnapshotKeeper {
     this.#weight = weightOf(state);
   }
 
-  /** True if half of a large snapshot was deleted. A follower would get all of it, and may have no room for that. */
+  /** True if half of a large state was deleted. A follower would get all of it, and may have no room for that. */
   get #hasShrunk(): boolean {
-    const { applier, clock, snapshotBytes } = this.#context;
-    if (this.#size < snapshotBytes / patience) return false;
+    const { applier, clock, snapshotBytes, store } = this.#context;
+    if (this.#size + store.logBytes < snapshotBytes / 2) return false;
     const atMs = clock.monotonicMs();
-    if (atMs >= this.#weight.atMs + weighMs) this.#weight = { ...this.#weight, now: bytesOfState(applier.state), atMs };
-    return this.#weight.now < this.#weight.before / 2;
+    if (atMs >= this.#weight.atMs + weighMs) {
+      const now = bytesOfState(applier.state);
+      this.#weight = { most: Math.max(now, this.#weight.most), now, atMs };
+    }
+    return this.#weight.now < this.#weight.most / 2 && this.#weight.most >= snapshotBytes / 2;
   }
 
   #isDue(bytes: number): boolean {

@@ -79,16 +79,24 @@ describe('node: snapshots', () => {
   it('a snapshot is replaced once most of its state is deleted, so that a follower with a small disk can take it', () => {
     const cluster = new Cluster();
     const leader = cluster.replica(cluster.leader);
-    cluster.write(100, 5000);
+    cluster.write(60, 5000);
     leader.freshSnapshot(leader.appliedIndex, () => {});
     cluster.pass(2);
     const before = leader.snapshots.stateBytes;
+    for (let i = 60; i < 100; i++)
+      leader.requests.submit(
+        { op: 'PutKey', key: `key-${i}`, value: `${i}`.padEnd(5000), ifVersion: undefined },
+        undefined,
+        5000,
+        () => {},
+      );
+    cluster.pass(3);
 
-    for (let i = 0; i < 98; i++)
+    for (let i = 0; i < 65; i++)
       leader.requests.submit({ op: 'DeleteKey', key: `key-${i}`, ifVersion: undefined }, undefined, 5000, () => {});
     cluster.pass(4);
 
-    expect(leader.snapshots.stateBytes).to.be.below(before / 4);
+    expect(leader.snapshots.stateBytes).to.be.below(before * 0.7);
   });
 
   it('the log may grow as long as the state, also after a restart', () => {
