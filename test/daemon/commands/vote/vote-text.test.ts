@@ -23,6 +23,10 @@ const vote: VoteAnswer = {
 const shown = (fields: Partial<VoteAnswer>): string[] => voteText({ ...vote, ...fields }, (id) => names[id] ?? id).split('\n');
 
 describe('daemon: the text that people see of a vote', () => {
+  it("promises no end for a change of the members, which doesn't expire", () => {
+    expect(shown({ kind: 'evict' })).to.include('act by  any time, until the members change');
+  });
+
   it('has all that a ballot is about: payload, options, proposer, deadline, and the validity of the outcome', () => {
     expect(shown({})).to.deep.equal([
       'vote    f00d',
