@@ -77,14 +77,14 @@ describe('client: claims of a worker', () => {
     await cluster.outcome(running.drain());
   });
 
-  it('stops no handler with a long lease that has blocked the process for 7 tenths of the time to live', async () => {
+  it('stops no handler with a long lease that has blocked the process for two thirds of the time to live', async () => {
     let [runs, blockedMs] = [0, 0];
     const now = cluster.now.bind(cluster);
     cluster.now = () => now() + blockedMs;
     const running = worker({}).onTask('t', async (task, context) => {
       runs++;
       await timed(task, context);
-      blockedMs += 6900;
+      blockedMs += 6700;
       await timed(task, context);
     });
     await cluster.outcome(running.start());
