@@ -122,7 +122,8 @@ async function lookAt(session: Session, endMs: number | undefined): Promise<Foun
   const answer = await http.request('GET', '/v1/status', limitOf(session, endMs));
   const status = statusSchema.parse(answer);
   const of = http.cell === undefined ? (status.cell?.of ?? 0) : 0;
-  const [views, cells] = await Promise.all([viewsOf(status, session), statusOfCells(http, of, limitOf(session, endMs, 1))]);
+  // Time for two nodes, because the first one of a cell may hang.
+  const [views, cells] = await Promise.all([viewsOf(status, session), statusOfCells(http, of, limitOf(session, endMs, 2))]);
   return { answer, status, views, cells };
 }
 

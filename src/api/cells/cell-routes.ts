@@ -36,6 +36,9 @@ export function acrossCells(node: NodeService, book: CellBook, routes: readonly 
 /** Parts of a request, whose values the route checks. A field that is given twice is a list, and refused there. */
 const texts = z.record(z.string(), z.custom<string>());
 
+/** Each node has its status at once. So one that hangs is passed over before a command stops waiting. */
+const statusMs = 3000;
+
 function routed(shared: CellRoute): Route {
   const { book, route: given } = shared;
   const { home, way } = routingOf(given.method, given.path);
@@ -59,7 +62,7 @@ function routed(shared: CellRoute): Route {
     const cell = needed ?? asked;
     if (cell === undefined) return way === undefined || forwarded !== undefined ? call.at(book.number) : way(call);
     if (cell !== book.number && (forwarded !== undefined || !isMovable)) throw new QuorateError(wrongCell(cell, book));
-    return call.at(cell);
+    return call.at(cell, given.path === '/v1/status' ? { withinMs: statusMs } : {});
   };
   return {
     ...given,
