@@ -349,13 +349,13 @@ export class SnapshotKeeper {
   /** True if half of a large state was deleted. A follower would get all of it, and may have no room for that. */
   get #hasShrunk(): boolean {
     const { applier, clock, snapshotBytes, store } = this.#context;
-    if (this.#size + store.logBytes < snapshotBytes / 2) return false;
+    if (this.#size + store.logBytes < snapshotBytes / patience) return false;
     const atMs = clock.monotonicMs();
     if (atMs >= this.#weight.atMs + weighMs) {
       const now = bytesOfState(applier.state);
       this.#weight = { most: Math.max(now, this.#weight.most), now, atMs };
     }
-    return this.#weight.now < this.#weight.most / 2 && this.#weight.most >= snapshotBytes / 2;
+    return this.#weight.now < this.#weight.most / 2 && this.#weight.most >= snapshotBytes / patience;
   }
 
   #isDue(bytes: number): boolean {

@@ -99,6 +99,19 @@ describe('node: snapshots', () => {
     expect(leader.snapshots.stateBytes).to.be.below(before * 0.7);
   });
 
+  it('so is one of a third of the bound of the log', () => {
+    const cluster = new Cluster();
+    const leader = cluster.replica(cluster.leader);
+    cluster.write(1, snapshotBytes / 3);
+    leader.freshSnapshot(leader.appliedIndex, () => {});
+    cluster.pass(2);
+
+    leader.requests.submit({ op: 'DeleteKey', key: 'key-0', ifVersion: undefined }, undefined, 5000, () => {});
+    cluster.pass(4);
+
+    expect(leader.snapshots.stateBytes).to.be.below(snapshotBytes / 10);
+  });
+
   it('the log may grow as long as the state, also after a restart', () => {
     const cluster = new Cluster();
     const node = (cluster.leader + 1) % 3;
