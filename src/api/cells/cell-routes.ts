@@ -37,7 +37,7 @@ export function acrossCells(node: NodeService, book: CellBook, routes: readonly 
 const texts = z.record(z.string(), z.custom<string>());
 
 /** Each node has its status at once. So one that hangs is passed over before a command stops waiting. */
-const statusMs = 3000;
+const statusMs = 1000;
 
 function routed(shared: CellRoute): Route {
   const { book, route: given } = shared;
@@ -62,7 +62,7 @@ function routed(shared: CellRoute): Route {
     const cell = needed ?? asked;
     if (cell === undefined) return way === undefined || forwarded !== undefined ? call.at(book.number) : way(call);
     if (cell !== book.number && (forwarded !== undefined || !isMovable)) throw new QuorateError(wrongCell(cell, book));
-    return call.at(cell, given.path === '/v1/status' ? { withinMs: statusMs } : {});
+    return call.at(cell, given.path === '/v1/status' ? { eachMs: statusMs } : {});
   };
   return {
     ...given,

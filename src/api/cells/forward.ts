@@ -26,6 +26,8 @@ export interface Sending {
   readonly waitMs?: number | undefined;
   /** When to give up the cell, even if some of its nodes were not asked yet. */
   readonly withinMs?: number | undefined;
+  /** Time for each node, if there is no `withinMs`. */
+  readonly eachMs?: number;
 }
 
 /** The failure of a request to another cell, with the headers of its answer. */
@@ -59,7 +61,8 @@ export class Forwarder {
   }
 
   /** A write whose answer is lost is not sent again: only the client knows whether that is safe. @throws CellError */
-  async send(cell: number, { method, path, query, body, waitMs = 0, withinMs }: Sending, context: RouteContext): Promise<RouteAnswer> {
+  async send(cell: number, sending: Sending, context: RouteContext): Promise<RouteAnswer> {
+    const { method, path, query, body, waitMs = 0, withinMs, eachMs = answerMs } = sending;
     const { signal } = context;
     const abort = new AbortController();
     const end = (): void => abort.abort();
@@ -74,7 +77,7 @@ export class Forwarder {
     const isRead = method === 'GET';
     // A read is repeated at the next node, and each gets its share of the time.
     const nodes = isRead ? this.#book.endpointsOf(cell).length : 1;
-    const timeoutMs = withinMs === undefined ? answerMs * nodes : Math.max(withinMs, (withinMs * nodes) / 2);
+    const timeoutMs = withinMs === undefined ? eachMs * nodes : Math.max(withinMs, (withinMs * nodes) / 2);
     const init = { query: { ...query, cell }, body, headers: headersOf(context), signal: abort.signal, onAnswer };
     try {
       const answer = await this.#httpOf(cell).request(method, path, { ...init, timeoutMs, patienceMs: waitMs });
