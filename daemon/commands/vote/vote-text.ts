@@ -57,10 +57,7 @@ export function voteText(vote: VoteAnswer, nameOf: (nodeId: string) => string): 
     ['payload', vote.payload ?? (isEmpty ? 'none' : `not here; its SHA-256 is ${vote.payloadDigest}`)],
     ['options', vote.options.join(', ')],
     ['from', nameOf(vote.proposer)],
-    [
-      'act by',
-      ['evict', 'membership'].includes(vote.kind) ? 'any time, until the members change' : new Date(vote.notAfterMs).toISOString(),
-    ],
+    ['act by', ['evict', 'membership'].includes(vote.kind) ? 'if approved, until the next epoch' : new Date(vote.notAfterMs).toISOString()],
     ['result', outcome],
     ['rule', `${vote.quorum} of ${vote.n} members; ${vote.f} may lie`],
     ...vote.ballots.map(({ node, choice }) => ['ballot', `${nameOf(node)}: ${choice ?? 'abstains'}`] as const),

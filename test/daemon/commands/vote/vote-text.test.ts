@@ -24,7 +24,7 @@ const shown = (fields: Partial<VoteAnswer>): string[] => voteText({ ...vote, ...
 
 describe('daemon: the text that people see of a vote', () => {
   it("promises no end for a change of the members, which doesn't expire", () => {
-    expect(shown({ kind: 'evict' })).to.include('act by  any time, until the members change');
+    expect(shown({ kind: 'evict' })).to.include('act by  if approved, until the next epoch');
   });
 
   it('has all that a ballot is about: payload, options, proposer, deadline, and the validity of the outcome', () => {
