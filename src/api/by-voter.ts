@@ -82,7 +82,7 @@ async function askVoters(node: NodeService, { header, reply, target, signal }: P
         signal: AbortSignal.any([abort.signal, lost.signal]),
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       });
-      const kept = Object.fromEntries([...answer.headers].filter(([key]) => key === 'quorate-index' || key === 'retry-after'));
+      const kept = Object.fromEntries([...answer.headers].filter(([key]) => ['quorate-index', 'retry-after', 'location'].includes(key)));
       return { status: answer.status, headers: kept, contentType: answer.headers.get('content-type') ?? '', body: await textOf(answer) };
     } catch (error) {
       // The request may have been executed. Only the client knows whether it is safe to repeat.

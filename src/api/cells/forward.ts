@@ -44,6 +44,8 @@ const sentHeaders = ['idempotency-key', 'traceparent', 'baggage', 'a2a-version']
 const keptHeaders = /^(quorate-[a-z-]+|location|retry-after|www-authenticate)$/;
 /** Longer than a node takes to give up a request by itself. A node that is frozen is noticed earlier. */
 const answerMs = 8000;
+/** Least time for all nodes of a cell together: a small cell has no other node to try. */
+const minMs = 3000;
 /** Longest answer of another cell: more than any honest one gives. */
 const maxAnswerBytes = 32 * 1024 * 1024;
 /** Requests to one cell that are in flight, and as many that wait there. Others wait here. */
@@ -77,7 +79,7 @@ export class Forwarder {
     const isRead = method === 'GET';
     // A read is repeated at the next node, and each gets its share of the time.
     const nodes = isRead ? this.#book.endpointsOf(cell).length : 1;
-    const timeoutMs = withinMs === undefined ? eachMs * nodes : Math.max(withinMs, (withinMs * nodes) / 2);
+    const timeoutMs = withinMs === undefined ? Math.max(minMs, eachMs * nodes) : Math.max(withinMs, (withinMs * nodes) / 2);
     const init = { query: { ...query, cell }, body, headers: headersOf(context), signal: abort.signal, onAnswer };
     try {
       const answer = await this.#httpOf(cell).request(method, path, { ...init, timeoutMs, patienceMs: waitMs });
