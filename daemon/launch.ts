@@ -1,11 +1,17 @@
 // `quorate start` runs the executable as one script, because Node.js 20 can keep the compiled code only of scripts.
-import { subscribe } from 'node:diagnostics_channel';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createRequire } from 'node:module';
 import { cachedScript } from './cli/code-cache.ts';
+import { optimiseWhenBusy } from './node/optimiser.ts';
 import { startedChannel } from './node/started.ts';
 
 const url = new URL('./daemon.js', import.meta.url);
 const { script, save } = cachedScript(url);
 // By then V8 has compiled what a start needs. Later it would drop that code as unused.
-subscribe(startedChannel, save);
+subscribe(startedChannel, function onStarted() {
+  unsubscribe(startedChannel, onStarted);
+  save();
+  // After the cache is written, because V8 takes it only with the same flags.
+  optimiseWhenBusy();
+});
 script.runInThisContext()(createRequire(url), url.href, (name: string) => import.meta.resolve(name));

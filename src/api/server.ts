@@ -277,8 +277,8 @@ function acceptJson(app: FastifyInstance, turn: (request: FastifyRequest) => Pro
   const utf8 = new TextDecoder('utf-8', { fatal: true });
   app.removeAllContentTypeParsers();
   app.addHook('onRequest', (request, _reply, next) => {
-    // Fastify refuses a malformed type before it looks for a parser.
-    delete request.headers['content-type'];
+    // Fastify refuses a malformed type before it looks for a parser. `delete` would make the headers slow to read.
+    request.headers['content-type'] = undefined;
     next();
   });
   app.addContentTypeParser('*', { parseAs: 'buffer' }, (request, body: Buffer, done) => {

@@ -2,11 +2,13 @@ import { type Cell, cellOfKey } from '../core/cell.ts';
 import { wrongCell } from '../state/cells.ts';
 import { type Failure, failure, QuorateError } from '../core/errors.ts';
 import { type AgentId, agentId } from '../core/ids.ts';
+import { merged } from '../core/merged.ts';
 import type { HeardReport, KeyLife, NodeService, NodeStatus, TaskReport } from '../node/service.ts';
 import { type ClaimRequest, handedLength } from '../replica/requests/claims.ts';
 import { maxKeyLength, maxOutputBytes, maxProgress, maxProgressNoteLength } from '../state/bounds.ts';
 import type { Subject } from '../state/rights.ts';
 import type { SessionCommand } from '../state/commands.ts';
+import { isObject } from '../state/json-field.ts';
 import { Flaw } from '../state/field.ts';
 import { decodeSessionCommand } from '../wire/commands.ts';
 import { maxOutputOffset } from '../wire/output.ts';
@@ -155,9 +157,9 @@ const unnamed = agentId('unnamed');
  */
 function reportIn(r: FieldReader): HeardReport {
   const value = r.any();
-  const fields = new Map<string, unknown>(typeof value === 'object' && value !== null ? Object.entries(value) : []);
-  const reader = new FieldReader(['status', 'load', 'latencyMs', 'successRate', 'seq'].map((name) => fields.get(name)));
-  const report = { ...readReport(reader), seq: reader.optional(() => reader.int()) };
+  const given = isObject(value) ? value : {};
+  const reader = new FieldReader([given['status'], given['load'], given['latencyMs'], given['successRate'], given['seq']]);
+  const report = merged(readReport(reader), { seq: reader.optional(() => reader.int()) });
   if (!reader.ok) r.reject();
   return report;
 }

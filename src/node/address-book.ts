@@ -1,5 +1,6 @@
 import { honestPart } from '../byzantine/quorum.ts';
 import type { LogIndex, NodeId } from '../core/ids.ts';
+import { merged } from '../core/merged.ts';
 import { members } from '../raft/configuration.ts';
 import type { Configuration } from '../raft/messages.ts';
 import type { MemberInfo, MemberTable } from '../state/members.ts';
@@ -110,6 +111,6 @@ export class AddressBook {
     // A dishonest leader may take the record of a member out of the table.
     const known = new Map([...this.#own, ...this.all(table)]);
     this.#own = new Map([...known].filter(([node]) => current.includes(node)));
-    return [...this.#own.values()].map((member) => ({ ...member, voter: configuration.voters.includes(member.nodeId) }));
+    return [...this.#own.values()].map((member) => merged(member, { voter: configuration.voters.includes(member.nodeId) }));
   }
 }

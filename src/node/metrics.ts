@@ -99,9 +99,9 @@ export class Metrics {
     const fsync = this.#fsync;
     return {
       save(batch: SaveBatch, done: Done): void {
-        const end = fsync.startTimer();
+        const beganMs = performance.now();
         store.save(batch, (error) => {
-          end();
+          fsync.observe((performance.now() - beganMs) / 1000);
           done(error);
         });
       },

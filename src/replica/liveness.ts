@@ -1,4 +1,5 @@
 import type { AgentId, NodeId } from '../core/ids.ts';
+import { merged } from '../core/merged.ts';
 import { LocalHealth } from '../detector/local-health.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { Registry } from '../registry/registry.ts';
@@ -123,15 +124,15 @@ export class Liveness {
     const seen = this.#seen.get(agent);
     const listenedMs = this.#health.listenedMs(sign.atMs);
     if (seen === undefined || seen.generation < generation) {
-      this.#seen.set(agent, { ...sign, generation, listenedMs });
+      this.#seen.set(agent, merged(sign, { generation, listenedMs }));
     } else if (seen.generation === generation) {
       const newest = sign.atMs >= seen.atMs ? sign : seen;
       // A node that was frozen reports old heartbeats as new. Their agents have moved on, perhaps to this node.
       const isOld = seen.heartbeat?.by === this.#self && sign.heartbeat !== undefined && this.#wasWaking(sign.heartbeat.by, sign.atMs);
       const [said, heartbeat] = [later(sign.said, seen.said), isOld ? seen.heartbeat : later(sign.heartbeat, seen.heartbeat)];
       const cutMs = seen.cutMs !== undefined && newest.atMs <= seen.cutMs ? seen.cutMs : undefined;
-      const latest = { atMs: newest.atMs, listenedMs: Math.max(listenedMs, seen.listenedMs), cutMs };
-      this.#seen.set(agent, { generation, ...latest, by: newest.by ?? sign.by ?? seen.by, said, heartbeat });
+      const [{ atMs }, by] = [newest, newest.by ?? sign.by ?? seen.by];
+      this.#seen.set(agent, { generation, atMs, listenedMs: Math.max(listenedMs, seen.listenedMs), cutMs, by, said, heartbeat });
     }
   }
 

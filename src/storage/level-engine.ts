@@ -16,6 +16,12 @@ export type Database = Level<Uint8Array, Uint8Array> & { compactRange(start: Uin
 /** Bytes that LevelDB reads ahead during a scan. */
 const readAheadBytes = 1024 * 1024;
 
+/**
+ * `level` copies the options for each operation and adds its fields. If they are all here already, V8 needs no new
+ * hidden classes for that.
+ */
+const batchOptions = (sync: boolean) => ({ sync, type: '', key: '', value: '', keyEncoding: 'view', valueEncoding: 'view' });
+
 /** The directory within the store that has a file for each snapshot. */
 export const snapshotsDirectory = 'snapshots';
 
@@ -50,7 +56,7 @@ export class LevelEngine implements StorageEngine {
   }
 
   write(operations: readonly Operation[], { sync }: { readonly sync: boolean }, done: Done): void {
-    void answer(this.#db.batch([...operations], { sync }), done);
+    void answer(this.#db.batch([...operations], batchOptions(sync)), done);
   }
 
   writeSlot(slot: SlotNumber, parts: readonly Uint8Array[], done: Done): void {

@@ -1,4 +1,5 @@
 import type { AgentId, NodeId } from '../core/ids.ts';
+import { merged } from '../core/merged.ts';
 import type { Agent } from '../registry/agent.ts';
 import { countFailure, countSuccess, countTrial } from './breakers.ts';
 import type { EndedAttempt, StateEvent } from './events.ts';
@@ -103,7 +104,7 @@ export function end(
   reason: string | undefined,
   note?: string,
 ): void {
-  become(machine, task, state, { ...changes, endedTs: machine.ts }, reason, note);
+  become(machine, task, state, merged(changes, { endedTs: machine.ts }), reason, note);
   const { dead } = machine.tasks.of(task.queue);
   if (state === 'dead' && dead.first !== undefined && deadDueTs(machine, task.queue, dead) === 0) purge(machine, dead.first);
   purgeExcess(machine, machine.version < 5 ? Infinity : maxPurgesPerEnd);

@@ -4,7 +4,8 @@ import { createClient } from '../../../src/index.ts';
 import { HttpCalls } from './http-calls.ts';
 import type { Target } from './loads.ts';
 
-const noLimit = { timeoutMs: Infinity };
+/** The client's default, whose timer each call pays for. */
+const limits = { timeoutMs: 10_000 };
 
 /** A cluster of Quorate. */
 export async function quorateTarget(endpoints: readonly string[]): Promise<Target> {
@@ -15,7 +16,7 @@ export async function quorateTarget(endpoints: readonly string[]): Promise<Targe
   const http = new HttpCalls(leader?.http ?? endpoints[0] ?? '');
   const generations: number[] = [];
   const request = async (kind: string, args: readonly unknown[], done: (isOk: boolean) => void): Promise<void> => {
-    const answer = stream.request(kind, args, noLimit);
+    const answer = stream.request(kind, args, limits);
     const isOk = await answer.then(
       () => true,
       () => false,
@@ -23,7 +24,7 @@ export async function quorateTarget(endpoints: readonly string[]): Promise<Targe
     done(isOk);
   };
   return {
-    put: (key, value, done) => stream.write({ op: 'PutKey', key, value, ifVersion: undefined }, undefined, noLimit, ({ ok }) => done(ok)),
+    put: (key, value, done) => stream.write({ op: 'PutKey', key, value, ifVersion: undefined }, undefined, limits, ({ ok }) => done(ok)),
     get: (key, done) => void request('get', [key, 'linearizable'], done),
     putOverHttp: (key, value, done) => http.call('PUT', `/v1/kv/${key}`, { value }, done),
     register: async (i) => {

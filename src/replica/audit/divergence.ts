@@ -2,6 +2,7 @@ import { toHex } from '../../byzantine/digest.ts';
 import { equalBytes } from '../../core/bytes.ts';
 import { type Failure, failure } from '../../core/errors.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
+import { merged } from '../../core/merged.ts';
 import { members } from '../../raft/configuration.ts';
 import type { Entry } from '../../raft/messages.ts';
 import { type AuditedState, maxHeads, type SignedHead } from '../../wire/frames.ts';
@@ -94,7 +95,7 @@ export class Divergence {
   /** Adds the next applied entry. */
   add(entry: Entry): void {
     this.log.add(entry);
-    this.#kept.push({ ...entry, chain: this.log.head.chain });
+    this.#kept.push(merged(entry, { chain: this.log.head.chain }));
   }
 
   /** RAFT_DIVERGENCE: this node's log may differ from the cluster's. */

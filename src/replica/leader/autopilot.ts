@@ -1,4 +1,5 @@
 import type { NodeId } from '../../core/ids.ts';
+import { merged } from '../../core/merged.ts';
 import { permitOf } from '../../core/permit.ts';
 import { approves, isClean, type MemberView, type Observed, plan, type LeaderView } from '../../placement/autopilot.ts';
 import { defaultPolicy } from '../../placement/policy.ts';
@@ -145,8 +146,7 @@ export class Autopilot {
     this.#uncleanMs = isClean(split) ? 0 : this.#uncleanMs + passedMs;
     this.#calmMs = split === 'flapping' || this.#uncleanMs >= electionTimeoutMs ? 0 : Math.min(this.#calmMs + passedMs, this.#servedMs);
     const ts = pipeline.now();
-    return {
-      ...this.#memberView(ts),
+    return merged(this.#memberView(ts), {
       leader: id,
       servedMs: this.#servedMs,
       isChanging: membership.isBusy || isJoint(raft.configuration),
@@ -154,7 +154,7 @@ export class Autopilot {
       split,
       calmMs: this.#calmMs,
       approved: this.#approvedExchange(nowMs),
-    };
+    });
   }
 
   #memberView(ts: number): MemberView {

@@ -1,5 +1,6 @@
 import { failure } from '../../core/errors.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
+import { merged } from '../../core/merged.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { Command, CommandOf } from '../../state/commands.ts';
@@ -150,7 +151,7 @@ export class LeaderDuties {
         if (question.report.status === 'draining' && state.registry.get(question.agent)?.state === 'up')
           this.#pipeline.add({ op: 'DrainAgent', agent: question.agent, generation: state.version < 2 ? undefined : question.generation });
         if (question.seq !== undefined) this.#seqs.set(question.agent, question.seq);
-        return respond({ ...beatReply(state, question.agent), ...ordersFor(question.agent, state, this.#accused, this.#pipeline.now()) });
+        return respond(merged(beatReply(state, question.agent), ordersFor(question.agent, state, this.#accused, this.#pipeline.now())));
       }
       case 'taskBeat':
         return this.#taskBeat(question, from, state, nowMs, respond);

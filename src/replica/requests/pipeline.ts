@@ -116,7 +116,7 @@ export class Pipeline {
     if (this.#nextSeq - this.#lowest > maxSessionResults / 2) this.#session = 0;
     this.#usedMs = deadlineMs;
     if (this.#session !== 0) return this.#submitNumbered({ command, idempotencyKey, by, deadlineMs, done });
-    const bytes = encodeSessionCommand({ ...unnumbered, idempotencyKey, by, command }).length;
+    const bytes = encodeSessionCommand({ ...unnumbered(command), idempotencyKey, by }).length;
     if (!this.#room.take(by ?? 0, bytes)) return done({ ok: false, failure: overloaded });
     this.#drafts.push({ command, idempotencyKey, by, deadlineMs, done, bytes });
     return this.#isOpening ? undefined : this.#openSession();
@@ -191,13 +191,13 @@ export class Pipeline {
 
   /** Proposes one of the leader's own decisions at once. */
   proposeNow(command: Command): LogIndex | undefined {
-    const proposed = this.#context.raft.propose(encodeEntry(this.now(), [encodeSessionCommand({ ...unnumbered, command })]), 1);
+    const proposed = this.#context.raft.propose(encodeEntry(this.now(), [encodeSessionCommand(unnumbered(command))]), 1);
     return proposed.ok ? proposed.index : undefined;
   }
 
   /** Adds a command without a session to the next batch. Losing or repeating it must do no harm. */
   add(command: Command): void {
-    const sent = { ...unnumbered, command };
+    const sent = unnumbered(command);
     this.#queue.add({ from: this.#context.id, sent, bytes: encodeSessionCommand(sent) });
   }
 
@@ -409,7 +409,7 @@ export class Pipeline {
   #openSession(): void {
     this.#isOpening = true;
     const { clock, random, requestTimeoutMs } = this.#context;
-    const command: SessionCommand = { ...unnumbered, command: { op: 'OpenSession', nonce: nonceOf(random) } };
+    const command = unnumbered({ op: 'OpenSession', nonce: nonceOf(random) });
     this.submitEncoded(command, encodeSessionCommand(command), clock.monotonicMs() + requestTimeoutMs, (answer) => this.#onOpened(answer));
   }
 
@@ -453,7 +453,7 @@ export class Pipeline {
 
 const late = 'no leader accepted the command in time';
 const overloaded = failure('overloaded', 'too many commands are waiting at this node; try again later');
-const unnumbered = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined } as const;
+const unnumbered = (command: Command): SessionCommand => ({ session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command });
 
 /** A registration may take a hundred times its bytes in the state. No node refuses what is on its way. */
 const sizeInWindow = ({ bytes, sent: { command } }: Pending): { readonly length: number } =>

@@ -1,6 +1,7 @@
 import type { Clock } from '../../core/clock.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { LogIndex, Term } from '../../core/ids.ts';
+import { merged } from '../../core/merged.ts';
 
 /**
  * `linearizable`: reflects every write acknowledged before the read began. `leader`: the leader's own state. `local`:
@@ -105,7 +106,7 @@ export class Reads {
     const round = this.#rounds.get(context);
     if (round === undefined) return;
     this.#rounds.delete(context);
-    this.#waiting.push({ ...round, index });
+    this.#waiting.push(merged(round, { index }));
   }
 
   /** The round failed: its reads wait for the next one. */
