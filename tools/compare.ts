@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import * as z from 'zod';
 import type { Context } from '../daemon/cli/context.ts';
-import { interrupted } from '../daemon/cli/errors.ts';
+import { CliError, exitCodes, interrupted, usageError } from '../daemon/cli/errors.ts';
 import { median } from '../daemon/commands/bench/measuring.ts';
 import { withCommit } from './built-commit.ts';
 
@@ -14,6 +14,10 @@ export interface CompareFlags {
 const lineSchema = z.looseObject({
   opsPerSecond: z.number(),
   p99Ms: z.number(),
+  failed: z.number().optional(),
+  system: z.string().optional(),
+  load: z.string().optional(),
+  nodes: z.number().optional(),
   outstanding: z.number().optional(),
   workers: z.number().optional(),
 });
@@ -59,22 +63,37 @@ export async function compareWith(
       pairs.push(round % 2 === 0 ? [first, second] : [second, first]);
     }
     if (interrupt.aborted) throw interrupted();
-    for (const [i, line] of (pairs[0]?.[0] ?? []).entries())
-      report(
-        figuresOf(
-          line,
-          pairs.map(([a, b]) => [a[i] ?? line, b[i] ?? line]),
-        ),
-      );
+    for (const figures of compared(pairs)) report(figures);
   });
 }
 
-function figuresOf(line: Line, pairs: readonly (readonly [Line, Line])[]): CompareFigures {
+/** Pairs the rows of each round by what they measure. @throws CliError if calls have failed, or no rows match. */
+export function compared(rounds: readonly (readonly [before: readonly Line[], now: readonly Line[]])[]): readonly CompareFigures[] {
+  const failing = rounds.flat(2).find(({ failed = 0 }) => failed > 0);
+  if (failing !== undefined) throw new CliError(exitCodes.error, `${nameOf(failing)}: ${failing.failed} calls have failed`);
+  const figures = [...new Set(rounds.flat(2).map(nameOf))].flatMap((what) => {
+    const pairs = rounds.flatMap((round) => {
+      const [before, now] = round.map((lines) => lines.find((line) => nameOf(line) === what));
+      return before === undefined || now === undefined ? [] : [[before, now] as const];
+    });
+    return pairs.length === 0 ? [] : figuresOf(what, pairs);
+  });
+  if (figures.length > 0) return figures;
+  throw usageError('the benchmark prints no rate that both commits have', 'compare `kv`, `tasks` or `vote`');
+}
+
+function nameOf({ system, load, nodes, outstanding, workers }: Line): string {
+  const calls = workers === undefined ? `${outstanding ?? '?'} in flight` : `${workers} workers`;
+  // Older commits measure only writes, and don't name them.
+  const parts = [system === 'quorate' ? undefined : system, load === 'writes' ? undefined : load, nodes && `${nodes} nodes`, calls];
+  return parts.filter((part) => part !== undefined).join(', ');
+}
+
+function figuresOf(what: string, pairs: readonly (readonly [Line, Line])[]): CompareFigures {
   const medians = (field: 'opsPerSecond' | 'p99Ms'): readonly [number, number] => [
     median(pairs.map(([a]) => a[field])),
     median(pairs.map(([, b]) => b[field])),
   ];
   const ratios = pairs.map(([a, b]) => Math.round((100 * b.opsPerSecond) / a.opsPerSecond) / 100);
-  const what = line.workers === undefined ? `${line.outstanding ?? '?'} in flight` : `${line.workers} workers`;
   return { bench: 'compare', what, opsPerSecond: medians('opsPerSecond'), p99Ms: medians('p99Ms'), ratio: median(ratios), ratios };
 }

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import type { Context } from '../daemon/cli/context.ts';
+import { CliError, exitCodes, interrupted } from '../daemon/cli/errors.ts';
 import { pause } from '../daemon/cli/http.ts';
 import { exitOf } from '../daemon/commands/bench/loops.ts';
 import { lanes, median } from '../daemon/commands/bench/measuring.ts';
@@ -115,7 +116,11 @@ async function measure(subject: Subject, endpoints: readonly string[], { interru
   try {
     // Not by the client, whose pauses between tries would count.
     const first = { method: 'PUT', body: '{"value":""}', signal: interrupt };
-    while ((await fetch(`${endpoints[0]}/v1/kv/first`, first).catch(() => undefined))?.ok !== true) await pause(20, interrupt);
+    while ((await fetch(`${endpoints[0]}/v1/kv/first`, first).catch(() => undefined))?.ok !== true) {
+      if (interrupt.aborted) throw interrupted();
+      if (daemons.some(({ exitCode }) => exitCode !== null)) throw new CliError(exitCodes.error, 'a node has ended at its start');
+      await pause(20, interrupt);
+    }
     const firstWriteMs = performance.now() - startedMs;
 
     await pause(settleSeconds * 1000, interrupt);
@@ -124,6 +129,7 @@ async function measure(subject: Subject, endpoints: readonly string[], { interru
     const idlePercent = Math.max(...(await uses()).map(({ cpuMs }, at) => (cpuMs - (before[at]?.cpuMs ?? 0)) / (10 * idleSeconds)));
     const idleMegabytes = await megabytes();
 
+    if (interrupt.aborted) throw interrupted();
     await subject.fill(endpoints);
     return { versionMs, firstWriteMs, idlePercent, idleMegabytes, busyMegabytes: await megabytes() };
   } finally {

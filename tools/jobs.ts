@@ -1,6 +1,6 @@
 import type { Context } from '../daemon/cli/context.ts';
 import { type JobLoad, type JobRate, type JobSystem, measureJobs, systemAt, withRedis } from '../daemon/commands/bench/jobs.ts';
-import { withOwnCluster } from '../daemon/commands/bench/measuring.ts';
+import { median, withOwnCluster } from '../daemon/commands/bench/measuring.ts';
 import { openBareQueue } from './bare-queue.ts';
 import { withBareNodes } from './floor.ts';
 
@@ -25,6 +25,7 @@ export interface JobsFigures extends JobRate, Pick<JobLoad, 'slots' | 'load'> {
  * Jobs from being added to completed: one process adds them, another works on them with a handler that does nothing.
  * BullMQ with Redis as it comes acknowledges what is in the memory of one process. The bare processes of `floor.ts`
  * write each job and its completion to the disks of two of three, and do nothing else: no cluster can be faster here.
+ * Reports the medians of all rounds.
  */
 export async function benchJobs(
   flags: JobsFlags,
@@ -32,11 +33,17 @@ export async function benchJobs(
   report: (figures: JobsFigures) => void,
 ): Promise<void> {
   const { jobs, seconds } = flags;
+  const measured: JobsFigures[] = [];
   async function measureAll<Address>(queue: JobsFigures['queue'], system: JobSystem<Address>): Promise<void> {
     for (const slots of flags.slots)
       for (const load of ['50/s', 'singly', 'in bulk'] as const) {
-        const rate = await measureJobs(system, { load, workers: 1, slots, jobs, seconds, valueBytes: 75 }, interrupt);
-        report({ bench: 'jobs', queue, slots, load, ...rate });
+        const rate = await measureJobs(system, { load, workers: 1, slots, jobs, seconds, valueBytes: 256 }, interrupt);
+        measured.push({ bench: 'jobs', queue, slots, load, ...rate });
+        const same = measured.filter((one) => one.queue === queue && one.slots === slots && one.load === load);
+        if (same.length < flags.rounds) continue;
+        const of = (field: keyof JobRate['took']): number => median(same.map(({ took }) => took[field]));
+        const took = { p50Ms: of('p50Ms'), p99Ms: of('p99Ms'), p999Ms: of('p999Ms') };
+        report({ bench: 'jobs', queue, slots, load, jobsPerSecond: median(same.map((one) => one.jobsPerSecond)), took });
       }
   }
   const script = new URL('jobs-worker.js', import.meta.url);

@@ -1,4 +1,5 @@
 import { isAscii } from 'node:buffer';
+import { randomUUID } from 'node:crypto';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { cachedDataVersionTag } from 'node:v8';
@@ -45,7 +46,7 @@ function readCache(path: string, sourceSum: number): Buffer | undefined {
 }
 
 function writeCache(path: string, sourceSum: number, script: Script): void {
-  const draft = `${path}.${process.pid}`;
+  const draft = `${path}.${randomUUID()}`;
   try {
     // Fails early in a read-only folder, because making the cache takes a tenth of a second.
     writeFileSync(draft, '', { flag: 'wx', mode: 0o644 });

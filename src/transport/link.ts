@@ -236,11 +236,13 @@ export class PeerLink {
     }
     assert(this.#outgoing === undefined, 'there is one outgoing stream at a time');
     const { peer, logger, connect, counters } = this.#parts;
+    // One attempt fails whenever the peer stops meanwhile.
+    let failures = 0;
     const outgoing = new FrameSender(stream, {
       connect,
       onDirect: (error) => {
         if (error === undefined) logger.info({ peer }, 'link uses a direct connection');
-        else logger.debug({ peer, reason: messageOf(error) }, 'could not open a direct connection');
+        else logger[++failures === 2 ? 'warn' : 'debug']({ peer, reason: messageOf(error) }, 'could not open a direct connection');
       },
       onDrain: () => this.#scheduleFlush(),
       onClose: (reason) => this.#loseOutgoing(outgoing, reason),

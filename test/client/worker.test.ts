@@ -463,10 +463,11 @@ describe('client: worker', () => {
 
   it('begins a task in the log first if an agent was lost with it before, or if it is the last attempt', async () => {
     const running = worker().onTask('t', timed);
-    await submit('returned', { payload: 0 });
-    const { generation } = await cluster.outcome(client.agents.register({ id: 'other', capabilities: [] }));
-    const claimed = await cluster.outcome(client.agents.claim('other', generation, {}));
-    for (const { taskId: id, fence } of claimed) await cluster.outcome(client.tasks.release(id, fence));
+    const { generation } = await cluster.outcome(client.agents.register({ id: 'other', capabilities: [], concurrency: 2 }));
+    for (const id of ['lost', 'returned']) await submit(id, { payload: 0 });
+    await cluster.outcome(client.agents.claim('other', generation, { max: 2 }));
+    cluster.apply({ op: 'ExpireLeases', leases: [{ task: taskId('lost'), fence: task('lost')?.fence ?? 0 }] });
+    await cluster.outcome(client.tasks.release('returned', task('returned')?.fence ?? 0));
     await submit('new', { payload: 0 });
     await submit('once', { payload: 0, maxAttempts: 1 });
 
@@ -475,7 +476,8 @@ describe('client: worker', () => {
 
     const states = (name: string): readonly unknown[] => task(name)?.history.map(({ state }) => state) ?? [];
     expect(states('new')).to.deep.equal(['pending', 'assigned', 'succeeded']);
-    for (const name of ['returned', 'once']) expect(states(name).slice(-3), name).to.deep.equal(['assigned', 'running', 'succeeded']);
+    expect(states('returned')).to.deep.equal(['pending', 'assigned', 'pending', 'assigned', 'succeeded']);
+    for (const name of ['lost', 'once']) expect(states(name).slice(-3), name).to.deep.equal(['assigned', 'running', 'succeeded']);
     await cluster.outcome(running.drain());
   });
 
@@ -548,13 +550,13 @@ describe('client: worker', () => {
     await cluster.outcome(running.drain());
   });
 
-  it('begins a returned task in the log only when a handler is free', async () => {
+  it('begins a last attempt in the log only when a handler is free', async () => {
     const running = worker().onTask('t', timed);
     await cluster.outcome(running.start());
     for (let i = 0; i < 10; i++) await submit(`quick-${i}`, { payload: 0 });
     await cluster.run(100);
 
-    await cluster.outcome(client.tasks.submitAll([300, 300, 0].map((payload, i) => ({ id: `t${i}`, type: 't', payload }))));
+    await cluster.outcome(client.tasks.submitAll([300, 300, 0].map((payload, i) => ({ id: `t${i}`, type: 't', payload, maxAttempts: 1 }))));
     await cluster.run(3000);
 
     // It came ahead twice, and waited behind a slow one each time.

@@ -1,4 +1,8 @@
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect } from 'chai';
 import { withTarget } from '../../daemon/commands/bench/kv.ts';
 import { loadNames, loads } from '../../daemon/commands/bench/loads.ts';
@@ -22,6 +26,18 @@ describe('end to end: bench kv', () => {
       });
     });
   }
+
+  it('removes its cluster when its reader has left', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'quorate-test-'));
+    const args = [executable, 'bench', 'kv', '--nodes', '1', '--seconds', '1', '--warm-up', '0', '--outstanding', '1,2', '-o', 'json'];
+    const bench = spawn(process.execPath, args, { env: { ...process.env, TMPDIR: folder }, stdio: ['ignore', 'pipe', 'ignore'] });
+    bench.stdout.destroy();
+
+    await once(bench, 'exit');
+
+    expect(readdirSync(folder)).to.deep.equal([]);
+    rmSync(folder, { recursive: true });
+  });
 
   ifEtcd('measures a load of both in turn', async () => {
     const short = ['--nodes', '1', '--seconds', '1', '--rounds', '1', '--outstanding', '1,8'];

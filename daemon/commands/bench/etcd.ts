@@ -8,6 +8,7 @@ import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, interrupted } from '../../cli/errors.ts';
 import { pause } from '../../cli/http.ts';
 import { freeRange } from '../../node/addresses.ts';
+import { atExit } from './at-exit.ts';
 import { GrpcClient } from './grpc.ts';
 import { HttpCalls } from './http-calls.ts';
 import type { Target } from './loads.ts';
@@ -49,7 +50,7 @@ export async function withEtcd<T>(
   const kill = (): void => {
     for (const server of servers) server.kill('SIGKILL');
   };
-  process.once('exit', kill);
+  const forget = atExit(kill);
   try {
     const lost = Promise.race(servers.map(exitOf)).then(async () => {
       const lastLine = (await readFile(join(directory, 'log'), 'utf8')).trimEnd().split('\n').at(-1) ?? '';
@@ -60,7 +61,7 @@ export async function withEtcd<T>(
   } finally {
     kill();
     await Promise.all(servers.map(exitOf));
-    process.off('exit', kill);
+    forget();
     await log.close();
     await rm(directory, { recursive: true, force: true });
   }

@@ -1,4 +1,5 @@
-import { execFile } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,7 +7,8 @@ import { promisify } from 'node:util';
 import { build } from 'hdr-histogram-js';
 import { freeRange } from '../../node/addresses.ts';
 import { readGenesis } from '../../node/genesis.ts';
-import { interrupted } from '../../cli/errors.ts';
+import { exitCodes, interrupted } from '../../cli/errors.ts';
+import { atExit } from './at-exit.ts';
 
 const execute = promisify(execFile);
 
@@ -44,11 +46,19 @@ export async function withOwnCluster<T>(
 ): Promise<T> {
   const directory = await mkdtemp(join(tmpdir(), 'quorate-bench-'));
   const env = { ...process.env, ...settings };
-  const dev = (...args: string[]) => execute(process.execPath, [executable, 'dev', ...args, '--dir', directory], { env });
+  const devArgs = (...args: string[]): string[] => [executable, 'dev', ...args, '--dir', directory];
+  const dev = (...args: string[]) => execute(process.execPath, devArgs(...args), { env });
+  const forget = atExit(() => {
+    spawnSync(process.execPath, devArgs('down'), { env, stdio: 'ignore' });
+    rmSync(directory, { recursive: true, force: true });
+  });
   try {
     const cells = flags.includes('--cells') ? Number(flags[flags.indexOf('--cells') + 1]) : 1;
     const ports = ['--http-port', String(await freeRange(cells * nodes)), '--peer-port', String(await freeRange(cells * nodes))];
-    await dev('up', '--nodes', String(nodes), ...ports, ...flags, '--detach');
+    await dev('up', '--nodes', String(nodes), ...ports, ...flags, '--detach').catch((error: unknown) => {
+      const { code, signal } = Object(error);
+      throw code === exitCodes.interrupted || signal === 'SIGINT' ? interrupted() : error;
+    });
     const { members } = await readGenesis(join(directory, 'genesis.json'));
     return await measure(
       members.map(({ http }) => http),
@@ -57,6 +67,7 @@ export async function withOwnCluster<T>(
   } finally {
     await dev('down').catch(() => {});
     await rm(directory, { recursive: true, force: true });
+    forget();
   }
 }
 

@@ -5,7 +5,7 @@ import { parsedBytesOf } from '../../core/json-text.ts';
 import { SortedList } from '../../registry/sorted-list.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import type { TaskTable } from '../../tasks/task-table.ts';
-import { defaultQueue, type Task, type TaskState } from '../../tasks/task.ts';
+import { defaultQueue, type Task, type TaskState, wasLost } from '../../tasks/task.ts';
 import { maxConcurrency, maxTags } from '../../state/bounds.ts';
 import type { Context } from '../context.ts';
 import type { Deliveries } from './deliveries.ts';
@@ -408,7 +408,7 @@ export function claimed(task: Task, ts: number, tasks: Pick<TaskTable, 'get'>): 
     fence: task.fence,
     leaseMs: task.leaseMs,
     deadlineMs: task.deadlineTs === undefined ? undefined : Math.max(0, task.deadlineTs - ts),
-    mustBegin: task.releases > 0 || task.attempt === task.maxAttempts,
+    mustBegin: wasLost(task) || task.attempt === task.maxAttempts,
   };
   if (task.queue !== defaultQueue) Object.assign(handed, { queue: task.queue });
   if (task.extras === undefined) return handed;
