@@ -3,6 +3,8 @@ import { setFlagsFromString } from 'node:v8';
 
 /** Share of a second in which the event loop works. An idle node has half as much. */
 const busyShare = 0.2;
+/** The first links and the election may keep a node busy for two. */
+const busySeconds = 3;
 
 /**
  * Lets V8 optimise code early, once the node is busy. Node.js 20 would otherwise take a minute of 300 writes a second
@@ -11,14 +13,12 @@ const busyShare = 0.2;
 export function optimiseWhenBusy(): void {
   if (!process.versions.v8.startsWith('11.')) return;
   let before = performance.eventLoopUtilization();
-  let wasBusy = false;
+  let seconds = 0;
   const timer = setInterval(() => {
-    const isBusy = performance.eventLoopUtilization(before).utilization > busyShare;
-    // A start alone keeps a node busy for one of these.
-    if (isBusy && wasBusy) {
-      clearInterval(timer);
-      setFlagsFromString('--interrupt-budget=8000 --ticks-before-optimization=1');
-    }
-    [before, wasBusy] = [performance.eventLoopUtilization(), isBusy];
+    seconds = performance.eventLoopUtilization(before).utilization > busyShare ? seconds + 1 : 0;
+    before = performance.eventLoopUtilization();
+    if (seconds < busySeconds) return;
+    clearInterval(timer);
+    setFlagsFromString('--interrupt-budget=8000 --ticks-before-optimization=1');
   }, 1000).unref();
 }
