@@ -36,7 +36,7 @@ import { LaterState, newestVersion, upgradeThis } from './versions.ts';
 /** A state that is being restored from the records of a snapshot. */
 export interface Restoring {
   /** The state, with the records that it has taken. */
-  readonly soFar: Pick<ClusterState, 'version' | 'epochs'>;
+  readonly soFar: Pick<ClusterState, 'version' | 'epochs' | 'index'>;
   /** @throws RangeError if the record is malformed or out of order. */
   take(record: SnapshotRecord): void;
   /** @throws RangeError if records are missing. */

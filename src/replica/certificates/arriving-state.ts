@@ -1,4 +1,5 @@
 import { equalBytes } from '../../core/bytes.ts';
+import type { LogIndex } from '../../core/ids.ts';
 import type { EpochRecord } from '../../state/members.ts';
 import type { SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
 import { ClusterState, type Restoring } from '../../state/state.ts';
@@ -15,6 +16,7 @@ export class ArrivingState {
   /** Only until it is complete, to save memory. */
   #state: Restoring | undefined = ClusterState.restoring();
   #epochs: readonly EpochRecord[] | undefined;
+  #index: LogIndex = 0;
   #taken = 0;
   #last: Uint8Array | undefined;
   #end: { readonly flaw: string | undefined } | undefined;
@@ -31,6 +33,11 @@ export class ArrivingState {
   /** All epochs of the state, once they have arrived. They come first, but in state version 1. */
   get epochs(): readonly EpochRecord[] | undefined {
     return this.#epochs;
+  }
+
+  /** The index of the last command that the state has applied, as it says itself. */
+  get index(): LogIndex {
+    return this.#index;
   }
 
   /** Returns the flaw of a chunk, if it has one. A chunk may come twice. */
@@ -62,7 +69,8 @@ export class ArrivingState {
 
   #take(record: SnapshotRecord, state: Restoring): void {
     state.take(record);
-    const { version, epochs } = state.soFar;
+    const { version, epochs, index } = state.soFar;
+    this.#index = index;
     if (version < this.#leastVersion) throw new RangeError(`it has state version ${version}, and this node has ${this.#leastVersion}`);
     const [kind] = record;
     if (version === 1 || kind === 'state') return;

@@ -76,7 +76,8 @@ export class Door {
 
   #mayPass(from: NodeId, message: RaftMessage, guard: Guard): boolean {
     const { raft } = this.#context;
-    if (!isFromLeader(message)) return true;
+    // Raft only answers a message of an earlier term. Anyone may send one, so it must have no other effect.
+    if (!isFromLeader(message) || message.term < raft.term) return true;
     if (this.#liar?.leader === from && this.#liar.term === message.term) return false;
     if (from === raft.id) return true;
     if (message.type === 'InstallSnapshot') return this.#mayInstall(from, message, guard);
@@ -120,7 +121,8 @@ export class Door {
     // The node can start again from a durable snapshot. A liar could have it keep one that it can never read.
     if (!toleratesLiars(guard) && this.#context.isHeapFull?.() === true) this.#arriving.trustRest();
     const flaw = this.#arriving.take(chunk, data) ?? (isLast ? this.#arriving.finish() : undefined);
-    const { epochs } = this.#arriving;
+    const { epochs, index } = this.#arriving;
+    if (index > snapshot.index) return `its state is at index ${index}, after the end of its log`;
     if (flaw !== undefined || epochs === undefined) return flaw;
     // Each chunk names the voters, and the last one counts.
     return isLast || known === undefined ? guard.flawOfState(epochs, snapshot.configuration) : undefined;
