@@ -95,7 +95,7 @@ export class TrailCheck {
   /** Returns what is wrong with the next entry, if anything. */
   entry(entry: ChainedEntry): string | undefined {
     const { index, count } = entry;
-    if (index - count !== this.#head.index) return `entry ${index} does not follow entry ${this.#head.index}`;
+    if (count < 1 || index - count !== this.#head.index) return `entry ${index} does not follow entry ${this.#head.index}`;
     this.#head = { index, chain: nextChain(this.#keys.hashes, this.#head.chain, entry) };
     this.#ends.set(index, this.#head.chain);
     return equalBytes(this.#head.chain, entry.chain) ? undefined : `entry ${index} does not fit the hash chain: it was changed`;

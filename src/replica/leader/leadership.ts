@@ -296,6 +296,8 @@ export class Leader {
     else if (command.op === 'ReservePaths' && this.#context.leader.isServing)
       this.#duties.onReserveApplied(command, this.#context.applier.state);
     else if (command.op === 'Tick') this.#duties.onTickApplied();
+    // Nodes save their commit index only with entries. Without one, the token would be valid again after a restart.
+    else if (command.op === 'RevokeToken' && this.#context.leader.isServing) this.#parts.pipeline.add({ op: 'Tick' });
     else if (command.op === 'SetStateVersion') this.#upgrade.onRaised();
     else if (command.op === 'ForgetMember') this.#membership.onForgotten(command.node);
     else this.#onRecord(command);

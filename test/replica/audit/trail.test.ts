@@ -39,6 +39,13 @@ describe('replica: the log for auditors', () => {
     expect(flaws(honest, end)).to.deep.equal([]);
   });
 
+  it('takes no entry without commands, which would seem to be signed like the one before it', () => {
+    const entry: Entry = { index: end.index, term: 1, kind: 'command', count: 0, data: new Uint8Array(1) };
+    const check = new TrailCheck(keys, cluster, end);
+
+    expect(check.entry({ ...entry, chain: nextChain(nodeHashes, end.chain, entry) })).to.equal('entry 6 does not follow entry 6');
+  });
+
   it('shows the first entry that was changed, left out, or put in', () => {
     const changed = honest.map((entry) => (entry.index === 4 ? { ...entry, data: new Uint8Array(1) } : entry));
 
