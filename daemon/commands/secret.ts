@@ -6,12 +6,19 @@ import { codeOf } from '../../src/core/errors.ts';
 import { durationFrom } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { forPeople, usageError } from '../cli/errors.ts';
+import type { Http } from '../cli/http.ts';
 import { jsonOf, readText, textOf } from '../cli/payload.ts';
 import { openSession } from '../cli/session.ts';
 
 export const secretsSchema = z.object({
   items: z.array(z.object({ name: z.string(), version: z.number(), sealed: z.boolean(), problem: z.string().nullable() })),
 });
+export const unguarded = 'the voters change without a vote, so who adds voters with join tokens gets the shares of all secrets';
+
+/** False if the cluster can't say. */
+export const isUnguarded = async (http: Http): Promise<boolean> =>
+  z.object({ guarded: z.literal(false) }).safeParse(await http.request('GET', '/v1/epoch').catch(() => undefined)).success;
+
 const requestSchema = z.object({
   name: z.string(),
   vote: z.string(),
@@ -47,6 +54,7 @@ export function addSecretCommands(program: Command, context: Context): void {
       const stored = await forPeople(putSecret(http, name, value, trust));
       if (genesis === undefined)
         printer.note('The node said who the members are. To check that, name a trusted genesis.json with --genesis');
+      if (await isUnguarded(http)) printer.note(`Warning: ${unguarded}`);
       printer.value(
         { name, ...stored },
         () => `${name} is stored at version ${stored.version}; ${stored.holders} members hold a share of its key`,

@@ -3,6 +3,7 @@ import { codeOf, failure, QuorateError } from '../core/errors.ts';
 import { commitOf } from '../crypto/sealed-records.ts';
 import { bytesOfText, maxValueBytes, openValue, sealValue, textOfBytes } from '../crypto/sealed-value.ts';
 import { systemClock, systemTimers } from '../core/system-time.ts';
+import { majority } from '../core/quorum.ts';
 import { createSealKey } from '../crypto/sealing.ts';
 import { isOwnKey, type SealedSecret, type SealKeyRecord } from '../state/secrets.ts';
 import { epochsOf, type FileText, foundingOf } from '../verify/chain.ts';
@@ -39,7 +40,7 @@ export interface MemberSource {
   readonly genesis?: FileText | undefined;
   /**
    * Members to ask for the newest epoch. One honest node is enough, so name F + 1. A dishonest one can show an earlier
-   * epoch, with members that have left.
+   * epoch, with members that have left. A change without a certificate counts only if most of them show it.
    */
   readonly nodes?: readonly Connection[];
 }
@@ -119,17 +120,38 @@ interface Epoch {
 async function membersOf(connection: Connection, { genesis, nodes = [connection] }: MemberSource): Promise<Epoch> {
   if (genesis === undefined) return ask<Epoch>(connection, 'GET', '/v1/epoch');
   const founding = foundingOf(genesis);
-  const asked = nodes.map((node) => ask<Epoch>(node, 'GET', '/v1/epoch', { timeoutMs: epochTimeoutMs }));
+  const asked = nodes.map((node) =>
+    ask<{ readonly links: readonly { readonly certificate: unknown }[] }>(node, 'GET', '/v1/epoch', { timeoutMs: epochTimeoutMs }),
+  );
   // Fails only if all do: then with the reason.
   await Promise.any(asked).catch(() => asked[0]);
   const shown = (await Promise.allSettled(asked)).flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
-  // Changes that needed no certificate were made while the cluster tolerated no dishonest member anyway.
-  const chains = shown.map((epoch) => epochsOf(founding, { chain: JSON.stringify(epoch), allowUncertified: true }));
-  const proven = chains.flatMap((chain) => (chain.ok ? [chain.configurations] : []));
-  const newest = proven.toSorted((a, b) => b.length - a.length)[0]?.at(-1);
+  const chains = shown.flatMap((epoch) => {
+    const chain = epochsOf(founding, { chain: JSON.stringify(epoch), allowUncertified: true });
+    if (!chain.ok) return [];
+    const epochs = chain.configurations.map(({ members }) => members.map(({ nodeId }) => nodeId));
+    return { epochs, uncertified: 1 + epoch.links.findLastIndex(({ certificate }) => certificate === null) };
+  });
+  const believed = chains.filter((chain) => isBelieved(chain, chains, nodes.length));
+  const newest = believed.toSorted((a, b) => b.epochs.length - a.epochs.length)[0]?.epochs.at(-1);
   if (newest === undefined)
     throw refused('bad_certificate', 'no node proves who the members are; check that the genesis is of this cluster');
-  return { cluster: newest.cluster, members: newest.members.map(({ nodeId }) => nodeId) };
+  return { cluster: founding.configuration.cluster, members: newest };
+}
+
+interface ShownChain {
+  /** The members of each epoch. */
+  readonly epochs: readonly (readonly string[])[];
+  /** The last epoch that no certificate proves; 0, that of the genesis, if there is none. */
+  readonly uncertified: number;
+}
+
+/** Any node can make up a change without a certificate. @throws QuorateError unless most nodes agree about it. */
+function isBelieved({ epochs, uncertified }: ShownChain, all: readonly ShownChain[], asked: number): boolean {
+  const agreeing = all.filter((other) => other.epochs[uncertified]?.join() === epochs[uncertified]?.join()).length;
+  if (uncertified === 0 || agreeing >= majority(asked)) return true;
+  if (all.length - agreeing >= majority(asked)) return false;
+  throw refused('bad_certificate', `only ${agreeing} of ${asked} nodes show the members of epoch ${uncertified}, which has no certificate`);
 }
 
 /** Opens the vote on reading a secret. The members have `openForMs` to cast their ballots. */
@@ -159,7 +181,8 @@ export async function readSecret(connection: Connection, request: SecretRequest,
     const { after, value, openings } = await ask<SealedSecret>(connection, 'GET', pathOf(name));
     const opening = openings.find(({ to }) => to === publicKey);
     // A dishonest node may show another value than the members approved.
-    if (opening === undefined || !payload.includes(commitOf(value))) throw refused('locked', `the time to read ${name} is over; ask again`);
+    if (opening === undefined || !payload.includes(`"commit":${JSON.stringify(commitOf(value))}`))
+      throw refused('locked', `the time to read ${name} is over; ask again`);
     const text = await openValue(value, { cluster, name, after }, key, opening.shares).catch((error: unknown) => {
       if (!(error instanceof RangeError)) throw error;
       throw refused('wrong_state', `${name} can't be decrypted, because ${error.message}; store it again`);

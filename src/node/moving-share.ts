@@ -54,7 +54,7 @@ export async function nextMove(
   const own = secret.taken.filter((one) => one.node === node);
   if (own.length > 0 && !mayTryOthers) return undefined;
   for (let round = 0; round < maxTakes; round++) {
-    const chosen = inOrder(fitting, round).slice(0, needed);
+    const chosen = chosenIn(round, fitting, needed);
     if (own.some(({ from }) => chosen.every((split) => from.includes(split.node)))) continue;
     const command = await take(fitting.filter((split) => chosen.includes(split)));
     if (command !== undefined) return command;
@@ -64,8 +64,16 @@ export async function nextMove(
 
 const isWithout = ({ value }: SealedSecret, node: NodeId): boolean => !value.shares.some((one) => one.node === node && one.sealed !== '');
 
-/** The log's order at first, because members may not have seen the last splits. Then another one in each round. */
-function inOrder<T extends { readonly node: NodeId }>(splits: readonly T[], round: number): readonly T[] {
-  const rank = ({ node }: T): string => textOfBytes(nodeHashes.sha256(labelledText('order', round, node)));
-  return round === 0 ? splits : splits.toSorted((a, b) => (rank(a) < rank(b) ? -1 : 1));
+/**
+ * The splits to use in a round. The first of the log at first, because members may not have seen the last ones. Among
+ * up to nine nodes, some neighbours in a ring are all honest, whatever ids the liars have chosen. Among more, liars
+ * could stand at even distances, so the order is drawn.
+ */
+export function chosenIn<T extends { readonly node: NodeId }>(round: number, splits: readonly T[], needed: number): readonly T[] {
+  if (round === 0) return splits.slice(0, needed);
+  const isRing = needed <= 3;
+  const rank = ({ node }: T): string => (isRing ? node : textOfBytes(nodeHashes.sha256(labelledText('order', round, node))));
+  const sorted = splits.toSorted((a, b) => (rank(a) < rank(b) ? -1 : 1));
+  const first = isRing ? round % sorted.length : 0;
+  return [...sorted, ...sorted].slice(first, first + needed);
 }

@@ -96,7 +96,7 @@ describe('client: storing a secret at a node that may lie', () => {
     expect(await put([forged, ...rest.slice(1)])).to.equal('unavailable');
   });
 
-  it('goes by the newest epoch that one of the nodes proves', async () => {
+  it('believes a change without a certificate only if most of the nodes show it', async () => {
     const open = JSON.stringify({ ...JSON.parse(genesis), votes: { guardMembership: false } });
     const five = [...members, member(5)];
     const next = nextConfiguration(
@@ -105,11 +105,14 @@ describe('client: storing a secret at a node that may lie', () => {
       five.map(({ node }) => node),
     );
     const configuration = Buffer.from(encodeConfiguration(defined(next, 'an epoch'))).toString('base64');
-    const honest = { request: () => Promise.resolve({ links: [{ configuration, certificate: null }] }) };
+    const founded = { request: () => Promise.resolve({ links: [] }) };
+    const grown = { request: () => Promise.resolve({ links: [{ configuration, certificate: null }] }) };
     const silent = { request: () => Promise.reject(new Error('no answer')) };
 
     expect(await put(await keysOf(five), ids, open, [silent])).to.have.members(ids);
-    expect(await put(await keysOf(five), ids, open, [silent, honest])).to.have.members(five.map(({ node }) => node));
+    expect(await put(await keysOf(five), ids, open, [grown, grown])).to.have.members(five.map(({ node }) => node));
+    expect(await put(await keysOf(five), ids, open, [grown, founded]), 'most deny it').to.have.members(ids);
+    expect(await put(await keysOf(five), ids, open, [grown, silent]), 'one against one').to.equal('bad_certificate');
   });
 
   it('tells why no node answers', async () => {
@@ -136,7 +139,7 @@ describe('client: reading a secret at a node that may lie', () => {
     const shares = await Promise.all(
       holders.map(async (one) => ({ node: one.node, sealed: (await handShare(value, place, one.node, own, publicKey)) ?? '' })),
     );
-    const answers: Readonly<Record<string, unknown>> = {
+    const answers: Record<string, unknown> = {
       '/v1/votes/v': { state: 'decided', outcome: 'approve', certificate: {} },
       '/v1/epoch': { cluster: 'c', members: [node] },
       '/v1/secrets/s': { after: 0, value, openings: [{ to: publicKey, shares }] },
@@ -149,6 +152,8 @@ describe('client: reading a secret at a node that may lie', () => {
 
     expect(await read(commitOf(value))).to.equal('false');
     expect(await read('c'.repeat(43))).to.have.property('code', 'locked');
+    answers['/v1/secrets/s'] = { after: 0, value: { ...value, commits: [] }, openings: [{ to: publicKey, shares: [] }] };
+    expect(await read('c'.repeat(43)), 'a key of no shares').to.have.property('code', 'locked');
   });
 });
 

@@ -1,12 +1,14 @@
 import { expect } from 'chai';
 import { peerIdOf } from '../../src/byzantine/encoding/peer-id.ts';
+import { faultTolerance } from '../../src/byzantine/quorum.ts';
 import { defined } from '../../src/core/assert.ts';
 import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import { signingKey } from '../../src/crypto/node.ts';
 import { handShare, openValue, sealValue, textOfBytes } from '../../src/crypto/sealed-value.ts';
 import { createSealKey } from '../../src/crypto/sealing.ts';
-import { nextMove, type Recipients, type ShareOwner } from '../../src/node/moving-share.ts';
+import { chosenIn, nextMove, type Recipients, type ShareOwner } from '../../src/node/moving-share.ts';
 import { mayForward } from '../../src/replica/senders.ts';
+import { maxTakes } from '../../src/state/bounds.ts';
 import type { Command } from '../../src/state/commands.ts';
 import { haveSameHolders, type SealedSecret, sealKeyText, type SealKeyRecord, splitText } from '../../src/state/secrets.ts';
 import { Log } from '../state/support.ts';
@@ -119,6 +121,18 @@ describe('node: shares that follow the members', () => {
 
     expect(await all.open(rest.slice(0, 2))).to.equal('hush');
     expect(await all.open(rest.slice(1))).to.equal('hush');
+  });
+
+  it('one of the sets that members try is free of liars, whatever their ids and places', () => {
+    const rounds = Array.from({ length: maxTakes }, (_, round) => round);
+
+    for (let nodes = 4; nodes <= 9; nodes++)
+      for (let draw = 0; draw < 300; draw++) {
+        const splits = Array.from({ length: nodes }, (_, at) => ({ node: nodeId(`n${(at * 7919 * (draw + 1)) % 1009}-${at}`) }));
+        const liars = splits.slice(0, faultTolerance(nodes));
+        const isClean = (round: number): boolean => chosenIn(round, splits, liars.length + 1).every((split) => !liars.includes(split));
+        expect(rounds.some(isClean), `${nodes} nodes, draw ${draw}`).to.equal(true);
+      }
   });
 
   it('they follow though a liar announces a new key after each step', async () => {

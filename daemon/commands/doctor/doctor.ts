@@ -4,7 +4,7 @@ import type { Context } from '../../cli/context.ts';
 import { exitCodes, interrupted } from '../../cli/errors.ts';
 import type { Http } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
-import { secretsSchema } from '../secret.ts';
+import { isUnguarded, secretsSchema, unguarded } from '../secret.ts';
 import { type Check, chaosChecks, failOn, healthChecks, missedRemoval, setupChecks, showChecks } from './cluster-checks.ts';
 import { cellChecks } from './cell-checks.ts';
 import { layoutChecks } from './layout-checks.ts';
@@ -80,6 +80,8 @@ async function secrets(http: Http): Promise<readonly Check[]> {
   const found = secretsSchema.safeParse(answer);
   if (!found.success) return [];
   const bad = found.data.items.flatMap(({ name, problem }) => (problem === null ? [] : `${name}: ${problem}`));
+  if (bad.length === 0 && found.data.items.length > 0 && (await isUnguarded(http)))
+    return [{ name: 'secrets', ok: false, detail: unguarded, next: 'keep secrets in a cluster of `cluster init --guard-membership`' }];
   const detail = bad[0] ?? 'the members can open all secrets';
   return [{ name: 'secrets', ok: bad.length === 0, detail, next: 'see `quorate secret list`, then `quorate secret put`' }];
 }
