@@ -39,8 +39,8 @@ export interface MemberSource {
    */
   readonly genesis?: FileText | undefined;
   /**
-   * Members to ask for the newest epoch. One honest node is enough, so name F + 1. A dishonest one can show an earlier
-   * epoch, with members that have left. A change without a certificate counts only if most of them show it.
+   * Members to ask for the newest epoch. Name all voters: a dishonest one can show an earlier epoch, with members that
+   * have left, and a change without a certificate counts only if most of them show it.
    */
   readonly nodes?: readonly Connection[];
 }
@@ -120,9 +120,7 @@ interface Epoch {
 async function membersOf(connection: Connection, { genesis, nodes = [connection] }: MemberSource): Promise<Epoch> {
   if (genesis === undefined) return ask<Epoch>(connection, 'GET', '/v1/epoch');
   const founding = foundingOf(genesis);
-  const asked = nodes.map((node) =>
-    ask<{ readonly links: readonly { readonly certificate: unknown }[] }>(node, 'GET', '/v1/epoch', { timeoutMs: epochTimeoutMs }),
-  );
+  const asked = nodes.map((node) => ask<Epoch>(node, 'GET', '/v1/epoch', { timeoutMs: epochTimeoutMs }));
   // Fails only if all do: then with the reason.
   await Promise.any(asked).catch(() => asked[0]);
   const shown = (await Promise.allSettled(asked)).flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
@@ -130,7 +128,7 @@ async function membersOf(connection: Connection, { genesis, nodes = [connection]
     const chain = epochsOf(founding, { chain: JSON.stringify(epoch), allowUncertified: true });
     if (!chain.ok) return [];
     const epochs = chain.configurations.map(({ members }) => members.map(({ nodeId }) => nodeId));
-    return { epochs, uncertified: 1 + epoch.links.findLastIndex(({ certificate }) => certificate === null) };
+    return { epochs, uncertified: chain.uncertified };
   });
   const believed = chains.filter((chain) => isBelieved(chain, chains, nodes.length));
   const newest = believed.toSorted((a, b) => b.epochs.length - a.epochs.length)[0]?.epochs.at(-1);
@@ -151,7 +149,8 @@ function isBelieved({ epochs, uncertified }: ShownChain, all: readonly ShownChai
   const agreeing = all.filter((other) => other.epochs[uncertified]?.join() === epochs[uncertified]?.join()).length;
   if (uncertified === 0 || agreeing >= majority(asked)) return true;
   if (all.length - agreeing >= majority(asked)) return false;
-  throw refused('bad_certificate', `only ${agreeing} of ${asked} nodes show the members of epoch ${uncertified}, which has no certificate`);
+  const found = `only ${agreeing} of ${asked} nodes show the members of epoch ${uncertified}, which has no certificate`;
+  throw refused('unavailable', `${found}; name all voters as endpoints`);
 }
 
 /** Opens the vote on reading a secret. The members have `openForMs` to cast their ballots. */

@@ -1,4 +1,11 @@
-import { type EpochLink, followChain, isGuardedByDefault, nextConfiguration } from '../byzantine/certificates/epoch-chain.ts';
+import {
+  checkLink,
+  type EpochLink,
+  followChain,
+  isGuarded,
+  isGuardedByDefault,
+  nextConfiguration,
+} from '../byzantine/certificates/epoch-chain.ts';
 import { genesisConfiguration } from '../byzantine/configuration.ts';
 import { decodeConfiguration } from '../byzantine/encoding/encoding.ts';
 import { publicKeyOf } from '../byzantine/encoding/peer-id.ts';
@@ -103,9 +110,12 @@ export function parse(file: FileText): unknown {
 export const isRecord = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** The configurations that a chain proves, by epoch; or the reason why it is invalid. */
+/**
+ * The configurations of a chain, by epoch; or the reason why it is invalid. `uncertified` is the last epoch that no
+ * certificate proves: 0, that of the genesis, if there is no other.
+ */
 type Chain =
-  | { readonly ok: true; readonly configurations: readonly EpochConfiguration[] }
+  | { readonly ok: true; readonly configurations: readonly EpochConfiguration[]; readonly uncertified: number }
   | { readonly ok: false; readonly detail: string };
 
 /** Each change of the members takes a few KiB with its certificate. */
@@ -136,7 +146,7 @@ export function epochsOf(trusted: Founding, { chain, promoted, allowUncertified 
   if (followed?.valid === false) return { ok: false, detail: `the promoted genesis: ${followed.detail}` };
   const { configuration, guardMembership } = followed?.founding ?? trusted;
   return chain === undefined
-    ? { ok: true, configurations: [configuration] }
+    ? { ok: true, configurations: [configuration], uncertified: 0 }
     : readChain(chain, configuration, { guardMembership, allowUncertified });
 }
 
@@ -175,16 +185,19 @@ function readChain(
     links.push(link);
   }
   const { guardMembership, allowUncertified } = rules;
-  const followed = followChain({ hashes: nodeHashes, verify: verifySignature, keyOf: publicKeyOf, guardMembership }, founding, links);
+  const given = { ...strictRules, guardMembership };
+  const followed = followChain(given, founding, links);
   if (!followed.ok) return { ok: false, detail: `epoch ${followed.epoch}: ${followed.detail}` };
-  const uncertified = links.findIndex(({ certificate }) => certificate === undefined);
-  if (uncertified >= 0 && !allowUncertified)
-    return {
-      ok: false,
-      detail: `no certificate proves the members of epoch ${uncertified + 1}; the change did not require one`,
-    };
-  return followed;
+  // Where a change needs no certificate, `followChain` doesn't look at one that it has.
+  const isCertified = (link: EpochLink, before = founding): boolean =>
+    isGuarded(given, before) || (isGuarded(strictRules, before) && checkLink(strictRules, before, link) === undefined);
+  const uncertified = 1 + links.findLastIndex((link, epoch) => !isCertified(link, followed.configurations[epoch]));
+  if (uncertified > 0 && !allowUncertified)
+    return { ok: false, detail: `no certificate proves the members of epoch ${uncertified}; the change did not require one` };
+  return { ...followed, uncertified };
 }
+
+const strictRules = { hashes: nodeHashes, verify: verifySignature, keyOf: publicKeyOf, guardMembership: true };
 
 function linkOf(record: unknown): EpochLink | undefined {
   if (!isRecord(record)) return undefined;

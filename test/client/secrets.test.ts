@@ -112,7 +112,9 @@ describe('client: storing a secret at a node that may lie', () => {
     expect(await put(await keysOf(five), ids, open, [silent])).to.have.members(ids);
     expect(await put(await keysOf(five), ids, open, [grown, grown])).to.have.members(five.map(({ node }) => node));
     expect(await put(await keysOf(five), ids, open, [grown, founded]), 'most deny it').to.have.members(ids);
-    expect(await put(await keysOf(five), ids, open, [grown, silent]), 'one against one').to.equal('bad_certificate');
+    expect(await put(await keysOf(five), ids, open, [grown, silent]), 'one against one').to.equal('unavailable');
+    const junk = { request: () => Promise.resolve({ links: [{ configuration, certificate: 'AAAA' }] }) };
+    expect(await put(await keysOf(five), ids, open, [junk, founded]), 'junk is no certificate').to.have.members(ids);
   });
 
   it('tells why no node answers', async () => {

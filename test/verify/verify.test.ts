@@ -308,5 +308,9 @@ describe('verify: certificates of later epochs, by a chain', () => {
 
     expect(codes(file, { chain }, before.genesis)).to.deep.equal(['bad_chain']);
     expect(codes(file, { chain, allowUncertified: true }, before.genesis)).to.deep.equal([]);
+    for (const certificate of ['AAAA', '']) {
+      const junk = JSON.stringify({ links: [{ ...JSON.parse(chain).links[0], certificate }] });
+      expect(codes(file, { chain: junk }, before.genesis), 'a certificate that proves nothing').to.deep.equal(['bad_chain']);
+    }
   });
 });
