@@ -177,7 +177,7 @@ export const isHeld = (state: TaskState): boolean => state === 'assigned' || sta
 export const hasBegun = ({ state, history }: Pick<Task, 'state' | 'history'>): boolean =>
   history.at(state === 'cancelling' ? -2 : -1)?.state === 'running';
 
-/** True if the task has come back without an attempt, and not only because its agents returned it. */
+/** True if the task has come back without an attempt, unless its whole history shows only that agents returned it. */
 export const wasLost = ({ releases, history }: Pick<Task, 'releases' | 'history'>): boolean =>
   releases > 0 && (history.length === maxHistory || history.some(({ reason = 'released' }) => reason !== 'released'));
 

@@ -1,6 +1,5 @@
-import { execFile, spawn } from 'node:child_process';
-import { mkdtemp, open, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import * as z from 'zod';
@@ -8,7 +7,7 @@ import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, interrupted } from '../../cli/errors.ts';
 import { pause } from '../../cli/http.ts';
 import { freeRange } from '../../node/addresses.ts';
-import { atExit } from './at-exit.ts';
+import { benchFolder } from './bench-folder.ts';
 import { GrpcClient } from './grpc.ts';
 import { HttpCalls } from './http-calls.ts';
 import type { Target } from './loads.ts';
@@ -30,7 +29,11 @@ export async function withEtcd<T>(
   { env, interrupt }: Pick<Context, 'env' | 'interrupt'>,
   measure: (target: Target) => Promise<T>,
 ): Promise<T> {
-  const directory = await mkdtemp(join(tmpdir(), 'quorate-bench-'));
+  const servers: ChildProcess[] = [];
+  const kill = (): void => {
+    for (const server of servers) server.kill('SIGKILL');
+  };
+  const { directory, remove } = benchFolder(kill);
   const log = await open(join(directory, 'log'), 'a');
   const firstPort = await freeRange(2 * nodes);
   const members = Array.from({ length: nodes }, (_, i) => ({
@@ -39,18 +42,14 @@ export async function withEtcd<T>(
     peer: `http://127.0.0.1:${firstPort + nodes + i}`,
   }));
   const cluster = members.map(({ name, peer }) => `${name}=${peer}`).join(',');
-  const servers = members.map(({ name, client, peer }) => {
+  for (const { name, client, peer } of members) {
     const own = ['--name', name, '--data-dir', name, '--initial-cluster', cluster];
     const clientUrls = ['--listen-client-urls', client, '--advertise-client-urls', client];
     const peerUrls = ['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer];
     // In a process group of its own, so that Ctrl-C reaches only this process, which then ends the servers.
     const options = { cwd: directory, env: pathOf(env), detached: true };
-    return spawn('etcd', [...own, ...clientUrls, ...peerUrls], { ...options, stdio: ['ignore', log.fd, log.fd] });
-  });
-  const kill = (): void => {
-    for (const server of servers) server.kill('SIGKILL');
-  };
-  const forget = atExit(kill);
+    servers.push(spawn('etcd', [...own, ...clientUrls, ...peerUrls], { ...options, stdio: ['ignore', log.fd, log.fd] }));
+  }
   try {
     const lost = Promise.race(servers.map(exitOf)).then(async () => {
       const lastLine = (await readFile(join(directory, 'log'), 'utf8')).trimEnd().split('\n').at(-1) ?? '';
@@ -61,9 +60,8 @@ export async function withEtcd<T>(
   } finally {
     kill();
     await Promise.all(servers.map(exitOf));
-    forget();
     await log.close();
-    await rm(directory, { recursive: true, force: true });
+    await remove();
   }
 }
 

@@ -1,12 +1,12 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { CliError, exitCodes, interrupted } from '../../cli/errors.ts';
 import { pause } from '../../cli/http.ts';
 import { freeRange } from '../../node/addresses.ts';
+import { benchFolder } from './bench-folder.ts';
 import type { JobsDone, OpenQueue, WorkerOrder } from './job-orders.ts';
 import { openQueue, type QueueAddress } from './job-queues.ts';
 import { exitOf } from './loops.ts';
@@ -118,8 +118,8 @@ async function doneBy<Address>(worker: OrderProcess<WorkerOrder<Address>, JobsDo
 
 /** Runs a Redis server with its default settings. Installs BullMQ into a temporary directory. */
 export async function withRedis(interrupt: AbortSignal, measure: (address: QueueAddress) => Promise<void>): Promise<void> {
-  const directory = await mkdtemp(join(tmpdir(), 'quorate-bench-'));
   const port = await freeRange(1);
+  const { directory, remove } = benchFolder(() => void redis.kill('SIGKILL'));
   const redis = spawn('redis-server', ['--port', String(port), '--bind', '127.0.0.1', '--dir', directory], { stdio: 'ignore' });
   try {
     await Promise.race([once(redis, 'spawn'), once(redis, 'error').then(([error]) => Promise.reject(error))]).catch(() => {
@@ -133,6 +133,6 @@ export async function withRedis(interrupt: AbortSignal, measure: (address: Queue
   } finally {
     redis.kill();
     await exitOf(redis);
-    await rm(directory, { recursive: true, force: true });
+    await remove();
   }
 }

@@ -1,14 +1,11 @@
 import { execFile, spawnSync } from 'node:child_process';
-import { rmSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { build } from 'hdr-histogram-js';
 import { freeRange } from '../../node/addresses.ts';
 import { readGenesis } from '../../node/genesis.ts';
 import { exitCodes, interrupted } from '../../cli/errors.ts';
-import { atExit } from './at-exit.ts';
+import { benchFolder } from './bench-folder.ts';
 
 const execute = promisify(execFile);
 
@@ -44,14 +41,12 @@ export async function withOwnCluster<T>(
   flags: readonly string[] = [],
   settings: Readonly<Record<string, string>> = {},
 ): Promise<T> {
-  const directory = await mkdtemp(join(tmpdir(), 'quorate-bench-'));
   const env = { ...process.env, ...settings };
+  // In a process group of its own, which a second hangup doesn't reach.
+  const apart = { env, stdio: 'ignore', detached: true } as const;
+  const { directory, remove } = benchFolder(() => void spawnSync(process.execPath, devArgs('down'), apart));
   const devArgs = (...args: string[]): string[] => [executable, 'dev', ...args, '--dir', directory];
   const dev = (...args: string[]) => execute(process.execPath, devArgs(...args), { env });
-  const forget = atExit(() => {
-    spawnSync(process.execPath, devArgs('down'), { env, stdio: 'ignore' });
-    rmSync(directory, { recursive: true, force: true });
-  });
   try {
     const cells = flags.includes('--cells') ? Number(flags[flags.indexOf('--cells') + 1]) : 1;
     const ports = ['--http-port', String(await freeRange(cells * nodes)), '--peer-port', String(await freeRange(cells * nodes))];
@@ -66,8 +61,7 @@ export async function withOwnCluster<T>(
     );
   } finally {
     await dev('down').catch(() => {});
-    await rm(directory, { recursive: true, force: true });
-    forget();
+    await remove();
   }
 }
 
