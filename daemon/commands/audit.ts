@@ -33,7 +33,7 @@ const partSchema = firstLine.extend({ entries: z.array(entrySchema), heads: z.ar
 const indexed = z.looseObject({ index: whole });
 const rawSchema = z.object({ clusterId: z.string(), after: indexed, entries: z.array(indexed), heads: z.array(indexed) });
 
-const laterLine = z.union([entrySchema, headSchema]);
+const laterLine = z.union([entrySchema.strict(), headSchema.strict()]);
 
 const followMs = 500;
 /** Limit of sessions whose tokens `tail` remembers. */
@@ -172,7 +172,8 @@ async function trustedBy({ genesis, chain, allowUncertified = false }: TrustFlag
   if (genesis === undefined) return undefined;
   const { clusterId, members } = await readGenesis(genesis);
   const founders = new Map<string, string>(members.map(({ nodeId: id, name }) => [id, name]));
-  if (chain === undefined) return { clusterId, members: founders };
+  const voters = new Map(members.filter(({ voter }) => voter !== false).map(({ nodeId: id, name }) => [id, name]));
+  if (chain === undefined) return { clusterId, members: voters };
   try {
     const latest = latestMembers(await readFile(genesis), { chain: await readFile(chain), allowUncertified });
     return { clusterId, members: new Map(latest.map((id) => [id, founders.get(id) ?? id])) };

@@ -144,13 +144,22 @@ interface ShownChain {
   readonly uncertified: number;
 }
 
-/** Any node can make up a change without a certificate. @throws QuorateError unless most nodes agree about it. */
+/**
+ * Any node can make up a change without a certificate, or show a certified one that the members have made void.
+ *
+ * @throws QuorateError unless most nodes agree about such an epoch.
+ */
 function isBelieved({ epochs, uncertified }: ShownChain, all: readonly ShownChain[], asked: number): boolean {
-  const agreeing = all.filter((other) => other.epochs[uncertified]?.join() === epochs[uncertified]?.join()).length;
-  if (uncertified === 0 || agreeing >= majority(asked)) return true;
+  const isDisputed = (members: readonly string[], epoch: number): boolean =>
+    all.some((other) => (other.epochs[epoch] ?? members).join() !== members.join());
+  const doubted = Math.max(uncertified, epochs.findLastIndex(isDisputed));
+  const agreeing = all.filter((other) => other.epochs[doubted]?.join() === epochs[doubted]?.join()).length;
+  if (doubted === 0 || agreeing >= majority(asked)) return true;
   if (all.length - agreeing >= majority(asked)) return false;
-  const found = `only ${agreeing} of ${asked} nodes show the members of epoch ${uncertified}, which has no certificate`;
-  throw refused('unavailable', `${found}; name all voters as endpoints`);
+  throw refused(
+    'unavailable',
+    `only ${agreeing} of ${asked} nodes show the same members of epoch ${doubted}; name all voters as endpoints`,
+  );
 }
 
 /** Opens the vote on reading a secret. The members have `openForMs` to cast their ballots. */

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { nextConfiguration } from '../../src/byzantine/certificates/epoch-chain.ts';
+import { nextConfiguration, successionAction } from '../../src/byzantine/certificates/epoch-chain.ts';
 import { genesisConfiguration } from '../../src/byzantine/configuration.ts';
 import { encodeConfiguration } from '../../src/byzantine/encoding/encoding.ts';
 import { peerIdOf, publicKeyOf } from '../../src/byzantine/encoding/peer-id.ts';
@@ -12,6 +12,7 @@ import { commitOf, type SealedValue } from '../../src/crypto/sealed-records.ts';
 import { handShare, sealValue, textOfBytes } from '../../src/crypto/sealed-value.ts';
 import { createSealKey } from '../../src/crypto/sealing.ts';
 import { type SealKeyRecord, sealKeyText } from '../../src/state/secrets.ts';
+import { Electorate } from '../byzantine/electorate.ts';
 
 interface Member {
   readonly node: ReturnType<typeof nodeId>;
@@ -115,6 +116,22 @@ describe('client: storing a secret at a node that may lie', () => {
     expect(await put(await keysOf(five), ids, open, [grown, silent]), 'one against one').to.equal('unavailable');
     const junk = { request: () => Promise.resolve({ links: [{ configuration, certificate: 'AAAA' }] }) };
     expect(await put(await keysOf(five), ids, open, [junk, founded]), 'junk is no certificate').to.have.members(ids);
+  });
+
+  it('deals none to a node whose certified addition the members have made void', async () => {
+    const founders = new Electorate(4, { seeds: [1, 2, 3, 4].map((number) => new Uint8Array(32).fill(number)) });
+    const five = [...members, member(5)];
+    const showing = (voters: readonly Member[]): Asked => {
+      const nodes = voters.map(({ node }) => node);
+      const next = defined(nextConfiguration({ hashes: nodeHashes, keyOf: publicKeyOf }, founders.configuration, nodes), 'an epoch');
+      const link = [encodeConfiguration(next), founders.approval(successionAction(founders.configuration, next))];
+      const [configuration, certificate] = link.map((bytes) => Buffer.from(bytes).toString('base64'));
+      return { request: () => Promise.resolve({ links: [{ configuration, certificate }] }) };
+    };
+    const [liar, honest] = [showing(five), showing(members)];
+
+    expect(await put(await keysOf(five), ids, founders.genesis, [liar]), 'undisputed').to.have.length(5);
+    expect(await put(await keysOf(five), ids, founders.genesis, [liar, honest, honest, honest])).to.have.members(ids);
   });
 
   it('tells why no node answers', async () => {

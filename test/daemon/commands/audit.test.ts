@@ -102,24 +102,25 @@ describe('daemon: audit export', () => {
 });
 
 describe('daemon: audit verify', () => {
+  const clusterId = 'c'.repeat(32);
   const seed = new Uint8Array(32).fill(1);
   const member = nodeId(peerIdOf(signingKey(seed).publicKey));
 
   /** Verifies a file with the entries 11 to 13, which a member has signed up to `signed`. */
-  async function verify(signed: number) {
+  async function verify(signed: number, ...flags: string[]) {
     const lines: object[] = [];
     let chain: Uint8Array = new Uint8Array(32);
     for (let index = 10; index <= 13; index++) {
       const entry = { index, term: 1, kind: 'noop', count: 1, data: new Uint8Array() } as const;
       chain = nextChain(nodeHashes, chain, entry);
       const head = { index, chain: Buffer.from(chain).toString('hex') };
-      lines.push(index === 10 ? { clusterId: 'c', after: head } : { ...entry, ...head, data: '' });
-      const { signature } = signHead(nodeKeys(seed), 'c', member, { index, chain });
+      lines.push(index === 10 ? { clusterId, after: head } : { ...entry, ...head, data: '' });
+      const { signature } = signHead(nodeKeys(seed), clusterId, member, { index, chain });
       if (index === signed) lines.push({ ...head, node: member, signature: Buffer.from(signature).toString('base64') });
     }
     const file = join(tmpdir(), `quorate-signed-${process.pid}.ndjson`);
     writeFileSync(file, lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
-    return await run('audit', 'verify', file).finally(() => rmSync(file));
+    return await run('audit', 'verify', file, ...flags).finally(() => rmSync(file));
   }
 
   it('names the entries after the signatures, which anybody may have written', async () => {
@@ -131,6 +132,22 @@ describe('daemon: audit verify', () => {
 
   it('rejects a file of which no entry is signed', async () => {
     expect(await verify(10)).to.include({ code: 8 });
+  });
+
+  it('counts no signature of a spare', async () => {
+    const genesis = join(tmpdir(), `quorate-genesis-${process.pid}.json`);
+    const other = peerIdOf(signingKey(new Uint8Array(32).fill(2)).publicKey);
+    const codeWith = async (voter: boolean): Promise<number> => {
+      const at = (port: number) => ({ name: `n${port}`, http: `http://127.0.0.1:${port}`, peer: `127.0.0.1:${port + 10}` });
+      const members = [
+        { nodeId: other, ...at(1) },
+        { nodeId: member, ...at(2), voter },
+      ];
+      writeFileSync(genesis, JSON.stringify({ version: 1, clusterId, members }));
+      return (await verify(13, '--genesis', genesis).finally(() => rmSync(genesis))).code;
+    };
+
+    expect([await codeWith(true), await codeWith(false)]).to.deep.equal([0, 8]);
   });
 
   it('says that signatures prove nothing without a genesis', async () => {
