@@ -52,6 +52,10 @@ const callers = 64;
 const slowRate = 50;
 /** Jobs before each measurement. */
 export const warmUp = 2000;
+const warmUpMs = 120_000;
+
+const tooSlow = (jobs: number, ms: number): CliError =>
+  new CliError(exitCodes.error, `only ${jobs} jobs were completed in ${ms / 1000} s`, 'measure for longer, or on an idle machine');
 
 /** Jobs from being added to completed: one process adds them, another works on them with handlers that do nothing. */
 export async function measureJobs<Address>(
@@ -70,11 +74,14 @@ export async function measureJobs<Address>(
   const worker = new OrderProcess<WorkerOrder<Address>, JobsDone>(script, interrupt);
   try {
     await worker.ask({ address, name, workers, slots });
-    await Promise.all([doneBy(worker, warmUp, withinMs), addSingly(addJobs, warmUp, () => false)]);
+    const [warm] = await Promise.all([doneBy(worker, warmUp, warmUpMs), addSingly(addJobs, warmUp, () => false)]);
+    // The measured jobs would wait behind the rest.
+    if (warm.tookMs.length < warmUp) throw tooSlow(warm.tookMs.length, warmUpMs);
     const beganMs = sharedMs();
     let isOver = false;
     const done = doneBy(worker, count, withinMs).finally(() => (isOver = true));
     const [{ endMs, tookMs }] = await Promise.all([done, add(addJobs, count, () => isOver)]);
+    if (tookMs.length === 0) throw tooSlow(0, withinMs);
     const latencies = new Latencies();
     for (const ms of tookMs) latencies.record(ms);
     return { jobsPerSecond: Math.round((1000 * tookMs.length) / (endMs - beganMs)), took: latencies.figures };
