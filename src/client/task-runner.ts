@@ -152,10 +152,17 @@ export class TaskRunner {
 
   /**
    * Renews the leases of these tasks now, because some attempt of them was cancelled. The renewal says whether it is
-   * this one. Otherwise a handler would learn of it after a third of the lease, which may be hours long.
+   * this one. Otherwise a handler would learn of it after a third of the lease, which may be hours long. Those that
+   * wait for a handler are returned, which ends them.
    */
   check(tasks: readonly string[]): void {
-    for (const held of this.#held.values()) if (held.renewMs < Infinity && tasks.includes(held.task.taskId)) held.renewMs = 0;
+    if (tasks.length === 0) return;
+    const cancelled = new Set(tasks);
+    for (const held of this.#held.values()) {
+      if (!cancelled.has(held.task.taskId)) continue;
+      if (this.#waiting.has(held)) this.#giveUp(held, 'released');
+      else if (held.renewMs < Infinity) held.renewMs = 0;
+    }
   }
 
   /** Stops all handlers, or those of some tasks. */

@@ -115,16 +115,17 @@ export class LocalService implements NodeService {
     this.#deletions = new Deletions(parts.replica.appliedIndex);
     // Subscribes before `Waits`, whose requests look at the deletions.
     events.subscribe((batch) => {
-      // Others get their tasks now, and a busy worker has no open claim that would tell it.
-      const ousted = new Set<AgentId>();
+      // They lose tasks, and a busy worker has no open claim that would tell it.
+      const called = new Set<AgentId>();
       for (const event of batch) {
         if (event.kind === 'task' && event.ran !== undefined && (event.reason === 'agent_replaced' || event.reason === 'agent_gone'))
-          ousted.add(event.ran.agent);
+          called.add(event.ran.agent);
+        if (event.kind === 'task' && event.state === 'cancelling' && event.agent !== undefined) called.add(event.agent);
         this.#deletions.onEvent(event);
         if (event.kind === 'agent' && event.state === 'draining') parts.broadcasts.call(event.agent);
         if (event.kind === 'seat') for (const agent of [event.former, event.holder]) if (agent !== undefined) parts.broadcasts.call(agent);
       }
-      for (const agent of ousted) parts.broadcasts.call(agent);
+      for (const agent of called) parts.broadcasts.call(agent);
     });
     this.queueStats = new QueueStats(() => this.state(), parts.clock.unixMs());
     events.subscribe((batch) => this.queueStats.onEvents(batch));

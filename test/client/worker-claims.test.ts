@@ -39,6 +39,23 @@ describe('client: claims of a worker', () => {
     await cluster.outcome(running.drain());
   });
 
+  it('begins no task that came ahead, once a heartbeat has said that it is cancelled', async () => {
+    const running = worker({}).onTask('t', timed);
+    await cluster.outcome(running.start());
+    await cluster.outcome(client.tasks.submit({ type: 't', payload: 0 }));
+    await cluster.run(100);
+    await cluster.outcome(client.tasks.submitAll([160, 0].map((payload, i) => ({ id: `t${i}`, type: 't', payload }))));
+    await cluster.run(30);
+
+    expect((await cluster.outcome(client.tasks.cancel('t1'))).state).to.equal('cancelling');
+    cluster.broadcast('{}');
+    await cluster.run(1000);
+
+    expect(cluster.state.tasks.get(taskId('t1'))?.state).to.equal('cancelled');
+    expect(errors).to.deep.equal([]);
+    await cluster.outcome(running.drain());
+  });
+
   it('reports each result as it was when its handler returned', async () => {
     const reused = { n: -1 };
     const running = worker({ concurrency: 1 }).onTask('t', async ({ payload }) => {

@@ -55,6 +55,19 @@ describe('end to end: clients and workers', function () {
       expect(error instanceof QuorateError && error.isDefinite).to.equal(true);
     });
 
+    it('calls the agent of a task that is cancelled, which would otherwise begin it', async () => {
+      const { generation } = await client.agents.register({ id: 'called', capabilities: ['called'] });
+      await client.tasks.submit({ id: 'unwanted', type: 't', requires: ['called'] });
+      await client.agents.claim('called', generation, { waitMs: 10_000 });
+      const called = new Promise<void>((resolve) => client.agents.onCalled('called', resolve));
+
+      await client.tasks.cancel('unwanted');
+
+      await called;
+      expect((await client.agents.heartbeat('called', generation)).commands).to.deep.equal([{ type: 'cancel', taskId: 'unwanted' }]);
+      await client.agents.deregister('called');
+    });
+
     it('keeps the messages of an agent at the node of its heartbeats, although its claims go to another', async () => {
       const [beats, claims, sender] = cluster.endpoints.map((endpoint) => `${endpoint}/v1`);
       const { generation } = await client.agents.register({ id: 'split', capabilities: ['split'], swarms: ['split'] });
