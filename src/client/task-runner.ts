@@ -153,7 +153,7 @@ export class TaskRunner {
   /**
    * Renews the leases of these tasks now, because some attempt of them was cancelled. The renewal says whether it is
    * this one. Otherwise a handler would learn of it after a third of the lease, which may be hours long. Those that
-   * wait for a handler are returned, which ends them.
+   * wait for a handler are returned: that ends a cancelled attempt, and costs another one nothing.
    */
   check(tasks: readonly string[]): void {
     if (tasks.length === 0) return;

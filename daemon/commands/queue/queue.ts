@@ -58,7 +58,7 @@ export function addQueueCommands(program: Command, context: Context): void {
 function addPausing(queue: Command, context: Context): void {
   queue
     .command('pause')
-    .description('start no more tasks of a queue; running ones finish, and new ones wait')
+    .description('hand out no more tasks of a queue; those that agents have finish, and new ones wait')
     .argument('<name>')
     .option('--reason <text>', 'shown to those who ask why a task waits')
     .option(...byFlag)
