@@ -1,13 +1,14 @@
 #!/bin/sh
 # Makes dist/bundle, the executable as a few files: loading its 1,700 modules one by one took most of a start.
 # Commands are loaded lazily, so each gets a file of its own (--splitting). Packages with native code stay outside.
+# Lines are short, because Node.js prints that of an uncaught error first, and a pipe would get nothing else.
 set -e
 rm -rf dist/bundle
 esbuild daemon/main.ts daemon/launch.ts daemon/commands/bench/gossip-hosts.ts daemon/commands/bench/idle-agents.ts \
   daemon/commands/bench/queue-worker.ts daemon/node/faults/reviver.ts \
   --bundle --splitting --format=esm --platform=node --target=node20.19 \
   --external:level --external:msgpackr \
-  --minify-syntax --minify-whitespace \
+  --minify-syntax --minify-whitespace --line-limit=200 \
   --banner:js="const require=process.getBuiltinModule('module').createRequire(import.meta.url);" \
   --sourcemap --sources-content=false \
   --entry-names=[name] --outdir=dist/bundle --log-level=warning
@@ -15,7 +16,7 @@ esbuild daemon/main.ts daemon/launch.ts daemon/commands/bench/gossip-hosts.ts da
 esbuild daemon/main.ts \
   --bundle --format=cjs --platform=node --target=node20.19 --supported:dynamic-import=false \
   --external:level --external:msgpackr \
-  --minify-syntax --minify-whitespace \
+  --minify-syntax --minify-whitespace --line-limit=200 \
   --legal-comments=external \
   --define:import.meta.url=bundleUrl --define:import.meta.resolve=resolveImport \
   --banner:js='(function(require,bundleUrl,resolveImport){' --footer:js='})' \

@@ -7,7 +7,8 @@ import { readFileSync } from 'node:fs';
  */
 export function inSources(text: string): string {
   const maps = new Map<string, SourceMap | undefined>();
-  return text.replace(/(file:[^\s"()]+\.js):(\d+):(\d+)/g, (place: string, file: string, line: string, column: string) => {
+  // The text may have a client's words. With `?` or `#` it could name any file, such as a pipe that never ends.
+  return text.replace(/(file:[^\s"()?#]+\.js):(\d+):(\d+)/g, (place: string, file: string, line: string, column: string) => {
     if (!maps.has(file)) maps.set(file, readMap(file));
     const map = maps.get(file);
     const [source = -1, sourceLine = 0, sourceColumn = 0] = map === undefined ? [] : placeOf(map, Number(line), Number(column));

@@ -35,6 +35,18 @@ describe('daemon: stack traces', () => {
     expect(told).to.not.deep.equal(places);
   });
 
+  it('come from no file but a map, whatever a text names', () => {
+    const text = `at ${new URL('daemon.js.map', bundle).href}?.js:300:100`;
+
+    expect(inSources(text)).to.equal(text);
+  });
+
+  it('have lines so short that a pipe gets the error behind one', () => {
+    const lines = readFileSync(new URL('daemon.js', bundle), 'utf8').split('\n');
+
+    expect(lines.filter(({ length }) => length > 32_768)).to.have.length(0);
+  });
+
   it('keep places that no map has', () => {
     const text = 'at run (file:///nowhere/a.js:1:2)\n    at node:net:1:2';
 
