@@ -34,7 +34,7 @@ export interface TaskContext {
   /** The same as the task's. */
   readonly traceparent: string | undefined;
   /**
-   * Milliseconds to the deadline, from when the node gave the task to this worker, up to 0.25 s before the handler began.
+   * Milliseconds to the deadline, from when the node gave the task to this worker, up to 0.25 s before it began.
    * Undefined if it has none. The signal aborts after the deadline, with the agent's next heartbeat.
    */
   readonly deadlineMs: number | undefined;

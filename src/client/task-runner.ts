@@ -43,6 +43,8 @@ const maxClaimedText = 1024 * 1024;
  * within their leases, and the tasks would be done again.
  */
 const maxUntakenText = 1024 * 1024;
+/** Failures in a row after which tasks ahead go back. The agent's breaker opens only once the log has them. */
+const maxFailures = 3;
 /** How often to check waiting tasks, and the leases of running ones. */
 const watchMs = 50;
 /** How long the release of a task may take whose handler still runs. */
@@ -88,6 +90,9 @@ export class TaskRunner {
   #handlerMs = Infinity;
   /** Moving average of the handlers' successes. */
   #successRate = 1;
+  #failures = 0;
+  /** Limit of the tasks ahead: the successes since the handlers last kept failing. */
+  #credit = maxAhead;
   /** Length of the largest payload in the last claim. */
   #payloadLength = maxPayloadLength;
   /** Length of the last result, and of all that the cluster has yet to take. */
@@ -126,7 +131,7 @@ export class TaskRunner {
     if (textLeft <= 0) return 0;
     // Slow handlers that have just begun are not free soon. A task would be returned each time, and be dead in the end.
     const soonFree = this.#handlerMs > maxWaitMs ? 0 : ((concurrency - stuck) * aheadMs) / Math.max(this.#handlerMs, 0.01);
-    const ahead = Math.floor(Math.min(maxAhead, soonFree, textLeft / Math.max(this.#resultLength, 1)));
+    const ahead = Math.floor(Math.min(this.#credit, soonFree, textLeft / Math.max(this.#resultLength, 1)));
     const free = concurrency + ahead - this.#busy.size - this.#waiting.size;
     return Math.min(free, Math.floor(maxClaimedText / this.#payloadLength));
   }
@@ -269,11 +274,20 @@ export class TaskRunner {
     // Handlers may have blocked this process, or it slept, so that `#watch` came too late.
     this.#expire(held, this.#surroundings.now());
     const outcome = held.givenUp === undefined ? await this.#call(held) : nothing;
-    if (outcome !== nothing && held.givenUp === undefined) this.#successRate += (Number(outcome.ok) - this.#successRate) / 16;
+    if (outcome !== nothing && held.givenUp === undefined) this.#count(outcome);
     // Nothing is left to start.
     if (held.renewMs < Infinity) held.renewMs = held.leaseEndsMs - held.task.leaseMs / 2;
     if (this.#busy.delete(held)) this.#beginNext(this.#surroundings.now() - held.sinceMs);
     return outcome;
+  }
+
+  #count(outcome: Outcome): void {
+    this.#successRate += (Number(outcome.ok) - this.#successRate) / 16;
+    if (outcome.ok) [this.#failures, this.#credit] = [0, Math.min(maxAhead, this.#credit + 1)];
+    if (outcome.ok || !outcome.isRetryable || ++this.#failures < maxFailures) return;
+    for (const held of this.#waiting) if (held.begin !== undefined) this.#giveUp(held, 'released');
+    if (this.#credit > 0) this.#parts.onBehind();
+    this.#credit = 0;
   }
 
   /** A handler is free again, after `tookMs`. */

@@ -56,6 +56,25 @@ describe('client: claims of a worker', () => {
     await cluster.outcome(running.drain());
   });
 
+  it('fails few of the tasks that came ahead, once its handler has broken', async () => {
+    let failures = 0;
+    const running = worker({}).onTask('t', async ({ payload }) => {
+      if (payload === 'quick') return;
+      failures++;
+      throw new Error('broken');
+    });
+    await cluster.outcome(running.start());
+    await cluster.outcome(client.tasks.submit({ type: 't', payload: 'quick' }));
+    await cluster.run(100);
+
+    await cluster.outcome(client.tasks.submitAll(Array.from({ length: 200 }, () => ({ type: 't', payload: 'bad' }))));
+    await cluster.run(30);
+
+    // Each further one takes a claim, which an open breaker can refuse.
+    expect(failures).to.be.within(3, 12);
+    await cluster.outcome(running.drain());
+  });
+
   it('reports each result as it was when its handler returned', async () => {
     const reused = { n: -1 };
     const running = worker({ concurrency: 1 }).onTask('t', async ({ payload }) => {

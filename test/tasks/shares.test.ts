@@ -100,8 +100,9 @@ describe('tasks: shares of queues', () => {
   });
 
   it('gives a worker nothing ahead, not even a new task, while limited or keyed work waits for its slot', () => {
-    for (const fields of [{ queue: 'limited' }, { options: { key: 'k' } }]) {
+    for (const fields of [{ queue: 'limited' }, { queue: 'paid' }, { options: { key: 'k' } }]) {
       const leader = new BareLeader();
+      leader.setQueue('paid', { budget: { units: { usd: { limit: 5, reserve: 0 } } } });
       leader.setQueue('limited', { maxRunning: 5 });
       leader.register('w', { ahead: 8 });
       const ahead = fill(leader, 3);

@@ -94,6 +94,8 @@ export class LeaderDuties {
   readonly #overdue = new Rounds(maxLooks);
   /** Index that this leader had applied when it began. Its predecessor may have made assignments up to there. */
   #beganAt: LogIndex = 0;
+  /** Index of the last proposed task that has to pass a gate. Until it is applied, no new one may take its slot. */
+  #gatedAt: LogIndex = 0;
   #asked: AskedClaim[] = [];
   #workToDo = true;
   #isCut = false;
@@ -130,6 +132,7 @@ export class LeaderDuties {
     this.#accused.clear();
     this.#wantedFiles.clear();
     this.#asked = [];
+    this.#gatedAt = 0;
     this.#tickInFlight = false;
     this.#workToDo = true;
   }
@@ -267,16 +270,20 @@ export class LeaderDuties {
     for (const { index, ts, commands } of proposed) {
       latestTs = ts;
       for (const [i, command] of commands.entries()) {
+        if (command.op === 'SubmitTasks') this.#gatedAt = index;
         if (command.op !== 'SubmitTask' || coming.has(command.task) || state.tasks.get(command.task) !== undefined) continue;
         const queue = state.queues.get(command.queue ?? routeOf(state, command).queue);
         const { key, after, approval } = command.options ?? {};
-        if (queue === undefined || (key ?? after ?? approval) !== undefined || roomIn(state, queue, ts) < Infinity) continue;
+        if (queue === undefined || approval !== undefined) continue;
+        if ((key ?? after) !== undefined || roomIn(state, queue, ts) < Infinity) this.#gatedAt = index;
+        if (state.index < this.#gatedAt) continue;
         const task = newTask({ index: index - commands.length + 1 + i, ts }, command, queue);
         coming.set(task.id, task);
         pending.add(task, ts);
       }
     }
-    if (coming.size > 0) this.#assign(state, { pending, get: (id) => coming.get(id) }, latestTs, nowMs, propose);
+    if (coming.size === 0 || state.index < this.#gatedAt) return;
+    this.#assign(state, { pending, get: (id) => coming.get(id) }, latestTs, nowMs, propose);
   }
 
   /** Assigns tasks until no open claim or no task is left. Returns true if it has stopped at a limit before that. */

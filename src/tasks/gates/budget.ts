@@ -37,9 +37,9 @@ export function accountsOf({ settings: { budget }, spent, spentTs }: Queue, ts: 
   }));
 }
 
-/** How many reserves fit into what is left. */
+/** How many reserves fit into what is left. Never infinite, because only tasks without any limit come ahead of need. */
 const startsIn = ({ limit, reserve, spent }: Account): number =>
-  reserve > 0 ? Math.floor((limit - spent) / reserve) : spent < limit ? Infinity : 0;
+  reserve > 0 ? Math.floor((limit - spent) / reserve) : spent < limit ? Number.MAX_SAFE_INTEGER : 0;
 
 export const periodEndTs = ({ perMs }: Budget, ts: number): number | undefined => perMs && (Math.floor(ts / perMs) + 1) * perMs;
 

@@ -264,6 +264,27 @@ describe('node: new tasks at the leader', () => {
     expect(log.task(t1).via).to.equal('n2');
   });
 
+  it('wait for the log behind one with a key, which may be more urgent', () => {
+    const log = new Log();
+    log.must(registration({ concurrency: 1 }));
+    const duties = new LeaderDuties(dutiesParts());
+    duties.begin(log.state, 0);
+    const claim = { agent: a1, generation: 1, slots: 1, types: undefined, waitMs: 1000, applied: log.index } as const;
+    duties.answer({ kind: 'claim', ...claim }, nodeId('n2'), 1, log.state, 0, () => {});
+    const commands = [submission({ task: t1 }), submission({ task: t2, priority: 9, options: { key: 'k' } })];
+    const later = submission({ task: t3 });
+    const proposed: Command[] = [];
+    const propose = (command: Command): number => log.index + 3 + proposed.push(command);
+
+    duties.onProposed([{ index: log.index + 2, ts: log.ts, commands }], log.state, 0, propose);
+    duties.onProposed([{ index: log.index + 3, ts: log.ts, commands: [later] }], log.state, 0, propose);
+    for (const command of [...commands, later]) log.must(command);
+    duties.schedule(log.state, log.ts, 0, propose);
+    for (const command of proposed) log.must(command);
+
+    expect([t1, t2, t3].map((task) => log.task(task).state)).to.deep.equal(['pending', 'assigned', 'pending']);
+  });
+
   it('leave the claims of an agent alone if they are repeated after it got them', () => {
     const log = new Log();
     log.must(registration({ concurrency: 2 }));
