@@ -19,12 +19,13 @@ const checksumOf = (code: Uint8Array, sourceSum: number): Buffer => Buffer.from(
 
 /**
  * Compiles a script, with V8's code cache in a file beside it. Who can write that file can also change the script.
- * V8 compares only the source's length and may crash on damaged code, so a checksum covers both.
+ * V8 compares only the source's length and may crash on damaged code, so a checksum covers both, and the path,
+ * which the code has in its stack traces.
  */
 export function cachedScript(url: URL): CachedScript {
   const source = readFileSync(url);
   const path = `${fileURLToPath(url)}.${cachedDataVersionTag()}.cache`;
-  const sourceSum = crc32(source);
+  const sourceSum = crc32(source, crc32(url.href));
   const cachedData = readCache(path, sourceSum);
   // Node.js keeps a large Latin-1 text outside of the heap.
   const script = new Script(source.toString(isAscii(source) ? 'latin1' : 'utf8'), {

@@ -332,7 +332,7 @@ export interface ClaimedTask {
   readonly deadlineMs?: number | undefined;
   /**
    * The agent should begin the task in the log (`heartbeat`) before it works on it, so that the attempt counts whatever
-   * happens. It is the last one, or an agent was lost with the task, without an attempt.
+   * happens. It is the last one, a budget pays for it, or an agent was lost with the task, without an attempt.
    */
   readonly mustBegin?: boolean | undefined;
   /** Absent for the queue `default`. */

@@ -324,7 +324,7 @@ export class MemoryCluster implements Surroundings {
         return ids.flatMap((id) => {
           const task = this.state.tasks.get(id);
           if (task?.state !== 'assigned') return [];
-          return { ...claimed(task, 0, this.state.tasks), deadlineMs: 1234 };
+          return { ...claimed(task, 0, this.state), deadlineMs: 1234 };
         });
       }
       await new Promise<void>((resolve) => this.after(10, resolve));

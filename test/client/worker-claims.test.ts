@@ -75,6 +75,20 @@ describe('client: claims of a worker', () => {
     await cluster.outcome(running.drain());
   });
 
+  it('begins a task with a budget in the log first, so that a crash costs its reserve', async () => {
+    const patch = JSON.stringify({ budget: { units: { usd: { limit: 10, reserve: 1 } } } });
+    cluster.apply({ op: 'PutQueue', queue: 'default', patch, paused: undefined, who: undefined, reason: undefined });
+    const states: unknown[] = [];
+    const running = worker({}).onTask('t', async ({ id }) => void states.push(cluster.state.tasks.get(taskId(id))?.state));
+    await cluster.outcome(running.start());
+
+    await cluster.outcome(client.tasks.submit({ type: 't' }));
+    await cluster.run(100);
+
+    expect(states).to.deep.equal(['running']);
+    await cluster.outcome(running.drain());
+  });
+
   it('reports each result as it was when its handler returned', async () => {
     const reused = { n: -1 };
     const running = worker({ concurrency: 1 }).onTask('t', async ({ payload }) => {

@@ -29,8 +29,9 @@ type Figures = z.infer<typeof figuresSchema>;
 /** A value is undefined if there is nothing to compute it from. */
 type Column<T> = readonly [name: string, valueOf: (item: T) => string | number | undefined];
 
+/** Without tasks that their agents have returned: quick workers do that with healthy ones. */
 const endsIn = ({ ends }: Figures, wanted: string): number =>
-  ends.reduce((sum, { state, count }) => sum + (state === wanted ? count : 0), 0);
+  ends.reduce((sum, { state, reason, count }) => sum + (state === wanted && (state !== 'pending' || reason !== 'released') ? count : 0), 0);
 const quantile = (of: 'waited' | 'ran', field: 'p50Ms' | 'p99Ms') => (figures: Figures) =>
   figures[of].count === 0 ? undefined : figures[of][field];
 

@@ -307,7 +307,7 @@ async function take(node: NodeService, by: string | undefined, wanted: Omit<Comm
   const { index } = resultOf(await node.submit({ op: 'TakeTask', ...wanted }, { by }));
   const { tasks } = node.state();
   const task = tasks.get(wanted.task);
-  return task === undefined || indexOfFence(task.fence) !== index ? [] : [node.traced(handedOf(task, node.logTs(), tasks))];
+  return task === undefined || indexOfFence(task.fence) !== index ? [] : [node.traced(handedOf(task, node.logTs(), node.state()))];
 }
 
 /**

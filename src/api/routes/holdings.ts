@@ -83,7 +83,7 @@ export const holdingsRoute = (node: NodeService, startMs = performance.now()): R
       // A task that its node has yet to deliver may still go back to the queue.
       const held = [...tasks.assignedTo(agent.id)].filter(({ via }) => via === undefined);
       const page = pageByName(held, (task) => task.id, { limit: maxItems, cursor: from });
-      const handedOf = (task: Task) => claimed(task, node.logTs(), tasks);
+      const handedOf = (task: Task) => claimed(task, node.logTs(), node.state());
       const items = fitting(page.items, (task) => handedWeight(handedOf(task))).map((task) => ({
         ...handedView(node.traced(handedOf(task))),
         title: task.extras?.title,

@@ -4,9 +4,9 @@ import type { AgentId, LogIndex, TaskId } from '../../core/ids.ts';
 import { parsedBytesOf } from '../../core/json-text.ts';
 import { SortedList } from '../../registry/sorted-list.ts';
 import type { StateEvent } from '../../tasks/events.ts';
-import type { TaskTable } from '../../tasks/task-table.ts';
 import { defaultQueue, type Task, type TaskState, wasLost } from '../../tasks/task.ts';
 import { maxConcurrency, maxTags } from '../../state/bounds.ts';
+import type { ClusterState } from '../../state/state.ts';
 import type { Context } from '../context.ts';
 import type { Deliveries } from './deliveries.ts';
 import type { Questions } from './questions.ts';
@@ -32,7 +32,7 @@ export interface HandedTask {
   readonly deadlineMs: number | undefined;
   /**
    * The agent should begin it in the log before it works on it. Otherwise a task that crashes its agents at once would
-   * be tried again, although this was its last attempt, or again and again.
+   * be tried again, although this was its last attempt, or again and again. Or it would cost its budget nothing.
    */
   readonly mustBegin: boolean;
   /** Absent for the queue `default`. */
@@ -336,7 +336,7 @@ export class Claims {
         if (task.generation !== generation || !this.#deliveries.isOpen(task)) continue;
         if (types !== undefined && !types.includes(task.type)) continue;
         tasks.push(task);
-        const each = claimed(task, this.#ts, this.#context.applier.state.tasks);
+        const each = claimed(task, this.#ts, this.#context.applier.state);
         handed.push(each);
         const length = handedLength(each);
         scales.textLeft -= length;
@@ -399,7 +399,7 @@ type Registration = Pick<ClaimRequest, 'agent' | 'generation'>;
 
 const nameOf = ({ agent, generation }: Registration): string => `${generation} ${agent}`;
 
-export function claimed(task: Task, ts: number, tasks: Pick<TaskTable, 'get'>): HandedTask {
+export function claimed(task: Task, ts: number, { tasks, queues }: Pick<ClusterState, 'tasks' | 'queues'>): HandedTask {
   const handed = {
     taskId: task.id,
     type: task.type,
@@ -408,7 +408,7 @@ export function claimed(task: Task, ts: number, tasks: Pick<TaskTable, 'get'>): 
     fence: task.fence,
     leaseMs: task.leaseMs,
     deadlineMs: task.deadlineTs === undefined ? undefined : Math.max(0, task.deadlineTs - ts),
-    mustBegin: wasLost(task) || task.attempt === task.maxAttempts,
+    mustBegin: wasLost(task) || task.attempt === task.maxAttempts || queues.get(task.queue)?.settings.budget !== undefined,
   };
   if (task.queue !== defaultQueue) Object.assign(handed, { queue: task.queue });
   if (task.extras === undefined) return handed;
