@@ -228,6 +228,9 @@ describe('end to end: a node that joins a guarded cluster without policies', fun
   it("waits for people's ballots if no policy decides; the leader at that time makes the change", async () => {
     const up = await DevCluster.up(4);
     cluster = up;
+    // A founder that starts late causes a renewal, which is a vote on the members too.
+    for (const endpoint of up.endpoints)
+      await until('a founder to vote', async () => (await json(`${endpoint}/v1/status`))?.['mayVote'] === true || undefined);
     const first = await up.leader();
     const others = up.endpoints.filter((_, node) => node !== first - 1);
     const newcomer = await up.join('node-5', others[0] ?? '');
@@ -235,8 +238,9 @@ describe('end to end: a node that joins a guarded cluster without policies', fun
       const ids = new Set<string>();
       for (const endpoint of others) {
         const { items = [] } = ((await json(`${endpoint}/v1/votes`)) ?? {}) as { items?: Vote[] };
-        if (items.length !== 1) return undefined;
-        for (const { id, kind, state } of items) if (kind === 'membership' && state === 'open') ids.add(id);
+        const [vote, ...more] = items.filter(({ kind, state }) => kind === 'membership' && state === 'open');
+        if (vote === undefined || more.length > 0) return undefined;
+        ids.add(vote.id);
       }
       return ids.size === 1 ? [...ids][0] : undefined;
     });
