@@ -238,8 +238,7 @@ export class TaskRunner {
     for (const held of taken) {
       // The first renewal begins the attempt, so that has to wait for a handler (`#occupy`).
       if (isReceived) this.#extend(held, sentMs, held.task.leaseMs);
-      // If an agent was lost with the task before, or this is the last attempt, it has to begin in the log first.
-      // Otherwise a task that crashes its agents at once would come back.
+      // Some tasks have to begin in the log first, so that a crash counts (`mustBegin`).
       void this.#hold(held, isReceived && held.task.mustBegin === false);
     }
   }
@@ -339,8 +338,9 @@ export class TaskRunner {
 
   async #report(held: Held, outcome: Outcome): Promise<void> {
     const { tasks } = this.#parts.client;
-    const { givenUp, usage } = held;
-    const { taskId, fence } = held.task;
+    const { taskId, fence, mustBegin } = held.task;
+    // The log may have a task as running that no handler has begun. Without a report it would cost its reserve.
+    const [givenUp, usage] = [held.givenUp, mustBegin === true && !held.isBegun ? {} : held.usage];
     const tell = (call: () => Promise<unknown>) => this.#tell(call, held);
     const fail = (error: string, isRetryable: boolean) => tell(() => tasks.fail(taskId, fence, error, isRetryable, { usage }));
     if (givenUp === 'lost' && outcome !== nothing) return undefined;

@@ -75,6 +75,30 @@ describe('client: claims of a worker', () => {
     await cluster.outcome(running.drain());
   });
 
+  it('spends no reserve on a task that it returns between its start in the log and its handler', async () => {
+    const patch = JSON.stringify({ budget: { units: { usd: { limit: 1, reserve: 1 } } } });
+    cluster.apply({ op: 'PutQueue', queue: 'default', patch, paused: undefined, who: undefined, reason: undefined });
+    const leaving = worker({}).onTask('t', timed);
+    const heartbeat = client.tasks.heartbeat.bind(client.tasks);
+    client.tasks.heartbeat = async (...args) => {
+      client.tasks.heartbeat = heartbeat;
+      const answer = await heartbeat(...args);
+      void leaving.drain({ deadlineMs: 0 });
+      await new Promise<void>((resolve) => cluster.after(20, resolve));
+      return answer;
+    };
+    await cluster.outcome(leaving.start());
+    await cluster.outcome(client.tasks.submit({ id: 'a', type: 't' }));
+    await cluster.run(2000);
+
+    const next = worker({ id: 'next' }).onTask('t', timed);
+    await cluster.outcome(next.start());
+    await cluster.run(2000);
+
+    expect(cluster.state.tasks.get(taskId('a'))).to.include({ state: 'succeeded', agent: 'next' });
+    await cluster.outcome(next.drain());
+  });
+
   it('begins a task with a budget in the log first, so that a crash costs its reserve', async () => {
     const patch = JSON.stringify({ budget: { units: { usd: { limit: 10, reserve: 1 } } } });
     cluster.apply({ op: 'PutQueue', queue: 'default', patch, paused: undefined, who: undefined, reason: undefined });
