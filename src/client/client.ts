@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events';
 import type { Cell } from '../core/cell.ts';
 import { QuorateError } from '../core/errors.ts';
 import type { TaskId } from '../core/ids.ts';
+import { merged } from '../core/merged.ts';
 import type { Command } from '../state/commands.ts';
 import type { CommandResult } from '../state/results.ts';
 import { keyConflict } from '../state/submission.ts';
@@ -48,6 +49,7 @@ import type {
   HeartbeatAnswer,
   ReadOptions,
   RegisteredOptions,
+  ReleaseOptions,
   ReportOptions,
   SubmitTaskOptions,
   SubmittedTask,
@@ -182,7 +184,7 @@ export class QuorateClient {
     fail: (id: string, fence: number, error: string, retryable: boolean, options: ReportOptions = {}): Promise<TaskAnswer> =>
       this.#change(id, (task) => ({ op: 'FailTask', task, fence, error: error.slice(0, maxErrorLength), retryable }), options),
     /** Returns the task to the queue without counting the attempt; only the first few returns are free. */
-    release: (id: string, fence: number, { to, ...options }: ReportOptions & { readonly to?: string } = {}): Promise<TaskAnswer> =>
+    release: (id: string, fence: number, { to, ...options }: ReleaseOptions = {}): Promise<TaskAnswer> =>
       this.#change(id, (task) => ({ op: 'ReleaseTask', task, fence, to }), options),
     /**
      * Says that these tasks have arrived, so that they stay with the agent if its connection breaks. Renews their
@@ -363,11 +365,13 @@ export class QuorateClient {
     });
   }
 
-  async #change(id: string, commandOf: (task: TaskId) => Command, options: ReportOptions): Promise<TaskAnswer> {
-    const [command, { usage }] = [commandOf(taskNamed(id)), options];
-    const isReport = usage !== undefined && (command.op === 'CompleteTask' || command.op === 'FailTask' || command.op === 'ReleaseTask');
-    if (isReport) checkUsage(usage);
-    const { index, value } = await (isReport ? this.#write({ ...command, usage }, options, command) : this.#write(command, options));
+  async #change(id: string, commandOf: (task: TaskId) => Command, options: ReleaseOptions): Promise<TaskAnswer> {
+    const [command, { usage, begun }] = [commandOf(taskNamed(id)), options];
+    const isReport = command.op === 'CompleteTask' || command.op === 'FailTask' || command.op === 'ReleaseTask';
+    if (isReport && usage !== undefined) checkUsage(usage);
+    const later =
+      isReport && (usage !== undefined || begun === false) && merged(command, { usage, begun: begun === false ? begun : undefined });
+    const { index, value } = await (later ? this.#write(later, options, command) : this.#write(command, options));
     return { id, state: ofKind(value, 'task').state, index };
   }
 

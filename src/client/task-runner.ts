@@ -247,7 +247,7 @@ export class TaskRunner {
     const outcome = await this.#handle(held, mayBegin);
     held.isUnconfirmed = outcome !== nothing && held.givenUp === undefined;
     try {
-      await this.#report(held, outcome);
+      await this.#report(held, outcome, !mayBegin && !held.isBegun);
     } catch (error) {
       // If no handler has begun, nothing is lost: the cluster has taken the task back, or will.
       if (outcome !== nothing) this.#parts.onError(reportError(held, error));
@@ -336,11 +336,11 @@ export class TaskRunner {
     }
   }
 
-  async #report(held: Held, outcome: Outcome): Promise<void> {
+  /** `isUntouched`: the log may have the task as running, but no handler has begun. So it must cost nothing. */
+  async #report(held: Held, outcome: Outcome, isUntouched = false): Promise<void> {
     const { tasks } = this.#parts.client;
-    const { taskId, fence, mustBegin } = held.task;
-    // The log may have a task as running that no handler has begun. Without a report it would cost its reserve.
-    const [givenUp, usage] = [held.givenUp, mustBegin === true && !held.isBegun ? {} : held.usage];
+    const { taskId, fence } = held.task;
+    const [givenUp, usage] = [held.givenUp, isUntouched ? {} : held.usage];
     const tell = (call: () => Promise<unknown>) => this.#tell(call, held);
     const fail = (error: string, isRetryable: boolean) => tell(() => tasks.fail(taskId, fence, error, isRetryable, { usage }));
     if (givenUp === 'lost' && outcome !== nothing) return undefined;
@@ -350,7 +350,7 @@ export class TaskRunner {
       await tasks.heartbeat(taskId, fence, progress, { note, output, timeoutMs: progressMs }).catch(() => {});
     }
     // The cluster may still hold a lost task for this worker. If no handler has begun, the attempt must not count.
-    if (givenUp === 'lost' || givenUp === 'released') return await tell(() => tasks.release(taskId, fence, { usage }));
+    if (givenUp === 'lost' || givenUp === 'released') return await tell(() => tasks.release(taskId, fence, { usage, begun: !isUntouched }));
     if (givenUp === 'cancelled') return await fail('cancelled', false);
     if (!outcome.ok) return await fail(outcome.error, outcome.isRetryable);
     try {

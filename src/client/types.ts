@@ -133,6 +133,13 @@ export interface ReportOptions extends WriteOptions {
   readonly usage?: Usage | undefined;
 }
 
+export interface ReleaseOptions extends ReportOptions {
+  /** A capability that the next agent must have, or `agent:NAME` for one agent. */
+  readonly to?: string;
+  /** False if the agent has not touched the task, although it has renewed its lease. */
+  readonly begun?: boolean;
+}
+
 export interface DrainOptions extends RegisteredOptions {
   /** After this time, the tasks that the agent still holds go to others, without an attempt. */
   readonly withinMs?: number | undefined;

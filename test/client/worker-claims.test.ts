@@ -99,6 +99,23 @@ describe('client: claims of a worker', () => {
     await cluster.outcome(next.drain());
   });
 
+  it('counts it as one return if the answers to the start of a task are lost', async () => {
+    const running = worker({}).onTask('t', timed);
+    const heartbeat = client.tasks.heartbeat.bind(client.tasks);
+    client.tasks.heartbeat = async (...args) => {
+      const answer = await heartbeat(...args);
+      if (cluster.state.tasks.get(taskId('a'))?.releases === 0) throw new QuorateError(failure('unavailable', 'the answer is lost'));
+      return answer;
+    };
+    await cluster.outcome(running.start());
+
+    await cluster.outcome(client.tasks.submit({ id: 'a', type: 't', maxAttempts: 1, leaseMs: 1000 }));
+    await cluster.run(5000);
+
+    expect(cluster.state.tasks.get(taskId('a'))).to.include({ state: 'succeeded', releases: 1 });
+    await cluster.outcome(running.drain());
+  });
+
   it('begins a task with a budget in the log first, so that a crash costs its reserve', async () => {
     const patch = JSON.stringify({ budget: { units: { usd: { limit: 10, reserve: 1 } } } });
     cluster.apply({ op: 'PutQueue', queue: 'default', patch, paused: undefined, who: undefined, reason: undefined });
