@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
+import { Chain } from '../core/chain.ts';
 import type { Clock } from '../core/clock.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { systemClock } from '../core/system-time.ts';
@@ -60,8 +61,8 @@ interface OpenResponse {
 
 /** The open requests. Limits the memory of their bodies and responses, and aborts them when the node stops. */
 export class OpenRequests {
-  readonly #waits = new Set<Cutoff>();
-  readonly #writes = new Set<Cutoff>();
+  readonly #waits = new Chain<Cutoff>();
+  readonly #writes = new Chain<Cutoff>();
   /** Keyed by the client's token, or by its address if it has none. */
   readonly #room: Room<string>;
   /** Responses that have their room. */
@@ -187,9 +188,9 @@ export class OpenRequests {
     if (response.destroyed || (isWait && this.#isStopping)) cutoff.abort(stopping);
     if (response.destroyed) return cutoff;
     const open = isWait ? this.#waits : this.#writes;
-    open.add(cutoff);
+    const link = open.add(cutoff);
     response.once('close', () => {
-      open.delete(cutoff);
+      open.delete(link);
       if (!response.writableFinished) cutoff.abort();
     });
     return cutoff;

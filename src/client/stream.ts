@@ -4,6 +4,7 @@ import type { Command } from '../state/commands.ts';
 import { encodeStreamRequest, type StreamReply, type StreamRequest } from '../wire/stream.ts';
 import { farMs, scoutMs, Scouts } from './scouts.ts';
 import { ClientSession, encoded, mayPass, type PendingWrite, type SessionReply, type WriteDone } from './session.ts';
+import { SharedTimer } from './shared-timer.ts';
 import { replyOf, StreamConnection } from './stream-connection.ts';
 import type { Surroundings } from './surroundings.ts';
 import { checkSignal, limit, type Limits } from './timers.ts';
@@ -81,6 +82,7 @@ export class ClientStream {
   #endpoints: readonly string[];
   readonly #hooks: CellHooks;
   readonly #surroundings: Surroundings;
+  readonly #timer: SharedTimer;
   readonly #token: string | undefined;
   readonly #session: ClientSession;
   readonly #scouts: Scouts;
@@ -122,6 +124,7 @@ export class ClientStream {
     this.#hooks = hooks;
     this.#endpoints = endpoints;
     this.#surroundings = surroundings;
+    this.#timer = new SharedTimer(surroundings);
     this.#token = token;
     this.#scouts = new Scouts(surroundings, (endpoint) => this.#open(endpoint));
     this.#session = new ClientSession({
@@ -144,7 +147,7 @@ export class ClientStream {
     }
     this.#connect();
     let write: PendingWrite | undefined;
-    const end = limit(this.#surroundings, limits, (why) => {
+    const end = limit(this.#timer, limits, (why) => {
       this.#isDoubted = true;
       if (write !== undefined) this.#session.giveUp(write, why, why.code === 'timeout' ? this.#unreached(why) : unsent);
     });
@@ -178,7 +181,7 @@ export class ClientStream {
       }
       checkSignal(limits.signal);
       const id = this.#ask(kind, args, settle);
-      end = limit(this.#surroundings, limits, (why) => this.#giveUp(id, why));
+      end = limit(this.#timer, limits, (why) => this.#giveUp(id, why));
     });
   }
 
@@ -215,6 +218,7 @@ export class ClientStream {
   close(why?: Failure): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#timer.stop();
     this.#cancelConnect?.();
     this.#endWatch();
     this.#scouts.stop();

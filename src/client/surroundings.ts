@@ -3,7 +3,7 @@ import { uptime } from 'node:os';
 import { WebSocket } from 'ws';
 import type { Timers } from '../core/clock.ts';
 import type { StreamSocket } from '../wire/stream.ts';
-import { systemTimers } from '../core/system-time.ts';
+import { systemClock, systemTimers } from '../core/system-time.ts';
 import type { TaskHandler } from './handler.ts';
 import { type HttpAnswer, type HttpInit, secureFetch } from './secure-fetch.ts';
 import type { ClientTls } from './types.ts';
@@ -76,7 +76,7 @@ export const realSurroundings: Surroundings = {
   connect: (url, headers) => new WebSocket(url, { ...socketOptions, headers }),
   fetch: (url, init) => fetch(url, init),
   now: sleeplessClock(
-    () => performance.now(),
+    () => systemClock.monotonicMs(),
     () => Date.now(),
     () => 1000 * uptime(),
   ),

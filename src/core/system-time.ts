@@ -1,5 +1,8 @@
 import type { Clock, Timers } from './clock.ts';
 
+/** The global is a getter, which takes as long as reading the clock. */
+const { performance } = globalThis;
+
 /** The longest delay of `setTimeout`, 24 days. Longer ones would fire at once. */
 const maxTimerMs = 2 ** 31 - 1;
 
