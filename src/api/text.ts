@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { failure, type Failure } from '../core/errors.ts';
-import { checkJsonText } from '../core/json-text.ts';
+import { checkJsonText, endOfString } from '../core/json-text.ts';
 import type { Command, CommandOf } from '../state/commands.ts';
 import { isReachableKey, maxNameLength } from '../state/bounds.ts';
 import { changeRule, isOneChange } from '../state/commands/transact-keys.ts';
@@ -35,11 +35,9 @@ export function shownJson(text: string): unknown {
 function lostNumber(text: string): string | undefined {
   if (!/\d{16}|\de/i.test(text)) return undefined;
   const number = /[-+.\de]+/iy;
-  let isText = false;
   for (let at = 0; at < text.length; at++) {
     const code = text.charCodeAt(at);
-    if (code === 0x22) isText = !isText;
-    else if (isText) at += code === 0x5c ? 1 : 0;
+    if (code === 0x22) at = endOfString(text, at);
     else if (code >= 0x30 && code <= 0x39) {
       number.lastIndex = at;
       const digits = number.exec(text)?.[0] ?? '';

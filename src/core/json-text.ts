@@ -20,12 +20,21 @@ export function checkJsonText(text: string): void {
     throw new SyntaxError('a string in it has half of a surrogate pair');
 }
 
+/** The position of the quote that ends the string which begins at `start`, or else the end of the text. */
+export function endOfString(text: string, start: number): number {
+  for (let at = text.indexOf('"', start + 1); at >= 0; at = text.indexOf('"', at + 1)) {
+    let backslashes = 0;
+    while (text.charCodeAt(at - backslashes - 1) === 0x5c) backslashes++;
+    if (backslashes % 2 === 0) return at;
+  }
+  return text.length;
+}
+
 function depthOf(text: string): number {
-  let [depth, deepest, isText] = [0, 0, false];
+  let [depth, deepest] = [0, 0];
   for (let at = 0; at < text.length; at++) {
     const code = text.charCodeAt(at);
-    if (code === 0x22) isText = !isText;
-    else if (isText) at += code === 0x5c ? 1 : 0;
+    if (code === 0x22) at = endOfString(text, at);
     else if (code === 0x5b || code === 0x7b) deepest = Math.max(deepest, ++depth);
     else if (code === 0x5d || code === 0x7d) depth--;
   }
@@ -43,14 +52,13 @@ const [listBytes, itemBytes, fieldBytes, numberedBytes] = [64, 16, 128, 300];
  * time to parse and serialize it grows likewise.
  */
 export function parsedBytesOf(text: string): number {
-  let [bytes, isText, first] = [0, false, 0];
+  let [bytes, first] = [0, 0];
   for (let at = 0; at < text.length; at++) {
     const code = text.charCodeAt(at);
     if (code === 0x22) {
-      isText = !isText;
-      if (isText) first = text.charCodeAt(at + 1);
-    } else if (isText) at += code === 0x5c ? 1 : 0;
-    else if (code === 0x5b || code === 0x7b) bytes += listBytes;
+      first = text.charCodeAt(at + 1);
+      at = endOfString(text, at);
+    } else if (code === 0x5b || code === 0x7b) bytes += listBytes;
     else if (code === 0x2c) bytes += itemBytes;
     // An escape may stand for a digit.
     else if (code === 0x3a) bytes += fieldBytes + ((first >= 0x30 && first <= 0x39) || first === 0x5c ? numberedBytes : 0);

@@ -203,7 +203,8 @@ export const otherTextOf = (task: Pick<Task, 'requires' | 'extras' | 'error'>): 
 
 /** Appends a step to the history, and drops the oldest one if it is full. */
 export function extended(history: readonly HistoryItem[], item: HistoryItem): readonly HistoryItem[] {
-  return history.length < maxHistory ? [...history, item] : [...history.slice(history.length - maxHistory + 1), item];
+  // Not a spread, whose result takes room for 17 more items.
+  return (history.length < maxHistory ? history : history.slice(1 - maxHistory)).concat([item]);
 }
 
 export function historyItem(

@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { unreachable } from '../core/assert.ts';
+import { asBuffer } from '../core/bytes.ts';
 import { type Failure, failure, failureCode } from '../core/errors.ts';
 import { maxErrorLength, maxIdempotencyKeyLength, maxNameLength } from '../state/bounds.ts';
 import { isOfThisRelease, readCommand, type SessionCommand, writeCommand } from '../state/commands.ts';
@@ -7,7 +8,7 @@ import type { CommandResult, ResultValue } from '../state/results.ts';
 import { Flaw, name, optional, text, whole } from '../state/field.ts';
 import { taskStates } from '../tasks/task.ts';
 import { maxCommandBytes, maxCommandsPerEntry, maxCommandValues } from './limits.ts';
-import { countValues, pack, unpack, unshared } from './pack.ts';
+import { countValues, pack, unpackToKeep } from './pack.ts';
 import { FieldReader, taskNameIn } from './reader.ts';
 
 // A command is a msgpack array [session, seq, acked, idempotencyKey | null, number, ...fields]. If a token gave it,
@@ -16,8 +17,6 @@ import { FieldReader, taskNameIn } from './reader.ts';
 const ordinal = whole(0);
 const key = optional(text(0, maxIdempotencyKeyLength));
 const token = name();
-/** The state may keep one text of a command. With it, it keeps at most so many bytes of the others. */
-const maxSharedBytes = 128;
 
 export function encodeSessionCommand({ session, seq, acked, idempotencyKey, by, command }: SessionCommand): Uint8Array {
   const given = idempotencyKey ?? null;
@@ -27,8 +26,7 @@ export function encodeSessionCommand({ session, seq, acked, idempotencyKey, by, 
 /** Decodes an untrusted command, from `start` to `end`. `hasChecksum` adds that, if it has a session. */
 export function decodeSessionCommand(bytes: Uint8Array, start = 0, end = bytes.length, hasChecksum = false): SessionCommand | Flaw {
   if (end - start > maxCommandBytes) return new Flaw(`the command has ${end - start} bytes; the limit is ${maxCommandBytes}`);
-  const unpacked = unpack(bytes, start, end, (count) => count <= maxCommandValues);
-  const values = end - start > maxSharedBytes ? unshared(unpacked) : unpacked;
+  const values = unpackToKeep(bytes, start, end, maxCommandValues);
   if (!Array.isArray(values)) return new Flaw('the command is not a msgpack array');
   // Read one by one for speed: every node does this for every command.
   const session = ordinal.read(values, 0);
@@ -113,8 +111,7 @@ export function decodeEntry(data: Uint8Array, known: readonly SessionCommand[] =
   const ts = view.getFloat64(0, true);
   const count = view.getUint32(8, true);
   if (!Number.isSafeInteger(ts) || ts < 0 || count > maxCommandsPerEntry) return undefined;
-  // One view for all commands, because msgpackr attaches data of its own to each view that it reads.
-  const bytes = data.subarray();
+  const bytes = asBuffer(data);
   const commands: (SessionCommand | Flaw)[] = [];
   let offset = batchHeaderBytes;
   for (let i = 0; i < count; i++) {
@@ -135,12 +132,11 @@ export function decodeEntry(data: Uint8Array, known: readonly SessionCommand[] =
  */
 export function laterCommandIn(data: Uint8Array): Flaw | undefined {
   const view = new DataView(data.buffer, data.byteOffset, data.byteLength);
-  const bytes = data.subarray();
   for (let at = batchHeaderBytes; at + 4 <= data.length; ) {
     const start = at + 4;
     at = start + view.getUint32(at, true);
     if (at > data.length) return undefined;
-    const command = isOrdinary(data, start) ? undefined : decodeSessionCommand(bytes, start, at);
+    const command = isOrdinary(data, start) ? undefined : decodeSessionCommand(data, start, at);
     if (command instanceof Flaw && command.isNewer) return command;
   }
   return undefined;

@@ -26,20 +26,14 @@ export function unpack(bytes: Uint8Array, start = 0, end = bytes.length, admits?
   }
 }
 
-/** V8 copies shorter slices, and msgpackr reads longer texts one by one. */
-const [minSliceLength, maxSliceLength] = [13, 255];
-
-/**
- * Replaces the texts in an unpacked value with copies. msgpackr returns slices of one text, and each of them keeps all
- * its 6 KB in memory.
- */
-export function unshared(value: unknown): unknown {
-  if (typeof value === 'string')
-    return value.length < minSliceLength || value.length > maxSliceLength ? value : [value.slice(0, 1), value.slice(1)].join('');
-  if (Array.isArray(value)) for (let at = 0; at < value.length; at++) value[at] = unshared(value[at]);
-  else if (typeof value === 'object' && value !== null && !ArrayBuffer.isView(value))
-    for (const [name, field] of Object.entries(value)) Reflect.set(value, name, unshared(field));
-  return value;
+/** Like `unpack`, for at most `most` values whose texts the state may keep. */
+export function unpackToKeep(bytes: Uint8Array, start: number, end: number, most = Infinity): unknown {
+  const values = valuesIn(bytes, start, end, most);
+  try {
+    return values === 0 || values > most ? undefined : readPlain(bytes, start);
+  } catch {
+    return undefined;
+  }
 }
 
 /**

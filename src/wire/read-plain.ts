@@ -1,47 +1,86 @@
+import { asBuffer } from '../core/bytes.ts';
 import { objectOf } from '../core/object-of.ts';
+
+/** Longer texts are faster by a call of Node.js, and V8 would keep them in pieces. */
+const maxJoinedLength = 12;
 
 /**
  * Reads one value of plain msgpack from `start` on. The caller has checked that it is whole and has no extensions.
  *
- * For machines on which msgpackr has no native part. Its JavaScript drops the byte order mark at the beginning of a
- * long text, as in files from Windows. So two nodes that read the same log would have different states.
- * Also for maps whose keys are numbers.
+ * msgpackr can't read all values. Its texts are slices, each of which keeps 6 KB in memory. Without its native part it
+ * drops the byte order mark of a long text, so nodes would differ. And it spends up to 40 KB on a map with numbers as
+ * keys.
  *
  * @throws TypeError if a map has a list, a map or bytes as key.
  */
-export function readPlain(bytes: Uint8Array, start: number): unknown {
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  let at = start;
-  /** Moves on, and returns where it was. */
-  const pass = (size: number): number => (at += size) - size;
-  const uint = (size: number): number => (size === 8 ? uint(4) * 2 ** 32 + uint(4) : buffer.readUIntBE(pass(size), size));
-  const int = (size: number): number => (size === 8 ? int(4) * 2 ** 32 + uint(4) : buffer.readIntBE(pass(size), size));
-  const text = (length: number): string => buffer.toString('utf8', pass(length), at);
-  const list = (length: number): unknown[] => Array.from({ length }, () => read());
-  const map = (length: number): object => objectOf(Array.from({ length }, () => [keyOf(read()), read()]));
-  const read = (): unknown => {
-    const first = uint(1);
+export const readPlain = (bytes: Uint8Array, start: number): unknown => new PlainReader(bytes, start).read();
+
+class PlainReader {
+  readonly #bytes: Buffer;
+  #at: number;
+
+  constructor(bytes: Uint8Array, start: number) {
+    this.#bytes = asBuffer(bytes);
+    this.#at = start;
+  }
+
+  read(): unknown {
+    const first = this.#bytes[this.#at++] ?? 0;
     if (first < 0x80) return first;
-    if (first < 0x90) return map(first - 0x80);
-    if (first < 0xa0) return list(first - 0x90);
-    if (first < 0xc0) return text(first - 0xa0);
+    if (first < 0x90) return this.#map(first - 0x80);
+    if (first < 0xa0) return this.#list(first - 0x90);
+    if (first < 0xc0) return this.#text(first - 0xa0);
     if (first === 0xc0) return null;
     if (first < 0xc4) return first === 0xc3;
-    if (first < 0xca) {
-      const length = uint(2 ** (first - 0xc4));
-      return bytes.subarray(pass(length), at);
-    }
-    if (first === 0xca) return buffer.readFloatBE(pass(4));
-    if (first === 0xcb) return buffer.readDoubleBE(pass(8));
-    if (first < 0xd0) return uint(2 ** (first - 0xcc));
-    if (first < 0xd4) return int(2 ** (first - 0xd0));
+    if (first < 0xca) return this.#bytes.subarray(this.#pass(this.#uint(1 << (first - 0xc4))), this.#at);
+    if (first === 0xca) return this.#bytes.readFloatBE(this.#pass(4));
+    if (first === 0xcb) return this.#bytes.readDoubleBE(this.#pass(8));
+    if (first < 0xd0) return this.#uint(1 << (first - 0xcc));
+    if (first < 0xd4) return this.#int(1 << (first - 0xd0));
     // `undefined`, with its type and a byte without meaning.
-    if (first === 0xd4) return void pass(2);
-    if (first < 0xdc) return text(uint(2 ** (first - 0xd9)));
-    if (first < 0xde) return list(uint(2 ** (first - 0xdb)));
-    return first < 0xe0 ? map(uint(2 ** (first - 0xdd))) : first - 0x100;
-  };
-  return read();
+    if (first === 0xd4) return void this.#pass(2);
+    if (first < 0xdc) return this.#text(this.#uint(1 << (first - 0xd9)));
+    if (first < 0xde) return this.#list(this.#uint(1 << (first - 0xdb)));
+    return first < 0xe0 ? this.#map(this.#uint(1 << (first - 0xdd))) : first - 0x100;
+  }
+
+  /** Moves on, and returns where it was. */
+  #pass(size: number): number {
+    return (this.#at += size) - size;
+  }
+
+  #uint(size: number): number {
+    if (size === 8) return this.#uint(4) * 2 ** 32 + this.#uint(4);
+    let value = 0;
+    for (let at = this.#pass(size); at < this.#at; at++) value = (value << 8) | (this.#bytes[at] ?? 0);
+    return value >>> 0;
+  }
+
+  #int(size: number): number {
+    return size === 8 ? this.#int(4) * 2 ** 32 + this.#uint(4) : this.#bytes.readIntBE(this.#pass(size), size);
+  }
+
+  #text(length: number): string {
+    const start = this.#pass(length);
+    let text = '';
+    for (let at = start; at < this.#at; at++) {
+      const code = this.#bytes[at] ?? 0;
+      if (length > maxJoinedLength || code >= 0x80) return this.#bytes.toString(undefined, start, this.#at);
+      text += String.fromCharCode(code);
+    }
+    return text;
+  }
+
+  #list(length: number): unknown[] {
+    // oxlint-disable-next-line unicorn/no-new-array -- A list that grows takes room for 17 items.
+    const items = new Array<unknown>(length);
+    for (let at = 0; at < length; at++) items[at] = this.read();
+    return items;
+  }
+
+  #map(length: number): object {
+    return objectOf(Array.from({ length }, () => [keyOf(this.read()), this.read()]));
+  }
 }
 
 /** The key as msgpackr gives it. */

@@ -1,6 +1,6 @@
-import { concatBytes } from '../core/bytes.ts';
+import { asBuffer } from '../core/bytes.ts';
 import type { SnapshotRecord } from '../state/snapshot/snapshot-fields.ts';
-import { pack, unpack, unshared } from './pack.ts';
+import { pack, unpackToKeep } from './pack.ts';
 
 /**
  * Packs a snapshot's records, in order, into chunks of about `chunkBytes`. A chunk holds whole records. Records are
@@ -10,15 +10,20 @@ export function* encodeSnapshot(records: Iterable<unknown>, chunkBytes: number):
   let parts: Uint8Array[] = [];
   let bytes = 0;
   const close = (): Uint8Array => {
-    const count = new Uint8Array(4);
-    new DataView(count.buffer).setUint32(0, parts.length, true);
-    return concatBytes([count, ...parts]);
+    const chunk = new Uint8Array(4 + bytes);
+    const view = new DataView(chunk.buffer);
+    view.setUint32(0, parts.length, true);
+    let offset = 4;
+    for (const part of parts) {
+      view.setUint32(offset, part.length, true);
+      chunk.set(part, offset + 4);
+      offset += 4 + part.length;
+    }
+    return chunk;
   };
   for (const record of records) {
     const packed = pack(record);
-    const header = new Uint8Array(4);
-    new DataView(header.buffer).setUint32(0, packed.length, true);
-    parts.push(concatBytes([header, packed]));
+    parts.push(packed);
     bytes += packed.length + 4;
     if (bytes >= chunkBytes) {
       yield close();
@@ -38,13 +43,14 @@ export function* encodeSnapshot(records: Iterable<unknown>, chunkBytes: number):
 export function* decodeSnapshot(chunks: Iterable<Uint8Array>): Generator<SnapshotRecord, void, undefined> {
   for (const chunk of chunks) {
     const view = new DataView(chunk.buffer, chunk.byteOffset, chunk.byteLength);
+    const bytes = asBuffer(chunk);
     const count = view.getUint32(0, true);
     let offset = 4;
     for (let i = 0; i < count; i++) {
       const length = view.getUint32(offset, true);
       offset += 4;
       if (offset + length > chunk.length) throw new RangeError('a snapshot record reaches beyond its chunk');
-      const record = unshared(unpack(chunk.subarray(offset, offset + length)));
+      const record = unpackToKeep(bytes, offset, offset + length);
       if (!isRecord(record)) throw new RangeError('a snapshot record is not a list');
       yield record;
       offset += length;

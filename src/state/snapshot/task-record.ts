@@ -50,13 +50,10 @@ export function writeTask(task: StoredTask): SnapshotRecord {
   ];
 }
 
-const writeStep = (step: StoredTask['history'][number]): SnapshotRecord => [
-  step.index,
-  step.state,
-  step.agent ?? null,
-  step.reason ?? null,
-  ...trimmed([step.by ?? null, step.note ?? null]),
-];
+function writeStep({ index, state, agent, reason, by, note }: StoredTask['history'][number]): SnapshotRecord {
+  const step = [index, state, agent ?? null, reason ?? null];
+  return by === undefined && note === undefined ? step : [...step, ...trimmed([by ?? null, note ?? null])];
+}
 
 function readStep(fields: RecordFields): StoredTask['history'][number] {
   const [index, state, who, reason] = [fields.number(), fields.taskState(), fields.maybe(asAgent), fields.maybe(asText)];
