@@ -42,7 +42,7 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   '@noble/hashes': ['src/state', 'src/tasks', 'sim', 'ui/sim'],
   '@hpke/': ['src/crypto'],
   '@noble/curves': ['src/crypto', 'ui/sim'],
-  fastify: ['src/api'],
+  fastify: ['src/api', 'tools'],
   '@fastify/': ['src/api'],
   zod: ['src/api', 'src/mcp', 'daemon', 'tools', 'ui'],
   preact: ['ui'],
@@ -54,7 +54,7 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   'smol-toml': ['daemon'],
   yaml: ['daemon'],
   'node:fs': ['src/storage', 'src/transport', 'src/api', 'src/client', 'src/node', 'daemon', 'sim', 'tools'],
-  'node:crypto': ['src/mcp', 'src/crypto', 'src/api', 'src/client', 'src/node', 'daemon', 'sim/testing'],
+  'node:crypto': ['src/mcp', 'src/crypto', 'src/api', 'src/client', 'src/node', 'daemon', 'sim/testing', 'tools'],
   'node:zlib': ['src/storage', 'src/wire', 'daemon'],
   'node:': [
     'src/mcp',

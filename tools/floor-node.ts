@@ -1,16 +1,16 @@
 import { once } from 'node:events';
 import { closeSync, constants, openSync, write, writeSync } from 'node:fs';
-import { createServer as createHttpServer } from 'node:http';
-import { connect, createServer, type Server } from 'node:net';
-import { frameSender, kinds, readFrames } from './floor-frames.ts';
+import { createServer, type Server } from 'node:net';
+import { callFrame, frameSender, kinds, readFrames } from './floor-frames.ts';
+import { nodeAlone, withPackages } from './floor-parts.ts';
 
 /**
  * One of three processes that do what a cluster needs at least for a call, and nothing else. The first serves clients.
  * It sends what they write to the other two, all write it to their disks, and it answers once two have. Before it
- * answers a read, it hears one of the others. Arguments: a file to write to, and for the first process the ports of the
- * others.
+ * answers a read, it hears one of the others. Arguments: `packages` or `node`, a file to write to, and for the first
+ * process the ports of the others.
  */
-const [, , file = '', ...followers] = process.argv;
+const [, , base, file = '', ...followers] = process.argv;
 const fileBytes = 64 * 1024 * 1024;
 
 const prepared = openSync(file, 'w');
@@ -27,6 +27,8 @@ function save(bytes: Buffer, done: () => void): void {
   });
   position += bytes.length;
 }
+
+const parts = base === 'packages' ? await withPackages(save, `${file}.db`) : nodeAlone(save);
 
 /** Runs what waits together, one group after the other. */
 class Groups<T> {
@@ -56,10 +58,10 @@ const ok = Buffer.alloc(1);
 
 /** The other two: each answers a frame once it is on its disk, and an empty one at once. */
 const serveFollower = (): Server =>
-  createServer({ noDelay: true }, (socket) => {
+  parts.listen((socket) => {
     const send = frameSender(socket);
     const saves = new Groups<Buffer>((group, done) =>
-      save(Buffer.concat(group), () => {
+      parts.save(group, () => {
         for (const _ of group) send(ok);
         done();
       }),
@@ -87,14 +89,14 @@ interface Service {
 
 function createService(): Service {
   const links = followers.map((port) => {
-    const link = connect({ port: Number(port), host: '127.0.0.1', noDelay: true });
+    const link = parts.connect(Number(port));
     /** Called with the next answers, in the order of the frames. */
     const [saved, heard]: [(() => void)[], (() => void)[]] = [[], []];
     readFrames(link, (answer) => (answer.length === 0 ? heard : saved).shift()?.());
     return { send: frameSender(link), saved, heard };
   });
   const writes = new Groups<Write>((group, done) => {
-    const bytes = Buffer.concat(group.map((each) => each.bytes));
+    const bytes = parts.entryOf(group.map((each) => each.bytes));
     let copies = 0;
     const onSaved = (): void => {
       if (++copies === 2) for (const each of group) each.done();
@@ -103,7 +105,7 @@ function createService(): Service {
       send(bytes);
       saved.push(onSaved);
     }
-    save(bytes, () => {
+    parts.save([bytes], () => {
       onSaved();
       done();
     });
@@ -161,7 +163,7 @@ const serveFrames = (service: Service): Server =>
       const answer = (): void => send(Buffer.of(kind));
       const key = content.toString('latin1', 2, 2 + length);
       if (kind === kinds.write) service.write(key, content, answer);
-      else if (kind === kinds.read) service.confirm(answer);
+      else if (kind === kinds.read) service.confirm(() => send(callFrame(kind, '', parts.read(key))));
       else if (kind === kinds.watch) service.watch(key, answer);
       else if (kind === kinds.job) service.addJob(key, content, answer);
       else if (kind === kinds.take) service.takeJob(key, (job) => send(Buffer.concat([Buffer.of(kind), job])));
@@ -169,20 +171,10 @@ const serveFrames = (service: Service): Server =>
     });
   });
 
-const serveHttp = (service: Service): Server =>
-  createHttpServer((request, response) => {
-    let text = '';
-    request.setEncoding('utf8');
-    request.on('data', (chunk: string) => (text += chunk));
-    request.on('end', () => {
-      const { value }: { readonly value?: unknown } = JSON.parse(text);
-      const key = request.url?.split('/').at(-1) ?? '';
-      service.write(key, Buffer.from(`${key} ${String(value)}`), () => {
-        const body = JSON.stringify({ version: position });
-        response.writeHead(200, { 'content-type': 'application/json', 'content-length': body.length }).end(body);
-      });
-    });
-  });
+const serveHttp = (service: Service): Promise<Server> =>
+  parts.serveHttp((key, value, answer) =>
+    service.write(key, callFrame(kinds.write, key, String(value)), () => answer({ version: position })),
+  );
 
 async function portOf(server: Server): Promise<number> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -194,6 +186,6 @@ if (followers.length === 0) {
   process.send?.({ port: await portOf(serveFollower()) });
 } else {
   const service = createService();
-  process.send?.({ port: await portOf(serveFrames(service)), httpPort: await portOf(serveHttp(service)) });
+  process.send?.({ port: await portOf(serveFrames(service)), httpPort: await portOf(await serveHttp(service)) });
 }
 process.on('disconnect', () => process.exit());

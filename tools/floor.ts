@@ -16,6 +16,7 @@ export interface FloorFlags {
   readonly outstanding?: readonly number[];
   readonly seconds: number;
   readonly valueBytes: number;
+  readonly packages: boolean;
 }
 
 export interface FloorFigures extends Figures {
@@ -30,12 +31,11 @@ interface Ports {
 }
 
 /**
- * The loads of `quorate bench kv` on three bare Node processes, which replicate and sync without Raft, state,
- * encryption and checks. No cluster of Node processes can be faster on this machine, so this shows what a change of
- * Quorate could still gain.
+ * The loads of `quorate bench kv` on three bare Node processes, which replicate and sync without Raft, sessions,
+ * limits and checks. This shows the most that a change of Quorate could still gain.
  */
 export async function benchFloor(flags: FloorFlags, interrupt: AbortSignal, report: (figures: FloorFigures) => void): Promise<void> {
-  await withBareNodes(interrupt, async (ports) => {
+  await withBareNodes(interrupt, flags.packages, async (ports) => {
     const target = bareTarget(ports);
     try {
       for (const load of flags.load) {
@@ -50,12 +50,16 @@ export async function benchFloor(flags: FloorFlags, interrupt: AbortSignal, repo
 }
 
 /** Calls `use` with the ports of the first of three bare processes. */
-export async function withBareNodes(interrupt: AbortSignal, use: (ports: Ports) => Promise<void>): Promise<void> {
+export async function withBareNodes(interrupt: AbortSignal, hasPackages: boolean, use: (ports: Ports) => Promise<void>): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), 'quorate-floor-'));
   const script = fileURLToPath(new URL('floor-node.js', import.meta.url));
   const nodes: ReturnType<typeof fork>[] = [];
   const start = async (...followers: readonly Ports[]): Promise<Ports> => {
-    const node = fork(script, [join(directory, String(nodes.length)), ...followers.map(({ port }) => String(port))]);
+    const node = fork(script, [
+      hasPackages ? 'packages' : 'node',
+      join(directory, String(nodes.length)),
+      ...followers.map(({ port }) => String(port)),
+    ]);
     nodes.push(node);
     const [ports]: Ports[] = await once(node, 'message', { signal: interrupt });
     if (ports === undefined) throw new Error('a process of the floor did not start');

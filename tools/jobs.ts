@@ -14,6 +14,7 @@ export interface JobsFlags {
   readonly besideBullmq: boolean;
   /** Also measure three bare processes, in turn. */
   readonly besideBare: boolean;
+  readonly packages: boolean;
 }
 
 export interface JobsFigures extends JobRate, Pick<JobLoad, 'slots' | 'load'> {
@@ -49,7 +50,8 @@ export async function benchJobs(
   const script = new URL('jobs-worker.js', import.meta.url);
   for (let round = 0; round < flags.rounds; round++) {
     await withOwnCluster(executable, 3, (endpoints) => measureAll('quorate', systemAt({ kind: 'quorate', endpoints })));
-    if (flags.besideBare) await withBareNodes(interrupt, ({ port }) => measureAll('bare', { address: port, open: openBareQueue, script }));
+    if (flags.besideBare)
+      await withBareNodes(interrupt, flags.packages, ({ port }) => measureAll('bare', { address: port, open: openBareQueue, script }));
     if (flags.besideBullmq) await withRedis(interrupt, (address) => measureAll('bullmq', systemAt(address)));
   }
 }

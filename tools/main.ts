@@ -76,6 +76,7 @@ function createTools(main: Context): Command {
     .option('--outstanding <list>', 'comma-separated numbers of calls in flight; by default those of the load', wholeNumbers(1, 65_536))
     .option('--seconds <n>', 'seconds for each measurement', wholeNumber(1, 3600), 3)
     .option('--value-bytes <n>', 'bytes of each value', wholeNumber(1, 65_536), 256)
+    .option('--packages', 'the bare processes use TLS, LevelDB and the other packages of a node', false)
     .action(async (flags: FloorFlags) => {
       const { benchFloor } = await import('./floor.ts');
       const json = isJson();
@@ -177,6 +178,7 @@ function addComparisons(bench: Command, context: Context, isJson: () => boolean)
     .option('--rounds <n>', 'how often all is measured', wholeNumber(1, 100), 3)
     .option('--beside-bullmq', 'also measure BullMQ on one Redis server, in turn', false)
     .option('--beside-bare', 'also measure three bare Node processes, in turn: the most that this machine allows', false)
+    .option('--packages', 'the bare processes use TLS, LevelDB and the other packages of a node', false)
     .action(async (flags: JobsFlags) => {
       const { benchJobs } = await import('./jobs.ts');
       await benchJobs(flags, context, (figures) => {
