@@ -27,6 +27,11 @@ const requestSchema = z.object({
   privateKey: z.string(),
 });
 
+interface PutFlags {
+  readonly genesis?: string;
+  readonly allowUnguarded?: boolean;
+}
+
 /** Longest wait of `secret get --wait`, unless --timeout is given. */
 const maxWaitMs = 60_000;
 const pathOf = (name: string): string => `/v1/secrets/${encodeURIComponent(name)}`;
@@ -41,7 +46,8 @@ export function addSecretCommands(program: Command, context: Context): void {
     .argument('<name>')
     .argument('<value>', '@file, or - for stdin')
     .option('--genesis <file>', "the cluster's genesis.json, which proves who the members are (default: that of the context in use)")
-    .action(async (name: string, source: string, flags: { readonly genesis?: string }, command: Command) => {
+    .option('--allow-unguarded', 'store it although the voters change without a vote, so that join tokens are enough to read it')
+    .action(async (name: string, source: string, flags: PutFlags, command: Command) => {
       if (source !== '-' && !source.startsWith('@'))
         throw usageError(
           'a value in an argument is visible to other users and stays in the history',
@@ -51,10 +57,9 @@ export function addSecretCommands(program: Command, context: Context): void {
       const genesis = flags.genesis ?? known;
       const value = await textOf(source, context);
       const trust = genesis === undefined ? {} : { genesis: await readText(genesis), nodes: settings.endpoints.map((url) => at(url)) };
-      const stored = await forPeople(putSecret(http, name, value, trust));
+      const stored = await forPeople(putSecret(http, name, value, { ...trust, allowUnguarded: flags.allowUnguarded }));
       if (genesis === undefined)
         printer.note('The node said who the members are. To check that, name a trusted genesis.json with --genesis');
-      if (await isUnguarded(http)) printer.note(`Warning: ${unguarded}`);
       printer.value(
         { name, ...stored },
         () => `${name} is stored at version ${stored.version}; ${stored.holders} members hold a share of its key`,

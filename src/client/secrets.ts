@@ -43,6 +43,8 @@ export interface MemberSource {
    * have left, and a change without a certificate counts only if most of them show it.
    */
   readonly nodes?: readonly Connection[];
+  /** Accepts a cluster whose voters change without a vote, in which join tokens are enough to read all secrets. */
+  readonly allowUnguarded?: boolean | undefined;
 }
 
 interface List<T> {
@@ -83,11 +85,16 @@ export async function putSecret(
 ): Promise<{ readonly version: number; readonly holders: number }> {
   if (Buffer.byteLength(value) > maxValueBytes)
     throw refused('too_large', `the value has ${Buffer.byteLength(value)} bytes; the limit is ${maxValueBytes}`);
-  const { cluster, members } = await membersOf(connection, source);
+  const { cluster, members, guarded } = await membersOf(connection, source);
   if (members.length < minMembers)
     throw refused(
       'byzantine_unavailable',
       `secrets are opened by a vote of at least ${minMembers} members; this cluster has ${members.length}`,
+    );
+  if (!guarded && source.allowUnguarded !== true)
+    throw refused(
+      'wrong_state',
+      'the voters of this cluster change without a vote, so join tokens are enough to read its secrets; found it with --guard-membership, or accept that with --allow-unguarded',
     );
   const { items: keys } = await ask<List<SealKeyRecord>>(connection, 'GET', '/v1/seal-keys');
   // One key each: with two keys, a dishonest member would get two shares.
@@ -114,6 +121,7 @@ export async function putSecret(
 interface Epoch {
   readonly cluster: string;
   readonly members: readonly string[];
+  readonly guarded: boolean;
 }
 
 /** The voting members: as the genesis proves, or else as the node says. */
@@ -134,7 +142,7 @@ async function membersOf(connection: Connection, { genesis, nodes = [connection]
   const newest = believed.toSorted((a, b) => b.epochs.length - a.epochs.length)[0]?.epochs.at(-1);
   if (newest === undefined)
     throw refused('bad_certificate', 'no node proves who the members are; check that the genesis is of this cluster');
-  return { cluster: founding.configuration.cluster, members: newest };
+  return { cluster: founding.configuration.cluster, members: newest, guarded: founding.guardMembership };
 }
 
 interface ShownChain {

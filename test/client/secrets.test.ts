@@ -46,10 +46,11 @@ async function put(
   said = ids,
   trusted: string | null = genesis,
   nodes: readonly Asked[] = [],
+  allowUnguarded = true,
 ): Promise<readonly string[] | string> {
   let stored: SealedValue | undefined;
   const answers: Readonly<Record<string, unknown>> = {
-    '/v1/epoch': { cluster: 'c', members: said, links: [] },
+    '/v1/epoch': { cluster: 'c', members: said, guarded: true, links: [] },
     '/v1/seal-keys': { items: keys },
     '/v1/secrets': { items: [] },
   };
@@ -61,7 +62,7 @@ async function put(
     },
   };
   try {
-    await putSecret(connection, 's', 'hush', { genesis: trusted ?? undefined, nodes: [connection, ...nodes] });
+    await putSecret(connection, 's', 'hush', { genesis: trusted ?? undefined, nodes: [connection, ...nodes], allowUnguarded });
   } catch (error) {
     if (error instanceof QuorateError) return error.code;
     throw error;
@@ -72,6 +73,12 @@ async function put(
 const keysOf = (some: readonly Member[]): Promise<SealKeyRecord[]> => Promise.all(some.map((one) => one.announce()));
 
 describe('client: storing a secret at a node that may lie', () => {
+  it('refuses a cluster whose voters change without a vote, whatever the node says', async () => {
+    const unguarded = JSON.stringify({ ...JSON.parse(genesis), votes: { guardMembership: false } });
+
+    expect(await put(await keysOf(members), ids, unguarded, [], false)).to.equal('wrong_state');
+  });
+
   it('deals one share to each member, also to one that has two keys', async () => {
     const keys = await keysOf(members);
     const second = await members[0]?.announce(2);
