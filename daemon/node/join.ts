@@ -1,7 +1,16 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { joinRequest, loadIdentity, pinOf, readJoinToken, writeDurably } from '../../src/index.ts';
+import {
+  isAnswerTo,
+  joinRequest,
+  type JoinToken,
+  loadIdentity,
+  pinOf,
+  readJoinToken,
+  type SignedRoster,
+  writeDurably,
+} from '../../src/index.ts';
 import type { ClientTls } from '../../src/client/types.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../cli/errors.ts';
@@ -12,7 +21,7 @@ import { cellRecords, writeCells } from './cells.ts';
 import { settingsOf } from './config.ts';
 import { createKey, parseGenesis, privateMode } from './genesis.ts';
 import { type NodeKeys, nodeToml, withGenesis } from './keys.ts';
-import { parseRoster, rosterFile, writeRoster } from './roster.ts';
+import { askRoster, parseRoster, rosterFile, signedRosterSchema, writeRoster } from './roster.ts';
 
 export interface JoinOptions {
   /** URL of the client port of a member. */
@@ -24,7 +33,7 @@ export interface JoinOptions {
 }
 
 /** Checked only roughly. The readers of the two files validate everything. */
-const joinedSchema = z.object({ genesis: z.unknown(), roster: z.unknown(), cells: cellRecords.optional() });
+const joinedSchema = signedRosterSchema.extend({ genesis: z.unknown(), cells: cellRecords.optional() });
 
 /** The file in its data directory with the genesis that a node has received from the cluster. */
 export const joinedGenesis = 'genesis.json';
@@ -53,11 +62,18 @@ export async function joinCluster(dataDir: string, { url, token, tls }: JoinOpti
   await makeDirectory(dataDir, privateMode);
   const { name, labels, role } = settings;
   const request = joinRequest(joinToken, await identity(join(dataDir, 'key')), { name, ...addresses, labels, role });
-  const { genesis, roster, cells } = joinedSchema.parse(await ask({ url, tls }, request, context.interrupt));
+  const { genesis, cells, ...told } = joinedSchema.parse(await ask({ url, tls }, request, context.interrupt));
   if (pinOf(genesis) !== joinToken.pin)
     throw new CliError(exitCodes.error, `${url} answered for another cluster than that of the token`, 'check the URL and the network');
   const genesisText = `${JSON.stringify(genesis, undefined, 2)}\n`;
-  parseGenesis(genesisText, `of ${url}`);
+  const founding = parseGenesis(genesisText, `of ${url}`);
+  const signed = { ...told, roster: parseRoster(told.roster, `of ${url}`) };
+  if (!isAnswerTo(founding.clusterId, request.tokenKey, signed) || signed.roster.members.every(({ nodeId }) => nodeId !== request.nodeId))
+    throw new CliError(exitCodes.error, `the answer of ${url} is not signed for this node`, 'check the URL and the network');
+  if (!(await isByVoter(signed, joinToken, (at) => askRoster(at, founding.clusterId, context.interrupt, tls))))
+    throw new CliError(exitCodes.error, `no voter that the token knows confirms the answer of ${url}`, tokenOutdated);
+  if (!joinToken.hadCells(founding, cells))
+    throw new CliError(exitCodes.error, `${url} names other voters of the other cells than the token does`, tokenOutdated);
   await writeDurably(join(dataDir, joinedGenesis), genesisText, 0o644);
   const toml = join(dataDir, 'node.toml');
   if (!(await isThere(toml))) await writeDurably(toml, nodeToml(keys), 0o644);
@@ -65,8 +81,22 @@ export async function joinCluster(dataDir: string, { url, token, tls }: JoinOpti
   else if (settings.genesis !== joinedGenesis) await writeDurably(toml, withGenesis(await readFile(toml, 'utf8'), joinedGenesis), 0o644);
   if (cells !== undefined) await writeCells(dataDir, cells);
   // Written last: it marks the directory as complete.
-  await writeRoster(join(dataDir, rosterFile), parseRoster(roster, `of ${url}`));
+  await writeRoster(join(dataDir, rosterFile), signed.roster);
   return true;
+}
+
+const tokenOutdated = 'if the voters have changed, start again with a new token of `quorate member token`; otherwise check the URL';
+
+/** True if the token knows the signer as a voter, or if a voter that it knows says so. */
+async function isByVoter(
+  { by, roster }: SignedRoster,
+  token: JoinToken,
+  askAt: (url: string) => Promise<SignedRoster | undefined>,
+): Promise<boolean> {
+  if (token.hadVoter(by)) return true;
+  const known = new Map(roster.members.filter(({ nodeId }) => token.hadVoter(nodeId)).map(({ nodeId, http }) => [nodeId, http]));
+  const answers = await Promise.all([...known.values()].map(askAt));
+  return answers.some((one) => one && token.hadVoter(one.by) && one.roster.members.some(({ nodeId, voter }) => voter && nodeId === by));
 }
 
 async function ask({ url, tls }: Omit<JoinOptions, 'token'>, body: unknown, signal: AbortSignal): Promise<unknown> {

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import type { Tls } from '../../src/api/client-port.ts';
 import { untilFirstFlaw } from '../../src/api/first-flaw.ts';
+import type { ClientTls } from '../../src/client/types.ts';
 import {
   isAnswerTo,
   LatestFile,
@@ -87,13 +88,21 @@ export class RosterKeeper {
 /** Far more than a roster or a standing takes. A program at a member's address may send without end. */
 const maxAnswerBytes = 4 * 1024 * 1024;
 
+type OwnCertificate = Pick<Tls | ClientTls, 'cert' | 'key'>;
+
 /** The client port of a member. Signatures prove more than its certificate, whose authority this node may not know. */
-export function memberAt(url: string, signal: AbortSignal, own?: Pick<Tls, 'cert' | 'key'>, maxTextBytes = maxAnswerBytes): Http {
-  const tls = { cert: own?.cert.toString(), key: own?.key.toString(), rejectUnauthorized: false, keepAlive: false, maxTextBytes } as const;
+export function memberAt(url: string, signal: AbortSignal, own?: OwnCertificate, maxTextBytes = maxAnswerBytes): Http {
+  const tls = {
+    cert: own?.cert?.toString(),
+    key: own?.key?.toString(),
+    rejectUnauthorized: false,
+    keepAlive: false,
+    maxTextBytes,
+  } as const;
   return new Http({ endpoints: [url], tls, timeoutMs: 2_000, signal });
 }
 
-const signedRosterSchema = z.object({ by: member.shape.nodeId, signature: z.string().max(128), roster: z.unknown() });
+export const signedRosterSchema = z.object({ by: member.shape.nodeId, signature: z.string().max(128), roster: z.unknown() });
 
 /**
  * Asks a node for the members. Returns undefined if it doesn't answer, or if the answer isn't signed for this question.
@@ -103,7 +112,7 @@ export async function askRoster(
   url: string,
   clusterId: string,
   signal: AbortSignal,
-  own?: Pick<Tls, 'cert' | 'key'>,
+  own?: OwnCertificate,
 ): Promise<SignedRoster | undefined> {
   const nonce = randomBytes(32).toString('base64url');
   try {

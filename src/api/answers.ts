@@ -55,9 +55,8 @@ export const membersAnswer = listOf(member);
 export const tokenAnswer = z.object({ token: text, ttlMs: ms });
 const roster = z.object({ index, members: z.array(member) });
 export const rosterAnswer = z.object({ roster, by: text, signature: text });
-export const joinedAnswer = z.object({
+export const joinedAnswer = rosterAnswer.extend({
   genesis: z.looseObject({ version: z.literal(1), clusterId: text }),
-  roster,
   cells: z
     .array(z.object({ clusterId: text, voters: z.array(z.object({ nodeId: text, http: text })) }))
     .optional()

@@ -22,8 +22,9 @@ export interface PeerAddress extends MemberInfo {
 
 /**
  * The members and their addresses. There are three sources: the genesis, the latest roster that this node believes, and
- * its own log. The newest one wins. A node believes the roster with which it joined. Later, when it has missed a
- * change, it believes one that F+1 of the voters agree on, so that one liar can't make it leave or let a stranger in.
+ * its own log. The newest one wins. A node believes the roster with which it joined until it has caught up. Later, when
+ * it has missed a change, it believes one that F+1 of the voters agree on, so that one liar can't make it leave or let
+ * a stranger in.
  */
 export class AddressBook {
   readonly #founders: ReadonlyMap<NodeId, MemberInfo>;
@@ -32,10 +33,13 @@ export class AddressBook {
   readonly #answers = new Map<NodeId, Roster>();
   /** The members by this node's log, as they were last known. */
   #own: ReadonlyMap<NodeId, MemberInfo> = new Map();
+  /** The name under which this node first knew each member. */
+  #firstNames: ReadonlyMap<NodeId, string>;
 
   constructor(founders: readonly MemberInfo[], told: Roster | undefined) {
     this.#founders = new Map(founders.map((member) => [member.nodeId, member]));
     this.#told = told;
+    this.#firstNames = new Map([...(told?.members ?? []), ...founders].map(({ nodeId, name }) => [nodeId, name]));
   }
 
   /**
@@ -56,6 +60,11 @@ export class AddressBook {
     // The lowest index: a liar that agrees must not keep this node from believing later rosters.
     if (agreeing.length >= honestPart(voters.length)) this.#told = { index: Math.min(...agreeing), members: roster.members };
     return true;
+  }
+
+  /** Forgets a roster, unless a later one has replaced it. */
+  forget(roster: Roster): void {
+    if (this.#told === roster) this.#told = undefined;
   }
 
   /** True if this node's log or a known voter says that the node is a voter. */
@@ -111,6 +120,12 @@ export class AddressBook {
     // A dishonest leader may take the record of a member out of the table.
     const known = new Map([...this.#own, ...this.all(table)]);
     this.#own = new Map([...known].filter(([node]) => current.includes(node)));
-    return [...this.#own.values()].map((member) => merged(member, { voter: configuration.voters.includes(member.nodeId) }));
+    this.#firstNames = new Map([...this.#own].map(([node, { name }]) => [node, this.#firstNames.get(node) ?? name]));
+    const owners = new Map([...this.#firstNames].map(([node, name]) => [name, node] as const).toReversed());
+    return [...this.#own].map(([node, member]) => {
+      // A liar may give its name to another member, so that people evict that one.
+      const name = (owners.get(member.name) ?? node) === node ? member.name : node;
+      return merged(member, { name, voter: configuration.voters.includes(node) });
+    });
   }
 }

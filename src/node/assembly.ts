@@ -90,6 +90,7 @@ export class Assembly {
   tick(lateMs: number): void {
     this.replica.tick();
     if (this.#options.isUnwatched !== true) this.partition.tick(lateMs);
+    this.peers.tick();
     this.#placement.tick();
     this.#epochs?.follow();
     this.votes?.tick();

@@ -1,19 +1,25 @@
 import { createHash, randomBytes } from 'node:crypto';
+import type { NodeId } from '../core/ids.ts';
 import { signingKey, verifySignature } from '../crypto/node.ts';
 import { isSignedBy, labelledText } from '../crypto/signed-text.ts';
 import type { MemberInfo } from '../state/members.ts';
 import type { Identity } from '../transport/identity.ts';
+import type { CellRecord } from './cell-book.ts';
 import type { Genesis } from './genesis.ts';
 import { fieldsOf, sortedEntries } from './signed-roster.ts';
 
 /**
- * A token with which one node may join: `qrt1.PIN.SEED`. PIN identifies the genesis, so that the node joins the right
- * cluster. SEED is an Ed25519 private key, with which the node signs its request. It never sends the key, and the log
- * holds only a hash of the public one.
+ * A token with which one node may join: `qrt1.PIN.SEED`. PIN has hashes of the genesis, of the other cells and of each
+ * voter, so that the node can check the answer. SEED is an Ed25519 private key, with which the node signs its request.
+ * It never sends the key, and the log holds only a hash of the public one.
  */
 export interface JoinToken {
   readonly pin: string;
   readonly seed: Uint8Array;
+  /** True for the voters of the time when the token was made. */
+  hadVoter(node: NodeId): boolean;
+  /** True if the other cells had these voters at that time. */
+  hadCells(genesis: Genesis, cells: readonly CellRecord[] | undefined): boolean;
 }
 
 /** Proves that a request to join comes from the node itself, and from the owner of a token. */
@@ -38,15 +44,34 @@ export function pinOf(genesis: unknown): string {
   return sha256(JSON.stringify(genesis, inOrder)).toString('base64url');
 }
 
-export function createJoinToken(genesis: Genesis): { readonly token: string; readonly hash: string } {
+/** 132 bits of a hash. */
+const markLength = 22;
+const markOf = (value: unknown): string => pinOf(value).slice(0, markLength);
+
+/** The node's own cell is left out, because each join changes it. */
+const markOfCells = ({ cell }: Genesis, cells: readonly CellRecord[] = []): string =>
+  markOf(cells.map(({ clusterId, voters }, number) => number !== cell?.number && [clusterId, voters.map(pinOf).toSorted()]));
+
+export function createJoinToken(
+  genesis: Genesis,
+  voters: readonly NodeId[],
+  cells?: readonly CellRecord[],
+): { readonly token: string; readonly hash: string } {
   const seed = randomBytes(32);
-  return { token: `qrt1.${pinOf(genesis)}.${seed.toString('base64url')}`, hash: tokenHash(keyText(seed)) };
+  const pins = [pinOf(genesis), markOfCells(genesis, cells), ...voters.map(markOf)];
+  return { token: `qrt1.${pins.join('')}.${seed.toString('base64url')}`, hash: tokenHash(keyText(seed)) };
 }
 
 /** Undefined if the text is not a token. */
 export function readJoinToken(text: string): JoinToken | undefined {
-  const [, pin, seed] = /^qrt1\.([\w-]{43})\.([\w-]{43})$/.exec(text) ?? [];
-  return pin === undefined || seed === undefined ? undefined : { pin, seed: new Uint8Array(Buffer.from(seed, 'base64url')) };
+  const [, pin, ofCells, ofVoters = '', seed] = /^qrt1\.([\w-]{43})([\w-]{22})((?:[\w-]{22})+)\.([\w-]{43})$/.exec(text) ?? [];
+  if (pin === undefined || seed === undefined) return undefined;
+  return {
+    pin,
+    seed: bytesOf(seed),
+    hadVoter: (node) => ofVoters.indexOf(markOf(node)) % markLength === 0,
+    hadCells: (genesis, cells) => markOfCells(genesis, cells) === ofCells,
+  };
 }
 
 /** The request of a new node to join. */

@@ -2,6 +2,7 @@ import type { Sign } from '../byzantine/crypto.ts';
 import type { Timers } from '../core/clock.ts';
 import type { NodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
+import { members as membersOf } from '../raft/configuration.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { MemberInfo } from '../state/members.ts';
 import type { PeerTransport, TransportMember } from '../transport/libp2p-transport.ts';
@@ -38,6 +39,8 @@ export class Peers {
   #linked: readonly TransportMember[] = [];
   /** The members last passed to `onRoster`, as text. */
   #kept: string;
+  /** The roster of the start, until the log has caught up. */
+  #atStart: Roster | undefined;
   #isRemoved = false;
   readonly #removalListeners: (() => void)[] = [];
   #cancelFarewell = (): void => {};
@@ -46,6 +49,7 @@ export class Peers {
     const { genesis, roster = foundersOf(genesis) } = ports;
     this.#ports = ports;
     this.#book = new AddressBook(genesis.members.map(infoOf), ports.roster);
+    this.#atStart = ports.roster;
     this.#kept = JSON.stringify(roster.members);
   }
 
@@ -128,6 +132,16 @@ export class Peers {
     this.answers++;
     const { replica, genesis, sign } = this.#ports;
     return signRoster(sign, replica.id, genesis.clusterId, nonce, this.#roster());
+  }
+
+  /** Once this node has caught up, its log knows more than the roster of its start, which a liar may have written. */
+  tick(): void {
+    const { id, raft, requests, appliedIndex } = this.#ports.replica;
+    if (this.#atStart === undefined || requests.isBehind || !membersOf(raft.configuration).includes(id)) return;
+    if (this.#atStart.index > appliedIndex) this.#kept = '';
+    this.#book.forget(this.#atStart);
+    this.#atStart = undefined;
+    this.follow();
   }
 
   /** Follows a possible change of members or addresses. */

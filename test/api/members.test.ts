@@ -231,7 +231,10 @@ describe('api: joining with a token that never existed', () => {
           },
         }),
     );
-    const made = defined(readJoinToken(createJoinToken(local.node.service.genesis()).token), 'a token');
+    const made = defined(
+      readJoinToken(createJoinToken(local.node.service.genesis(), [local.node.service.status().nodeId]).token),
+      'a token',
+    );
     const where = { name: 'node-9', http: 'http://127.0.0.1:18009', peer: '127.0.0.1:18010', role: 'voter' };
 
     const body = JSON.stringify(joinRequest(made, await newIdentity(), where));

@@ -105,3 +105,21 @@ describe('node: an older copy of its data directory', () => {
     expect(sentLater).to.equal(sent);
   });
 });
+
+describe('node: a roster that a liar gave it when it joined', () => {
+  it('counts only until the node has caught up, whatever index it names', async () => {
+    const config = await soleNode(await freePorts(1), () => {});
+    const members = config.genesis.members.map((member) => ({ ...member, voter: true }));
+    const stranger = { nodeId: (await createIdentity()).nodeId, name: 'stranger', http: '', peer: '127.0.0.1:1', voter: true };
+    const roster = { index: 2 ** 40, members: [...members.map((member) => ({ ...member, http: 'http://liar' })), stranger] };
+    let saved: unknown;
+    const node = await startNode({ ...config, roster, onRoster: (latest) => (saved = latest.members) });
+
+    await until('another roster is saved', async () => saved).catch(() => {});
+
+    await node.stop();
+    rmSync(config.dataDir, { recursive: true, force: true });
+    expect(saved).to.deep.equal(members);
+    expect(node.peers.dialable()).to.deep.equal([]);
+  });
+});

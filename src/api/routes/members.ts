@@ -96,7 +96,8 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
     body: tokenBody,
     answers: { 201: tokenAnswer },
     handle: async ({ body: { ttlMs }, submit }) => {
-      const { token, hash } = createJoinToken(node.genesis());
+      const voters = node.status().members.flatMap((member) => (member.voter ? member.nodeId : []));
+      const { token, hash } = createJoinToken(node.genesis(), voters, node.cells?.records);
       resultOf(await submit({ op: 'PutJoinToken', hash, ttlMs }));
       return { status: 201, body: { token, ttlMs } };
     },
@@ -127,8 +128,8 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
       resultOf(await submit({ op: 'JoinMember', tokenHash: hash, member }));
       // If the request is repeated, the node is already a learner or a voter.
       if (!isMember(node, member.nodeId)) await change(node, { signal }, { type: 'add-learner', node: member.nodeId });
-      const { index } = await node.readPoint('linearizable', { signal });
-      return { body: { genesis: node.genesis(), cells: node.cells?.records, roster: { index, members: node.status().members } } };
+      await node.readPoint('linearizable', { signal });
+      return { body: { genesis: node.genesis(), cells: node.cells?.records, ...node.roster(tokenKey) } };
     },
   }),
   route({

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -10,13 +10,27 @@ import { joinCluster } from '../../../daemon/node/join.ts';
 import { fakeNode } from '../commands/fake-node.ts';
 import { bareContext } from '../../../daemon/cli/context.ts';
 import { createJoinToken } from '../../../src/node/join-token.ts';
+import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
+import { signingKey } from '../../../src/crypto/node.ts';
+import type { CurrentMember } from '../../../src/node/genesis.ts';
+import { signRoster } from '../../../src/node/signed-roster.ts';
 import { type Genesis, nodeId } from '../../../src/index.ts';
 import { freeRange } from '../../../daemon/node/addresses.ts';
 
+function memberOf(number: number) {
+  const { publicKey, sign } = signingKey(new Uint8Array(32).fill(number));
+  const info = { nodeId: nodeId(peerIdOf(publicKey)), name: `node-${number}`, http: 'http://127.0.0.1:7401', peer: '127.0.0.1:7501' };
+  return { info, answer: (nonce: string, members: CurrentMember[]) => signRoster(sign, info.nodeId, 'c', nonce, { index: 1, members }) };
+}
+
 describe('daemon: joining a cluster', () => {
-  const member = { nodeId: nodeId('n1'), name: 'node-1', http: 'http://127.0.0.1:7401', peer: '127.0.0.1:7501' };
+  const [founder, other] = [memberOf(1), memberOf(2)];
+  const member = founder.info;
   const founding: Genesis = { version: 1, clusterId: 'c', members: [member] };
-  const { token } = createJoinToken(founding);
+  const { token } = createJoinToken(founding, [member.nodeId]);
+  let answer: (...args: Parameters<typeof founder.answer>) => object;
+  /** Whether the founder says that the other member votes. */
+  let isPromoted = false;
   let genesis = founding;
   let folder = '';
   let server: Server;
@@ -29,21 +43,20 @@ describe('daemon: joining a cluster', () => {
     folder = mkdtempSync(join(tmpdir(), 'quorate-join-'));
     asked = undefined;
     refusals = [];
-    genesis = founding;
+    [genesis, answer, isPromoted] = [founding, founder.answer, false];
     server = createServer((request, response) => {
       let text = '';
       request.on('data', (chunk: Buffer) => (text += chunk.toString()));
       request.on('end', () => {
+        const nonce = new URL(request.url ?? '', url).searchParams.get('nonce');
+        if (nonce !== null) return void response.end(JSON.stringify(founder.answer(nonce, [{ ...other.info, voter: isPromoted }])));
         // The node has its key before it asks the cluster to add it.
         asked = { ...JSON.parse(text), hasKey: existsSync(join(folder, 'n4', 'key')) };
         const code = refusals.shift();
         if (code !== undefined) return void response.writeHead(503).end(JSON.stringify({ code }));
-        response.end(
-          JSON.stringify({
-            genesis,
-            roster: { index: 1, members: [{ ...member, voter: true }] },
-          }),
-        );
+        const { tokenKey, nodeId: id } = JSON.parse(text);
+        const newcomer = { ...member, nodeId: id, name: 'n4', voter: false };
+        response.end(JSON.stringify({ genesis, ...answer(tokenKey, [{ ...member, http: url, voter: true }, newcomer]) }));
       });
     });
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -139,6 +152,32 @@ describe('daemon: joining a cluster', () => {
     const keys = mergedKeys({ env: {}, flags: { name: 'n4', 'peer-port': String(await freeRange(1)) } });
 
     expect(await joinCluster(join(folder, 'n4'), { url, token }, keys, bareContext({ out: () => {}, err: () => {} }))).to.equal(true);
+  });
+
+  async function outcome(): Promise<unknown> {
+    const keys = mergedKeys({ env: {}, flags: { name: 'n4', 'peer-port': String(await freeRange(1)) } });
+    return await joinCluster(join(folder, 'n4'), { url, token }, keys, bareContext({ out: () => {}, err: () => {} })).catch(String);
+  }
+
+  const lies: Readonly<Record<string, readonly [typeof answer, string]>> = {
+    'a changed roster': [(nonce, members) => ({ ...founder.answer(nonce, members), roster: { index: 9, members } }), 'not signed'],
+    'the answer to another token': [(_, members) => founder.answer('other', members), 'not signed'],
+    'a roster from before the join': [(nonce, members) => founder.answer(nonce, members.slice(0, 1)), 'not signed'],
+    'the roster of a learner': [other.answer, 'no voter that the token knows'],
+    'invented cells': [(...args) => ({ ...founder.answer(...args), cells: [{ clusterId: 'x', voters: [] }] }), 'other cells'],
+  };
+  for (const [name, [lie, refusal]] of Object.entries(lies))
+    it(`refuses ${name}, and keeps nothing of it`, async () => {
+      answer = lie;
+
+      expect(await outcome()).to.contain(refusal);
+      expect(readdirSync(join(folder, 'n4'))).to.deep.equal(['key']);
+    });
+
+  it('believes a voter that is newer than the token, if an earlier one confirms it', async () => {
+    [answer, isPromoted] = [other.answer, true];
+
+    expect(await outcome()).to.equal(true);
   });
 
   it('takes no other genesis than that of the token', async () => {
