@@ -57,3 +57,12 @@ export type TaskHandler = (task: WorkerTask, context: TaskContext) => Promise<un
 export class FatalTaskError extends Error {
   override readonly name = 'FatalTaskError';
 }
+
+/** Even `instanceof` throws for some values, such as a revoked proxy. */
+export function isFatal(error: unknown): boolean {
+  try {
+    return error instanceof FatalTaskError;
+  } catch {
+    return false;
+  }
+}

@@ -3,10 +3,10 @@ import { TransientMap } from '../core/transient-map.ts';
 import { maxAhead, maxPayloadLength } from '../state/bounds.ts';
 import { asUnknown, failedWith, isTemporary, messageOf } from './answers.ts';
 import type { QuorateClient } from './client.ts';
-import { FatalTaskError, type TaskContext, type TaskHandler } from './handler.ts';
+import { isFatal, type TaskContext, type TaskHandler } from './handler.ts';
 import { copyOf, type Held, newlyHeld, reportError, workerTask } from './held-task.ts';
 import type { Surroundings } from './surroundings.ts';
-import { pause } from './timers.ts';
+import { afterSending, pause } from './timers.ts';
 import type { AgentReport, ClaimedTask } from './types.ts';
 
 export interface TaskRunnerParts {
@@ -98,6 +98,7 @@ export class TaskRunner {
   /** Length of the last result, and of all that the cluster has yet to take. */
   #resultLength = 0;
   #untakenText = 0;
+  #lastLeaseMs = Infinity;
   /** When `#watch` is due; Infinity while it has nothing to check. */
   #watchDueMs = Infinity;
 
@@ -270,6 +271,9 @@ export class TaskRunner {
       while (held.givenUp === undefined && !(await this.#renew(held))) await pause(this.#surroundings, retryMs, held.abort.signal);
     // Handlers that only compute would follow each other without a pause: no result, heartbeat or task would leave.
     while (held.givenUp === undefined && this.#surroundings.now() > this.#watchDueMs + watchMs) await pause(this.#surroundings, 1);
+    // This handler may block for longer than the leases of those before it, whose results have yet to leave.
+    if (held.task.leaseMs > this.#lastLeaseMs) await afterSending(this.#surroundings);
+    this.#lastLeaseMs = held.task.leaseMs;
     // Handlers may have blocked this process, or it slept, so that `#watch` came too late.
     this.#expire(held, this.#surroundings.now());
     const outcome = held.givenUp === undefined ? await this.#call(held) : nothing;
@@ -489,12 +493,3 @@ export class TaskRunner {
 }
 
 const nothing: Outcome = { ok: true, result: undefined };
-
-/** Even `instanceof` throws for some values, such as a revoked proxy. */
-function isFatal(error: unknown): boolean {
-  try {
-    return error instanceof FatalTaskError;
-  } catch {
-    return false;
-  }
-}

@@ -61,3 +61,7 @@ export const pause = (timers: Pick<Timers, 'after'>, ms: number, ...signals: rea
     );
     return undefined;
   });
+
+/** Resolves when the requests of this turn have left, also those that its promises have yet to make. */
+export const afterSending = (timers: Pick<Timers, 'defer'>): Promise<void> =>
+  new Promise((resolve) => timers.defer(() => timers.defer(resolve)));

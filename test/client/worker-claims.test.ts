@@ -99,6 +99,23 @@ describe('client: claims of a worker', () => {
     await cluster.outcome(next.drain());
   });
 
+  it('sends the results of quick tasks before a task with a longer lease may block the process', async () => {
+    let isTurnOver = true;
+    const running = worker({}).onTask('t', async ({ id }) => {
+      if (id === 'long') return isTurnOver;
+      isTurnOver = false;
+      return cluster.defer(() => (isTurnOver = true));
+    });
+    const quick = Array.from({ length: 20 }, () => ({ type: 't' }));
+    await cluster.outcome(client.tasks.submitAll([...quick, { id: 'long', type: 't', leaseMs: 120_000 }]));
+
+    await cluster.outcome(running.start());
+    await cluster.run(2000);
+
+    expect(cluster.state.tasks.get(taskId('long'))).to.include({ result: 'true' });
+    await cluster.outcome(running.drain());
+  });
+
   it('counts it as one return if the answers to the start of a task are lost', async () => {
     const running = worker({}).onTask('t', timed);
     const heartbeat = client.tasks.heartbeat.bind(client.tasks);

@@ -247,13 +247,15 @@ export class LeaderDuties {
   }
 
   /**
-   * The agent counts these leases from before it sent the command. They are renewed before it is applied: otherwise one
-   * could end in the meantime, and the agent would believe that it has the task.
+   * The agent counts these leases and its time to live from before it sent the command. They are renewed before it is
+   * applied: otherwise one could end in the meantime, and the agent would believe that it has the task.
    */
   #onReceived({ tasks }: CommandOf<'ReceiveTasks'>, state: ClusterState, nowMs: number): void {
     for (const { task, fence } of tasks) {
       const lease = this.#leases.get(task);
-      if (lease?.fence !== fence || state.tasks.get(task) === undefined) continue;
+      const held = state.tasks.get(task);
+      if (lease?.fence !== fence || held?.agent === undefined) continue;
+      this.#liveness.beat(held.agent, held.generation, { atMs: nowMs });
       lease.expiresMs = nowMs + leaderLeaseMs(lease.leaseMs);
       lease.via = undefined;
     }

@@ -371,6 +371,25 @@ describe('node: leases at the leader', () => {
     expect(ended(20_000)).to.equal(1);
   });
 
+  it("the arrival of a task is a sign of life, because its worker counts the agent's time to live from it", () => {
+    const log = new Log();
+    log.must(registration({ ttlMs }));
+    log.must(submission({ leaseMs: 10 * ttlMs }));
+    const received = { op: 'ReceiveTasks', tasks: [{ task: t1, fence: log.assign() }] } as const;
+    const liveness = new Liveness(n1, 0);
+    const duties = new LeaderDuties(dutiesParts({ liveness }));
+    duties.begin(log.state, 0);
+    const downMs: number[] = [];
+
+    for (let nowMs = tickMs; nowMs <= 2 * ttlMs; nowMs += tickMs) {
+      liveness.listen(nowMs);
+      if (nowMs === ttlMs / 2) duties.onProposed([{ index: log.index + 1, ts: log.ts, commands: [received] }], log.state, nowMs);
+      duties.patrol(log.state, log.ts, nowMs, ({ op }) => (op === 'AgentsDown' ? downMs.push(nowMs) : undefined));
+    }
+
+    expect(downMs).to.deep.equal([1.5 * ttlMs]);
+  });
+
   it('a lease goes on, and ends, if its task arrived just before the leader wanted to requeue it', () => {
     const log = new Log();
     log.must(registration());
