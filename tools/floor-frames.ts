@@ -4,39 +4,51 @@ import type { Socket } from 'node:net';
 export const kinds = { write: 1, read: 2, heartbeat: 3, watch: 4, job: 5, take: 6 } as const;
 
 /** A call: its kind, the length of the key in a byte, the key and the value. */
-export const callFrame = (kind: number, key: string, value = ''): Buffer =>
-  Buffer.from(`${String.fromCharCode(kind, key.length)}${key}${value}`, 'latin1');
+export function callFrame(kind: number, key: string, value = ''): Buffer {
+  const frame = Buffer.allocUnsafe(2 + key.length + value.length);
+  frame[0] = kind;
+  frame[1] = key.length;
+  if (key !== '') frame.write(key, 2, 'latin1');
+  if (value !== '') frame.write(value, 2 + key.length, 'latin1');
+  return frame;
+}
 
 /** Calls `onFrame` with the content of each frame: its length in four bytes, then the content. */
 export function readFrames(socket: Socket, onFrame: (content: Buffer) => void): void {
   // The processes end in any order.
   socket.on('error', () => socket.destroy());
-  let rest: Buffer = Buffer.alloc(0);
+  let parts: Buffer[] = [];
+  let missing = 0;
   socket.on('data', (chunk: Buffer) => {
-    rest = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
+    parts.push(chunk);
+    missing -= chunk.length;
+    if (missing > 0) return;
+    const bytes = parts.length === 1 ? chunk : Buffer.concat(parts);
     let at = 0;
-    while (rest.length >= at + 4) {
-      const end = at + 4 + rest.readUInt32BE(at);
-      if (end > rest.length) break;
-      onFrame(rest.subarray(at + 4, end));
+    while (bytes.length >= at + 4) {
+      const end = at + 4 + bytes.readUInt32BE(at);
+      missing = end - bytes.length;
+      if (missing > 0) break;
+      onFrame(bytes.subarray(at + 4, end));
       at = end;
     }
-    rest = rest.subarray(at);
+    parts = at < bytes.length ? [bytes.subarray(at)] : [];
   });
 }
 
 /** Returns a function that sends frames: all of a turn of the event loop together. */
 export function frameSender(socket: Socket): (content: Buffer) => void {
-  let waiting: Buffer[] = [];
+  const waiting: Buffer[] = [];
+  const flush = (): void => {
+    const bytes = Buffer.allocUnsafe(waiting.reduce((sum, { length }) => sum + 4 + length, 0));
+    let at = 0;
+    for (const content of waiting.splice(0)) {
+      bytes.set(content, bytes.writeUInt32BE(content.length, at));
+      at += 4 + content.length;
+    }
+    socket.write(bytes);
+  };
   return (content) => {
-    if (waiting.length === 0)
-      setImmediate(() => {
-        const frames = waiting;
-        waiting = [];
-        socket.write(Buffer.concat(frames));
-      });
-    const head = Buffer.allocUnsafe(4);
-    head.writeUInt32BE(content.length);
-    waiting.push(head, content);
+    if (waiting.push(content) === 1) setImmediate(flush);
   };
 }

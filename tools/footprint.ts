@@ -15,7 +15,7 @@ import { createClient } from '../src/client/client.ts';
 
 const [nodes, writes, keys, inFlight] = [3, 200_000, 100_000, 256];
 /** After a start, code is still compiled and memory freed. */
-const settleSeconds = 5;
+const settleSeconds = 100;
 const idleSeconds = 10;
 
 export interface Footprint {
