@@ -2,6 +2,9 @@ import type { NodeId } from '../core/ids.ts';
 import type { ConfigurationChange, MemberChange } from './configuration-change.ts';
 import type { Configuration } from './messages.ts';
 
+/** With all voters, they must fit into the frames that name the members. */
+const maxLearners = 256;
+
 /** The configuration after a change, or why there is none. */
 export type ChangeResult = { readonly ok: true; readonly configuration: Configuration } | { readonly ok: false; readonly reason: string };
 
@@ -34,6 +37,7 @@ export function validateConfiguration(configuration: Configuration): string | un
   for (const ids of [voters, outgoing, learners, learnersNext]) {
     if (new Set(ids).size !== ids.length) return 'a member is named twice in one role';
   }
+  if (learners.length > maxLearners) return `there are more than ${maxLearners} learners`;
   if (learners.some((id) => isVoter(configuration, id))) return 'a learner is also a voter';
   if (learnersNext.some((id) => !outgoing.includes(id))) return 'a learner to be is not an outgoing voter';
   if (learnersNext.some((id) => voters.includes(id))) return 'a learner to be is also an incoming voter';

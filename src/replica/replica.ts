@@ -364,6 +364,7 @@ export class Replica {
         this.#claims.onTick();
         return;
       case 'heads':
+        this.#door.onHeads(from, frame.heads);
         return this.divergence.onHeads(from, frame.heads, frame.audited);
       case 'ping':
         return;

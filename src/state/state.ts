@@ -3,6 +3,7 @@ import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
 import { assert } from '../core/assert.ts';
 import { type Failure, failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
+import { merged } from '../core/merged.ts';
 import { Registry } from '../registry/registry.ts';
 import { Seats } from '../registry/seats.ts';
 import type { StateEvent } from '../tasks/events.ts';
@@ -14,6 +15,7 @@ import { TaskTable } from '../tasks/task-table.ts';
 import { passOnEnds } from '../tasks/unblocking.ts';
 import { type Command, execute, fingerprint, isLeadersCommand, notYetKnown, type SessionCommand } from './commands.ts';
 import type { CommandResult } from './results.ts';
+import { Contradictions } from './snapshot/contradictions.ts';
 import type { SnapshotRecord } from './snapshot/snapshot-fields.ts';
 import type { Copies } from './copies.ts';
 import { Decisions } from './decisions.ts';
@@ -36,7 +38,7 @@ import { LaterState, newestVersion, upgradeThis } from './versions.ts';
 /** A state that is being restored from the records of a snapshot. */
 export interface Restoring {
   /** The state, with the records that it has taken. */
-  readonly soFar: Pick<ClusterState, 'version' | 'epochs' | 'index'>;
+  readonly soFar: Pick<ClusterState, 'version' | 'epochs' | 'index' | 'ts'>;
   /** @throws RangeError if the record is malformed or out of order. */
   take(record: SnapshotRecord): void;
   /** @throws RangeError if records are missing. */
@@ -177,15 +179,15 @@ export class ClusterState {
     return freezeRecords(this, this.#moment);
   }
 
-  /** @throws RangeError if a record is malformed or out of order. */
-  static restore(records: Iterable<SnapshotRecord>, limits: Partial<StateLimits> = {}): ClusterState {
-    const restoring = ClusterState.restoring(limits);
+  /** @throws RangeError if a record is malformed or out of order. If it `isForeign`, also if it contradicts others. */
+  static restore(records: Iterable<SnapshotRecord>, limits: Partial<StateLimits> = {}, isForeign = false): ClusterState {
+    const restoring = ClusterState.restoring(limits, isForeign);
     for (const record of records) restoring.take(record);
     return restoring.finish();
   }
 
   /** Like `restore`, but record by record. */
-  static restoring(limits: Partial<StateLimits> = {}): Restoring {
+  static restoring(limits: Partial<StateLimits> = {}, isForeign = false): Restoring {
     const state = new ClusterState(limits);
     const reader = new RecordReader(state, (index, ts, version) => {
       if (version > newestVersion)
@@ -195,9 +197,13 @@ export class ClusterState {
       state.#ts = ts;
       state.tasks.advance(ts);
     });
+    const contradictions = isForeign ? new Contradictions(state) : undefined;
     return {
       soFar: state,
-      take: (record) => reader.take(record),
+      take(record) {
+        reader.take(record);
+        contradictions?.check(record);
+      },
       finish() {
         reader.finish();
         return state;
@@ -248,7 +254,7 @@ export class ClusterState {
     const machine = this.#machine(events, by && (this.tokens.get(by)?.id ?? by));
     const moves = command.op === 'Tick' ? maxMovesPerCommand : this.#movesOfNext;
     const result = this.#resultOf(machine, execute(machine, command), moves);
-    if (by !== undefined) events.push(...events.splice(before).map((event) => ({ ...event, by })));
+    if (by !== undefined) for (const event of events.splice(before)) events.push(merged(event, { by }));
     return result;
   }
 

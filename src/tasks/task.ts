@@ -230,7 +230,7 @@ export const maxTasksPerCommand = 1000;
 export const ordinalOf = ({ createdIndex, extras }: Task): number => createdIndex + (extras?.place ?? 0) / 1024;
 
 /** Oldest first. */
-export const byCreation = (a: Task, b: Task): number => a.createdIndex - b.createdIndex || ordinalOf(a) - ordinalOf(b);
+export const byCreation = (a: Task, b: Task): number => a.createdIndex - b.createdIndex || (a.extras?.place ?? 0) - (b.extras?.place ?? 0);
 
 /** Order of pending tasks with the same priority: the one that has been due longest comes first. */
 export const byTurn = (a: Task, b: Task): number => a.notBeforeTs - b.notBeforeTs || byCreation(a, b);

@@ -95,6 +95,12 @@ export function encodeEntry(ts: number, commands: readonly Uint8Array[]): Uint8A
   return data;
 }
 
+/** The leader's timestamp in an entry's data, unless it is malformed. */
+export function timeOfEntry(data: Uint8Array): number | undefined {
+  const ts = data.length < batchHeaderBytes ? -1 : asBuffer(data).readDoubleLE(0);
+  return Number.isSafeInteger(ts) && ts >= 0 ? ts : undefined;
+}
+
 interface DecodedEntry {
   readonly ts: number;
   /** Contains a flaw in place of a malformed command, which has no effect on any node. */
@@ -106,11 +112,11 @@ interface DecodedEntry {
  * the commands that were joined into it. Those with a checksum were decoded from the same bytes, and serve again.
  */
 export function decodeEntry(data: Uint8Array, known: readonly SessionCommand[] = []): DecodedEntry | undefined {
-  if (data.length < batchHeaderBytes) return undefined;
+  const ts = timeOfEntry(data);
+  if (ts === undefined) return undefined;
   const view = new DataView(data.buffer, data.byteOffset, data.byteLength);
-  const ts = view.getFloat64(0, true);
   const count = view.getUint32(8, true);
-  if (!Number.isSafeInteger(ts) || ts < 0 || count > maxCommandsPerEntry) return undefined;
+  if (count > maxCommandsPerEntry) return undefined;
   const bytes = asBuffer(data);
   const commands: (SessionCommand | Flaw)[] = [];
   let offset = batchHeaderBytes;

@@ -95,7 +95,7 @@ export class WorkLog extends Log {
 
   /** Goes on as a node that was restored from a snapshot. */
   restore(): void {
-    this.state = ClusterState.restore(this.state.snapshot(), this.state.limits);
+    this.state = ClusterState.restore(this.state.snapshot(), this.state.limits, true);
   }
 
   changesOf(queue: string): readonly string[] {

@@ -530,7 +530,7 @@ describe('tasks: invariants T1 to T8 (protocols 5.3)', () => {
         for (const [i, { index, ts: at, entry }] of log.entries()) {
           if (i === cut % log.length) {
             const hash = second.hash();
-            second = ClusterState.restore(throughJson(second.snapshot()), limits);
+            second = ClusterState.restore(throughJson(second.snapshot()), limits, true);
             expect(second.hash()).to.equal(hash);
           }
           const events: StateEvent[] = [];

@@ -80,7 +80,8 @@ export class WorkIsInOrder implements Invariant {
     this.#check('afterCommand', (each) => each.afterCommand?.(book, state));
     if (++this.#commands % compareEvery === 0) this.compare(state);
     // Few snapshots are taken while an end is being passed on.
-    if (this.#commands % restoreEvery === 0 || state.tasks.graph.due !== undefined) this.compare(ClusterState.restore(state.snapshot()));
+    if (this.#commands % restoreEvery === 0 || state.tasks.graph.due !== undefined)
+      this.compare(ClusterState.restore(state.snapshot(), {}, true));
   }
 
   compare(state: ClusterState): void {

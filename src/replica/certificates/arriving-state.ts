@@ -12,22 +12,24 @@ import { decodeSnapshot } from '../../wire/snapshot.ts';
  */
 export class ArrivingState {
   readonly #leastVersion: number;
-  readonly #stopsForLater: boolean;
+  readonly #isTrusted: boolean;
   /** Only until it is complete, to save memory. */
-  #state: Restoring | undefined = ClusterState.restoring();
+  #state: Restoring | undefined;
   #epochs: readonly EpochRecord[] | undefined;
   #index: LogIndex = 0;
+  #ts = 0;
   #taken = 0;
   #last: Uint8Array | undefined;
   #end: { readonly flaw: string | undefined } | undefined;
 
   /**
    * @param version the state version of this node, which never falls.
-   * @param stopsForLater whether a state of a later release stops this node, or is a flaw like others.
+   * @param isTrusted no member may lie. Then a state of a later release stops this node, and is no flaw.
    */
-  constructor(version: number, stopsForLater: boolean) {
+  constructor(version: number, isTrusted: boolean) {
+    this.#state = ClusterState.restoring({}, !isTrusted);
     this.#leastVersion = version;
-    this.#stopsForLater = stopsForLater;
+    this.#isTrusted = isTrusted;
   }
 
   /** All epochs of the state, once they have arrived. They come first, but in state version 1. */
@@ -38,6 +40,11 @@ export class ArrivingState {
   /** The index of the last command that the state has applied, as it says itself. */
   get index(): LogIndex {
     return this.#index;
+  }
+
+  /** The time of that command. */
+  get ts(): number {
+    return this.#ts;
   }
 
   /** Returns the flaw of a chunk, if it has one. A chunk may come twice. */
@@ -69,8 +76,8 @@ export class ArrivingState {
 
   #take(record: SnapshotRecord, state: Restoring): void {
     state.take(record);
-    const { version, epochs, index } = state.soFar;
-    this.#index = index;
+    const { version, epochs, index, ts } = state.soFar;
+    [this.#index, this.#ts] = [index, ts];
     if (version < this.#leastVersion) throw new RangeError(`it has state version ${version}, and this node has ${this.#leastVersion}`);
     const [kind] = record;
     if (version === 1 || kind === 'state') return;
@@ -83,7 +90,7 @@ export class ArrivingState {
       read();
       return undefined;
     } catch (error) {
-      if (error instanceof LaterState && this.#stopsForLater) throw error;
+      if (error instanceof LaterState && this.#isTrusted) throw error;
       return error instanceof Error ? `it can't be read: ${error.message}` : 'it is malformed';
     }
   }

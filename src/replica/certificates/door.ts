@@ -1,11 +1,14 @@
 import { faultTolerance } from '../../byzantine/quorum.ts';
 import type { LogIndex, NodeId, Term } from '../../core/ids.ts';
-import { type AppendEntries, type InstallSnapshot, isFromLeader, type RaftMessage } from '../../raft/messages.ts';
+import { type AppendEntries, type Entry, type InstallSnapshot, isFromLeader, type RaftMessage } from '../../raft/messages.ts';
 import { upgradeThis } from '../../state/versions.ts';
-import { laterCommandIn } from '../../wire/commands.ts';
+import { laterCommandIn, timeOfEntry } from '../../wire/commands.ts';
+import type { SignedHead } from '../../wire/frames.ts';
+import { decodeGuarded } from '../../wire/guarded.ts';
 import type { Context } from '../context.ts';
 import { ArrivingState } from './arriving-state.ts';
 import type { Guard } from './guard.ts';
+import { Horizon } from './horizon.ts';
 
 /**
  * An entry or snapshot that a leader must not have sent. It proves nothing to other nodes, because entries are not
@@ -30,6 +33,7 @@ const maxKept = 256;
  */
 export class Door {
   readonly #context: Context;
+  readonly #horizon: Horizon;
   #bad: BadGuard[] = [];
   /** The last leader that sent one, and its term. */
   #liar: { readonly leader: NodeId; readonly term: Term } | undefined;
@@ -39,6 +43,7 @@ export class Door {
 
   constructor(context: Context) {
     this.#context = context;
+    this.#horizon = new Horizon(context);
     this.#arriving = new ArrivingState(context.applier.state.version, true);
   }
 
@@ -53,6 +58,11 @@ export class Door {
   /** Oldest first. */
   get badGuards(): readonly BadGuard[] {
     return this.#bad;
+  }
+
+  /** Notes how far a node has applied the log. The link proves who says so. */
+  onHeads(from: NodeId, [own]: readonly SignedHead[]): void {
+    if (own !== undefined) this.#horizon.hear(from, own.index);
   }
 
   /** Passes the message to Raft, unless it must not get there. */
@@ -87,6 +97,8 @@ export class Door {
       this.#accuse({ leader: from, term: message.term, ...later, seenMs: this.#context.clock.unixMs() });
       return false;
     }
+    // Not a lie for sure, because this node's clock may be wrong. The leader sends the message again.
+    if (!message.entries.every((entry) => this.#horizon.admits(entry.index, timeOf(entry)))) return false;
     if (!message.entries.some(isGuarded)) return true;
     // The leader sends the message again.
     if (guard.isHeld) return false;
@@ -110,7 +122,8 @@ export class Door {
       this.#arrivingIndex = snapshot.index;
     }
     const detail = this.#flawOf(message, guard);
-    if (detail === undefined) return true;
+    if (detail === undefined)
+      return this.#horizon.admits(snapshot.index, this.#arriving.ts, chunk === 0 ? snapshot.index - raft.commitIndex : 0);
     this.#accuse({ leader: from, term, index: snapshot.index, detail: `a snapshot: ${detail}`, seenMs: clock.unixMs() });
     return false;
   }
@@ -150,5 +163,8 @@ function laterIn({ entries }: AppendEntries): Pick<BadGuard, 'index' | 'detail'>
   }
   return undefined;
 }
+
+const timeOf = ({ kind, data }: Entry): number =>
+  (kind === 'command' ? timeOfEntry(data) : kind === 'guarded' ? decodeGuarded(data)?.ts : 0) ?? 0;
 
 const isGuarded = ({ kind }: { readonly kind: string }): boolean => kind === 'guarded' || kind === 'configuration';

@@ -153,7 +153,7 @@ export class StateRepair {
     if (index !== taking.index || taking.state === undefined) {
       // This is the first chunk, or the leader has a newer snapshot.
       if (index < applier.index) return this.#startOver(taking);
-      Object.assign(taking, { index, chunk: 0, state: ClusterState.restoring(this.#context.applier.state.limits) });
+      Object.assign(taking, { index, chunk: 0, state: ClusterState.restoring(this.#context.applier.state.limits, true) });
       applier.stopAt(index);
     }
     if (chunk !== taking.chunk) return this.#ask(taking);
@@ -180,8 +180,9 @@ export class StateRepair {
 
   #end(taking: Taking, state: ClusterState): void {
     const { applier, snapshots } = this.#parts;
-    // The leader can't change the members' epochs, which this node has verified itself.
-    if (epochsOf(state) !== epochsOf(applier.state)) return this.#startOver(taking);
+    // The leader can't change the members' epochs, which this node has verified itself, nor go beyond the log.
+    const isAhead = state.index > applier.index || state.ts > applier.state.ts;
+    if (isAhead || epochsOf(state) !== epochsOf(applier.state)) return this.#startOver(taking);
     if (this.#back !== undefined) {
       this.#taking = undefined;
       this.#back.phase = 'saving';

@@ -18,8 +18,10 @@ export const createToken = command({
     keys: optional(text(1, maxKeyLength)),
     ttlMs: optional(whole(1, maxDelayMs)),
   },
-  apply({ tokens, limits, index, ts, by }, { token: id, ttlMs, ...rest }) {
+  apply({ tokens, limits, index, ts, by, version }, { token: id, ttlMs, ...rest }) {
     if (id === operatorId) return refused('invalid_argument', `the id ${id} stands for a node's operator; choose another`);
+    if (id === 'leader' && version >= 5)
+      return refused('invalid_argument', 'the id leader stands for the leader in an audit; choose another');
     tokens.expire(ts);
     if (tokens.get(id) !== undefined) return refused('id_conflict', `there is a token ${id} already`);
     if (tokens.retired.has(id)) return refused('id_conflict', `a token ${id} was revoked or has expired; choose another id`);

@@ -15,10 +15,7 @@ export type SnapshotValue = null | boolean | number | string | readonly Snapshot
  */
 export type SnapshotRecord = readonly SnapshotValue[];
 
-/**
- * Reads a record's fields in order. Snapshots are checksummed and come from this node's store or from the leader, so
- * the checks only stop bugs from spreading.
- */
+/** Reads a record's fields in order, and checks their types. `contradictions.ts` checks more. */
 export class RecordFields {
   readonly #record: SnapshotRecord;
   #next = 0;

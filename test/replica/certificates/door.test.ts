@@ -2,20 +2,22 @@ import { expect } from 'chai';
 import { openGuard } from '../../../sim/world/open-guard.ts';
 import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
 import { type NodeId, nodeId, type Term } from '../../../src/core/ids.ts';
-import { configurationOf } from '../../../src/raft/configuration.ts';
-import type { InstallSnapshot } from '../../../src/raft/messages.ts';
+import { changeConfiguration, configurationOf } from '../../../src/raft/configuration.ts';
+import type { AppendEntries, InstallSnapshot } from '../../../src/raft/messages.ts';
 import { Door } from '../../../src/replica/certificates/door.ts';
 import { Elections } from '../../../src/replica/certificates/elections.ts';
 import type { SnapshotRecord } from '../../../src/state/snapshot/snapshot-fields.ts';
 import { newestVersion } from '../../../src/state/versions.ts';
+import { encodeEntry } from '../../../src/wire/commands.ts';
 import { encodeSnapshot } from '../../../src/wire/snapshot.ts';
 import { contextOf } from '../support.ts';
 
 const [self, leader, third, learner] = ['n1', 'n2', 'n3', 'n4'].map(nodeId) as [NodeId, NodeId, NodeId, NodeId];
-const configuration = configurationOf([self, leader, third]);
+const three = configurationOf([self, leader, third]);
+const four = configurationOf([self, leader, third, nodeId('n5')]);
 
 /** A follower in term 2, to which the leader has proved its election. */
-function follower() {
+function follower(configuration = three) {
   const guard = openGuard(configuration.voters);
   const context = contextOf({ id: self, founding: configuration, guard, keys: simulatedKeys(self) });
   guard.restore([], configuration);
@@ -23,13 +25,13 @@ function follower() {
   const elections = new Elections({ ...context, ask: () => {} });
   const mayPass = elections.mayPass.bind(elections);
   elections.mayPass = (from, message) => from === leader || mayPass(from, message);
-  return { door: new Door({ ...context, elections }), raft: context.raft };
+  return { door: new Door({ ...context, elections }), raft: context.raft, clock: context.clock };
 }
 
 /** One of the two chunks of a snapshot up to index 1000. */
-function chunkOf(term: Term, chunk: number, record: SnapshotRecord): InstallSnapshot {
+function chunkOf(term: Term, chunk: number, record: SnapshotRecord, index = 1000): InstallSnapshot {
   const [data = new Uint8Array()] = encodeSnapshot([record], Infinity);
-  const snapshot = { index: 1000, term: 1, configuration, chain: new Uint8Array(32) };
+  const snapshot = { index, term: 1, configuration: three, chain: new Uint8Array(32) };
   return { type: 'InstallSnapshot', term, snapshot, chunk, chunks: 2, data };
 }
 
@@ -60,5 +62,54 @@ describe("replica: snapshots at Raft's door", () => {
 
     expect(door.badGuards[0]?.detail).to.contain('its state is at index 1001');
     expect(raft.takeReady()?.snapshotChunk).to.equal(undefined);
+  });
+});
+
+describe('replica: the word of a leader that may lie', () => {
+  const hourMs = 3_600_000;
+  const entryAt = (ts: number): AppendEntries => {
+    const entries = [{ term: 2, index: 1, count: 1, kind: 'command', data: encodeEntry(ts, []) }] as const;
+    return { type: 'AppendEntries', term: 2, prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0, entries };
+  };
+  const leaps = {
+    'an entry two hours ahead': (unixMs: number) => entryAt(unixMs + 2 * hourMs),
+    'a snapshot two hours ahead': (unixMs: number) => chunkOf(2, 0, ['state', 2, 1, unixMs + 2 * hourMs, newestVersion]),
+    'a snapshot that skips 2^45 indices': () => chunkOf(2, 0, stateAt(1), 2 ** 45),
+  };
+
+  for (const [name, leap] of Object.entries(leaps))
+    it(`is not enough for ${name}, but that of F + 1 voters is`, () => {
+      const { door, raft, clock } = follower(four);
+
+      const taken = [leader, learner, third].map((node) => {
+        door.onHeads(node, [{ node, index: 2 ** 45, chain: new Uint8Array(32), signature: new Uint8Array(64) }]);
+        door.step(leader, leap(clock.unixMs()));
+        const ready = raft.takeReady();
+        return (ready?.entries[0] ?? ready?.snapshotChunk) !== undefined;
+      });
+
+      expect(taken).to.deep.equal([false, false, true]);
+    });
+
+  it('is enough for an entry half an hour ahead', () => {
+    const { door, raft, clock } = follower(four);
+
+    door.step(leader, entryAt(clock.unixMs() + hourMs / 2));
+
+    expect(raft.takeReady()?.entries).to.have.length(1);
+  });
+
+  it('is not enough for a snapshot that no log can have made', () => {
+    const { door } = follower(four);
+
+    door.step(leader, chunkOf(2, 0, stateAt(Number.NaN)));
+
+    expect(door.badGuards[0]?.detail).to.contain('a number is out of range');
+  });
+
+  it('adds no more learners than a frame can name', () => {
+    const changes = Array.from({ length: 257 }, (_, i) => ({ type: 'add-learner', node: nodeId(`ghost-${i}`) }) as const);
+
+    expect(changeConfiguration(four, { transition: 'auto', context: '', changes })).to.include({ ok: false });
   });
 });

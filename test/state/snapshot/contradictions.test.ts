@@ -1,0 +1,51 @@
+import { expect } from 'chai';
+import type { SnapshotRecord, SnapshotValue } from '../../../src/state/snapshot/snapshot-fields.ts';
+import { ClusterState } from '../../../src/state/state.ts';
+import { WorkLog } from '../work-log.ts';
+
+type Lie = (records: readonly SnapshotRecord[]) => readonly SnapshotRecord[];
+
+const set =
+  (kind: string, name: string, field: number, value: SnapshotValue): Lie =>
+  (records) =>
+    records.map((record) => (record[0] === kind && record[1] === name ? record.with(field, value) : record));
+const add =
+  (...more: SnapshotRecord[]): Lie =>
+  (records) => [...records, ...more];
+const message: SnapshotRecord = ['message', 1, 'a1', 'hello', null, 1, null, 1];
+
+function restore(lie: Lie): ClusterState {
+  const log = new WorkLog();
+  log.submit('held');
+  log.starts('held');
+  log.submit('pending');
+  log.submit('blocked', { after: ['pending'] });
+  const records = lie([...log.state.snapshot()].slice(0, -1));
+  return ClusterState.restore([...records, ['end', records.length]], {}, true);
+}
+
+describe("state: a liar's snapshot", () => {
+  const lies: readonly (readonly [refusal: string, Lie])[] = [
+    ['a task is newer than the state', set('task', 'blocked', 21, 1000)],
+    ['a task is older than its predecessor', set('task', 'blocked', 21, 1)],
+    ['a number is out of range', set('task', 'pending', 10, Number.NaN)],
+    ['a number of a task is out of range', set('task', 'pending', 22, 0.5)],
+    ['an unfinished task has no queue', set('task', 'blocked', 31, 'none')],
+    ['a task waits for one that it does not name', set('task', 'blocked', 33, ['{}', 0, ['pending'], null, null, 0, null])],
+    ['a task waits for others and is not blocked', set('task', 'blocked', 12, 'pending')],
+    ['a task is held by an agent that is down', set('agent', 'a1', 12, 'down')],
+    ['concurrency', set('agent', 'a1', 5, 0)],
+    ['a message has no reader', add(message)],
+    ['a mailbox is out of order', add(message, ['mailbox', 'a1', 0, [1, 1]])],
+    ['two records have the same name', add(message, ['mailbox', 'a1', 0, [1]], ['mailbox', 'a1', 0, []])],
+    ['PutHandleKey', add(['handlekey', 'x'])],
+    ['PutMember', add(['member', 'n1', '', '', '', false])],
+    ['repeats too much', add(['routes', 1, JSON.stringify([{ id: 'r', when: { type: { re: '(abcdefghijk){1000}' } }, to: 'default' }])])],
+  ];
+
+  for (const [refusal, lie] of lies) it(`is refused: ${refusal}`, () => void expect(() => restore(lie)).to.throw(refusal));
+
+  it('is taken if a log could have made it', () => {
+    expect(restore(add(message, ['mailbox', 'a1', 0, [1]])).tasks.size).to.equal(3);
+  });
+});
