@@ -33,6 +33,7 @@ describe('public API', () => {
       'loadIdentity',
       'loadSnapshot',
       'lockDirectory',
+      'markOfCells',
       'newestStateVersion',
       'nodeId',
       'pinOf',

@@ -6,6 +6,7 @@ import {
   joinRequest,
   type JoinToken,
   loadIdentity,
+  markOfCells,
   pinOf,
   readJoinToken,
   type SignedRoster,
@@ -62,7 +63,9 @@ export async function joinCluster(dataDir: string, { url, token, tls }: JoinOpti
   await makeDirectory(dataDir, privateMode);
   const { name, labels, role } = settings;
   const request = joinRequest(joinToken, await identity(join(dataDir, 'key')), { name, ...addresses, labels, role });
-  const { genesis, cells, ...told } = joinedSchema.parse(await ask({ url, tls }, request, context.interrupt));
+  const { genesis, cells, ...told } = joinedSchema.parse(
+    await ask({ url, tls }, { ...request, cells: joinToken.cells }, context.interrupt),
+  );
   if (pinOf(genesis) !== joinToken.pin)
     throw new CliError(exitCodes.error, `${url} answered for another cluster than that of the token`, 'check the URL and the network');
   const genesisText = `${JSON.stringify(genesis, undefined, 2)}\n`;
@@ -72,7 +75,7 @@ export async function joinCluster(dataDir: string, { url, token, tls }: JoinOpti
     throw new CliError(exitCodes.error, `the answer of ${url} is not signed for this node`, 'check the URL and the network');
   if (!(await isByVoter(signed, joinToken, (at) => askRoster(at, founding.clusterId, context.interrupt, tls))))
     throw new CliError(exitCodes.error, `no voter that the token knows confirms the answer of ${url}`, tokenOutdated);
-  if (!joinToken.hadCells(founding, cells))
+  if (markOfCells(founding, cells) !== joinToken.cells)
     throw new CliError(exitCodes.error, `${url} names other voters of the other cells than the token does`, tokenOutdated);
   await writeDurably(join(dataDir, joinedGenesis), genesisText, 0o644);
   const toml = join(dataDir, 'node.toml');

@@ -62,9 +62,10 @@ export class AddressBook {
     return true;
   }
 
-  /** Forgets a roster, unless a later one has replaced it. */
-  forget(roster: Roster): void {
-    if (this.#told === roster) this.#told = undefined;
+  /** Forgets all rosters. */
+  forget(): void {
+    this.#told = undefined;
+    this.#answers.clear();
   }
 
   /** True if this node's log or a known voter says that the node is a voter. */
@@ -123,8 +124,9 @@ export class AddressBook {
     this.#firstNames = new Map([...this.#own].map(([node, { name }]) => [node, this.#firstNames.get(node) ?? name]));
     const owners = new Map([...this.#firstNames].map(([node, name]) => [name, node] as const).toReversed());
     return [...this.#own].map(([node, member]) => {
-      // A liar may give its name to another member, so that people evict that one.
-      const name = (owners.get(member.name) ?? node) === node ? member.name : node;
+      // A liar may give its name or id to another member, so that people evict that one.
+      const isFree = (name: string): boolean => (current.find((id) => id === name) ?? owners.get(name) ?? node) === node;
+      const name = [member.name, this.#firstNames.get(node) ?? node].find(isFree) ?? node;
       return merged(member, { name, voter: configuration.voters.includes(node) });
     });
   }

@@ -18,8 +18,8 @@ export interface JoinToken {
   readonly seed: Uint8Array;
   /** True for the voters of the time when the token was made. */
   hadVoter(node: NodeId): boolean;
-  /** True if the other cells had these voters at that time. */
-  hadCells(genesis: Genesis, cells: readonly CellRecord[] | undefined): boolean;
+  /** `markOfCells` at that time. */
+  readonly cells: string;
 }
 
 /** Proves that a request to join comes from the node itself, and from the owner of a token. */
@@ -48,8 +48,8 @@ export function pinOf(genesis: unknown): string {
 const markLength = 22;
 const markOf = (value: unknown): string => pinOf(value).slice(0, markLength);
 
-/** The node's own cell is left out, because each join changes it. */
-const markOfCells = ({ cell }: Genesis, cells: readonly CellRecord[] = []): string =>
+/** Identifies the voters of the other cells. The node's own cell is left out, because each join changes it. */
+export const markOfCells = ({ cell }: Genesis, cells: readonly CellRecord[] = []): string =>
   markOf(cells.map(({ clusterId, voters }, number) => number !== cell?.number && [clusterId, voters.map(pinOf).toSorted()]));
 
 export function createJoinToken(
@@ -64,13 +64,13 @@ export function createJoinToken(
 
 /** Undefined if the text is not a token. */
 export function readJoinToken(text: string): JoinToken | undefined {
-  const [, pin, ofCells, ofVoters = '', seed] = /^qrt1\.([\w-]{43})([\w-]{22})((?:[\w-]{22})+)\.([\w-]{43})$/.exec(text) ?? [];
+  const [, pin, cells = '', ofVoters = '', seed] = /^qrt1\.([\w-]{43})([\w-]{22})((?:[\w-]{22})+)\.([\w-]{43})$/.exec(text) ?? [];
   if (pin === undefined || seed === undefined) return undefined;
   return {
     pin,
     seed: bytesOf(seed),
     hadVoter: (node) => ofVoters.indexOf(markOf(node)) % markLength === 0,
-    hadCells: (genesis, cells) => markOfCells(genesis, cells) === ofCells,
+    cells,
   };
 }
 

@@ -39,8 +39,8 @@ export class Peers {
   #linked: readonly TransportMember[] = [];
   /** The members last passed to `onRoster`, as text. */
   #kept: string;
-  /** The roster of the start, until the log has caught up. */
-  #atStart: Roster | undefined;
+  /** True while it relies on the roster of its start. */
+  #isStarting: boolean;
   #isRemoved = false;
   readonly #removalListeners: (() => void)[] = [];
   #cancelFarewell = (): void => {};
@@ -49,7 +49,7 @@ export class Peers {
     const { genesis, roster = foundersOf(genesis) } = ports;
     this.#ports = ports;
     this.#book = new AddressBook(genesis.members.map(infoOf), ports.roster);
-    this.#atStart = ports.roster;
+    this.#isStarting = ports.roster !== undefined;
     this.#kept = JSON.stringify(roster.members);
   }
 
@@ -137,10 +137,10 @@ export class Peers {
   /** Once this node has caught up, its log knows more than the roster of its start, which a liar may have written. */
   tick(): void {
     const { id, raft, requests, appliedIndex } = this.#ports.replica;
-    if (this.#atStart === undefined || requests.isBehind || !membersOf(raft.configuration).includes(id)) return;
-    if (this.#atStart.index > appliedIndex) this.#kept = '';
-    this.#book.forget(this.#atStart);
-    this.#atStart = undefined;
+    if (!this.#isStarting || requests.isBehind || !membersOf(raft.configuration).includes(id)) return;
+    if (this.#roster().index > appliedIndex) this.#kept = '';
+    this.#book.forget();
+    this.#isStarting = false;
     this.follow();
   }
 

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { refreshed } from '../../daemon/node/cells.ts';
+import { firstOfMoved, refreshed } from '../../daemon/node/cells.ts';
 import { nodeId } from '../../src/core/ids.ts';
 
 describe('daemon: the voters of other cells', () => {
@@ -21,6 +21,20 @@ describe('daemon: the voters of other cells', () => {
 
     expect(await after({ a: ['x'], b: moved, c: moved })).to.deep.equal(['b', 'c', 'e']);
   });
+
+  for (const lie of ['http://liar:1', 'x'])
+    it(`are found again after a liar has given them all the address ${lie}`, async () => {
+      const { signal } = new AbortController();
+      const saying = (http?: string) => async (url: string) => {
+        const members = known.voters.map((one) => ({ ...one, http: http ?? one.http, name: one.nodeId, peer: '', voter: true }));
+        return { by: nodeId(new URL(url).hostname), signature: '', roster: { index: 5, members } };
+      };
+
+      const misled = await refreshed(known, saying(lie), signal);
+
+      expect(misled).not.to.deep.equal(known);
+      expect(await refreshed(misled, saying(), signal, firstOfMoved([known], [misled], {}))).to.deep.equal(known);
+    });
 
   it('stay if only as many speak as may lie, or a stranger answers at their addresses', async () => {
     expect(await after({ a: ['x'] })).to.deep.equal(['a', 'b', 'c', 'd']);

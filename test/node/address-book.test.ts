@@ -41,13 +41,14 @@ describe('node: address book', () => {
     expect(names(book.roster(own(7, ['a'])).members)).to.deep.equal(['a']);
   });
 
-  it('shows members by their ids if a liar has swapped their names', () => {
+  it('shows members by their first names if a liar has swapped their names', () => {
     const named = (id: string, name: string): MemberInfo => ({ ...info(id), name });
     const book = new AddressBook([named('a', 'one'), named('b', 'two')], undefined);
     const shown = (voters: string[], ...records: MemberInfo[]) => names(book.roster(own(5, voters, records)).members);
 
     expect(shown(['a', 'b', 'c'], named('c', 'three'))).to.deep.equal(['one', 'two', 'three']);
-    expect(shown(['a', 'b', 'c'], named('a', 'three'), named('b', 'new'), named('c', 'one'))).to.deep.equal(['a', 'new', 'c']);
+    expect(shown(['a', 'b', 'c'], named('a', 'three'), named('b', 'new'), named('c', 'one'))).to.deep.equal(['one', 'new', 'three']);
+    expect(shown(['a', 'b', 'c', 'd'], named('a', 'b'), named('d', 'two'), named('c', 'x'))).to.deep.equal(['one', 'two', 'x', 'd']);
     expect(shown(['b', 'c'], named('c', 'one'))).to.deep.equal(['two', 'one']);
   });
 

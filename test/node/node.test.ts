@@ -115,6 +115,7 @@ describe('node: a roster that a liar gave it when it joined', () => {
     let saved: unknown;
     const node = await startNode({ ...config, roster, onRoster: (latest) => (saved = latest.members) });
 
+    node.peers.hear({ by: stranger.nodeId, signature: '', roster: { ...roster, index: roster.index + 1 } });
     await until('another roster is saved', async () => saved).catch(() => {});
 
     await node.stop();

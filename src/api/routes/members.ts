@@ -1,7 +1,7 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type NodeId, nodeId } from '../../core/ids.ts';
 import type { CurrentMember } from '../../node/genesis.ts';
-import { createJoinToken, isProvedJoin, tokenHash } from '../../node/join-token.ts';
+import { createJoinToken, isProvedJoin, markOfCells, tokenHash } from '../../node/join-token.ts';
 import type { Interruption, NodeService } from '../../node/service.ts';
 import type { MemberChange } from '../../raft/configuration-change.ts';
 import { exchangeOf } from '../../replica/leader/changes.ts';
@@ -111,10 +111,12 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
     query: noQuery,
     body: joinBody,
     answers: { 200: joinedAnswer },
-    handle: async ({ body: { nodeId: text, role, tokenKey, tokenSignature, signature, ...where }, submit, signal }) => {
+    handle: async ({ body: { nodeId: text, role, tokenKey, tokenSignature, signature, cells, ...where }, submit, signal }) => {
       const newcomer = { ...where, nodeId: nodeId(text) };
       if (!isProvedJoin(node.genesis(), { ...newcomer, role }, { tokenKey, tokenSignature, signature }))
         throw new QuorateError(failure('token_refused', 'the request is not signed by a token of this cluster and by the node itself'));
+      if (cells !== undefined && cells !== markOfCells(node.genesis(), node.cells?.records))
+        throw new QuorateError(failure('token_refused', 'the voters of another cell have changed since the token was made; use a new one'));
       const { labels = {} } = where;
       // Older releases don't know labels, and a lost node must be replaced also while an upgrade isn't finished.
       const member = { ...newcomer, labels: Object.keys(labels).length === 0 ? undefined : labels, ...recordOf(role) };
@@ -255,9 +257,10 @@ async function putMember(node: NodeService, submit: Submit, member: MemberRecord
   resultOf(await submit({ op: 'PutMember', member }));
 }
 
-/** Rejects the name of another member. Checked here because the replicated table lacks the founders' names. */
+/** Rejects the name of another member, also its name in the genesis. The replicated table lacks those. */
 function checkName(node: NodeService, member: MemberRecord): void {
-  const other = node.status().members.find(({ name, nodeId: id }) => name === member.name && id !== member.nodeId);
+  const founders = node.genesis().members.filter(({ nodeId: id }) => isMember(node, id));
+  const other = [...node.status().members, ...founders].find(({ name, nodeId: id }) => name === member.name && id !== member.nodeId);
   if (other !== undefined)
     throw new QuorateError(failure('id_conflict', `the name ${member.name} is already used by node ${other.nodeId}`));
 }
@@ -328,7 +331,9 @@ async function withNames<T>(node: NodeService, request: Promise<T>): Promise<T> 
 
 /** @throws QuorateError if no member has this name or id. */
 function memberOf(node: NodeService, nameOrId: string): CurrentMember {
-  const found = node.status().members.find(({ name, nodeId: id }) => name === nameOrId || id === nameOrId);
+  const { members } = node.status();
+  // Ids first, because a liar can give its own id to another member as a name.
+  const found = members.find(({ nodeId: id }) => id === nameOrId) ?? members.find(({ name }) => name === nameOrId);
   if (found === undefined) throw new QuorateError(failure('not_found', `there is no member ${nameOrId}`));
   return found;
 }
