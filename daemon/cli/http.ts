@@ -158,7 +158,7 @@ function nextStep(error: HttpError): string | undefined {
 }
 
 /** Quotes a word for the shell, so that text from a node can't run a command. */
-const quoted = (word = ''): string => (/^[\w:.@-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
+export const quoted = (word = ''): string => (/^[\w:.@-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
 
 /** Resolves after `ms`, or at once when the signal aborts. */
 export const pause = (ms: number, signal?: AbortSignal): Promise<void> => pauseBy(systemTimers, ms, signal);

@@ -26,6 +26,18 @@ export async function operatorToken(dataDir: string): Promise<string> {
   return token;
 }
 
+/** File in which a running node says where its client port is. Any voter can change the address in the log. */
+export const urlFile = 'operator.url';
+
+/** @throws CliError if the node has not written it. */
+export function urlIn(dataDir: string): string {
+  try {
+    return readFileSync(join(dataDir, urlFile), 'utf8').trim();
+  } catch (error) {
+    throw usageError(`the node's address can't be read: ${messageOf(error)}`, 'leave out its name, and give its URL with --endpoints');
+  }
+}
+
 /** Reads the token from a data directory. @throws CliError if it can't be read. */
 export const tokenIn = (dataDir: string): string => readToken(join(dataDir, fileName));
 

@@ -6,7 +6,7 @@ import type { Context } from './context.ts';
 import { messageOf, usageError } from './errors.ts';
 import { Http } from './http.ts';
 import { noteMissing } from './missing-cells.ts';
-import { readToken, tokenIn } from './operator-token.ts';
+import { isOperatorToken, readToken, tokenIn } from './operator-token.ts';
 import { Printer } from './output.ts';
 import { clientSettings, type ClientSettings, type Environment, type GlobalFlags, misspelledVariables } from './settings.ts';
 
@@ -46,26 +46,34 @@ export const wantsJson = (command: Command, context: Context): boolean => printe
 export const openSession = (command: Command, context: Context): Session => sessionOf(command, context, undefined);
 
 /** Creates a session that acts as the operator of one node. `--data-dir` names the node whose token is sent. */
-export const openOperatorSession = (command: Command, context: Context): Session =>
-  sessionOf(command, context, command.opts<{ readonly dataDir?: string }>().dataDir);
+export const openOperatorSession = (command: Command, context: Context, url?: string): Session =>
+  sessionOf(command, context, dataDirOf(command), url);
+
+export const dataDirOf = (command: Command): string | undefined => command.opts<{ readonly dataDir?: string }>().dataDir;
 
 export const operatorFlag = [
   '--data-dir <dir>',
   'data directory of that node, to read its operator.token (or set QUORATE_TOKEN_FILE)',
 ] as const;
 
-function sessionOf(command: Command, context: Context, dataDir: string | undefined): Session {
+function sessionOf(command: Command, context: Context, dataDir: string | undefined, only?: string): Session {
   const { env, interrupt } = context;
   const flags = command.optsWithGlobals<GlobalFlags>();
   for (const warning of misspelledVariables(env)) context.err(`${warning}\n`);
   const cluster = clusterInUse(flags, env);
-  const given = clientSettings(flags, env, cluster);
+  const given = { ...clientSettings(flags, env, cluster), ...(only !== undefined && { endpoints: [only] }) };
   const { endpoints, timeoutMs, maxAgeMs, format } = given;
   const file = env['QUORATE_TOKEN_FILE'] || cluster.tokenFile;
   const token = dataDir === undefined ? (given.token ?? (file === undefined ? undefined : readToken(file))) : tokenIn(dataDir);
+  // Another member could cast the node's ballots with it.
+  const isOperator = isOperatorToken(token ?? '');
+  if (isOperator && endpoints.length > 1)
+    throw usageError("an operator's token is for one node", 'name its URL with --endpoints; `quorate member list` shows them');
   const tls = tlsIn(flags, env);
   const ask = (urls: readonly string[], limitMs = timeoutMs): Http =>
     new Http({ endpoints: urls, token, tls, maxAgeMs, timeoutMs: limitMs, signal: interrupt });
+  const atLearner = (url: string, limitMs = timeoutMs): Http =>
+    endpoints.includes(url) ? ask([url], limitMs) : new Http({ endpoints: [url], tls, timeoutMs: limitMs, signal: interrupt });
   return {
     http: new Http({
       endpoints,
@@ -77,9 +85,8 @@ function sessionOf(command: Command, context: Context, dataDir: string | undefin
       cell: flags.cell,
       onMissing: (cell, why) => noteMissing(context, cell, why),
     }),
-    at: (url, limitMs) => ask([url], limitMs),
-    atLearner: (url, limitMs = timeoutMs) =>
-      endpoints.includes(url) ? ask([url], limitMs) : new Http({ endpoints: [url], tls, timeoutMs: limitMs, signal: interrupt }),
+    at: isOperator ? atLearner : (url, limitMs) => ask([url], limitMs),
+    atLearner,
     printer: new Printer(context, format),
     settings: { ...given, token, tls },
     context,

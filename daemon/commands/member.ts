@@ -5,8 +5,8 @@ import { durationFrom, formerly, pairs } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, interrupted, isInterruption, usageError } from '../cli/errors.ts';
 import { ApiError, pause } from '../cli/http.ts';
-import { isOperatorToken } from '../cli/operator-token.ts';
-import { openOperatorSession, openSession, operatorFlag, type Session } from '../cli/session.ts';
+import { isOperatorToken, urlIn } from '../cli/operator-token.ts';
+import { dataDirOf, openOperatorSession, openSession, operatorFlag, type Session } from '../cli/session.ts';
 import { readCertificate } from './decision.ts';
 
 type Member = z.infer<typeof membersSchema>['items'][number];
@@ -181,13 +181,20 @@ const passing = [
 
 /** The way to the node that a command of its operator is for: the named member, or the only endpoint. */
 async function operated(name: string | undefined, command: Command, context: Context, verb: string) {
-  const session = openOperatorSession(command, context);
-  // Other nodes know a client's token, but not this operator's.
-  const client = openSession(command, context);
-  const reader = client.settings.token === undefined ? session : client;
-  const [url = '', ...others] = name === undefined ? session.settings.endpoints : [(await find(reader, name)).http];
+  const dataDir = dataDirOf(command);
+  const session = openOperatorSession(command, context, name === undefined || dataDir === undefined ? undefined : urlIn(dataDir));
+  const { endpoints, token = '' } = session.settings;
+  // Nodes of `dev up` need no token. A client's token is of no use to an operator, and the member may be a learner.
+  if (name !== undefined && !isOperatorToken(token)) return { session, http: session.atLearner((await find(session, name)).http) };
+  const [url = '', ...others] = endpoints;
   if (others.length > 0) throw usageError('there are several nodes', `name the one that is to ${verb}`);
-  return { session, http: asOperator(session, url) };
+  const http = session.at(url);
+  if (name !== undefined) {
+    const node = z.object({ name: z.string(), nodeId: z.string() }).parse(await http.request('GET', '/v1/status'));
+    if (name !== node.name && name !== node.nodeId)
+      throw usageError(`the node at ${url} is ${node.name}`, `name the data directory of ${name} with --data-dir`);
+  }
+  return { session, http };
 }
 
 function addRoleCommands(member: Command, context: Context): void {
@@ -273,10 +280,6 @@ function show({ printer }: Session, answer: unknown, lags?: readonly Lag[]): voi
     one.nodeId,
   ]);
 }
-
-/** A client's token is of no use to an operator, and the member may be a learner. */
-const asOperator = ({ at, atLearner, settings: { token = '' } }: Session, url: string) =>
-  isOperatorToken(token) ? at(url) : atLearner(url);
 
 const membersOf = async ({ http }: Session): Promise<readonly Member[]> =>
   membersSchema.parse(await http.request('GET', '/v1/members')).items;

@@ -5,14 +5,25 @@ import { availableParallelism, totalmem } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { ApiOptions } from '../../src/api/server.ts';
 import { codeOf } from '../../src/core/errors.ts';
-import { type Genesis, loadIdentity, type Logger, type Node, type NodeId, startApi, startNode, version } from '../../src/index.ts';
+import {
+  type Genesis,
+  loadIdentity,
+  type Logger,
+  type Node,
+  type NodeId,
+  startApi,
+  startNode,
+  version,
+  writeDurably,
+} from '../../src/index.ts';
 import type { Promotion } from '../../src/verify/promotion.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { isThere } from '../cli/files.ts';
 import { pause } from '../cli/http.ts';
 import { operatorToken } from '../cli/operator-token.ts';
-import { cannotListen, checkPorts, hostPort, isLoopback, tellMembers } from './addresses.ts';
+import { cannotListen, checkPorts, hostPort, isLoopback, tellMembers, localUrl } from './addresses.ts';
+import { urlFile } from '../cli/operator-token.ts';
 import { CellKeeper, recordOf } from './cells.ts';
 import { type NodeSettings, settingsOf } from './config.ts';
 import { Crashes } from './crashes.ts';
@@ -98,6 +109,7 @@ export async function runNode(
       onLeft: (why) => end.stop(why),
       onPromotion: succession.take,
     });
+    await noteUrl(node, dataDir, settings, api.port);
     logger.info(addressesOf(settings, api.port), 'ready');
     const stopFaults = devFaults ? followFaults((links) => chaos.partition(links), join(dataDir, faultsFile), logger) : () => {};
     if (joining !== undefined && !isNew) await findMembers(node, joining.url, ask, context.interrupt, logger);
@@ -123,6 +135,12 @@ export async function runNode(
   await crashes.noteStop();
   logger.info({}, 'stopped');
   return isRestart(reason) || reason === superseded ? { promotion: succession.promotion } : 'stopped';
+}
+
+/** A node with a full disk must still start. Its operator can then name the URL. */
+async function noteUrl({ service }: Node, dataDir: string, settings: NodeSettings, port: number): Promise<void> {
+  const founder = service.genesis().members.find(({ nodeId }) => nodeId === service.status().nodeId);
+  await writeDurably(join(dataDir, urlFile), `${localUrl(settings, port, founder?.http)}\n`).catch(() => {});
 }
 
 function checkLocal({ peerHost }: NodeSettings): void {

@@ -69,6 +69,12 @@ export class Certificates {
     return bytes && this.#latest;
   }
 
+  /** The number of a member's newest proposal that is kept; 0 if there is none. */
+  lastSeqOf(proposer: MemberIndex): number {
+    const id = [...(this.#byProposer.get(proposer)?.ids ?? [])].at(-1);
+    return (id === undefined ? undefined : this.get(id))?.proposal.proposal.proposerSeq ?? 0;
+  }
+
   has(id: ProposalId): boolean {
     return this.#certificates.has(id);
   }

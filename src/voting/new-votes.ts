@@ -12,6 +12,7 @@ import type { OpenVotes } from './open-votes.ts';
 import type { Opinions } from './opinions.ts';
 import { endsSoon, turnoverBy } from './successions.ts';
 import type { Flush } from './turn.ts';
+import type { Certificates } from './certificates.ts';
 import type { VoteLinks } from './vote-links.ts';
 import { forgetRepeat, type RenewedVote, type Repeat, repeatChange } from './vote-records.ts';
 import type { OpenedVote, VoteRequest } from './vote-views.ts';
@@ -20,6 +21,7 @@ import type { OpenedVote, VoteRequest } from './vote-views.ts';
 const sentAlongBytes = 4096;
 
 interface NewVotesParts extends VoteContext {
+  readonly certificates: Certificates;
   readonly open: OpenVotes;
   readonly opinions: Opinions;
   readonly links: VoteLinks;
@@ -33,7 +35,8 @@ export class NewVotes {
 
   constructor(parts: NewVotesParts) {
     this.#parts = parts;
-    this.#proposerSeq = parts.boot.forgottenOf({ proposer: parts.self });
+    // The clock may have been set back, and members ignore numbers below those that they have forgotten.
+    this.#proposerSeq = Math.max(parts.boot.forgottenOf({ proposer: parts.self }), parts.certificates.lastSeqOf(parts.self));
   }
 
   /** Opens a vote on this request alone. Answers once it is durable here. */

@@ -168,6 +168,7 @@ export class VoteNetwork {
   /** Jobs with a delay of milliseconds, which run once nothing else is left to do. */
   readonly #deferred: (() => void)[] = [];
   readonly #cut = new Set<MemberIndex>();
+  beganUnixMs = 1_790_000_000_000;
   #nowMs = 1_000_000;
   /** Intercepts each frame. Returns the frame to deliver, or undefined to drop it. */
   onWay: (frame: Uint8Array, from: MemberIndex, to: MemberIndex) => Uint8Array | undefined = (frame) => frame;
@@ -232,7 +233,7 @@ export class VoteNetwork {
           send: (to, frame) => this.send(member, this.#memberOf(to), frame),
           budgets: new Budgets({ monotonicMs: () => this.#nowMs }),
           store: { saveVotes: (changes, done) => node.disk.save(changes, later, done) },
-          clock: { monotonicMs: () => this.#nowMs, unixMs: () => 1_790_000_000_000 + this.#nowMs },
+          clock: { monotonicMs: () => this.#nowMs, unixMs: () => this.beganUnixMs + this.#nowMs },
           logger: silentLogger,
           hashes: { ...nodeHashes, sha256: (bytes) => this.#hash(bytes) },
           verify: verifySignature,

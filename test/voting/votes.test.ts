@@ -222,6 +222,23 @@ describe('node: what a member asks of its node', () => {
     expect(network.votes(0).counters.open).to.equal(2);
   });
 
+  it('numbers its proposals on after a restart, although its clock was set back', () => {
+    const network = new VoteNetwork(4, { autoApprove: ['*'] });
+    const numberOf = (subject: string): number => {
+      const opened = network.open(0, { subject });
+      network.settle();
+      return network.votes(0).view(opened.value ?? '')?.certificate?.proposal.proposal.proposerSeq ?? 0;
+    };
+    const before = numberOf('web');
+
+    network.kill(0);
+    network.beganUnixMs -= 60_000;
+    network.start(0);
+    network.settle();
+
+    expect(numberOf('db')).to.equal(before + 1);
+  });
+
   it('remembers the key over a restart, and in the next epoch', () => {
     const network = new VoteNetwork(5);
     const first = network.open(0, { subject: 'web' }, 'key');

@@ -5,6 +5,7 @@ import { durationText } from '../../cli/arguments.ts';
 import { budgetMs, budgetShare, percentText } from '../../cli/error-budget.ts';
 import { CliError, exitCodes, interrupted, messageOf, usageError } from '../../cli/errors.ts';
 import { ApiError, pause } from '../../cli/http.ts';
+import { isOperatorToken } from '../../cli/operator-token.ts';
 import { type Session, wayTo } from '../../cli/session.ts';
 import type { MemberView } from '../doctor/member-view.ts';
 import { askMembers, chosen } from './members.ts';
@@ -119,7 +120,7 @@ const maxAnswerBytes = 32 * 1024;
 /** Resolves when the node has ended the fault, or the connection is closed. @throws ApiError if it doesn't begin. */
 async function inflict({ name, http, voter }: MemberView, body: string, signal: AbortSignal, session: Session): Promise<void> {
   const { settings, printer } = session;
-  const token = voter || settings.endpoints.includes(http) ? settings.token : undefined;
+  const token = (voter && !isOperatorToken(settings.token ?? '')) || settings.endpoints.includes(http) ? settings.token : undefined;
   const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
   const answer = await secureFetch({ ...settings.tls, keepAlive: false })(`${http}/v1/chaos`, {
     method: 'POST',

@@ -3,6 +3,7 @@ import { submittedSchema, taskSchema } from '../../cli/answers.ts';
 import { durationFrom } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
+import { quoted } from '../../cli/http.ts';
 import { byFlag, personOf } from '../../cli/person.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { stateText, taskPath } from '../task/task.ts';
@@ -53,7 +54,7 @@ async function approveByVote(id: string, payload: string, timeoutMs: number, ses
   const vote = voteSchema.parse(opened);
   if (vote.state === 'open') {
     printer.note(`The vote is open. For each member: quorate vote cast ${vote.id} approve --endpoints URL`);
-    printer.note(`If you stop waiting: quorate vote cert ${vote.id} FILE, then quorate vote enact FILE --payload '${payload}'`);
+    printer.note(`If you stop waiting: quorate vote cert ${vote.id} FILE, then quorate vote enact FILE --payload ${quoted(payload)}`);
   }
   const ended = await decided(opened, session);
   judge(ended, 'approve');

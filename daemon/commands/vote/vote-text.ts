@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { isTaskId } from '../../../src/core/ids.ts';
 import { visible } from '../../cli/output.ts';
 
 export const voteSchema = z.object({
@@ -10,6 +11,7 @@ export const voteSchema = z.object({
   n: z.number(),
   f: z.number(),
   quorum: z.number(),
+  minSupport: z.number().optional(),
   options: z.array(z.string()),
   payload: z.string().optional(),
   payloadDigest: z.string(),
@@ -59,7 +61,7 @@ export function voteText(vote: VoteAnswer, nameOf: (nodeId: string) => string): 
     ['from', nameOf(vote.proposer)],
     ['act by', ['evict', 'membership'].includes(vote.kind) ? 'if approved, until the next epoch' : new Date(vote.notAfterMs).toISOString()],
     ['result', outcome],
-    ['rule', `${vote.quorum} of ${vote.n} members; ${vote.f} may lie`],
+    ['rule', `${vote.minSupport ?? vote.quorum} of ${vote.n} members; ${vote.f} may lie`],
     ...vote.ballots.map(({ node, choice }) => ['ballot', `${nameOf(node)}: ${choice ?? 'abstains'}`] as const),
   ];
   return lines.map(([name, text]) => `${name.padEnd(8)}${name === 'payload' ? indented(text) : visible(text)}`).join('\n');
@@ -102,8 +104,8 @@ function meaningOf({ kind, subject, payload = '' }: VoteAnswer, nameOf: (nodeId:
     }
     case 'task-approve': {
       const { data } = taskApprovalSchema.safeParse(parsed(payload));
-      if (data === undefined || !subject.startsWith('task:')) return 'nothing: this is not the approval of a task';
-      const id = subject.slice('task:'.length);
+      const id = subject.startsWith('task:') ? subject.slice('task:'.length) : '';
+      if (data === undefined || !isTaskId(id)) return 'nothing: this is not the approval of a task';
       return `task ${id} may start, as it has waited since index ${data.since}; read it first: quorate task get ${id} -o json`;
     }
     case 'force':

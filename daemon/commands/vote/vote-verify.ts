@@ -15,6 +15,7 @@ import { pageOf } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
 import { devDirectory } from '../../cli/known-clusters.ts';
+import { visible } from '../../cli/output.ts';
 import { bytesOf } from '../../cli/payload.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { aboutCertificate, certificateFile } from '../decision.ts';
@@ -125,21 +126,23 @@ export async function readInput(path: string): Promise<Buffer> {
 }
 
 const verdictText = (verdict: Verdict, notes: readonly string[]): string =>
-  verdict.valid
-    ? [describe(verdict.document), ...notes].join('\n')
-    : ['invalid', ...verdict.objections.map(({ code, detail }) => `  ${code}: ${detail}`)].join('\n');
+  (verdict.valid
+    ? [...describe(verdict.document), ...notes]
+    : ['invalid', ...verdict.objections.map(({ code, detail }) => `  ${code}: ${detail}`)]
+  )
+    .map((line) => visible(line))
+    .join('\n');
 
-const describe = (document: CertificateDocument): string =>
-  [
-    'valid',
-    ...document.items.map((item) => `${item.subject}: ${decisionText(item)}`),
-    `cluster   ${document.cluster}, epoch ${document.epoch}, ${document.n} members of whom ${document.f} may lie`,
-    `kind      ${document.kind}`,
-    `proposal  ${document.id}, by ${document.proposer}`,
-    `until     ${new Date(document.notAfterMs).toISOString()}`,
-    `signers   ${document.signers.length} (quorum ${document.quorum}): ${document.signers.join(', ')}`,
-    ...document.ballots.map(({ node, choices }) => `ballot    ${node}: ${[...new Set(choices.map((one) => one ?? 'abstain'))].join(', ')}`),
-  ].join('\n');
+const describe = (document: CertificateDocument): readonly string[] => [
+  'valid',
+  ...document.items.map((item) => `${item.subject}: ${decisionText(item)}`),
+  `cluster   ${document.cluster}, epoch ${document.epoch}, ${document.n} members of whom ${document.f} may lie`,
+  `kind      ${document.kind}`,
+  `proposal  ${document.id}, by ${document.proposer}`,
+  `until     ${new Date(document.notAfterMs).toISOString()}`,
+  `signers   ${document.signers.length} (quorum ${document.quorum}): ${document.signers.join(', ')}`,
+  ...document.ballots.map(({ node, choices }) => `ballot    ${node}: ${[...new Set(choices.map((one) => one ?? 'abstain'))].join(', ')}`),
+];
 
 interface EvidenceFlags {
   readonly check?: string;

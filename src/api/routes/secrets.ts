@@ -81,7 +81,9 @@ const sealedView = ({ name, version, after, value, openings }: SealedSecret): un
 
 /** @throws QuorateError with the vote that unlocks it, while it is locked. */
 function unlocked({ name, value, version, unlockedUntilTs }: PlainSecret): unknown {
-  if (unlockedUntilTs !== undefined) return { name, value, version, unlockedUntil: new Date(unlockedUntilTs).toISOString() };
+  // Also by this node's clock, because a leader can hold back the log's time.
+  if (unlockedUntilTs !== undefined && Date.now() < unlockedUntilTs)
+    return { name, value, version, unlockedUntil: new Date(unlockedUntilTs).toISOString() };
   throw new QuorateError(
     failure('locked', `the secret ${name} is locked`, {
       kind: 'secret-unlock',

@@ -76,19 +76,27 @@ describe('daemon: members', () => {
     expect(token.out, token.err).to.equal('qrt1.a\n');
   });
 
-  it("finds the node that is to leave with the client's token, and sends its operator's to that node alone", async () => {
+  it("sends an operator's token to the node of the data directory alone, whatever address the members have", async () => {
     const dataDir = mkdtempSync(join(tmpdir(), 'quorate-leave-'));
     writeFileSync(join(dataDir, 'operator.token'), 'qo_1\n');
-    const leaving = await fakeNode({ 'POST /v1/members/leave': [200, { name: 'node-2', removed: true }] });
-    const other = await fakeNode({ 'GET /v1/members': [200, { items: [{ ...member, name: 'node-2', http: leaving.at[1] }] }] });
+    const leaving = await fakeNode({
+      'GET /v1/status': [200, { name: 'node-2', nodeId: 'n2' }],
+      'POST /v1/members/leave': [200, { name: 'node-2', removed: true }],
+    });
+    writeFileSync(join(dataDir, 'operator.url'), `${leaving.at[1]}\n`);
+    const other = await fakeNode({ 'GET /v1/members': [200, { items: [{ ...member, name: 'node-2', http: 'http://127.0.0.1:1' }] }] });
 
-    const left = await run('member', 'leave', 'node-2', '--data-dir', dataDir, '--token', 'qt_1', ...other.at);
+    const left = await run('member', 'leave', 'node-2', '--data-dir', dataDir, ...other.at);
+    const wrong = await run('member', 'leave', 'node-3', '--data-dir', dataDir, ...other.at);
+    const both = await run('member', 'list', '--token', 'qo_1', '--endpoints', `${other.at[1]},${leaving.at[1]}`);
     leaving.stop();
     other.stop();
     rmSync(dataDir, { recursive: true });
 
     expect(left.out, left.err).to.equal('node-2 has left the cluster and stops\n');
-    expect(other.bearers).to.include('Bearer qt_1').and.not.include('Bearer qo_1');
+    expect(wrong.err).to.contain('is node-2');
+    expect(both.err).to.contain('is for one node');
+    expect(other.bearers).to.deep.equal([]);
     expect(leaving.bearers).to.include('Bearer qo_1');
   });
 

@@ -47,6 +47,7 @@ describe('daemon: the text that people see of a vote', () => {
     expect(shown({ ...approval, payload: '{"digest":"ab","since":19}' })).to.include(
       'means   task deploy-1 may start, as it has waited since index 19; read it first: quorate task get deploy-1 -o json',
     );
+    expect(shown({ ...approval, subject: 'task:a$(id)', payload: '{"digest":"ab","since":19}' })).not.to.include('quorate task get');
     expect(shown({ ...approval, payload: 'yes' })).to.include('means   nothing: this is not the approval of a task');
   });
 

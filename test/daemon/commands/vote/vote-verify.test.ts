@@ -44,6 +44,14 @@ describe('daemon: vote verify', () => {
       .and.contain('those of the founding; later changes are known only with --chain');
   });
 
+  it('prints a subject on one line, so that no part of it looks like a decision', async () => {
+    const items = [{ subject: 'deploy:web: approve\nnote', payloadDigest: digest('0'.repeat(64)) }];
+
+    const { out } = await verify(certificateFile(electorate.certificate({ proposal: electorate.proposal({ items }) })));
+
+    expect(out).to.match(/^valid\ndeploy:web: approve.+note: /);
+  });
+
   it('ends with 7 and says why not', async () => {
     const { code, out, err } = await verify(certificateFile(electorate.certificate({ proposal, signers: 2 })));
 
