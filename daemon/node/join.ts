@@ -63,9 +63,7 @@ export async function joinCluster(dataDir: string, { url, token, tls }: JoinOpti
   await makeDirectory(dataDir, privateMode);
   const { name, labels, role } = settings;
   const request = joinRequest(joinToken, await identity(join(dataDir, 'key')), { name, ...addresses, labels, role });
-  const { genesis, cells, ...told } = joinedSchema.parse(
-    await ask({ url, tls }, { ...request, cells: joinToken.cells }, context.interrupt),
-  );
+  const { genesis, cells, ...told } = joinedSchema.parse(await ask({ url, tls }, request, context.interrupt));
   if (pinOf(genesis) !== joinToken.pin)
     throw new CliError(exitCodes.error, `${url} answered for another cluster than that of the token`, 'check the URL and the network');
   const genesisText = `${JSON.stringify(genesis, undefined, 2)}\n`;

@@ -374,7 +374,7 @@ const base64 = z.string().regex(/^[\w-]{43}([\w-]{43})?$/, 'must be base64url of
 export const joinBody = z.strictObject({
   ...memberFields,
   role: memberRole,
-  cells: base64.optional(),
+  cells: z.string().max(64).optional().describe('The part of the token that identifies the voters of the other cells.'),
   tokenKey: base64,
   tokenSignature: base64,
   signature: base64,

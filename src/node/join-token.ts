@@ -76,15 +76,15 @@ export function readJoinToken(text: string): JoinToken | undefined {
 
 /** The request of a new node to join. */
 export function joinRequest(
-  { pin, seed }: JoinToken,
+  { pin, seed, cells }: JoinToken,
   { nodeId, privateKey }: Identity,
   where: Omit<Newcomer, 'nodeId'>,
-): Newcomer & JoinProof {
+): Newcomer & JoinProof & Pick<JoinToken, 'cells'> {
   const tokenKey = keyText(seed);
   const newcomer = { nodeId, ...where };
   const message = messageOf(pin, tokenKey, newcomer);
   const signed = (by: Uint8Array): string => Buffer.from(signingKey(by).sign(message)).toString('base64url');
-  return { ...newcomer, tokenKey, tokenSignature: signed(seed), signature: signed(privateKey.raw.slice(0, 32)) };
+  return { ...newcomer, cells, tokenKey, tokenSignature: signed(seed), signature: signed(privateKey.raw.slice(0, 32)) };
 }
 
 /** True if the token and the node have signed this request for the cluster of this genesis. */

@@ -9,6 +9,7 @@ import { mergedKeys } from '../../../daemon/node/config.ts';
 import { joinCluster } from '../../../daemon/node/join.ts';
 import { fakeNode } from '../commands/fake-node.ts';
 import { bareContext } from '../../../daemon/cli/context.ts';
+import { joinBody } from '../../../src/api/schemas.ts';
 import { createJoinToken } from '../../../src/node/join-token.ts';
 import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
 import { signingKey } from '../../../src/crypto/node.ts';
@@ -51,7 +52,7 @@ describe('daemon: joining a cluster', () => {
         const nonce = new URL(request.url ?? '', url).searchParams.get('nonce');
         if (nonce !== null) return void response.end(JSON.stringify(founder.answer(nonce, [{ ...other.info, voter: isPromoted }])));
         // The node has its key before it asks the cluster to add it.
-        asked = { ...JSON.parse(text), hasKey: existsSync(join(folder, 'n4', 'key')) };
+        asked = { ...joinBody.parse(JSON.parse(text)), hasKey: existsSync(join(folder, 'n4', 'key')) };
         const code = refusals.shift();
         if (code !== undefined) return void response.writeHead(503).end(JSON.stringify({ code }));
         const { tokenKey, nodeId: id } = JSON.parse(text);
