@@ -1,7 +1,7 @@
 import { failure, QuorateError } from '../core/errors.ts';
 import { defaultQueue } from '../tasks/task.ts';
 import { checkUsage } from './arguments.ts';
-import type { WorkerTask } from './handler.ts';
+import type { TaskContext, WorkerTask } from './handler.ts';
 import { TaskNews } from './task-news.ts';
 import type { ClaimedTask, Usage } from './types.ts';
 
@@ -22,6 +22,8 @@ export interface Held {
   ttlEndsMs: number;
   /** When to renew the lease next; Infinity while that is under way. */
   renewMs: number;
+  /** Its handler begins only after a renewal, which starts the attempt in the log. */
+  renewsFirst: boolean;
   readonly news: TaskNews;
   usage: Usage | undefined;
   /** Why the handler's result no longer counts. */
@@ -44,6 +46,7 @@ export function newlyHeld(task: ClaimedTask, nowMs: number): Held {
     leaseEndsMs: nowMs + task.leaseMs,
     ttlEndsMs: Infinity,
     renewMs: Infinity,
+    renewsFirst: true,
     news: new TaskNews(),
     usage: undefined,
     givenUp: undefined,
@@ -51,6 +54,31 @@ export function newlyHeld(task: ClaimedTask, nowMs: number): Held {
     isBegun: false,
     isUnconfirmed: false,
     untaken: 0,
+  };
+}
+
+/** The cluster has confirmed a renewal that was sent at `sentMs`. */
+export function extend(held: Held, sentMs: number, leaseMs: number, ttlMs: number): void {
+  held.leaseEndsMs = sentMs + 0.9 * leaseMs;
+  // The cluster adds a tenth to a lease, and nothing to the time to live.
+  if (ttlMs < leaseMs) held.ttlEndsMs = sentMs + 0.8 * ttlMs;
+}
+
+/** Time from one renewal to the next. */
+export const renewalMs = (leaseMs: number, ttlMs: number): number => (ttlMs < leaseMs ? ttlMs / 10 : leaseMs / 3);
+
+export function contextOf({ task, abort, news }: Held): TaskContext {
+  return {
+    // Node.js makes the signal when it is first read, which takes longer than a quick handler.
+    get signal() {
+      return abort.signal;
+    },
+    attempt: task.attempt,
+    fence: task.fence,
+    traceparent: task.traceparent ?? undefined,
+    deadlineMs: task.deadlineMs ?? undefined,
+    progress: (fraction, note) => news.setProgress(fraction, note),
+    output: (text) => news.write(text),
   };
 }
 

@@ -3,8 +3,8 @@ import { TransientMap } from '../core/transient-map.ts';
 import { maxAhead, maxPayloadLength } from '../state/bounds.ts';
 import { asUnknown, failedWith, isTemporary, messageOf } from './answers.ts';
 import type { QuorateClient } from './client.ts';
-import { isFatal, type TaskContext, type TaskHandler } from './handler.ts';
-import { copyOf, type Held, newlyHeld, reportError, workerTask } from './held-task.ts';
+import { isFatal, type TaskHandler } from './handler.ts';
+import { contextOf, copyOf, extend, type Held, newlyHeld, renewalMs, reportError, workerTask } from './held-task.ts';
 import type { Surroundings } from './surroundings.ts';
 import { afterSending, pause } from './timers.ts';
 import type { AgentReport, ClaimedTask } from './types.ts';
@@ -99,6 +99,8 @@ export class TaskRunner {
   #resultLength = 0;
   #untakenText = 0;
   #lastLeaseMs = Infinity;
+  /** The newest call that a result waits for. */
+  #lastOutput: Promise<unknown> | undefined;
   /** When `#watch` is due; Infinity while it has nothing to check. */
   #watchDueMs = Infinity;
 
@@ -238,17 +240,18 @@ export class TaskRunner {
       );
     for (const held of taken) {
       // The first renewal begins the attempt, so that has to wait for a handler (`#occupy`).
-      if (isReceived) this.#extend(held, sentMs, held.task.leaseMs);
+      if (isReceived) extend(held, sentMs, held.task.leaseMs, this.#parts.ttlMs);
       // Some tasks have to begin in the log first, so that a crash counts (`mustBegin`).
-      void this.#hold(held, isReceived && held.task.mustBegin === false);
+      held.renewsFirst = !isReceived || held.task.mustBegin !== false;
+      void this.#hold(held, sentMs + renewalMs(held.task.leaseMs, this.#parts.ttlMs));
     }
   }
 
-  async #hold(held: Held, mayBegin: boolean): Promise<void> {
-    const outcome = await this.#handle(held, mayBegin);
+  async #hold(held: Held, beginByMs: number): Promise<void> {
+    const outcome = await this.#handle(held, beginByMs);
     held.isUnconfirmed = outcome !== nothing && held.givenUp === undefined;
     try {
-      await this.#report(held, outcome, !mayBegin && !held.isBegun);
+      await this.#report(held, outcome, held.renewsFirst && !held.isBegun);
     } catch (error) {
       // If no handler has begun, nothing is lost: the cluster has taken the task back, or will.
       if (outcome !== nothing) this.#parts.onError(reportError(held, error));
@@ -259,20 +262,28 @@ export class TaskRunner {
     }
   }
 
-  async #handle(held: Held, mayBegin: boolean): Promise<Outcome> {
+  /** `beginByMs`: until then, the hand-over leaves the handler as much time as a renewal would. */
+  async #handle(held: Held, beginByMs: number): Promise<Outcome> {
     if (held.givenUp === undefined) {
       held.sinceMs = this.#surroundings.now();
       if (this.#busy.size < this.#parts.concurrency) this.#occupy(held);
       else await new Promise<void>((resolve) => (held.begin = resolve));
     }
-    // Renews a lease that is uncertain, and begins the attempt. Not earlier: a task that waits for a handler may still
-    // go to another worker.
-    if (!mayBegin)
-      while (held.givenUp === undefined && !(await this.#renew(held))) await pause(this.#surroundings, retryMs, held.abort.signal);
-    // Handlers that only compute would follow each other without a pause: no result, heartbeat or task would leave.
-    while (held.givenUp === undefined && this.#surroundings.now() > this.#watchDueMs + watchMs) await pause(this.#surroundings, 1);
+    for (let isRenewed = false; held.givenUp === undefined; ) {
+      const nowMs = this.#surroundings.now();
+      held.renewsFirst ||= nowMs > beginByMs;
+      // Handlers that only compute would follow each other without a pause: no result, heartbeat or task would leave.
+      if (nowMs > this.#watchDueMs + watchMs) await pause(this.#surroundings, 1);
+      else if (isRenewed || !held.renewsFirst) break;
+      // This begins the attempt. Not earlier: a task that waits for a handler may still go to another worker.
+      else if (await this.#renew(held)) isRenewed = true;
+      else await pause(this.#surroundings, retryMs, held.abort.signal);
+    }
     // This handler may block for longer than the leases of those before it, whose results have yet to leave.
-    if (held.task.leaseMs > this.#lastLeaseMs) await afterSending(this.#surroundings);
+    if (held.task.leaseMs > this.#lastLeaseMs) {
+      await afterSending(this.#surroundings);
+      await this.#lastOutput?.then(() => afterSending(this.#surroundings));
+    }
     this.#lastLeaseMs = held.task.leaseMs;
     // Handlers may have blocked this process, or it slept, so that `#watch` came too late.
     this.#expire(held, this.#surroundings.now());
@@ -314,24 +325,12 @@ export class TaskRunner {
   }
 
   async #call(held: Held): Promise<Outcome> {
-    const { task, abort } = held;
+    const { task } = held;
     held.isBegun = true;
     try {
       const handler = this.#parts.handlerOf(task.type);
       if (handler === undefined) throw new Error(`this worker has no handler for tasks of type ${task.type}`);
-      const context: TaskContext = {
-        // Node.js makes the signal when it is first read, which takes longer than a quick handler.
-        get signal() {
-          return abort.signal;
-        },
-        attempt: task.attempt,
-        fence: task.fence,
-        traceparent: task.traceparent ?? undefined,
-        deadlineMs: task.deadlineMs ?? undefined,
-        progress: (fraction, note) => held.news.setProgress(fraction, note),
-        output: (text) => held.news.write(text),
-      };
-      const { result, length } = copyOf(await handler(workerTask(held), context));
+      const { result, length } = copyOf(await handler(workerTask(held), contextOf(held)));
       this.#resultLength = held.untaken = length;
       this.#untakenText += held.untaken;
       return { ok: true, result };
@@ -351,7 +350,8 @@ export class TaskRunner {
     // The result ends the fence under which the last output has to be sent. It is worth one try.
     if (held.news.hasOutput) {
       const { progress, note, output } = held.news.tell();
-      await tasks.heartbeat(taskId, fence, progress, { note, output, timeoutMs: progressMs }).catch(() => {});
+      this.#lastOutput = tasks.heartbeat(taskId, fence, progress, { note, output, timeoutMs: progressMs }).catch(() => {});
+      await this.#lastOutput;
     }
     // The cluster may still hold a lost task for this worker. If no handler has begun, the attempt must not count.
     if (givenUp === 'lost' || givenUp === 'released') return await tell(() => tasks.release(taskId, fence, { usage, begun: !isUntouched }));
@@ -440,8 +440,8 @@ export class TaskRunner {
         timeoutMs: this.#thirdOf(task.leaseMs),
       });
       onTaken();
-      this.#extend(held, sentMs, leaseMs);
-      held.renewMs = this.#surroundings.now() + (this.#parts.ttlMs < leaseMs ? this.#parts.ttlMs / 10 : leaseMs / 3);
+      extend(held, sentMs, leaseMs, this.#parts.ttlMs);
+      held.renewMs = this.#surroundings.now() + renewalMs(leaseMs, this.#parts.ttlMs);
       if (cancelRequested) this.#giveUp(held, 'cancelled');
     } catch (error) {
       if (!this.#isRenewed(held)) return true;
@@ -458,12 +458,6 @@ export class TaskRunner {
   /** How long to wait for the answer to a renewal. */
   #thirdOf(leaseMs: number): number {
     return Math.ceil(Math.min(leaseMs, this.#parts.ttlMs) / 3);
-  }
-
-  #extend(held: Held, sentMs: number, leaseMs: number): void {
-    held.leaseEndsMs = sentMs + 0.9 * leaseMs;
-    // The cluster adds a tenth to a lease, and nothing to the time to live.
-    if (this.#parts.ttlMs < leaseMs) held.ttlEndsMs = sentMs + 0.8 * this.#parts.ttlMs;
   }
 
   #expire(held: Held, nowMs: number): void {

@@ -116,6 +116,43 @@ describe('client: claims of a worker', () => {
     await cluster.outcome(running.drain());
   });
 
+  it('also sends a result that waits for its last output, before a task with a longer lease begins', async () => {
+    const completed: string[] = [];
+    const complete = client.tasks.complete.bind(client.tasks);
+    client.tasks.complete = (id, ...rest) => (completed.push(id), complete(id, ...rest));
+    const running = worker({}).onTask('t', async ({ id }, { output }) => (id === 'long' ? completed.length : output('done')));
+    const quick = Array.from({ length: 20 }, () => ({ type: 't' }));
+    await cluster.outcome(client.tasks.submitAll([...quick, { id: 'long', type: 't', leaseMs: 120_000 }]));
+
+    await cluster.outcome(running.start());
+    await cluster.run(2000);
+
+    expect(cluster.state.tasks.get(taskId('long'))).to.include({ result: '20' });
+    await cluster.outcome(running.drain());
+  });
+
+  it('leaves a handler half of its lease, also if the one before has blocked the process for as long', async () => {
+    let blockedMs = 0;
+    const now = cluster.now.bind(cluster);
+    cluster.now = () => now() + blockedMs;
+    const aborted: boolean[] = [];
+    const running = worker({ ttlMs: 60_000 }).onTask('t', async (task, context) => {
+      if (task.payload === null) return;
+      blockedMs += 4700;
+      if (task.payload !== 0) await timed(task, context);
+      aborted.push(context.signal.aborted);
+    });
+    await cluster.outcome(client.tasks.submitAll([null, 0, 100].map((payload) => ({ type: 't', payload, leaseMs: 10_000 }))));
+    // No renewal is answered between the two, unless the second waits for it.
+    cluster.travelMs = 30;
+
+    await cluster.outcome(running.start());
+    await cluster.run(3000);
+
+    expect(aborted).to.deep.equal([false, false]);
+    await cluster.outcome(running.drain());
+  });
+
   it('counts it as one return if the answers to the start of a task are lost', async () => {
     const running = worker({}).onTask('t', timed);
     const heartbeat = client.tasks.heartbeat.bind(client.tasks);
