@@ -8,6 +8,7 @@ export interface Twisted {
   readonly frame: Uint8Array;
   readonly field: string;
   readonly value: unknown;
+  readonly truth: unknown;
 }
 
 /**
@@ -107,5 +108,5 @@ function withValue(sender: Sender, frame: Opened, field: Field, value: unknown):
     return undefined;
   }
   // Outside the `try`: a decoder that throws has a bug.
-  return openFrame(sender, sealed) && { frame: sealed, field: field.name, value };
+  return openFrame(sender, sealed) && { frame: sealed, field: field.name, value, truth: field.value };
 }

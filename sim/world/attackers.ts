@@ -4,7 +4,7 @@ import type { Term } from '../../src/core/ids.ts';
 import { members } from '../../src/raft/configuration.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { decodeFrame } from '../../src/wire/frames.ts';
-import { FieldLiar, isBelieved } from '../attacks/field-liar.ts';
+import { FieldLiar, isBelieved, type Twisted } from '../attacks/field-liar.ts';
 import { floods } from '../attacks/floods.ts';
 import type { Liar } from '../attacks/liar.ts';
 import { disturbance, lies } from '../attacks/lies.ts';
@@ -41,6 +41,9 @@ const allFloods = Object.values(floods);
 
 /** Frames that an attacker remembers, to send them again. */
 const maxHeard = 64;
+
+/** More starts than a node has in one world. */
+const maxStarts = 100;
 
 /** Time after which an attacker tries to spoil an election that it sees. */
 const reactionUs = 50;
@@ -120,8 +123,7 @@ export class Attackers {
     if (forged !== undefined) this.counts.forgeries++;
     if (manners.has('forge')) return [forged ?? frame];
     const lie = fields.twist(sender, frame, (field) => this.#mayChange(attacker, field));
-    // Its own node would be shown that row, count on from there, and never start again.
-    if (lie === undefined || (lie.field === 'watch.rows.rows.boot' && lie.value === maxBoot)) return [frame];
+    if (lie === undefined || silencesItself(lie)) return [frame];
     // A made-up row under its own name has a high number, which the others have to believe.
     if (lie.field === 'watch.rows.rows.node' && lie.value === id && !manners.has('betray')) return [frame];
     this.counts.twists++;
@@ -192,6 +194,15 @@ export class Attackers {
   #below(bound: number): number {
     return this.#ports.random.below(bound);
   }
+}
+
+/**
+ * True for a row with the number of a start after which the liar's own node would look dead, so that the cluster could
+ * never be whole. After the highest number it can't start again. In a start whose number it has used, its rows are old.
+ */
+function silencesItself({ field, value, truth }: Twisted): boolean {
+  if (field !== 'watch.rows.rows.boot' || typeof value !== 'number' || typeof truth !== 'number') return false;
+  return value === maxBoot || (value > truth && value <= truth + maxStarts);
 }
 
 function shown(value: unknown): string {
