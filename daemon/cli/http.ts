@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { isOperatorToken } from '../../src/state/tokens.ts';
 import { Http as ClientHttp, HttpError, type Method, type RequestOptions, type ServerEvent } from '../../src/client/http.ts';
 import { type HttpsOptions, secureFetch } from '../../src/client/secure-fetch.ts';
 import { pause as pauseBy } from '../../src/client/timers.ts';
@@ -48,7 +49,7 @@ export interface HttpSettings {
 const [outageMs, retryMs] = [60_000, 250];
 
 const missingSchema = z.object({ missingCells: z.array(z.object({ cell: z.number(), detail: z.string() })) });
-const cellsSchema = z.object({ endpoints: z.array(z.array(z.string())) });
+const cellsSchema = z.object({ number: z.number().optional(), endpoints: z.array(z.array(z.string())) });
 
 /** The client library's HTTP, with errors for people: each has an exit code and the next step. */
 export class Http {
@@ -95,11 +96,13 @@ export class Http {
 
   /** The same to the voters of one cell, for streams: no node forwards those. */
   async inCell(cell: number, signal = this.#settings.signal): Promise<Http> {
-    const { endpoints } = cellsSchema.parse(await this.request('GET', '/v1/cells', { query: { cell: undefined } }));
+    const { number, endpoints } = cellsSchema.parse(await this.request('GET', '/v1/cells', { query: { cell: undefined } }));
     if (cell >= endpoints.length) throw usageError(`there is no cell ${cell}`, `choose 0 to ${endpoints.length - 1}`);
     const isSecure = this.#settings.endpoints.every((url) => url.startsWith('https:'));
     const own = (endpoints[cell] ?? []).filter((url) => !isSecure || url.startsWith('https:'));
-    return new Http({ ...this.#settings, cell: undefined, endpoints: own, signal: AbortSignal.any([this.#settings.signal, signal]) });
+    const settings = { ...this.#settings, cell: undefined, signal: AbortSignal.any([this.#settings.signal, signal]) };
+    if (!isOperatorToken(settings.token)) return new Http({ ...settings, endpoints: own });
+    return new Http(cell === number ? settings : { ...settings, endpoints: own, token: undefined });
   }
 
   /** Streams the body of the answer. `withinMs` limits the whole download. @throws ApiError if no node answers. */

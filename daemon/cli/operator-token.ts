@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { messageOf, usageError } from './errors.ts';
 
@@ -11,8 +12,6 @@ export const adminTokenFile = 'admin.token';
 const fileName = 'operator.token';
 /** `qo_` and 32 random bytes. Any other file is replaced. */
 const form = /^qo_[\w-]{43}$/;
-
-export const isOperatorToken = (text: string): boolean => text.startsWith('qo_');
 
 /** Returns the operator token of a node. The first start creates it, durably, before the client port opens. */
 export async function operatorToken(dataDir: string): Promise<string> {
@@ -34,8 +33,14 @@ export function urlIn(dataDir: string): string {
   try {
     return readFileSync(join(dataDir, urlFile), 'utf8').trim();
   } catch (error) {
-    throw usageError(`the node's address can't be read: ${messageOf(error)}`, 'leave out its name, and give its URL with --endpoints');
+    throw usageError(`the node's address can't be read: ${messageOf(error)}`, 'give its URL with --endpoints, and no name of a member');
   }
+}
+
+/** True if a connection to this URL passes no network. */
+export function isOfThisMachine(url: string): boolean {
+  const host = URL.canParse(url) ? new URL(url).hostname.replaceAll(/[[\]]/g, '') : '';
+  return /^127(\.\d+){3}$/.test(host) || Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === host));
 }
 
 /** Reads the token from a data directory. @throws CliError if it can't be read. */

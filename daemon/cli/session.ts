@@ -2,11 +2,12 @@ import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { ClientTls } from '../../src/client/types.ts';
 import { clusterInUse } from './known-clusters.ts';
+import { isOperatorToken } from '../../src/state/tokens.ts';
 import type { Context } from './context.ts';
 import { messageOf, usageError } from './errors.ts';
 import { Http } from './http.ts';
 import { noteMissing } from './missing-cells.ts';
-import { isOperatorToken, readToken, tokenIn } from './operator-token.ts';
+import { isOfThisMachine, readToken, tokenIn, urlIn } from './operator-token.ts';
 import { Printer } from './output.ts';
 import { clientSettings, type ClientSettings, type Environment, type GlobalFlags, misspelledVariables } from './settings.ts';
 
@@ -43,20 +44,24 @@ export const printerOf = (command: Command, context: Context): Printer =>
 export const wantsJson = (command: Command, context: Context): boolean => printerOf(command, context).format !== 'table';
 
 /** Creates the session of a command from its global flags. Sends nothing yet. */
-export const openSession = (command: Command, context: Context): Session => sessionOf(command, context, undefined);
+export const openSession = (command: Command, context: Context): Session => sessionOf(command, context);
 
-/** Creates a session that acts as the operator of one node. `--data-dir` names the node whose token is sent. */
-export const openOperatorSession = (command: Command, context: Context, url?: string): Session =>
-  sessionOf(command, context, dataDirOf(command), url);
-
-export const dataDirOf = (command: Command): string | undefined => command.opts<{ readonly dataDir?: string }>().dataDir;
+/**
+ * Creates a session that acts as the operator of one node. The token of `--data-dir` goes to the address in that
+ * directory. Only the flag `--endpoints` overrides that, unless the member `isNamed`: then it may mean any node.
+ */
+export function openOperatorSession(command: Command, context: Context, isNamed = false): Session {
+  const { dataDir, endpoints } = command.optsWithGlobals<GlobalFlags & { readonly dataDir?: string }>();
+  if (dataDir === undefined) return sessionOf(command, context);
+  return sessionOf(command, context, tokenIn(dataDir), isNamed || endpoints === undefined ? urlIn(dataDir) : undefined);
+}
 
 export const operatorFlag = [
   '--data-dir <dir>',
   'data directory of that node, to read its operator.token (or set QUORATE_TOKEN_FILE)',
 ] as const;
 
-function sessionOf(command: Command, context: Context, dataDir: string | undefined, only?: string): Session {
+function sessionOf(command: Command, context: Context, ownToken?: string, only?: string): Session {
   const { env, interrupt } = context;
   const flags = command.optsWithGlobals<GlobalFlags>();
   for (const warning of misspelledVariables(env)) context.err(`${warning}\n`);
@@ -64,12 +69,13 @@ function sessionOf(command: Command, context: Context, dataDir: string | undefin
   const given = { ...clientSettings(flags, env, cluster), ...(only !== undefined && { endpoints: [only] }) };
   const { endpoints, timeoutMs, maxAgeMs, format } = given;
   const file = env['QUORATE_TOKEN_FILE'] || cluster.tokenFile;
-  const token = dataDir === undefined ? (given.token ?? (file === undefined ? undefined : readToken(file))) : tokenIn(dataDir);
-  // Another member could cast the node's ballots with it.
-  const isOperator = isOperatorToken(token ?? '');
+  const token = ownToken ?? given.token ?? (file === undefined ? undefined : readToken(file));
+  const isOperator = isOperatorToken(token);
   if (isOperator && endpoints.length > 1)
     throw usageError("an operator's token is for one node", 'name its URL with --endpoints; `quorate member list` shows them');
-  const tls = tlsIn(flags, env);
+  const certificates = tlsIn(flags, env);
+  // A node's certificate has the name by which others know it, and seldom the address on which it listens.
+  const tls = only !== undefined && isOfThisMachine(only) ? { ...certificates, checkServerIdentity: () => undefined } : certificates;
   const ask = (urls: readonly string[], limitMs = timeoutMs): Http =>
     new Http({ endpoints: urls, token, tls, maxAgeMs, timeoutMs: limitMs, signal: interrupt });
   const atLearner = (url: string, limitMs = timeoutMs): Http =>

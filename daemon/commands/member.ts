@@ -5,8 +5,8 @@ import { durationFrom, formerly, pairs } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, interrupted, isInterruption, usageError } from '../cli/errors.ts';
 import { ApiError, pause } from '../cli/http.ts';
-import { isOperatorToken, urlIn } from '../cli/operator-token.ts';
-import { dataDirOf, openOperatorSession, openSession, operatorFlag, type Session } from '../cli/session.ts';
+import { isOperatorToken } from '../../src/state/tokens.ts';
+import { openOperatorSession, openSession, operatorFlag, type Session } from '../cli/session.ts';
 import { readCertificate } from './decision.ts';
 
 type Member = z.infer<typeof membersSchema>['items'][number];
@@ -181,9 +181,8 @@ const passing = [
 
 /** The way to the node that a command of its operator is for: the named member, or the only endpoint. */
 async function operated(name: string | undefined, command: Command, context: Context, verb: string) {
-  const dataDir = dataDirOf(command);
-  const session = openOperatorSession(command, context, name === undefined || dataDir === undefined ? undefined : urlIn(dataDir));
-  const { endpoints, token = '' } = session.settings;
+  const session = openOperatorSession(command, context, name !== undefined);
+  const { endpoints, token } = session.settings;
   // Nodes of `dev up` need no token. A client's token is of no use to an operator, and the member may be a learner.
   if (name !== undefined && !isOperatorToken(token)) return { session, http: session.atLearner((await find(session, name)).http) };
   const [url = '', ...others] = endpoints;

@@ -37,11 +37,11 @@ export function advertisedAddresses(node: Hosts, clusterUrl?: string): Addresses
   return { http: http.origin, peer };
 }
 
-/** Where a node's operator reaches it from its own machine. A certificate is for the name by which others know it. */
-export function localUrl({ httpTls, httpHost, advertiseHttp }: Hosts, port: number, foundedAt: string | undefined): string {
+/** Where a node's operator reaches it from its own machine. */
+export function localUrl({ httpTls, httpHost }: Hosts, port: number): string {
   const url = new URL(`${httpTls === undefined ? 'http' : 'https'}://${hostPort(httpHost, port)}`);
   if (wildcards.has(url.hostname)) url.hostname = url.hostname === '[::]' ? '[::1]' : '127.0.0.1';
-  return httpTls === undefined ? url.origin : (advertiseHttp ?? (foundedAt?.startsWith('https:') === true ? foundedAt : url.origin));
+  return url.origin;
 }
 
 /** In the notation of `URL`. */

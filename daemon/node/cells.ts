@@ -10,12 +10,9 @@ import { pause } from '../cli/http.ts';
 /** File in the data directory with the last known voters of all cells. */
 export const cellsFile = 'cells.json';
 
-const voter = z.strictObject({ nodeId: z.string().max(128), http: httpUrl });
+const voter = z.strictObject({ nodeId: z.string().max(128), http: httpUrl, first: httpUrl.optional() });
 export const cellRecords = z.array(z.strictObject({ clusterId: z.string().max(128), voters: z.array(voter).max(128) })).max(maxCells);
-const fileSchema = z.strictObject({ cells: cellRecords, first: z.record(z.string(), httpUrl).default({}) });
-
-/** The address at which this node first knew each voter that has moved. A liar may have written the present one. */
-type FirstAddresses = Readonly<Record<string, string>>;
+const fileSchema = z.strictObject({ cells: cellRecords });
 
 /** A liar can give any text as an address. Such a voter still counts, or the liar would be the only one left. */
 const votersIn = (members: readonly { readonly nodeId: string; readonly http: string; readonly voter?: boolean | undefined }[]) =>
@@ -27,8 +24,8 @@ const votersIn = (members: readonly { readonly nodeId: string; readonly http: st
 
 export const recordOf = ({ clusterId, members }: Genesis): CellRecord => ({ clusterId, voters: votersIn(members) });
 
-export const writeCells = (dataDir: string, cells: readonly CellRecord[], first?: FirstAddresses): Promise<void> =>
-  writeDurably(join(dataDir, cellsFile), `${JSON.stringify({ cells, first }, undefined, 2)}\n`, 0o644);
+export const writeCells = (dataDir: string, cells: readonly CellRecord[]): Promise<void> =>
+  writeDurably(join(dataDir, cellsFile), `${JSON.stringify({ cells }, undefined, 2)}\n`, 0o644);
 
 /** Asks the node at a URL for the members of the cluster with this id. */
 type AskCell = (url: string, clusterId: string, signal: AbortSignal) => Promise<SignedRoster | undefined>;
@@ -37,10 +34,10 @@ type AskCell = (url: string, clusterId: string, signal: AbortSignal) => Promise<
  * The voters of a cell, as most of its known voters say. They get the tokens of clients, so the word of as many as may
  * lie changes nothing.
  */
-export async function refreshed(known: CellRecord, ask: AskCell, signal: AbortSignal, first: FirstAddresses = {}): Promise<CellRecord> {
+export async function refreshed(known: CellRecord, ask: AskCell, signal: AbortSignal): Promise<CellRecord> {
   const { clusterId, voters } = known;
-  const answers = voters.map(async ({ nodeId, http }) => {
-    const both = await Promise.all([...new Set([http, first[nodeId] ?? http])].map((url) => ask(url, clusterId, signal)));
+  const answers = voters.map(async ({ nodeId, http, first = http }) => {
+    const both = await Promise.all([...new Set([http, first])].map((url) => ask(url, clusterId, signal)));
     return both.find((answer) => answer?.by === nodeId);
   });
   const told = (await Promise.all(answers)).flatMap((answer) => {
@@ -51,13 +48,13 @@ export async function refreshed(known: CellRecord, ask: AskCell, signal: AbortSi
   const [best] = told
     .map((one) => ({ ...one, count: told.filter(({ text }) => text === one.text).length }))
     .toSorted((a, b) => b.count - a.count || b.index - a.index);
-  return best !== undefined && best.named.length > 0 && best.count > (voters.length - 1) / 3 ? { clusterId, voters: best.named } : known;
-}
-
-export function firstOfMoved(before: readonly CellRecord[], now: readonly CellRecord[], first: FirstAddresses): FirstAddresses {
-  const present = new Map(now.flatMap(({ voters }) => voters.map(({ nodeId, http }) => [nodeId, http])));
-  const known = before.flatMap(({ voters }) => voters.map(({ nodeId, http }) => [nodeId, first[nodeId] ?? http] as const));
-  return Object.fromEntries(known.filter(([nodeId, http]) => (present.get(nodeId) ?? http) !== http));
+  if (best === undefined || best.named.length === 0 || best.count <= (voters.length - 1) / 3) return known;
+  const firsts = new Map(voters.map(({ nodeId, http, first = http }) => [nodeId, first]));
+  const named = best.named.map(({ nodeId, http }) => {
+    const first = firsts.get(nodeId) ?? http;
+    return first === http ? { nodeId, http } : { nodeId, http, first };
+  });
+  return { clusterId, voters: named };
 }
 
 const refreshMs = 10_000;
@@ -67,7 +64,6 @@ export class CellKeeper {
   readonly #book: CellBook;
   readonly #dataDir: string;
   readonly #logger: Logger;
-  #first: FirstAddresses = {};
   #trouble = '';
 
   constructor(book: CellBook, dataDir: string, logger: Logger) {
@@ -79,10 +75,9 @@ export class CellKeeper {
   /** Without the file, the node still serves its own cell. It is read before each refresh, so it may be edited. */
   async read(): Promise<void> {
     try {
-      const { cells, first } = fileSchema.parse(JSON.parse(await readFile(join(this.#dataDir, cellsFile), 'utf8')));
+      const { cells } = fileSchema.parse(JSON.parse(await readFile(join(this.#dataDir, cellsFile), 'utf8')));
       if (cells.length !== this.#book.of) throw new Error(`it has ${cells.length} cells, and the genesis ${this.#book.of}`);
       this.#book.know(cells);
-      this.#first = first;
     } catch (error) {
       this.#warn(error, `cannot read ${cellsFile}; copy it from another node, or this one may not find the other cells`);
     }
@@ -95,12 +90,11 @@ export class CellKeeper {
       await this.read();
       const before = book.records;
       const cells = await Promise.all(
-        before.map(async (known, cell) => (cell === book.number ? own() : await refreshed(known, ask, signal, this.#first))),
+        before.map(async (known, cell) => (cell === book.number ? own() : await refreshed(known, ask, signal))),
       );
       if (JSON.stringify(cells) === JSON.stringify(before)) continue;
       book.know(cells);
-      this.#first = firstOfMoved(before, cells, this.#first);
-      await writeCells(this.#dataDir, cells, this.#first).catch((error: unknown) => this.#warn(error, `cannot write ${cellsFile}`));
+      await writeCells(this.#dataDir, cells).catch((error: unknown) => this.#warn(error, `cannot write ${cellsFile}`));
     }
   }
 

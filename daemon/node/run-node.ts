@@ -109,7 +109,8 @@ export async function runNode(
       onLeft: (why) => end.stop(why),
       onPromotion: succession.take,
     });
-    await noteUrl(node, dataDir, settings, api.port);
+    // A node with a full disk must still start. Its operator can then name the URL.
+    await writeDurably(join(dataDir, urlFile), `${localUrl(settings, api.port)}\n`).catch(() => {});
     logger.info(addressesOf(settings, api.port), 'ready');
     const stopFaults = devFaults ? followFaults((links) => chaos.partition(links), join(dataDir, faultsFile), logger) : () => {};
     if (joining !== undefined && !isNew) await findMembers(node, joining.url, ask, context.interrupt, logger);
@@ -135,12 +136,6 @@ export async function runNode(
   await crashes.noteStop();
   logger.info({}, 'stopped');
   return isRestart(reason) || reason === superseded ? { promotion: succession.promotion } : 'stopped';
-}
-
-/** A node with a full disk must still start. Its operator can then name the URL. */
-async function noteUrl({ service }: Node, dataDir: string, settings: NodeSettings, port: number): Promise<void> {
-  const founder = service.genesis().members.find(({ nodeId }) => nodeId === service.status().nodeId);
-  await writeDurably(join(dataDir, urlFile), `${localUrl(settings, port, founder?.http)}\n`).catch(() => {});
 }
 
 function checkLocal({ peerHost }: NodeSettings): void {

@@ -58,7 +58,7 @@ export const rosterAnswer = z.object({ roster, by: text, signature: text });
 export const joinedAnswer = rosterAnswer.extend({
   genesis: z.looseObject({ version: z.literal(1), clusterId: text }),
   cells: z
-    .array(z.object({ clusterId: text, voters: z.array(z.object({ nodeId: text, http: text })) }))
+    .array(z.object({ clusterId: text, voters: z.array(z.object({ nodeId: text, http: text, first: text.optional() })) }))
     .optional()
     .describe('the voters of all cells, if there are several'),
 });

@@ -2,6 +2,7 @@ import { type Cell, type CellMap, cellOf, cellOfKey, cellOfSubmission, cellsFrom
 import { failure, QuorateError } from '../core/errors.ts';
 import { cellOfCommand } from '../state/cells.ts';
 import type { Command, CommandOf } from '../state/commands.ts';
+import { isOperatorToken } from '../state/tokens.ts';
 import { taskNamed } from './arguments.ts';
 import { eventsOf } from './events.ts';
 import type { Http } from './http.ts';
@@ -206,7 +207,12 @@ export class ClientCells {
     const { surroundings, token, httpTo } = this.#parts;
     const hooks = { cell, onHello: (hello: object) => this.#onHello(hello), onUnreached: () => void this.#askAround() };
     const isKept = this.#hasJudge && cell === this.#home?.number;
-    const stream = new ClientStream(isKept ? this.#parts.endpoints : endpoints, surroundings, token, hooks);
+    const stream = new ClientStream(
+      isKept ? this.#parts.endpoints : endpoints,
+      surroundings,
+      isOperatorToken(token) ? undefined : token,
+      hooks,
+    );
     stream.onCall.add((agent) => {
       for (const listener of this.onCall) listener(agent);
     });

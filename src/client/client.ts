@@ -8,6 +8,7 @@ import type { CommandResult } from '../state/results.ts';
 import { keyConflict } from '../state/submission.ts';
 import { isTerminal } from '../tasks/task.ts';
 import { defaultTtlMs, maxErrorLength, maxResultLength } from '../state/bounds.ts';
+import { isOperatorToken } from '../state/tokens.ts';
 import { isOfEarlierRelease, ofKind, orNone } from './answers.ts';
 import {
   agentNamed,
@@ -113,8 +114,9 @@ export class QuorateClient {
     this.beats = new Beats(surroundings, (kind, args, options) => this.#request(kind, args, options));
     // Every open HTTP call adds a listener.
     setMaxListeners(0, this.#closed.signal);
+    const tokenFor = (some: readonly string[]) => (isOperatorToken(bearer) && some.some((url) => !urls.includes(url)) ? undefined : bearer);
     const httpTo = (some: readonly string[]): Http =>
-      new Http({ endpoints: some, token: bearer, timeoutMs, signal: this.#closed.signal, surroundings });
+      new Http({ endpoints: some, token: tokenFor(some), timeoutMs, signal: this.#closed.signal, surroundings });
     this.#http = httpTo(urls);
     this.#cells = new ClientCells({ endpoints: urls, token: bearer, surroundings, httpTo }, this.#http);
     this.#each = urls.map((url) => httpTo([url]));

@@ -21,6 +21,8 @@ export interface HttpAnswer {
 export interface HttpsOptions extends ClientTls {
   /** False accepts any certificate: only for answers that prove their sender by themselves. */
   readonly rejectUnauthorized?: false;
+  /** Accepts a trusted certificate of any name: only for an address of this machine. */
+  readonly checkServerIdentity?: () => undefined;
   /** False closes the connection after each answer. */
   readonly keepAlive?: false;
   /** The text of a longer answer is an error, and is not read to its end. */

@@ -4,7 +4,8 @@ import type { CurrentMember, Genesis } from './genesis.ts';
 /** The voters of a cell, as other cells know them. */
 export interface CellRecord {
   readonly clusterId: string;
-  readonly voters: readonly { readonly nodeId: string; readonly http: string }[];
+  /** `first`: where a voter that has moved was first known. It is asked there too, because the move may be a lie. */
+  readonly voters: readonly { readonly nodeId: string; readonly http: string; readonly first?: string | undefined }[];
 }
 
 /** A node's cell, and where the voters of all cells take requests. A node has none if its cluster has one cell. */

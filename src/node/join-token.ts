@@ -50,7 +50,12 @@ const markOf = (value: unknown): string => pinOf(value).slice(0, markLength);
 
 /** Identifies the voters of the other cells. The node's own cell is left out, because each join changes it. */
 export const markOfCells = ({ cell }: Genesis, cells: readonly CellRecord[] = []): string =>
-  markOf(cells.map(({ clusterId, voters }, number) => number !== cell?.number && [clusterId, voters.map(pinOf).toSorted()]));
+  markOf(
+    cells.map(
+      ({ clusterId, voters }, number) =>
+        number !== cell?.number && [clusterId, voters.map(({ nodeId, http }) => `${nodeId} ${http}`).toSorted()],
+    ),
+  );
 
 export function createJoinToken(
   genesis: Genesis,

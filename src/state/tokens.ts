@@ -8,6 +8,9 @@ import type { LogIndex } from '../core/ids.ts';
 export const scopes = ['read', 'submit', 'work', 'keys', 'approve', 'admin'] as const;
 export type Scope = (typeof scopes)[number];
 
+/** Such a token must reach no node but its own, because it casts that node's ballots. */
+export const isOperatorToken = (text = ''): boolean => text.startsWith('qo_');
+
 /** The right to use client ports. */
 export interface Token {
   /** Names the token in the log, in lists and in the token itself. */

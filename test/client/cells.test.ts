@@ -34,6 +34,18 @@ describe('client: cells', () => {
     return runner;
   }
 
+  it("sends an operator's token only to the node that it was given", async () => {
+    const told: string[] = [];
+    const connect = cluster.connect.bind(cluster);
+    cluster.connect = (url, headers?: object) => (told.push(`${new URL(url).hostname} ${JSON.stringify(headers)}`), connect(url));
+    const operator = cluster.client({ endpoints: ['http://n2:7401'], token: 'qo_1' });
+
+    await cluster.outcome(operator.kv.put(drawnId('k', { number: 1, of: 2 }), 'v'));
+    operator.close();
+
+    expect(told).to.deep.equal(['n2 {"authorization":"Bearer qo_1"}', 'n3 {}']);
+  });
+
   it('frees the slot of a task whose cell is lost before it has begun', async () => {
     const runner = await runnerWith(1, () => Promise.resolve());
 

@@ -1,5 +1,7 @@
 import { expect } from 'chai';
-import { firstOfMoved, refreshed } from '../../daemon/node/cells.ts';
+import { cellRecords, refreshed } from '../../daemon/node/cells.ts';
+import { joinedAnswer } from '../../src/api/answers.ts';
+import { defined } from '../../src/core/assert.ts';
 import { nodeId } from '../../src/core/ids.ts';
 
 describe('daemon: the voters of other cells', () => {
@@ -33,7 +35,9 @@ describe('daemon: the voters of other cells', () => {
       const misled = await refreshed(known, saying(lie), signal);
 
       expect(misled).not.to.deep.equal(known);
-      expect(await refreshed(misled, saying(), signal, firstOfMoved([known], [misled], {}))).to.deep.equal(known);
+      // Also by a node that has only the answer to its join.
+      const [told] = cellRecords.parse(joinedAnswer.shape.cells.parse([misled]));
+      expect(await refreshed(defined(told, 'a record'), saying(), signal)).to.deep.equal(known);
     });
 
   it('stay if only as many speak as may lie, or a stranger answers at their addresses', async () => {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
+import { exitCodes } from '../../daemon/cli/errors.ts';
 import { createClient } from '../../src/client/index.ts';
 import { executable, freePorts, inProcess, until, untilSlowly } from './dev-cluster.ts';
 
@@ -84,6 +85,17 @@ describe('end to end: TLS at the client port', function () {
 
     await until('the new certificate', async () => ((await shownName()) === 'second' ? true : undefined));
     expect(child?.exitCode).to.equal(null);
+  });
+
+  it('is reached by its operator at an address that its certificate lacks', async () => {
+    await stop();
+    start('--http-host', '127.0.0.2');
+    const cast = (...flags: string[]) => inProcess('vote', 'cast', 'f'.repeat(64), 'approve', '--data-dir', dataDir, ...flags);
+
+    await until('an answer of the node', async () => ((await cast('--ca', cert)).code === exitCodes.notFound ? true : undefined));
+
+    expect((await cast()).code).to.equal(exitCodes.unavailable);
+    expect((await cast('--ca', cert, '--endpoints', `https://127.0.0.2:${port}`)).code).to.equal(exitCodes.unavailable);
   });
 
   it('serves only clients whose certificate the authority in http-tls-client-ca has signed', async () => {

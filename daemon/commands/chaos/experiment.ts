@@ -5,7 +5,7 @@ import { durationText } from '../../cli/arguments.ts';
 import { budgetMs, budgetShare, percentText } from '../../cli/error-budget.ts';
 import { CliError, exitCodes, interrupted, messageOf, usageError } from '../../cli/errors.ts';
 import { ApiError, pause } from '../../cli/http.ts';
-import { isOperatorToken } from '../../cli/operator-token.ts';
+import { isOperatorToken } from '../../../src/state/tokens.ts';
 import { type Session, wayTo } from '../../cli/session.ts';
 import type { MemberView } from '../doctor/member-view.ts';
 import { askMembers, chosen } from './members.ts';
@@ -102,7 +102,11 @@ function bodyOf(kind: string, flags: ChaosFlags, targets: readonly MemberView[],
 /** Asks before the first fault begins, because a kill can't be undone. */
 function checkAllowed(targets: readonly MemberView[]): void {
   const silent = targets.find(({ status }) => status === undefined);
-  if (silent?.wantsToken === true) throw usageError(`${silent.name} doesn't vote, so it gets no token`, 'name its URL in --endpoints');
+  if (silent?.wantsToken === true)
+    throw usageError(
+      `${silent.name} gets no token, because ${silent.voter ? "this one is an operator's" : "it doesn't vote"}`,
+      'name its URL in --endpoints',
+    );
   if (silent !== undefined) throw new CliError(exitCodes.unavailable, `${silent.name} does not answer`, 'run `quorate doctor`');
   const refusing = targets.filter(({ status }) => status?.chaos.allowed !== true).map(({ name }) => name);
   if (refusing.length > 0)
@@ -120,7 +124,7 @@ const maxAnswerBytes = 32 * 1024;
 /** Resolves when the node has ended the fault, or the connection is closed. @throws ApiError if it doesn't begin. */
 async function inflict({ name, http, voter }: MemberView, body: string, signal: AbortSignal, session: Session): Promise<void> {
   const { settings, printer } = session;
-  const token = (voter && !isOperatorToken(settings.token ?? '')) || settings.endpoints.includes(http) ? settings.token : undefined;
+  const token = (voter && !isOperatorToken(settings.token)) || settings.endpoints.includes(http) ? settings.token : undefined;
   const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
   const answer = await secureFetch({ ...settings.tls, keepAlive: false })(`${http}/v1/chaos`, {
     method: 'POST',

@@ -14,7 +14,7 @@ export interface MemberView {
   readonly status: Status | undefined;
   /** It runs, and has yet to read its store. */
   readonly isStarting?: boolean | undefined;
-  /** A learner that runs, and tells its status only for a token. */
+  /** It runs, and tells its status only for a token. A learner gets none, and no other node gets an operator's. */
   readonly wantsToken?: boolean | undefined;
   /** The reason why it isn't found: another node answers at its address, or it answers elsewhere. */
   readonly misplaced?: string | undefined;
@@ -78,7 +78,7 @@ export const viewsOf = (
       const elsewhere = answers?.find(({ status }) => isMember(status));
       const misplaced = elsewhere === undefined ? stranger : `${name} answers at ${elsewhere.url}, but the cluster looks for it at ${http}`;
       const refusal = misplaced === undefined ? await refusalOf(http, way) : undefined;
-      const wantsToken = !voter && refusal?.status === 401;
+      const wantsToken = way.at === session.atLearner && refusal?.status === 401;
       return { nodeId, name, http, voter, spare, labels, status: undefined, misplaced, isStarting: isStarting(refusal), wantsToken };
     }),
   );

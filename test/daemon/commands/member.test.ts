@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { run } from '../run.ts';
+import { run, runWith } from '../run.ts';
 import { type FakeNode, fakeNode, silentNode } from './fake-node.ts';
 
 const member = { nodeId: 'n1', name: 'node-1', http: 'http://127.0.0.1:1', peer: '127.0.0.1:2', voter: true };
@@ -76,6 +76,28 @@ describe('daemon: members', () => {
     expect(token.out, token.err).to.equal('qrt1.a\n');
   });
 
+  it("asks other voters and cells without an operator's token", async () => {
+    const refusal = [401, { code: 'unauthorized' }] as const;
+    const other = await fakeNode({ 'GET /v1/status': refusal, 'GET /v1/events': refusal });
+    const place = { clusterId: 'c', version: '1.0.0', role: 'leader', term: 1, leader: member, commitIndex: 1, appliedIndex: 1 };
+    const members = [member, { ...member, nodeId: 'n2', name: 'node-2', http: other.at[1] }];
+    const cell = { number: 0, of: 2 };
+    const own = await fakeNode({
+      'GET /v1/status': [200, { ...member, ...place, cell, members, partition: { state: 'healthy', reachable: [] } }],
+      'GET /v1/cells': [200, { ...cell, endpoints: [[other.at[1]], [other.at[1]]] }],
+    });
+
+    const { out } = await run('status', '--cell', '0', '--token', 'qo_1', ...own.at);
+    for (const number of ['0', '1']) await run('events', '--cell', number, '--token', 'qo_1', ...own.at);
+    own.stop();
+    other.stop();
+
+    expect(out).to.match(/node-2 .* runs/);
+    expect(own.requests).to.include('GET /v1/events');
+    expect(other.requests).to.include.members(['GET /v1/status', 'GET /v1/events']);
+    expect(other.bearers).to.not.include('Bearer qo_1');
+  });
+
   it("sends an operator's token to the node of the data directory alone, whatever address the members have", async () => {
     const dataDir = mkdtempSync(join(tmpdir(), 'quorate-leave-'));
     writeFileSync(join(dataDir, 'operator.token'), 'qo_1\n');
@@ -87,6 +109,7 @@ describe('daemon: members', () => {
     const other = await fakeNode({ 'GET /v1/members': [200, { items: [{ ...member, name: 'node-2', http: 'http://127.0.0.1:1' }] }] });
 
     const left = await run('member', 'leave', 'node-2', '--data-dir', dataDir, ...other.at);
+    const unnamed = await runWith({ env: { QUORATE_ENDPOINTS: other.at[1] } }, 'member', 'leave', '--data-dir', dataDir);
     const wrong = await run('member', 'leave', 'node-3', '--data-dir', dataDir, ...other.at);
     const both = await run('member', 'list', '--token', 'qo_1', '--endpoints', `${other.at[1]},${leaving.at[1]}`);
     leaving.stop();
@@ -94,6 +117,7 @@ describe('daemon: members', () => {
     rmSync(dataDir, { recursive: true });
 
     expect(left.out, left.err).to.equal('node-2 has left the cluster and stops\n');
+    expect(unnamed.out).to.equal(left.out);
     expect(wrong.err).to.contain('is node-2');
     expect(both.err).to.contain('is for one node');
     expect(other.bearers).to.deep.equal([]);
