@@ -65,7 +65,7 @@ describe('end to end: secrets that no node can read', function () {
   const run = (...args: string[]): Promise<Outcome> => servedCommand('--endpoints', cluster.endpoints[1] ?? '', ...args);
 
   it('puts a value, asks for it, and reads it at another node; it is in no file and no answer of any node', async () => {
-    const put = await run('secret', 'put', 'db', `@${join(home, 'value')}`, '--genesis', genesis);
+    const put = await run('secret', 'put', 'db', `@${join(home, 'value')}`, '--genesis', genesis, '--allow-unguarded');
     const request = await servedCall(() => askForSecret(http(2), 'db'));
     const read = await servedCall(() => readSecret(http(3), request, 30_000));
     const snapshot = await run('snapshot', 'save', join(home, 'backup'));
@@ -86,7 +86,7 @@ describe('end to end: secrets that no node can read', function () {
 
   it('needs only N - F members', async () => {
     const client = createClient({ endpoints: cluster.endpoints.slice(0, 3) });
-    await servedCall(() => client.secrets.put('few', value, { genesis: readFileSync(genesis) }));
+    await servedCall(() => client.secrets.put('few', value, { genesis: readFileSync(genesis), allowUnguarded: true }));
     await cluster.dev('kill', 4);
 
     const request = await servedCall(() => client.secrets.ask('few'));
@@ -99,10 +99,10 @@ describe('end to end: secrets that no node can read', function () {
   });
 
   it('is refused to a request that the members did not approve, and to one about an older value', async () => {
-    await servedCall(() => putSecret(http(0), 'two', value));
+    await servedCall(() => putSecret(http(0), 'two', value, { allowUnguarded: true }));
     const request = await servedCall(() => askForSecret(http(0), 'two'));
     const other = await servedCall(() => askForSecret(http(0), 'few'));
-    await servedCall(() => putSecret(http(0), 'two', 'another'));
+    await servedCall(() => putSecret(http(0), 'two', 'another', { allowUnguarded: true }));
 
     expect(await codeOf(servedCall(() => readSecret(http(1), request, 30_000)))).to.equal('version_mismatch');
     expect(await codeOf(servedCall(() => readSecret(http(1), { ...other, name: 'two' }, 30_000)))).to.equal('bad_certificate');
