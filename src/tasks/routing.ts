@@ -78,8 +78,6 @@ export class RuleTable {
 
   /** Only for `apply`. If a regular expression is not valid, returns why and changes nothing. */
   replace(rules: readonly Rule[], version: LogIndex): string | undefined {
-    const excess = excessOf(rules);
-    if (excess !== undefined) return excess;
     const names = [...new Set(rules.flatMap(({ when }) => Object.keys(when)))];
     const compiled: Compiled[] = [];
     const steps = new Map<string, number>();

@@ -2,8 +2,10 @@ import { equalBytes } from '../../core/bytes.ts';
 import type { LogIndex } from '../../core/ids.ts';
 import type { EpochRecord } from '../../state/members.ts';
 import type { SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
+import { checkNewRules } from '../../state/snapshot/work-records.ts';
 import { ClusterState, type Restoring } from '../../state/state.ts';
 import { LaterState } from '../../state/versions.ts';
+import type { Rule } from '../../tasks/rule.ts';
 import { decodeSnapshot } from '../../wire/snapshot.ts';
 
 /**
@@ -12,6 +14,8 @@ import { decodeSnapshot } from '../../wire/snapshot.ts';
  */
 export class ArrivingState {
   readonly #leastVersion: number;
+  /** Undefined if this node can't know which rules an earlier release has left. */
+  readonly #ownRules: readonly Rule[] | undefined;
   readonly #isTrusted: boolean;
   /** Only until it is complete, to save memory. */
   #state: Restoring | undefined;
@@ -23,12 +27,13 @@ export class ArrivingState {
   #end: { readonly flaw: string | undefined } | undefined;
 
   /**
-   * @param version the state version of this node, which never falls.
+   * @param own the state of this node. Its version never falls.
    * @param isTrusted no member may lie. Then a state of a later release stops this node, and is no flaw.
    */
-  constructor(version: number, isTrusted: boolean) {
+  constructor(own: ClusterState, isTrusted: boolean) {
     this.#state = ClusterState.restoring({}, !isTrusted);
-    this.#leastVersion = version;
+    this.#leastVersion = own.version;
+    this.#ownRules = isTrusted || own.version < 5 || own.index === 0 ? undefined : own.rules.rules;
     this.#isTrusted = isTrusted;
   }
 
@@ -75,6 +80,7 @@ export class ArrivingState {
   }
 
   #take(record: SnapshotRecord, state: Restoring): void {
+    if (this.#ownRules !== undefined) checkNewRules(record, this.#ownRules);
     state.take(record);
     const { version, epochs, index, ts } = state.soFar;
     [this.#index, this.#ts] = [index, ts];

@@ -44,14 +44,14 @@ export class Door {
   constructor(context: Context) {
     this.#context = context;
     this.#horizon = new Horizon(context);
-    this.#arriving = new ArrivingState(context.applier.state.version, true);
+    this.#arriving = new ArrivingState(context.applier.state, true);
   }
 
   /** Frees the memory of a snapshot once the log has all of it, perhaps from another leader. */
   #forgetArrived(): void {
     const { raft, applier } = this.#context;
     if (raft.commitIndex < this.#arrivingIndex) return;
-    this.#arriving = new ArrivingState(applier.state.version, true);
+    this.#arriving = new ArrivingState(applier.state, true);
     this.#arrivingIndex = Infinity;
   }
 
@@ -68,12 +68,20 @@ export class Door {
   /** Passes the message to Raft, unless it must not get there. */
   step(from: NodeId, told: RaftMessage): void {
     const { raft, guard, elections, applier, mayLead, onStep } = this.#context;
-    const message = elections.asPermitted(from, told);
+    let message = elections.asPermitted(from, told);
     if (message.type === 'RequestVote' && message.preVote && mayLead?.(from) === false) return;
     if (!elections.mayPass(from, message)) return;
     // The leader sends them again, or a snapshot.
     if (message.type === 'AppendEntries' && message.entries.length > 0 && applier.isOverrun(message.term)) return;
     if (guard !== undefined && !this.#mayPass(from, message, guard)) return;
+    // The leader keeps a time that the clocks have shown only for a moment, also if it wrote nothing then.
+    if (message.type === 'Heartbeat') this.#horizon.followClock();
+    if (message.type === 'AppendEntries' && message.term >= raft.term) {
+      // Not a lie for sure, because this node's clock may be wrong. The leader sends the rest again.
+      const beyond = message.entries.findIndex((entry) => !this.#horizon.admits(entry.index, timeOf(entry)));
+      if (beyond === 0) return;
+      if (beyond > 0) message = { ...message, entries: message.entries.slice(0, beyond) };
+    }
     const { role, appliedIndex } = raft;
     raft.step(from, message);
     // Only the last chunk of a snapshot changes this index here. Its members are known once it has been read.
@@ -97,8 +105,6 @@ export class Door {
       this.#accuse({ leader: from, term: message.term, ...later, seenMs: this.#context.clock.unixMs() });
       return false;
     }
-    // Not a lie for sure, because this node's clock may be wrong. The leader sends the message again.
-    if (!message.entries.every((entry) => this.#horizon.admits(entry.index, timeOf(entry)))) return false;
     if (!message.entries.some(isGuarded)) return true;
     // The leader sends the message again.
     if (guard.isHeld) return false;
@@ -118,7 +124,7 @@ export class Door {
     // Raft already has it, or asks for another chunk.
     if (snapshot.index <= raft.commitIndex || !raft.isNextChunk(message)) return true;
     if (chunk === 0) {
-      this.#arriving = new ArrivingState(applier.state.version, !toleratesLiars(guard));
+      this.#arriving = new ArrivingState(applier.state, !toleratesLiars(guard));
       this.#arrivingIndex = snapshot.index;
     }
     const detail = this.#flawOf(message, guard);

@@ -6,6 +6,8 @@ import type { Context } from '../context.ts';
 const leadMs = 3_600_000;
 /** Indices that all snapshots together may skip on a leader's word: days of full load, and 1/2000 of all there are. */
 const maxSkipped = 2 ** 32;
+/** Time between two warnings. */
+const warningMs = 60_000;
 
 /**
  * How far a leader's word alone moves the log's time and index. Neither ever goes back, so one lie could expire all
@@ -20,6 +22,7 @@ export class Horizon {
   #offsetMs = -Infinity;
   #raisedMs = -Infinity;
   #skipped = 0;
+  #warnedMs = -Infinity;
 
   constructor(context: Context) {
     this.#context = context;
@@ -27,6 +30,11 @@ export class Horizon {
 
   hear(peer: NodeId, index: LogIndex): void {
     this.#applied.set(peer, index);
+  }
+
+  followClock(): void {
+    const { clock } = this.#context;
+    this.#offsetMs = Math.max(this.#offsetMs, clock.unixMs() + leadMs - clock.monotonicMs());
   }
 
   /** Whether the log may reach this index at this time, by a snapshot that skips so many indices or by an entry. */
@@ -38,17 +46,25 @@ export class Horizon {
       this.#skipped += skipped;
       return true;
     }
-    const { id, isVoter, raft } = this.#context;
+    const { id, isVoter, raft, clock, logger } = this.#context;
     const { voters } = raft.configuration;
     // A new node knows the present voters only from a roster.
     const votes = (peer: NodeId): boolean => voters.includes(peer) || (!voters.includes(id) && isVoter?.(peer) === true);
-    return [...this.#applied].filter(([peer, applied]) => applied >= index && votes(peer)).length > liars;
+    if ([...this.#applied].filter(([peer, applied]) => applied >= index && votes(peer)).length > liars) return true;
+    if (clock.monotonicMs() - this.#warnedMs >= warningMs) {
+      this.#warnedMs = clock.monotonicMs();
+      logger.warn(
+        { index, aheadMs: ts - clock.unixMs(), skipped },
+        "the leader's log is far ahead; waiting until other voters have applied it",
+      );
+    }
+    return false;
   }
 
   #latestTs(): number {
     const { clock, applier } = this.#context;
     const nowMs = clock.monotonicMs();
-    this.#offsetMs = Math.max(this.#offsetMs, clock.unixMs() + leadMs - nowMs);
+    this.followClock();
     if (applier.state.ts > nowMs + this.#offsetMs) {
       // The clocks were wrong before, or this one is now. The lead grows slowly, so that a liar can't climb by it.
       this.#offsetMs = applier.state.ts + Math.min(leadMs, nowMs - this.#raisedMs) - nowMs;

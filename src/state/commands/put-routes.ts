@@ -1,3 +1,4 @@
+import { excessOf } from '../../tasks/routing.ts';
 import { ruleTargets } from '../../tasks/rule.ts';
 import { command } from '../command.ts';
 import { optional, whole } from '../field.ts';
@@ -10,14 +11,15 @@ export const putRoutes = command({
   number: 44,
   since: 3,
   fields: { rules: rulesField, ifVersion: optional(whole(0)) },
-  apply({ rules: table, queues, index }, { rules, ifVersion }) {
+  apply({ rules: table, queues, index, version: stateVersion }, { rules, ifVersion }) {
     const { version } = table;
     if ((ifVersion ?? version) !== version) return refused('version_mismatch', `the rules have version ${version}`, { version });
     for (const rule of rules) {
       const unknown = ruleTargets(rule).find(({ queue }) => !queues.has(queue));
       if (unknown !== undefined) return refused('invalid_argument', `rule ${rule.id}: there is no queue ${unknown.queue}; create it first`);
     }
-    const flaw = table.replace(rules, index);
+    // Earlier releases have taken such rules.
+    const flaw = (stateVersion >= 5 ? excessOf(rules) : undefined) ?? table.replace(rules, index);
     return flaw === undefined ? done : refused('invalid_argument', flaw);
   },
 });

@@ -1,12 +1,14 @@
 import { taskId } from '../../core/ids.ts';
 import type { Seat } from '../../registry/seats.ts';
 import { fillLevels, type Queue } from '../../tasks/queues.ts';
+import { excessOf } from '../../tasks/routing.ts';
+import type { Rule } from '../../tasks/rule.ts';
 import { Flaw, group } from '../field.ts';
 import { json } from '../json-field.ts';
 import type { Machine } from '../machine.ts';
 import { type Schedule, scheduleFields } from '../schedules.ts';
 import { rulesShape, settingsField } from '../work-fields.ts';
-import { asAgent, asAmounts, asText, type RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
+import { asAgent, asAmounts, asText, RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
 
 export const workKinds = ['queue', 'routes', 'seat', 'schedule'] as const;
 
@@ -44,6 +46,13 @@ export function readWork({ queues, rules, seats, schedules }: WorkTables, kind: 
     const read = readSchedule(fields);
     schedules.set(read.name, read);
   }
+}
+
+/** Rules that take too long to compile can only be left from state version 4 or before. @throws RangeError */
+export function checkNewRules(record: SnapshotRecord, known: readonly Rule[]): void {
+  if (record[0] !== 'routes' || record[2] === JSON.stringify(known)) return;
+  const excess = excessOf(new RecordFields(record.slice(2)).field(rulesField));
+  if (excess !== undefined) throw new RangeError(excess);
 }
 
 const writeQueue = ({ pause, failures, ...queue }: Queue): SnapshotRecord => [

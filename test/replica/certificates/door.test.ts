@@ -99,6 +99,29 @@ describe('replica: the word of a leader that may lie', () => {
     expect(raft.takeReady()?.entries).to.have.length(1);
   });
 
+  it('is enough for a time that the clock has shown for a moment', () => {
+    const { door, raft, clock } = follower(four);
+    const unixMs = clock.unixMs();
+
+    clock.unixMs = () => unixMs + 2 * hourMs;
+    door.step(leader, { type: 'Heartbeat', term: 2, leaderCommit: 0, context: 0 });
+    clock.unixMs = () => unixMs;
+    door.step(leader, entryAt(unixMs + 2 * hourMs));
+
+    expect(raft.takeReady()?.entries).to.have.length(1);
+  });
+
+  it('is enough for the entries before one that is too far ahead', () => {
+    const { door, raft, clock } = follower(four);
+    const near = entryAt(clock.unixMs());
+    const far = entryAt(clock.unixMs() + 2 * hourMs).entries.map((entry) => ({ ...entry, index: 2 }));
+
+    door.step(leader, { ...near, entries: [...near.entries, ...far], leaderCommit: 2 });
+
+    expect(raft.takeReady()?.entries).to.have.length(1);
+    expect(raft.commitIndex).to.equal(1);
+  });
+
   it('is not enough for a snapshot that no log can have made', () => {
     const { door } = follower(four);
 

@@ -1,6 +1,9 @@
 import { expect } from 'chai';
+import { ArrivingState } from '../../../src/replica/certificates/arriving-state.ts';
 import type { SnapshotRecord, SnapshotValue } from '../../../src/state/snapshot/snapshot-fields.ts';
 import { ClusterState } from '../../../src/state/state.ts';
+import { encodeSnapshot } from '../../../src/wire/snapshot.ts';
+import { Log } from '../support.ts';
 import { WorkLog } from '../work-log.ts';
 
 type Lie = (records: readonly SnapshotRecord[]) => readonly SnapshotRecord[];
@@ -40,12 +43,30 @@ describe("state: a liar's snapshot", () => {
     ['two records have the same name', add(message, ['mailbox', 'a1', 0, [1]], ['mailbox', 'a1', 0, []])],
     ['PutHandleKey', add(['handlekey', 'x'])],
     ['PutMember', add(['member', 'n1', '', '', '', false])],
-    ['repeats too much', add(['routes', 1, JSON.stringify([{ id: 'r', when: { type: { re: '(abcdefghijk){1000}' } }, to: 'default' }])])],
   ];
 
   for (const [refusal, lie] of lies) it(`is refused: ${refusal}`, () => void expect(() => restore(lie)).to.throw(refusal));
 
   it('is taken if a log could have made it', () => {
     expect(restore(add(message, ['mailbox', 'a1', 0, [1]])).tasks.size).to.equal(3);
+  });
+});
+
+describe('state: rules that may take too long to compile', () => {
+  const rules = [{ id: 'r', when: { type: { re: '([0-9a-f]){8}(-[0-9a-f]{4}){3}-([0-9a-f]){12}' } }, to: 'default', by: undefined }];
+  const put = { op: 'PutRoutes', rules, ifVersion: undefined } as const;
+
+  it('stay if an earlier release has taken them, and come by no later command or snapshot', () => {
+    const [upgraded, other] = [new Log(), new Log()];
+    upgraded.state = new ClusterState({}, 4);
+    upgraded.must(put);
+    upgraded.must({ op: 'SetStateVersion', version: 5 });
+    const [data = new Uint8Array()] = encodeSnapshot(upgraded.state.snapshot(), Infinity);
+    const flawAt = (own: ClusterState) => new ArrivingState(own, false).take(0, data);
+
+    expect(other.apply(put)).to.include({ ok: false });
+    expect(flawAt(other.state)).to.contain('repeats too much');
+    expect(flawAt(ClusterState.restore(upgraded.state.snapshot()))).to.equal(undefined);
+    expect(flawAt(new ClusterState())).to.equal(undefined);
   });
 });
