@@ -42,6 +42,9 @@ export const joinedGenesis = 'genesis.json';
 /** Time limit for another change of the members to complete. */
 const patienceMs = 30_000;
 
+/** Anybody on the way may answer. */
+const maxAnswerBytes = 16 * 2 ** 20;
+
 /**
  * Adds a new node to a running cluster and writes its data directory. Returns false if the directory already belongs to
  * a node. An interrupted join continues with the same key, for which the cluster accepts the same token again.
@@ -101,7 +104,7 @@ async function isByVoter(
 }
 
 async function ask({ url, tls }: Omit<JoinOptions, 'token'>, body: unknown, signal: AbortSignal): Promise<unknown> {
-  const http = new Http({ endpoints: [url], tls, timeoutMs: patienceMs, signal });
+  const http = new Http({ endpoints: [url], tls: { ...tls, maxTextBytes: maxAnswerBytes }, timeoutMs: patienceMs, signal });
   const endMs = performance.now() + patienceMs;
   for (;;) {
     try {

@@ -109,8 +109,7 @@ export async function runNode(
       onLeft: (why) => end.stop(why),
       onPromotion: succession.take,
     });
-    // A node with a full disk must still start. Its operator can then name the URL.
-    await writeDurably(join(dataDir, urlFile), `${localUrl(settings, api.port)}\n`).catch(() => {});
+    await noteUrl(dataDir, localUrl(settings, api.port));
     logger.info(addressesOf(settings, api.port), 'ready');
     const stopFaults = devFaults ? followFaults((links) => chaos.partition(links), join(dataDir, faultsFile), logger) : () => {};
     if (joining !== undefined && !isNew) await findMembers(node, joining.url, ask, context.interrupt, logger);
@@ -137,6 +136,9 @@ export async function runNode(
   logger.info({}, 'stopped');
   return isRestart(reason) || reason === superseded ? { promotion: succession.promotion } : 'stopped';
 }
+
+/** A node with a full disk must still start. Its operator can then name the URL. */
+const noteUrl = (dataDir: string, url: string): Promise<void> => writeDurably(join(dataDir, urlFile), `${url}\n`).catch(() => {});
 
 function checkLocal({ peerHost }: NodeSettings): void {
   if (!isLoopback(peerHost)) throw usageError('--dev-faults is for clusters on this machine', 'leave it out, or set --peer-host 127.0.0.1');

@@ -67,7 +67,7 @@ export function extend(held: Held, sentMs: number, leaseMs: number, ttlMs: numbe
 /** Time from one renewal to the next. */
 export const renewalMs = (leaseMs: number, ttlMs: number): number => (ttlMs < leaseMs ? ttlMs / 10 : leaseMs / 3);
 
-export function contextOf({ task, abort, news }: Held): TaskContext {
+export function taskContext({ task, abort, news }: Held): TaskContext {
   return {
     // Node.js makes the signal when it is first read, which takes longer than a quick handler.
     get signal() {

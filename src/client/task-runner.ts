@@ -4,7 +4,7 @@ import { maxAhead, maxPayloadLength } from '../state/bounds.ts';
 import { asUnknown, failedWith, isTemporary, messageOf } from './answers.ts';
 import type { QuorateClient } from './client.ts';
 import { isFatal, type TaskHandler } from './handler.ts';
-import { contextOf, copyOf, extend, type Held, newlyHeld, renewalMs, reportError, workerTask } from './held-task.ts';
+import { taskContext, copyOf, extend, type Held, newlyHeld, renewalMs, reportError, workerTask } from './held-task.ts';
 import type { Surroundings } from './surroundings.ts';
 import { afterSending, pause } from './timers.ts';
 import type { AgentReport, ClaimedTask } from './types.ts';
@@ -330,7 +330,7 @@ export class TaskRunner {
     try {
       const handler = this.#parts.handlerOf(task.type);
       if (handler === undefined) throw new Error(`this worker has no handler for tasks of type ${task.type}`);
-      const { result, length } = copyOf(await handler(workerTask(held), contextOf(held)));
+      const { result, length } = copyOf(await handler(workerTask(held), taskContext(held)));
       this.#resultLength = held.untaken = length;
       this.#untakenText += held.untaken;
       return { ok: true, result };

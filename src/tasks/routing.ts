@@ -107,41 +107,6 @@ export class RuleTable {
   }
 }
 
-/** Limits of the work of compiling, which is done before instructions are counted. Each allows for some 50 ms. */
-const [maxUnrolled, maxUnicodeClasses] = [10_000, 128];
-/** For all expressions together: a part that nothing can match is compiled too, but leaves no instructions. */
-const maxAllUnrolled = 40_000;
-
-/**
- * Why rules that a client gave would take too long to compile. Every node does that in `apply`, and one short
- * expression can take a second.
- */
-export function excessOf(rules: readonly Rule[]): string | undefined {
-  let [unrolled, classes] = [0, 0];
-  for (const { id, when } of rules)
-    for (const [name, condition] of Object.entries(when)) {
-      if (typeof condition === 'string') continue;
-      const length = unrolledLength(condition.re);
-      if (length > maxUnrolled) return `rule ${id}: the condition on ${name} repeats too much; use + or * in place of counts`;
-      unrolled += length;
-      if (unrolled > maxAllUnrolled) return `the regular expressions up to rule ${id} repeat too much; use + or * in place of counts`;
-      classes += condition.re.match(/\\p/gi)?.length ?? 0;
-      if (classes > maxUnicodeClasses)
-        return `the regular expressions up to rule ${id} have more than ${maxUnicodeClasses} times \\p or \\P`;
-    }
-  return undefined;
-}
-
-/** An upper bound of the length of an expression whose counts are written out. */
-function unrolledLength(text: string): number {
-  let [length, copies] = [text.length, 1];
-  // After an empty \Q\E, a count applies to what stands before that, which may be a group.
-  for (const [, group, count] of text.matchAll(/(\)|\\E)?\{(?:\d+,)?([1-9]\d{0,2}|1000),?\}/g))
-    if (group === undefined) length += Number(count);
-    else copies *= Number(count);
-  return length * copies;
-}
-
 const testOfGlob = (glob: string): Test => (glob.includes('*') ? (value) => matches(glob, value) : (value) => value === glob);
 
 /** The compiled expression, or why it is rejected. */

@@ -120,7 +120,7 @@ describe('client: claims of a worker', () => {
     const completed: string[] = [];
     const complete = client.tasks.complete.bind(client.tasks);
     client.tasks.complete = (id, ...rest) => (completed.push(id), complete(id, ...rest));
-    const running = worker({}).onTask('t', async ({ id }, { output }) => (id === 'long' ? completed.length : output('done')));
+    const running = worker({}).onTask('t', async ({ id }, context) => (id === 'long' ? completed.length : context.output('done')));
     const quick = Array.from({ length: 20 }, () => ({ type: 't' }));
     await cluster.outcome(client.tasks.submitAll([...quick, { id: 'long', type: 't', leaseMs: 120_000 }]));
 

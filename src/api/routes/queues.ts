@@ -6,7 +6,7 @@ import { burstOf, type Rate } from '../../tasks/bucket.ts';
 import { accountsOf, periodEndTs } from '../../tasks/gates/budget.ts';
 import { queueReasonsOf } from '../../tasks/gates/explain.ts';
 import type { Queue } from '../../tasks/queues.ts';
-import { excessOf } from '../../tasks/routing.ts';
+import { excessOf } from '../../tasks/rule.ts';
 import { indexAnswer } from '../answers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { noQuery, readQuery } from '../schemas.ts';

@@ -1,5 +1,4 @@
-import { excessOf } from '../../tasks/routing.ts';
-import { ruleTargets } from '../../tasks/rule.ts';
+import { excessOf, ruleTargets } from '../../tasks/rule.ts';
 import { command } from '../command.ts';
 import { optional, whole } from '../field.ts';
 import { done, refused } from '../machine.ts';

@@ -1,8 +1,7 @@
 import { taskId } from '../../core/ids.ts';
 import type { Seat } from '../../registry/seats.ts';
 import { fillLevels, type Queue } from '../../tasks/queues.ts';
-import { excessOf } from '../../tasks/routing.ts';
-import type { Rule } from '../../tasks/rule.ts';
+import { excessOf, type Rule } from '../../tasks/rule.ts';
 import { Flaw, group } from '../field.ts';
 import { json } from '../json-field.ts';
 import type { Machine } from '../machine.ts';
