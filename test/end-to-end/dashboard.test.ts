@@ -261,10 +261,12 @@ describe('end to end: the dashboard in a browser', function () {
   });
 
   it('says so if more may wait for a person than the node lists', async () => {
-    await write(
-      'tasks',
-      Array.from({ length: 1000 }, () => ({ type: 'code', approval: 'person' })),
-    );
+    const tasks = Array.from({ length: 1000 }, (_, i) => ({ id: `many-${i}`, type: 'code', approval: 'person' }));
+    // During an election, a node may take only a part of them.
+    await until('all tasks to be taken', async () => {
+      const { items } = (await write('tasks', tasks)) as { items: { code?: string }[] };
+      return items.every(({ code }) => code === undefined) ? true : undefined;
+    });
 
     await tab.go('/now', /Needs you.*There may be more/);
   });

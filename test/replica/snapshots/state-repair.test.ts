@@ -2,7 +2,8 @@ import { expect } from 'chai';
 import { calmPlan } from '../../../sim/plan/plan.ts';
 import { World } from '../../../sim/world/world.ts';
 import { defined } from '../../../src/core/assert.ts';
-import { decodeFrame } from '../../../src/wire/frames.ts';
+import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
+import { decodeSnapshot, encodeSnapshot } from '../../../src/wire/snapshot.ts';
 
 /** A cluster of three in which one node that doesn't lead has a wrong state, and begins to replace it. */
 function repairing(snapshotBytes = calmPlan.snapshotBytes) {
@@ -50,6 +51,32 @@ describe('node: a state that is being replaced', () => {
     passUntil(() => world.leader !== undefined && world.replica(odd)?.requests.suspended === undefined);
     world.machine(odd).checkState();
   });
+
+  for (const [name, field] of Object.entries({ index: 2, time: 3 }))
+    it(`is not replaced by one whose ${name} is beyond the log`, () => {
+      const { world, odd, passUntil } = repairing();
+      const { network } = world;
+      const send = network.send.bind(network);
+      let lies = 0;
+      network.send = (from, to, bytes) => {
+        const frame = decodeFrame(7, bytes);
+        if (typeof frame === 'string' || frame.kind !== 'reply') return send(from, to, bytes);
+        const replies = frame.replies.map((each) => {
+          if (each.reply.kind !== 'state' || each.reply.chunk > 0) return each;
+          const [head = [], ...rest] = decodeSnapshot([each.reply.data]);
+          const [data = new Uint8Array()] = encodeSnapshot([head.with(field, 2 ** 45), ...rest], Infinity);
+          lies++;
+          return { ...each, reply: { ...each.reply, data } };
+        });
+        return send(from, to, encodeFrame(7, { ...frame, replies }));
+      };
+
+      passUntil(() => lies >= 3);
+      network.send = send;
+
+      passUntil(() => world.replica(odd)?.requests.suspended === undefined);
+      world.machine(odd).checkState();
+    });
 
   it('keeps only a bounded part of the log in memory meanwhile', () => {
     const { world, odd } = overrun();
