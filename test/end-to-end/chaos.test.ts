@@ -27,7 +27,7 @@ describe('end to end: real daemons under drawn faults', function () {
     const total = lines.at(-1);
     expect(total).to.include({ round: 'all', lost: 0 });
     expect(total?.violations).to.deep.equal([]);
-    expect(total?.acknowledged).to.be.above(0);
+    expect(total?.acknowledged).to.be.above(100);
     expect(total?.tasks).to.include({ unfinished: 0, completedTwice: 0 });
     for (const { healMs, faults } of lines.slice(0, -1)) {
       expect(healMs).to.be.a('number');
