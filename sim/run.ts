@@ -121,6 +121,9 @@ const patienceMs = 60_000;
  */
 const attackedMs = 180_000;
 
+/** The same while the honest nodes are no quorum. Such a run is excused, however long it waits. */
+const outnumberedMs = 20_000;
+
 /**
  * Runs a plan in three phases.
  * - Faults on: no invariant may break.
@@ -263,12 +266,15 @@ function heal(world: World): { readonly verdict: Verdict; readonly violation: st
     violation = why;
     // A membership change in flight may have taken effect meanwhile. If it needs lost disks or nodes that are not
     // healed, no progress is possible, and the code is not at fault. The same holds if it needs an attacker's vote.
-    if (world.canGoOn(healed.filter((node) => !world.attackers.has(node)))) return { verdict: 'stuck', violation };
+    if (hasHonestQuorum(world, healed)) return { verdict: 'stuck', violation };
     verdict = 'no-quorum';
     violation = `${why}; lost disks: ${lostDisks(world).join(', ') || 'none'}`;
   }
   return { verdict, violation, times: verdict === 'ok' ? times : undefined };
 }
+
+const hasHonestQuorum = (world: World, nodes: readonly number[]): boolean =>
+  world.canGoOn(nodes.filter((node) => !world.attackers.has(node)));
 
 /**
  * In half of the runs all nodes; else a bare majority, which must recover without the others. In a world without faults
@@ -309,6 +315,7 @@ function becomeWhole(world: World, core: readonly number[]): HealTimes | string 
       membersOf(world, leader, core).every(({ replica }) => replica?.raft.leader === leader.id)
     )
       leaderMs = healMs;
+    if (healMs >= outnumberedMs && !world.attackers.isIdle && !hasHonestQuorum(world, core)) break;
     const before = open;
     open = leader === undefined ? Infinity : openTasks(world, leader);
     // A single worker may have hundreds of tasks to finish, also some that were submitted since the faults ended.
