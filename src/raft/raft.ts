@@ -25,7 +25,7 @@ import { isAsNew, RaftLog } from './raft-log.ts';
 import { ForwardedReads } from './read-index.ts';
 import { OwnLoss } from './rejoin.ts';
 import type { Ready, SentChunk, SnapshotSend } from './ready.ts';
-import { isCredibleSnapshot, Snapshots } from './snapshots.ts';
+import { type ChunkFilter, isCredibleSnapshot, Snapshots } from './snapshots.ts';
 import type { ProposeResult, RaftStatus, Role } from './status.ts';
 import { maxNumber } from './terms.ts';
 import { Votes } from './votes.ts';
@@ -308,7 +308,7 @@ export class Raft {
   // Messages.
 
   /** Handles a message from a peer, or from this node itself (see `Ready`). No message can crash the node. */
-  step(from: NodeId, message: RaftMessage): void {
+  step(from: NodeId, message: RaftMessage, maySave?: ChunkFilter): void {
     if (message.term > maxNumber) return undefined;
     // Checked before the terms are compared: docs/raft.md has the histories that break without this.
     if (message.type === 'RequestVote' && message.term >= this.#term && !message.transfer && this.#timer.isBound) return undefined;
@@ -330,7 +330,7 @@ export class Raft {
       case 'HeartbeatResponse':
         return this.#leadership?.onHeartbeatResponse(from, message);
       case 'InstallSnapshot':
-        return this.#onInstallSnapshot(from, message);
+        return this.#onInstallSnapshot(from, message, maySave);
       case 'InstallSnapshotResponse':
         return this.#leadership?.onInstallSnapshotResponse(from, message);
       case 'TimeoutNow':
@@ -467,12 +467,7 @@ export class Raft {
     this.#leadership?.reportSnapshot(send, sent);
   }
 
-  /** True if this chunk is the next one. The driver checks a snapshot before it replaces the log. */
-  isNextChunk({ snapshot, chunk }: InstallSnapshot): boolean {
-    return this.#snapshots.isNext(snapshot, chunk);
-  }
-
-  #onInstallSnapshot(from: NodeId, message: InstallSnapshot): void {
+  #onInstallSnapshot(from: NodeId, message: InstallSnapshot, maySave: ChunkFilter | undefined): void {
     this.#hear(from);
     const { snapshot, chunk, chunks, data } = message;
     if (snapshot.index <= this.#log.committed) return this.#acknowledge(from, this.#log.committed);
@@ -484,6 +479,7 @@ export class Raft {
     const wanted = this.#snapshots.wanted(snapshot, chunk);
     if (chunk !== wanted || chunk >= chunks || this.#outbox.hasChunk) return this.#wantChunk(from, snapshot, wanted);
     if (!isCredibleSnapshot(snapshot, message.term)) return undefined;
+    if (maySave?.(from, message) === false) return this.#snapshots.abandon();
     const next = this.#snapshots.advance();
     this.#outbox.saveChunk({ snapshot, chunk, chunks, data });
     if (next < chunks) return this.#wantChunk(from, snapshot, next);

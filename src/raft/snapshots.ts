@@ -1,11 +1,14 @@
-import type { Term } from '../core/ids.ts';
+import type { NodeId, Term } from '../core/ids.ts';
 import { validateConfiguration } from './configuration.ts';
-import type { SnapshotMeta } from './messages.ts';
+import type { InstallSnapshot, SnapshotMeta } from './messages.ts';
 import { maxNumber } from './terms.ts';
 
 /** False for a snapshot that no leader of this term can have. The log could not continue from it. */
 export const isCredibleSnapshot = ({ index, term, configuration }: SnapshotMeta, now: Term): boolean =>
   index <= maxNumber && term <= now && validateConfiguration(configuration) === undefined;
+
+/** Sees each chunk that is about to be saved, and no other. If it returns false, the snapshot has to begin again. */
+export type ChunkFilter = (from: NodeId, message: InstallSnapshot) => boolean;
 
 /** The newest durable snapshot of this node, and the one that is arriving from a leader (§7). */
 export class Snapshots {
@@ -20,12 +23,6 @@ export class Snapshots {
     if (this.#newest === undefined || meta.index >= this.#newest.index) this.#newest = meta;
   }
 
-  /** True if the chunk would be accepted now, unless the one before it is still being saved. */
-  isNext({ index, term }: SnapshotMeta, chunk: number): boolean {
-    const arriving = this.#arriving;
-    return chunk === 0 || (arriving?.meta.index === index && arriving.meta.term === term && arriving.next === chunk);
-  }
-
   /**
    * The chunk of this snapshot that is wanted next. A first chunk, or one of another snapshot, restarts from scratch.
    */
@@ -38,6 +35,10 @@ export class Snapshots {
   /** The wanted chunk was accepted; returns the next. */
   advance(): number {
     return this.#arriving === undefined ? 0 : ++this.#arriving.next;
+  }
+
+  abandon(): void {
+    this.#arriving = undefined;
   }
 
   /** The arriving snapshot is complete. */

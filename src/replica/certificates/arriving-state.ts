@@ -1,4 +1,3 @@
-import { equalBytes } from '../../core/bytes.ts';
 import type { LogIndex } from '../../core/ids.ts';
 import type { EpochRecord } from '../../state/members.ts';
 import type { SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
@@ -22,9 +21,6 @@ export class ArrivingState {
   #epochs: readonly EpochRecord[] | undefined;
   #index: LogIndex = 0;
   #ts = 0;
-  #taken = 0;
-  #last: Uint8Array | undefined;
-  #end: { readonly flaw: string | undefined } | undefined;
 
   /**
    * @param own the state of this node. Its version never falls.
@@ -52,12 +48,8 @@ export class ArrivingState {
     return this.#ts;
   }
 
-  /** Returns the flaw of a chunk, if it has one. A chunk may come twice. */
-  take(chunk: number, data: Uint8Array): string | undefined {
-    if (chunk === this.#taken - 1 && this.#last !== undefined && equalBytes(this.#last, data)) return undefined;
-    if (chunk !== this.#taken) return `chunk ${chunk} follows ${this.#taken} others`;
-    this.#taken++;
-    this.#last = data;
+  /** Returns the flaw of the next chunk, if it has one. */
+  take(data: Uint8Array): string | undefined {
     return this.#flawIn(() => {
       for (const record of decodeSnapshot([data])) if (this.#state !== undefined) this.#take(record, this.#state);
     });
@@ -70,13 +62,11 @@ export class ArrivingState {
 
   /** Returns the flaw of a state whose last chunk has arrived, if it has one. */
   finish(): string | undefined {
-    this.#end ??= {
-      flaw: this.#flawIn(() => {
-        if (this.#state !== undefined) this.#epochs = this.#state.finish().epochs.all();
-      }),
-    };
+    const state = this.#state;
     this.#state = undefined;
-    return this.#end.flaw;
+    return this.#flawIn(() => {
+      if (state !== undefined) this.#epochs = state.finish().epochs.all();
+    });
   }
 
   #take(record: SnapshotRecord, state: Restoring): void {

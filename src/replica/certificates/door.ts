@@ -1,6 +1,13 @@
 import { faultTolerance } from '../../byzantine/quorum.ts';
 import type { LogIndex, NodeId, Term } from '../../core/ids.ts';
-import { type AppendEntries, type Entry, type InstallSnapshot, isFromLeader, type RaftMessage } from '../../raft/messages.ts';
+import {
+  type AppendEntries,
+  type AppendEntriesResponse,
+  type Entry,
+  type InstallSnapshot,
+  isFromLeader,
+  type RaftMessage,
+} from '../../raft/messages.ts';
 import { upgradeThis } from '../../state/versions.ts';
 import { laterCommandIn, timeOfEntry } from '../../wire/commands.ts';
 import type { SignedHead } from '../../wire/frames.ts';
@@ -37,6 +44,7 @@ export class Door {
   #bad: BadGuard[] = [];
   /** The last leader that sent one, and its term. */
   #liar: { readonly leader: NodeId; readonly term: Term } | undefined;
+  #reportedTerm: Term = 0;
   #arriving: ArrivingState;
   /** Index of the snapshot that is arriving. */
   #arrivingIndex: LogIndex = Infinity;
@@ -82,8 +90,9 @@ export class Door {
       if (beyond === 0) return;
       if (beyond > 0) message = { ...message, entries: message.entries.slice(0, beyond) };
     }
+    if (message.type === 'AppendEntriesResponse') this.#reportForeignCommit(from, message);
     const { role, appliedIndex } = raft;
-    raft.step(from, message);
+    raft.step(from, message, this.#maySave);
     // Only the last chunk of a snapshot changes this index here. Its members are known once it has been read.
     if (raft.appliedIndex !== appliedIndex) guard?.hold();
     this.#forgetArrived();
@@ -92,13 +101,21 @@ export class Door {
     onStep?.(from, message, role);
   }
 
+  /** A leader has all that is committed. The hash chain shows this difference only if its log ever gets that far. */
+  #reportForeignCommit(peer: NodeId, { success, term, index }: AppendEntriesResponse): void {
+    const { raft, logger } = this.#context;
+    if (!success || raft.role !== 'leader' || term !== raft.term || term === this.#reportedTerm) return;
+    if (index <= raft.commitIndex || raft.termAt(index) !== undefined) return;
+    this.#reportedTerm = term;
+    logger.error({ peer, index }, 'RAFT_DIVERGENCE: a follower says that it has committed entries that this leader lacks');
+  }
+
   #mayPass(from: NodeId, message: RaftMessage, guard: Guard): boolean {
     const { raft } = this.#context;
     // Raft only answers a message of an earlier term. Anyone may send one, so it must have no other effect.
     if (!isFromLeader(message) || message.term < raft.term) return true;
     if (this.#liar?.leader === from && this.#liar.term === message.term) return false;
     if (from === raft.id) return true;
-    if (message.type === 'InstallSnapshot') return this.#mayInstall(from, message, guard);
     if (message.type !== 'AppendEntries') return true;
     const later = toleratesLiars(guard) ? laterIn(message) : undefined;
     if (later !== undefined) {
@@ -116,13 +133,14 @@ export class Door {
 
   /**
    * The last chunk of a snapshot replaces this node's state and log for good. So the state is read, and its members are
-   * checked, before Raft sees its chunks. The members come first, so a dishonest leader can't fill the disk.
+   * checked, before Raft saves its chunks. The members come first, so a dishonest leader can't fill the disk.
    */
-  #mayInstall(from: NodeId, message: InstallSnapshot, guard: Guard): boolean {
+  readonly #maySave = (from: NodeId, message: InstallSnapshot): boolean => {
     const { snapshot, chunk, term } = message;
-    const { raft, clock, applier } = this.#context;
-    // Raft already has it, or asks for another chunk.
-    if (snapshot.index <= raft.commitIndex || !raft.isNextChunk(message)) return true;
+    const { raft, guard, clock, applier } = this.#context;
+    if (guard === undefined) return true;
+    // The snapshot before it is still being read. The leader sends this one again.
+    if (guard.isHeld && toleratesLiars(guard)) return false;
     if (chunk === 0) {
       this.#arriving = new ArrivingState(applier.state, !toleratesLiars(guard));
       this.#arrivingIndex = snapshot.index;
@@ -132,14 +150,14 @@ export class Door {
       return this.#horizon.admits(snapshot.index, this.#arriving.ts, chunk === 0 ? snapshot.index - raft.commitIndex : 0);
     this.#accuse({ leader: from, term, index: snapshot.index, detail: `a snapshot: ${detail}`, seenMs: clock.unixMs() });
     return false;
-  }
+  };
 
   #flawOf({ snapshot, chunk, chunks, data }: InstallSnapshot, guard: Guard): string | undefined {
     const isLast = chunk === chunks - 1;
     const known = this.#arriving.epochs;
     // The node can start again from a durable snapshot. A liar could have it keep one that it can never read.
     if (!toleratesLiars(guard) && this.#context.isHeapFull?.() === true) this.#arriving.trustRest();
-    const flaw = this.#arriving.take(chunk, data) ?? (isLast ? this.#arriving.finish() : undefined);
+    const flaw = this.#arriving.take(data) ?? (isLast ? this.#arriving.finish() : undefined);
     const { epochs, index } = this.#arriving;
     if (index > snapshot.index) return `its state is at index ${index}, after the end of its log`;
     if (flaw !== undefined || epochs === undefined) return flaw;

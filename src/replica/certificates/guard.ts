@@ -177,10 +177,13 @@ export class Guard {
     this.#place = { configuration, epoch: this.current };
   }
 
-  /** Reason why a state must not replace this node's; undefined if `restore` would accept it. */
+  /** Reason why a later state must not replace this node's. `restore` accepts one without. */
   flawOfState(records: readonly EpochRecord[], configuration: Configuration): string | undefined {
     const chain = this.#follow(records, configuration);
-    return chain.ok ? undefined : chain.detail;
+    if (!chain.ok) return chain.detail;
+    const isChanging = ({ outgoing }: Configuration): boolean => outgoing.length > 0 && !isOf(this.current, outgoing);
+    const hasChanged = this.#place !== undefined && !isChanging(this.#place.configuration);
+    return hasChanged && records.length === this.current.epoch && isChanging(configuration) ? 'its outgoing voters have left' : undefined;
   }
 
   #follow(

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { openGuard } from '../../../sim/world/open-guard.ts';
 import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
 import { type NodeId, nodeId, type Term } from '../../../src/core/ids.ts';
+import { silentLogger } from '../../../src/core/logger.ts';
 import { changeConfiguration, configurationOf } from '../../../src/raft/configuration.ts';
 import type { AppendEntries, InstallSnapshot } from '../../../src/raft/messages.ts';
 import { Door } from '../../../src/replica/certificates/door.ts';
@@ -122,12 +123,49 @@ describe('replica: the word of a leader that may lie', () => {
     expect(raft.commitIndex).to.equal(1);
   });
 
+  const ofFour = (message: InstallSnapshot, configuration = four) => ({ ...message, snapshot: { ...message.snapshot, configuration } });
+  const end = ofFour(chunkOf(2, 1, ['end', 1]));
+  const swaps: Readonly<Record<string, readonly InstallSnapshot[]>> = {
+    'the first chunk of another snapshot': [{ ...end, chunk: 0, data: new Uint8Array(4) }, ofFour(chunkOf(2, 0, stateAt(1), 2 ** 45)), end],
+    'a last chunk that Raft ignores': [
+      ofFour(chunkOf(2, 0, stateAt(1))),
+      ofFour(end, { ...four, autoLeave: true }),
+      { ...end, chunks: 3 },
+      { ...ofFour(chunkOf(2, 2, ['junk'])), chunks: 3 },
+    ],
+  };
+
+  for (const [name, messages] of Object.entries(swaps))
+    it(`installs no unreadable snapshot by way of ${name}`, () => {
+      const { door, raft } = follower(four);
+
+      for (const message of messages) {
+        door.step(leader, message);
+        raft.takeReady();
+      }
+
+      expect(raft.commitIndex).to.equal(0);
+    });
+
   it('is not enough for a snapshot that no log can have made', () => {
     const { door } = follower(four);
 
     door.step(leader, chunkOf(2, 0, stateAt(Number.NaN)));
 
     expect(door.badGuards[0]?.detail).to.contain('a number is out of range');
+  });
+
+  it("is reported once by the next leader, if it has moved a follower's commit index beyond the log", () => {
+    const errors: unknown[] = [];
+    const context = contextOf({ logger: { ...silentLogger, error: (fields: unknown) => void errors.push(fields) } });
+    Object.defineProperty(context.raft, 'role', { value: 'leader' });
+    Object.defineProperty(context.raft, 'term', { value: 3 });
+    const door = new Door(context);
+    const answer = { type: 'AppendEntriesResponse', term: 3, success: true, conflictIndex: 0, conflictTerm: 0, rejoining: 0 } as const;
+
+    for (const index of [0, 1000, 1000]) door.step(third, { ...answer, index });
+
+    expect(errors).to.deep.equal([{ peer: third, index: 1000 }]);
   });
 
   it('adds no more learners than a frame can name', () => {

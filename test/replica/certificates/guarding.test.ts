@@ -746,6 +746,9 @@ describe('node: certified epochs', () => {
     guard.restore(records([0, 1], [0, 1, 3]), joint(0, 1));
 
     expect(guard.current.epoch).to.equal(2);
+    expect(guard.flawOfState(records([0, 1], [0, 1, 3]), joint(0, 1))).to.equal(undefined);
+    guard.restore(records([0, 1], [0, 1, 3]), voters(0, 1, 3));
+    expect(guard.flawOfState(records([0, 1], [0, 1, 3]), joint(0, 1)), 'a finished change').to.contain('have left');
   });
 
   it('decodes no epoch that a leader shows after one that can not follow', () => {

@@ -62,7 +62,7 @@ describe('state: rules that may take too long to compile', () => {
     upgraded.must(put);
     upgraded.must({ op: 'SetStateVersion', version: 5 });
     const [data = new Uint8Array()] = encodeSnapshot(upgraded.state.snapshot(), Infinity);
-    const flawAt = (own: ClusterState) => new ArrivingState(own, false).take(0, data);
+    const flawAt = (own: ClusterState) => new ArrivingState(own, false).take(data);
 
     expect(other.apply(put)).to.include({ ok: false });
     expect(flawAt(other.state)).to.contain('repeats too much');
