@@ -54,6 +54,24 @@ describe('node: a member without a valid address', () => {
   });
 });
 
+describe('node: with gossipsub', () => {
+  it('starts it also if the log that it replays changes the members', async () => {
+    const warnings: unknown[] = [];
+    const sole = await soleNode(await freePorts(1), () => {});
+    const logger = { ...sole.logger, warn: (_: unknown, message: unknown) => void warnings.push(message) };
+    const config: NodeConfig = { ...sole, logger, gossip: { carrier: 'gossipsub' } };
+    const first = await startNode(config);
+    for (const member of sole.genesis.members) await first.service.submit({ op: 'PutMember', member: { ...member, promote: false } }, {});
+    await first.service.submit({ op: 'PutKey', key: 'later', value: '', ifVersion: undefined }, {});
+    await first.stop();
+
+    await (await startNode(config)).stop();
+
+    rmSync(config.dataDir, { recursive: true, force: true });
+    expect(warnings.join()).not.to.contain('gossipsub');
+  });
+});
+
 describe('node: without its list of members', () => {
   it('starts again after it has joined: its store has the members too', async () => {
     const port = await freePorts(2);

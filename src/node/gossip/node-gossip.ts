@@ -133,6 +133,8 @@ export class NodeGossip {
   }
 
   followMembers(): void {
+    // The log is replayed before that. Gossipsub needs the transport, and `start` calls this again.
+    if (this.#parts.transport() === undefined) return;
     this.driver.setMembers(members(this.#replica.raft.configuration), this.#epoch);
   }
 
