@@ -15,3 +15,7 @@ export function objectOf<T>(entries: readonly (readonly [string, T])[]): Record<
 
 /** A copy of a client's object that takes no more memory than its fields need. */
 export const compact = <T>(object: Readonly<Record<string, T>>): Record<string, T> => objectOf(Object.entries(object));
+
+/** True for an object of JSON or a map of msgpack. Lists and bytes are none. */
+export const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value) && !ArrayBuffer.isView(value);

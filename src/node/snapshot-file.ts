@@ -1,5 +1,6 @@
 import { createHash, type Hash } from 'node:crypto';
 import { type LogIndex, nodeId, type NodeId, type Term } from '../core/ids.ts';
+import { isObject } from '../core/object-of.ts';
 import type { Configuration } from '../raft/messages.ts';
 import { lineOf } from '../state/snapshot/snapshot.ts';
 import type { SnapshotRecord } from '../state/snapshot/snapshot-fields.ts';
@@ -109,7 +110,7 @@ function parseHeader(text: string): SnapshotHeader {
 }
 
 function isHeader(value: unknown): value is SnapshotHeader {
-  if (!isRecord(value) || !isRecord(value['configuration'])) return false;
+  if (!isObject(value) || !isObject(value['configuration'])) return false;
   const { voters, outgoing, learners, learnersNext, autoLeave } = value['configuration'];
   const areTexts = ['clusterId', 'nodeId', 'version'].every((name) => typeof value[name] === 'string' && value[name] !== '');
   const areNumbers = ['index', 'term', 'chunks'].every((name) => Number.isSafeInteger(value[name]) && Number(value[name]) >= 0);
@@ -120,8 +121,6 @@ function isHeader(value: unknown): value is SnapshotHeader {
   const isLeftOut = Array.isArray(leftOut) && leftOut.every((what) => what === 'secrets');
   return areTexts && areNumbers && areLists && isLeftOut && Number.isSafeInteger(savedAtMs) && typeof autoLeave === 'boolean';
 }
-
-const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> => typeof value === 'object' && value !== null;
 
 function number32(value: number): Uint8Array {
   const bytes = Buffer.alloc(4);

@@ -1,4 +1,5 @@
 import { isName, isTaskId, type TaskId } from '../core/ids.ts';
+import { isObject } from '../core/object-of.ts';
 
 /** Why a value was rejected, and the limit. */
 export class Flaw {
@@ -119,9 +120,7 @@ export const texts = (most: number, min: number, max: number): Field<readonly st
 export const labels = (most: number, maxName: number, maxValue: number): Field<Readonly<Record<string, string>>> =>
   plain(
     (value): value is Record<string, string> =>
-      typeof value === 'object' &&
-      value !== null &&
-      !Array.isArray(value) &&
+      isObject(value) &&
       Object.keys(value).length <= most &&
       Object.entries(value).every(([label, item]) => isText(label, 1, maxName) && isText(item, 0, maxValue)),
     `at most ${most} labels of 1 to ${maxName} characters with values of at most ${maxValue}`,

@@ -1,5 +1,5 @@
 import { byText } from '../core/text-order.ts';
-import { objectOf } from '../core/object-of.ts';
+import { isObject, objectOf } from '../core/object-of.ts';
 import { described, type Field, type Fields, Flaw, group, text, type ValuesOf } from './field.ts';
 
 // Fields for nested values with names, such as settings. The log has them as JSON text.
@@ -10,9 +10,6 @@ const reading = <T>(read: (value: unknown) => T | Flaw): Field<T> => ({
   read: (values, at) => read(values[at]),
   write: (value, to) => void to.push(value),
 });
-
-export const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** Half of a surrogate pair, as `JSON.stringify` writes it. A snapshot would store three other characters. */
 const hasHalfPair = (given: string): boolean => /\\u[dD][89a-fA-F]/.test(given.replaceAll('\\\\', ''));

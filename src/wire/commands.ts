@@ -2,6 +2,7 @@ import { crc32 } from 'node:zlib';
 import { unreachable } from '../core/assert.ts';
 import { asBuffer } from '../core/bytes.ts';
 import { type Failure, failure, failureCode } from '../core/errors.ts';
+import { isObject } from '../core/object-of.ts';
 import { maxErrorLength, maxIdempotencyKeyLength, maxNameLength } from '../state/bounds.ts';
 import { isOfThisRelease, readCommand, type SessionCommand, writeCommand } from '../state/commands.ts';
 import type { CommandResult, ResultValue } from '../state/results.ts';
@@ -209,7 +210,7 @@ export function readResult(fields: unknown): CommandResult | undefined {
     const detail = reader.text(maxErrorLength);
     const data: unknown = reader.peek();
     reader.optional(() => reader.any());
-    return reader.ok ? { ok, index, failure: failure(code, detail, isRecord(data) ? data : undefined) } : undefined;
+    return reader.ok ? { ok, index, failure: failure(code, detail, isObject(data) ? data : undefined) } : undefined;
   }
   const value = readValue(reader);
   return value !== undefined && reader.ok ? { ok, index, value } : undefined;
@@ -236,5 +237,3 @@ function readValue(reader: FieldReader): ResultValue | undefined {
       return unreachable(kind);
   }
 }
-
-const isRecord = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null && !Array.isArray(value);

@@ -2,6 +2,7 @@ import { unreachable } from '../core/assert.ts';
 import { copyBytes, emptyBytes } from '../core/bytes.ts';
 import { failure, failureCode, type Failure } from '../core/errors.ts';
 import { nodeId, taskId, type AgentId, type LogIndex, type NodeId, type TaskId } from '../core/ids.ts';
+import { isObject } from '../core/object-of.ts';
 import {
   type ConfigurationChange,
   decodeConfigurationChange,
@@ -354,7 +355,7 @@ export function readReply(r: FieldReader): Reply {
       const code = failureCode(r.text(maxNameLength));
       const detail = r.text(maxErrorLength);
       const data = r.any();
-      return { kind, failure: failure(code, detail, typeof data === 'object' && data !== null ? { ...data } : undefined) };
+      return { kind, failure: failure(code, detail, isObject(data) ? { ...data } : undefined) };
     }
     default:
       return unreachable(kind);

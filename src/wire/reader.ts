@@ -1,6 +1,6 @@
 import { copyBytes } from '../core/bytes.ts';
 import { type AgentId, agentId, type NodeId, nodeId, type TaskId, taskId } from '../core/ids.ts';
-import { objectOf } from '../core/object-of.ts';
+import { isObject, objectOf } from '../core/object-of.ts';
 import { maxNameLength } from '../state/bounds.ts';
 
 /**
@@ -143,10 +143,10 @@ export class FieldReader {
   /** A map from text to text. */
   labels(max: number, maxLength: number): Record<string, string> {
     const value = this.#take();
-    if (typeof value === 'object' && value !== null && !Array.isArray(value)) {
+    if (isObject(value)) {
       const entries = Object.entries(value);
       const fits = (text: unknown): text is string => typeof text === 'string' && text.length <= maxLength;
-      if (entries.length <= max && entries.every(([key, item]) => fits(key) && fits(item))) return objectOf(entries);
+      if (entries.length <= max && entries.every((entry): entry is [string, string] => entry.every(fits))) return objectOf(entries);
     }
     this.#ok = false;
     return {};

@@ -1,4 +1,5 @@
 import { failure, failureCode, type Failure } from '../core/errors.ts';
+import { isObject } from '../core/object-of.ts';
 import { isReadable, pack, unpack } from './pack.ts';
 
 // Messages of the stream (docs/stream.md). Each WebSocket message is one msgpack array: requests to the node, or
@@ -142,9 +143,5 @@ export const failureReply = (id: number, why: Failure): StreamReply => [id, 1, w
 /** The failure in a reply `[id, 1, code, detail, data]`. */
 export function readFailure(reply: StreamReply): Failure {
   const [, , code, detail, data] = reply;
-  return failure(
-    failureCode(code),
-    typeof detail === 'string' ? detail : 'no detail',
-    typeof data === 'object' && data !== null ? { ...data } : undefined,
-  );
+  return failure(failureCode(code), typeof detail === 'string' ? detail : 'no detail', isObject(data) ? { ...data } : undefined);
 }

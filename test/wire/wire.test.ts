@@ -185,6 +185,13 @@ describe('wire: commands in the log', () => {
     expect(decodeSessionCommand(pack([1, 1, 0, null, 99]))).to.be.instanceOf(Flaw);
   });
 
+  it('refuses bytes in place of labels: no node could read its list of members again', () => {
+    const member = { nodeId: node, name: 'n', http: '', peer: '', promote: false, labels: Object(new Uint8Array(0)) };
+    const bytes = encodeSessionCommand({ session: 1, seq: 1, acked: 0, idempotencyKey: undefined, command: { op: 'PutMember', member } });
+
+    expect(decodeSessionCommand(bytes)).to.be.instanceOf(Flaw);
+  });
+
   it('refuses a command whose number is an object that has no text', () => {
     expect(decodeSessionCommand(pack([1, 1, 0, null, { toString: 1, valueOf: 1 }]))).to.be.instanceOf(Flaw);
   });

@@ -1,4 +1,4 @@
-import { isObject } from '../../state/json-field.ts';
+import { isObject } from '../../core/object-of.ts';
 import type { Receiver } from './courier.ts';
 
 // Spans as OTLP over HTTP has them in JSON: ids are hexadecimal, kinds are numbers, and 64-bit integers are text.

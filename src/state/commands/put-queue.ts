@@ -1,3 +1,4 @@
+import { isObject } from '../../core/object-of.ts';
 import { underRate } from '../../tasks/bucket.ts';
 import { newQueue, type QueueSettings } from '../../tasks/queues.ts';
 import { emitQueue } from '../../tasks/task-machine.ts';
@@ -5,7 +6,7 @@ import { noteFill } from '../../tasks/transitions.ts';
 import { maxNameLength, maxNoteLength, queueBounds } from '../bounds.ts';
 import { command } from '../command.ts';
 import { flag, Flaw, name, optional, plain, text } from '../field.ts';
-import { isObject, json, patched } from '../json-field.ts';
+import { json, patched } from '../json-field.ts';
 import { done, refused } from '../machine.ts';
 import { settingsField } from '../work-fields.ts';
 

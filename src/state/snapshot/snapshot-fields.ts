@@ -1,6 +1,6 @@
 import { type Failure, failureCodes } from '../../core/errors.ts';
 import { type AgentId, agentId, taskId } from '../../core/ids.ts';
-import { objectOf } from '../../core/object-of.ts';
+import { isObject, objectOf } from '../../core/object-of.ts';
 import { type Field, Flaw } from '../field.ts';
 import type { CommandResult, ResultValue } from '../results.ts';
 import { isTaskState } from '../../tasks/task-table.ts';
@@ -189,7 +189,5 @@ function readFailure(fields: RecordFields): Failure {
   const code = fields.word(failureCodes);
   const detail = fields.text();
   const data: unknown = JSON.parse(fields.maybe((each) => each.text()) ?? 'null');
-  return isRecord(data) ? { code, detail, data } : { code, detail };
+  return isObject(data) ? { code, detail, data } : { code, detail };
 }
-
-const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> => typeof value === 'object' && value !== null;
