@@ -56,9 +56,14 @@ export function addAuditCommands(program: Command, context: Context): void {
     .action(async (flags: { readonly from?: number; readonly follow?: boolean; readonly all?: boolean }, command: Command) => {
       const { http, printer } = openSession(command, context);
       const withTokens = tokenNamer();
-      for await (const part of partsOf(http, flags.from ?? 0, flags.follow === true, context.interrupt))
-        for (const deed of withTokens(partSchema.parse(part)))
+      let isFirst = flags.from === undefined;
+      for await (const answer of partsOf(http, flags.from ?? 0, flags.follow === true, context.interrupt)) {
+        const part = partSchema.parse(answer);
+        if (isFirst && part.after.index > 0) printer.note(`the node no longer has the entries up to ${part.after.index}`);
+        isFirst = false;
+        for (const deed of withTokens(part))
           if (flags.all === true || deed.by !== 'leader' || deed.what === 'configuration') printer.event(deed, () => deedText(deed));
+      }
     });
   audit
     .command('export')

@@ -69,6 +69,7 @@ export class HttpDoor {
         by: undefined,
         submit: (command, idempotencyKey) => this.#node.submit(command, { signal, idempotencyKey }),
         check: () => {},
+        refusal: () => undefined,
         signal,
         turn: async () => {},
         reserve: () => true,

@@ -5,6 +5,7 @@ import { type Failure, failure, QuorateError } from '../core/errors.ts';
 import { Budgets } from '../intake/budgets.ts';
 import { hashOf, tokenIdIn } from '../node/client-token.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
+import type { ToldEvent } from '../replica/event-log.ts';
 import type { Command } from '../state/commands.ts';
 import { refusalBeyond, type Subject, subjectOf } from '../state/rights.ts';
 import { operatorId, type Scope, type Token } from '../state/tokens.ts';
@@ -21,6 +22,10 @@ export interface Caller {
    */
   readonly refusalOf: (need: Scope | 'token', subject?: () => Subject) => Failure | undefined;
 }
+
+/** False for the event of a key that the caller may not read: its name may be the id of a session. */
+export const maySee = ({ refusalOf }: Pick<Caller, 'refusalOf'>, event: ToldEvent): boolean =>
+  event.kind !== 'key' || refusalOf('read', () => ({ keys: [event.key] }))?.code !== 'forbidden';
 
 /** The sender of a request that needs no token. */
 export const anyone: Caller = { id: undefined, refusalOf: () => undefined };

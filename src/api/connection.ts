@@ -461,7 +461,7 @@ export class ClientConnection {
     const send = (events: Uint8Array): void => {
       if (this.#caller.refusalOf('read') === undefined) this.#replies.send(eventsReply(events, id));
     };
-    const feed = new EventFeed(this.#node, this.#room.events, after, send, (error) => {
+    const feed = new EventFeed(this.#node, this.#room.events, { ...after, caller: this.#caller }, send, (error) => {
       this.#logger.error({ err: error }, 'cannot send events, so the stream is closed');
       this.#socket.terminate();
     });

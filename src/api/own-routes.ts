@@ -6,7 +6,7 @@ import { systemTimers } from '../core/system-time.ts';
 import type { McpCluster, McpMethod, McpRequest } from '../mcp/cluster.ts';
 import type { NodeService } from '../node/service.ts';
 import type { ToldEvent } from '../replica/event-log.ts';
-import { type Access, bearerOf, rightsOf } from './callers.ts';
+import { type Access, bearerOf, maySee, rightsOf } from './callers.ts';
 import { followInTurns, priceOfTelling } from './new-events.ts';
 import { smallBodyBytes } from './open-requests.ts';
 import type { Route, RouteAnswer, RouteContext } from './route.ts';
@@ -112,7 +112,7 @@ export class OwnRoutes {
     if (signal.aborted) return;
     const refused = new AbortController();
     const pass = (events: readonly ToldEvent[]): number => {
-      const wanted = events.filter(({ kind }) => kinds.has(kind));
+      const wanted = events.filter((event) => kinds.has(event.kind) && maySee(caller, event));
       const refusal = wanted.length === 0 ? undefined : caller.refusalOf('read');
       if (refusal !== undefined) refused.abort(new QuorateError(refusal));
       else for (const event of wanted) tell(event);

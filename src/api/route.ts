@@ -1,6 +1,6 @@
 import type { FastifyReply } from 'fastify';
 import * as z from 'zod';
-import { failure, QuorateError } from '../core/errors.ts';
+import { type Failure, failure, QuorateError } from '../core/errors.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
 import type { Freshness } from '../replica/requests/reads.ts';
 import type { Command } from '../state/commands.ts';
@@ -25,6 +25,8 @@ interface Request<Params, Query, Body> {
   readonly submit: Submit;
   /** @throws QuorateError if the token is not for this subject, lacks the scope (the route's), or has ended. */
   readonly check: (subject?: Subject, scope?: Scope) => void;
+  /** Like `check`, but returns the refusal. */
+  readonly refusal: (subject?: () => Subject, scope?: Scope) => Failure | undefined;
   /**
    * Waits until the state can be read with the requested consistency, and for a turn. Sets the headers that describe
    * the read, for error responses too.
@@ -112,7 +114,7 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
     body,
     answers,
     // A literal, because a spread of so many fields takes microseconds.
-    handle(parts, { header, idempotencyKey, by, submit, check, read, turn, reserve, keep, signal, reply, target }) {
+    handle(parts, { header, idempotencyKey, by, submit, check, refusal, read, turn, reserve, keep, signal, reply, target }) {
       // A condition in the body of a DELETE would be ignored otherwise, and the request carried out without it.
       if (body === undefined && parts.body !== undefined) parsePart(emptyBody, parts.body, 'body');
       const aged = hasMaxAge(parts.query) && isReadQuery(query) ? agedRead(parts.query) : undefined;
@@ -123,6 +125,7 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
         by,
         submit,
         check,
+        refusal,
         read: aged === undefined ? read : () => read(aged.freshness),
         turn,
         reserve,

@@ -376,7 +376,7 @@ async function serve(
   const handle = (): Promise<RouteAnswer> | RouteAnswer =>
     each.handle(
       { params, query, body },
-      { header, idempotencyKey, by: caller.id, submit, check, read, turn, reserve, keep, signal, reply: () => reply },
+      { header, idempotencyKey, by: caller.id, submit, check, refusal, read, turn, reserve, keep, signal, reply: () => reply },
     );
   const asked = [request.url, key, header('authorization'), body];
   // Thousands of small requests may arrive together, too. Without its answer to a liveness probe, a node is restarted.

@@ -1,6 +1,7 @@
 import { type EventPlace, isNewAfter, placeAfter, type ToldEvent } from '../replica/event-log.ts';
 import type { NodeService } from '../node/service.ts';
 import { encodeEvents, sizeOf } from '../wire/stream.ts';
+import { anyone, type Caller, maySee } from './callers.ts';
 import { followInTurns, priceOfTelling } from './new-events.ts';
 import { isLastOfId } from './event-texts.ts';
 import type { ClientTurns } from './fair-turns.ts';
@@ -23,6 +24,7 @@ export class EventFeed {
   readonly #node: Pick<NodeService, 'eventsAfter' | 'subscribe'>;
   readonly #turns: ClientTurns;
   readonly #kinds: readonly string[];
+  readonly #caller: Caller;
   readonly #send: (events: Uint8Array) => void;
   readonly #fail: (error: unknown) => void;
   #place: EventPlace;
@@ -33,7 +35,12 @@ export class EventFeed {
   constructor(
     node: Pick<NodeService, 'eventsAfter' | 'subscribe'>,
     turns: ClientTurns,
-    { from, ts, kinds }: { readonly from: number; readonly ts: number; readonly kinds: readonly string[] },
+    {
+      from,
+      ts,
+      kinds,
+      caller = anyone,
+    }: { readonly from: number; readonly ts: number; readonly kinds: readonly string[]; readonly caller?: Caller },
     send: (events: Uint8Array) => void,
     fail: (error: unknown) => void,
   ) {
@@ -41,6 +48,7 @@ export class EventFeed {
     this.#turns = turns;
     this.#place = { index: from, ts };
     this.#kinds = kinds;
+    this.#caller = caller;
     this.#send = send;
     this.#fail = fail;
   }
@@ -84,6 +92,7 @@ export class EventFeed {
 
   /** Packs the wanted ones of new events, once for all subscriptions that want the same. */
   #packed(events: readonly ToldEvent[], wanted: readonly ToldEvent[]): Uint8Array {
+    if (!events.every((event) => maySee(this.#caller, event))) return encodeEvents(wanted);
     const name = JSON.stringify([wanted.length, this.#kinds]);
     const known = packings.get(events) ?? new Map<string, Uint8Array>();
     const bytes = known.get(name) ?? encodeEvents(wanted);
@@ -95,7 +104,9 @@ export class EventFeed {
   #wanted(events: readonly ToldEvent[]): readonly ToldEvent[] {
     return events.filter(
       (event) =>
-        isNewAfter(event, this.#place.index) && (this.#kinds.length === 0 || event.kind === 'gap' || this.#kinds.includes(event.kind)),
+        isNewAfter(event, this.#place.index) &&
+        (this.#kinds.length === 0 || event.kind === 'gap' || this.#kinds.includes(event.kind)) &&
+        maySee(this.#caller, event),
     );
   }
 }

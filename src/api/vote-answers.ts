@@ -40,6 +40,7 @@ const vote = named(
     items: int.describe('votes in its bundle'),
     payload: text.optional(),
     timeoutMs: ms,
+    leftMs: ms.optional().describe('while it is open: the time that this node still has for its ballot'),
     renews: text.optional().describe('the id that it had in an earlier epoch'),
     ballots: z.array(z.object({ node: text, choice: text.nullable() })),
     certificate: certificate.optional(),

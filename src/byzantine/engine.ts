@@ -59,6 +59,8 @@ export interface EngineOptions {
  * Times are in milliseconds of a monotonic clock.
  */
 export class Engine {
+  /** The time at which this member abstains, unless it has cast a ballot. */
+  readonly deadlineMs: number;
   readonly #motion: Motion;
   readonly #self: MemberIndex;
   readonly #box: BallotBox;
@@ -92,7 +94,8 @@ export class Engine {
     const firstLeader = Number.parseInt(proposal.slice(0, 8), 16);
     this.#agreement = new Agreement({ n, self, firstLeader, statement: this.#said, candidates: this.#witnesses });
     this.#peers = new VotePeers(n, self, () => viewMs() * reminderShare);
-    this.#timers = new ViewTimers(nowMs + timeoutMs, viewMs);
+    this.deadlineMs = nowMs + timeoutMs;
+    this.#timers = new ViewTimers(this.deadlineMs, viewMs);
     if (memory !== undefined) this.#resume(memory, nowMs);
     this.#settle(nowMs);
   }

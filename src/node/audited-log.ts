@@ -3,7 +3,7 @@ import type { Entry } from '../raft/messages.ts';
 import { nodeKeys } from '../replica/audit/log-head.ts';
 import type { ChainHead } from '../replica/audit/log-chain.ts';
 import { TrailCheck } from '../replica/audit/trail.ts';
-import { type CommandOf, isLeadersCommand, type SessionCommand } from '../state/commands.ts';
+import { type Command, isLeadersCommand, type SessionCommand } from '../state/commands.ts';
 import { Flaw } from '../state/field.ts';
 import { newestVersion } from '../state/versions.ts';
 import { decodeEntry } from '../wire/commands.ts';
@@ -30,6 +30,7 @@ const subjects = [
   'keys',
   'name',
   'task',
+  'taskIds',
   'agent',
   'node',
   'nodeId',
@@ -63,13 +64,19 @@ export function deedsOf({ index, count, kind, data }: Entry): readonly Deed[] {
     const place = { index: index - count + 1 + i, at: timeOf(ts) };
     if (each instanceof Flaw) return { ...place, by: 'unknown', what: 'malformed', about: {} };
     const { command, session, by }: SessionCommand & { readonly by?: string | undefined } = each;
-    const fields = 'member' in command ? command.member : command.op === 'TransactKeys' ? { keys: changedKeys(command) } : command;
-    const about = Object.fromEntries(Object.entries(fields).filter(([name, value]) => subjects.includes(name) && value !== undefined));
+    const about = Object.fromEntries(
+      Object.entries(namesIn(command)).filter(([name, value]) => subjects.includes(name) && value !== undefined),
+    );
     return { ...place, by: by ?? (isLeadersCommand(command, newestVersion) ? 'leader' : `session ${session}`), what: command.op, about };
   });
 }
 
-const changedKeys = ({ changes }: CommandOf<'TransactKeys'>): readonly string[] =>
-  changes.filter((change) => change.value !== undefined || change.delete).map(({ key }) => key);
+/** The fields of a command, with the names that stand in its parts. */
+function namesIn(command: Command): object {
+  if (command.op === 'SubmitTasks') return { taskIds: command.tasks.map(({ task }) => task) };
+  if (command.op === 'TransactKeys')
+    return { keys: command.changes.filter((change) => change.value !== undefined || change.delete).map(({ key }) => key) };
+  return 'member' in command ? command.member : command;
+}
 
 const timeOf = (ts: number | undefined): string | undefined => (ts === undefined ? undefined : new Date(ts).toISOString());

@@ -56,6 +56,8 @@ export interface VoteView {
   readonly minSupport: number;
   readonly proposer: string;
   readonly timeoutMs: number;
+  /** Time that this node still has for its ballot. Undefined if it casts none, or the vote has ended. */
+  readonly leftMs?: number | undefined;
   readonly notAfterMs: number;
   /** The option that won, `split` or `expired`; undefined while the vote is open. */
   readonly outcome: string | undefined;
@@ -151,12 +153,13 @@ function asked({ id, proposal }: SignedProposal, configuration: EpochConfigurati
 }
 
 /** Shows a vote without a certificate. Its ballots may not be acted on, whatever they say. */
-export function openView(instance: Instance, configuration: EpochConfiguration, item: number): VoteView {
+export function openView(instance: Instance, configuration: EpochConfiguration, item: number, nowMs: number): VoteView {
   const { options, items } = instance.proposal.proposal;
   const about = items[item];
   return {
     ...asked(instance.proposal, configuration, item),
     state: 'open',
+    leftMs: instance.engine && Math.max(0, Math.floor(instance.engine.deadlineMs - nowMs)),
     payload: about && instance.payloads.get(about.payloadDigest),
     outcome: undefined,
     ballots: instance.ballots.flatMap((ballot) =>

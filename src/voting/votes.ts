@@ -285,7 +285,8 @@ export class Voting {
     const open = [...this.#open].toReversed();
     const first = from === undefined ? 0 : open.findIndex(({ proposal }) => proposal.id === from);
     for (const instance of first < 0 ? [] : open.slice(first))
-      for (const item of instance.proposal.proposal.items.keys()) yield openView(instance, this.configuration, item);
+      for (const item of instance.proposal.proposal.items.keys())
+        yield openView(instance, this.configuration, item, this.#ports.clock.monotonicMs());
     for (const certificate of this.#certificates.newestFirst(first < 0 ? from : undefined)) {
       const configuration = this.configurationOf(certificate.attestation.epoch);
       for (const item of certificate.proposal.proposal.items.keys()) yield certifiedView(certificate, configuration, item);
@@ -304,7 +305,7 @@ export class Voting {
     const items = (certificate ?? instance)?.proposal.proposal.items.length ?? 0;
     if (item >= items) return undefined;
     if (certificate !== undefined) return certifiedView(certificate, this.configurationOf(certificate.attestation.epoch), item);
-    return instance && openView(instance, this.configuration, item);
+    return instance && openView(instance, this.configuration, item, this.#ports.clock.monotonicMs());
   }
 
   /** The vote with this id. If the vote's epoch ended, it is the vote that continues it. */

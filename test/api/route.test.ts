@@ -22,6 +22,7 @@ function refusal(schema: z.ZodType, body: unknown): string {
     by: undefined,
     submit: () => expect.fail('nothing is submitted'),
     check: () => {},
+    refusal: () => undefined,
     turn: async () => {},
     reserve: () => true,
     keep: () => {},

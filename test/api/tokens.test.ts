@@ -310,6 +310,23 @@ describe('api: tokens', function () {
     expect(await ask('POST', '/v1/agents/heir/heartbeat', other, { generation })).to.deep.include({ status: 200, commands: [] });
   });
 
+  it('get no events of keys that they may not read, whose names may be the ids of sessions', async () => {
+    const token = await create({ scopes: ['read'], keys: 'mine/' });
+    const from = node.node.service.state().index;
+    await ask('PUT', '/v1/kv/theirs/1', admin, { value: 'v' });
+    await ask('PUT', '/v1/kv/mine/1', admin, { value: 'v' });
+    const client = createClient({ endpoints: [node.base], token });
+    const { body } = await fetch(`${node.base}/v1/events?kinds=key&from=${from}`, { headers: { authorization: `Bearer ${token}` } });
+
+    const { value: first } = await client.events({ from, kinds: ['key'] }).next();
+    let text = '';
+    for await (const chunk of body ?? []) if ((text += Buffer.from(chunk).toString()).includes('mine/1')) break;
+
+    client.close();
+    expect(first).to.include({ key: 'mine/1' });
+    expect(text).not.to.include('theirs');
+  });
+
   it('get no further event once they are revoked', async () => {
     const token = await create({ id: 'follower', scopes: ['read'] });
     const events = await fetch(`${node.base}/v1/events?kinds=key`, { headers: { authorization: `Bearer ${token}` } });

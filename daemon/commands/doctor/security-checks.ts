@@ -1,9 +1,10 @@
 import * as z from 'zod';
+import { exitCodes } from '../../cli/errors.ts';
 import { Http } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
 import { isLoopback } from '../../node/addresses.ts';
 import { canChangeMembers, type Check } from './cluster-checks.ts';
-import { askStatus, type MemberView } from './member-view.ts';
+import { askStatus, type MemberView, refusalOf } from './member-view.ts';
 
 /** A dishonest member may have any text as its address. */
 const hostOf = ({ http }: MemberView): string => (URL.canParse(http) ? new URL(http).hostname : http);
@@ -17,13 +18,16 @@ export function withoutTls(views: readonly MemberView[]): string | undefined {
   return plain.length === 0 ? undefined : `clients reach ${plain.join(', ')} without TLS: others can read their tokens and data`;
 }
 
-/** Names of members whose client port answers without a token. Ports on loopback are not asked. */
+/** Names of members whose client port answers without a token. Loopback counts only if others ask for one. */
 export async function openPorts(views: readonly MemberView[], { settings, context }: Session): Promise<readonly string[]> {
-  const asked = views.filter((view) => view.status !== undefined && !isLocal(view));
+  const asked = views.filter((view) => view.status !== undefined);
   const { tls } = settings;
   const stranger = { at: (url: string) => new Http({ endpoints: [url], tls, timeoutMs: 1_000, signal: context.interrupt }) };
   const answers = await Promise.all(asked.map(({ http }) => askStatus(http, stranger)));
-  return asked.flatMap(({ name }, i) => (answers[i] === undefined ? [] : name));
+  const open = asked.filter((_, i) => answers[i] !== undefined);
+  const refusals = await Promise.all(asked.filter((view) => !open.includes(view)).map(({ http }) => refusalOf(http, stranger)));
+  const usesTokens = refusals.some((refusal) => refusal?.exitCode === exitCodes.denied);
+  return open.filter((view) => usesTokens || !isLocal(view)).map(({ name }) => name);
 }
 
 const tokensSchema = z.object({

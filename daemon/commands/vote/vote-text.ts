@@ -18,6 +18,7 @@ export const voteSchema = z.object({
   proposer: z.string(),
   /** Time to vote, from when a member learns of the vote. */
   timeoutMs: z.number(),
+  leftMs: z.number().optional(),
   /** Time after which the result has expired. */
   notAfterMs: z.number(),
   ballots: z.array(z.object({ node: z.string(), choice: z.string().nullable() })),
@@ -42,21 +43,29 @@ export const evidenceRow = ({ node, kind, proposal, isTransferable, detail }: z.
   detail,
 ];
 
-/** Describes a vote completely, so that no one approves something that wasn't shown. */
+/** Characters of a payload that is shown among the other fields, and of a key in `means`. */
+const maxShortLength = 256;
+
+/**
+ * Describes a vote completely, so that no one approves something that wasn't shown. A long payload comes first.
+ * Otherwise it could push the other fields off the screen, and imitate them.
+ */
 export function voteText(vote: VoteAnswer, nameOf: (nodeId: string) => string): string {
   const outcome =
     vote.state === 'open'
-      ? `open; members have ${vote.timeoutMs / 1000} s to vote`
+      ? `open; members have ${vote.timeoutMs / 1000} s to vote${vote.leftMs === undefined ? '' : `, this one ${Math.floor(vote.leftMs / 1000)} s more`}`
       : vote.state === 'decided'
         ? `decided: ${vote.outcome ?? ''}`
         : `no consensus (${vote.outcome ?? ''})`;
   const isEmpty = vote.payloadDigest === emptyDigest;
   const meaning = vote.payload === undefined && !isEmpty ? undefined : meaningOf(vote, nameOf);
+  const payload = vote.payload ?? (isEmpty ? 'none' : `not here; its SHA-256 is ${vote.payloadDigest}`);
+  const isLong = payload.includes('\n') || plainly(payload).length > maxShortLength;
   const lines: readonly (readonly [string, string])[] = [
     ['vote', vote.id],
     ['about', `${vote.subject} (${vote.kind})`],
     ...(meaning === undefined ? [] : [['means', meaning] as const]),
-    ['payload', vote.payload ?? (isEmpty ? 'none' : `not here; its SHA-256 is ${vote.payloadDigest}`)],
+    ['payload', isLong ? `all that stands above; ${Buffer.byteLength(payload)} bytes` : payload],
     ['options', vote.options.join(', ')],
     ['from', nameOf(vote.proposer)],
     ['act by', ['evict', 'membership'].includes(vote.kind) ? 'if approved, until the next epoch' : new Date(vote.notAfterMs).toISOString()],
@@ -64,15 +73,17 @@ export function voteText(vote: VoteAnswer, nameOf: (nodeId: string) => string): 
     ['rule', `${vote.minSupport ?? vote.quorum} of ${vote.n} members; ${vote.f} may lie`],
     ...vote.ballots.map(({ node, choice }) => ['ballot', `${nameOf(node)}: ${choice ?? 'abstains'}`] as const),
   ];
-  return lines.map(([name, text]) => `${name.padEnd(8)}${name === 'payload' ? indented(text) : visible(text)}`).join('\n');
+  const above = isLong ? [...payload.split('\n').map((line) => `| ${visible(line, '\t')}`), ''] : [];
+  return [...above, ...lines.map(([name, text]) => `${name.padEnd(8)}${plainly(text)}`)].join('\n');
 }
 
-/** Indents untrusted lines, so that none looks like one of ours. */
-const indented = (text: string): string =>
-  text
-    .split('\n')
-    .map((line) => visible(line, '\t'))
-    .join(`\n${' '.repeat(8)}`);
+/** The question before a ballot. It repeats what the vote is about. */
+export const ballotQuestion = ({ kind, subject }: VoteAnswer, choice: string): string =>
+  `About ${plainly(subject)} (${plainly(kind)}):\nCast ${visible(choice)}? A ballot can't be changed. [y/N] `;
+
+/** Also marks runs of blanks, with which a text could reach the next line of a terminal unnoticed. */
+const plainly = (text: string): string =>
+  visible(text).replaceAll(/[\s\u2800\p{Default_Ignorable_Code_Point}]{3,}/gu, ({ length }) => `[${length} blanks]`);
 
 /** SHA-256 of the empty payload. */
 const emptyDigest = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855';
@@ -99,7 +110,7 @@ function meaningOf({ kind, subject, payload = '' }: VoteAnswer, nameOf: (nodeId:
       const unlock = unlockSchema.safeParse(parsed(payload));
       if (!unlock.success) return 'nothing: the payload names no version of the secret';
       const { version, forMs, to } = unlock.data;
-      const readers = to === undefined ? 'every client' : `the owner of the key ${to}`;
+      const readers = to === undefined ? 'every client' : `the owner of the key ${to.slice(0, maxShortLength)}`;
       return `${readers} can read ${subject}, version ${version}, for ${forMs / 1000} s`;
     }
     case 'task-approve': {

@@ -4,12 +4,11 @@ import { membersSchema, pageOf } from '../../cli/answers.ts';
 import { durationFrom, formerly, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
-import { visible } from '../../cli/output.ts';
 import { textOf } from '../../cli/payload.ts';
 import { openOperatorSession, openSession, operatorFlag, type Session } from '../../cli/session.ts';
 import { addDecisionCommands } from '../decision.ts';
 import { addWatch } from '../events.ts';
-import { voteSchema, voteText } from './vote-text.ts';
+import { ballotQuestion, voteSchema, voteText } from './vote-text.ts';
 import { addEvidence, addVerify } from './vote-verify.ts';
 
 /** `vote …`: Byzantine fault-tolerant votes. */
@@ -112,7 +111,7 @@ async function checkBallot(id: string, choice: string, { payloadDigest, yes = fa
       `see what is voted on with \`quorate vote get ${id}\``,
     );
   if (!isAsked) return;
-  context.err(`${voteText(vote, await memberNames(session))}\n\nCast ${visible(choice)}? A ballot can't be changed. [y/N] `);
+  context.err(`${voteText(vote, await memberNames(session))}\n\n${ballotQuestion(vote, choice)}`);
   if (!/^y(es)?$/i.test((await context.readLine()).trim()))
     throw new CliError(exitCodes.denied, 'no ballot was cast', 'answer y to cast it');
 }

@@ -3,6 +3,7 @@ import { systemTimers } from '../../core/system-time.ts';
 import { isNewAfter, type ToldEvent } from '../../replica/event-log.ts';
 import { Room, Share } from '../../intake/room.ts';
 import type { NodeService } from '../../node/service.ts';
+import { maySee } from '../callers.ts';
 import { type EventsText, eventsText, idLine, unpooled } from '../event-texts.ts';
 import { followInTurns, priceOfTelling } from '../new-events.ts';
 import { RowEvents } from '../row-events.ts';
@@ -44,7 +45,7 @@ export function eventRoutes(node: NodeService): Route[] {
       isStream: true,
       query: eventsQuery,
       answers: { 200: 'text/event-stream' },
-      handle: ({ query: { from, kinds }, header, by, check, signal, reply }) => {
+      handle: ({ query: { from, kinds }, header, by, check, refusal, signal, reply }) => {
         if (node.isRemoved) throw new QuorateError(removedNode);
         const last = /^(\d{1,16})(?:\.(\d{1,16}))?$/.exec(header('last-event-id') ?? '');
         const start = last === null ? from : Number(last[1]);
@@ -57,7 +58,12 @@ export function eventRoutes(node: NodeService): Route[] {
         const asked = new Set<string>(kinds);
         // A node that lags behind reaches events that the reader already has from another node.
         const wantedOf = (events: readonly ToldEvent[]): readonly ToldEvent[] =>
-          events.filter((event) => (asked.size === 0 || event.kind === 'gap' || asked.has(event.kind)) && isNewAfter(event, start ?? 0));
+          events.filter(
+            (event) =>
+              (asked.size === 0 || event.kind === 'gap' || asked.has(event.kind)) &&
+              isNewAfter(event, start ?? 0) &&
+              maySee({ refusalOf: (_, subject) => refusal(subject) }, event),
+          );
         const { raw } = own;
         const share = new Share(unsent, by ?? { address: client }, minUnsentBytes);
         const fits = (bytes: number): boolean => raw.writableLength + bytes <= maxUnsentBytes && share.fits(bytes);

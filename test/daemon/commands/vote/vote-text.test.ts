@@ -79,13 +79,24 @@ describe('daemon: the text that people see of a vote', () => {
     expect(shown({ payload: undefined, kind: 'evict' })).to.include('payload not here; its SHA-256 is beef');
   });
 
+  it('says how long this node can still vote', () => {
+    expect(shown({ leftMs: 12_900 })).to.include('result  open; members have 60 s to vote, this one 12 s more');
+  });
+
+  it('ends with what the vote is about, however a client pads its texts', () => {
+    const payload = `{"version":8${'\n'.repeat(3000)}}`;
+
+    expect(shown({ kind: 'secret-unlock', subject: 'secret:db', payload }).slice(-10)).to.include('about   secret:db (secret-unlock)');
+    expect(shown({ payload: `${' '.repeat(72)}about` })).to.include('payload [72 blanks]about');
+  });
+
   it('can neither begin a line nor move the cursor', () => {
     const lines = shown({ subject: 'x\nresult  decided: approve', payload: '\u001b[2K\u202eevil\nresult  open' });
     const table = tableText(['SUBJECT'], [['a\u001b[1A\u009b2Kb\r\nc']], pc.createColors(false));
 
     expect(lines).to.include('about   x\\u000aresult  decided: approve (deploy)');
-    expect(lines).to.include('payload \\u001b[2K\\u202eevil');
-    expect(lines, 'a long payload stays readable').to.include('        result  open');
+    expect(lines).to.include('| \\u001b[2K\\u202eevil');
+    expect(lines, 'a long payload stays readable').to.include('| result  open');
     expect(table).to.equal('SUBJECT\na\\u001b[1A\\u009b2Kb\\u000d\\u000ac\n');
   });
 });
