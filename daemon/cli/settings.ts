@@ -90,8 +90,9 @@ export const clientVariables = [
 /** Warnings of variables that are one letter off. Other unknown ones may be meant for a node in the same shell. */
 export function misspelledVariables(env: Environment): readonly string[] {
   return Object.keys(env).flatMap((given) => {
+    if (!given.startsWith('QUORATE_')) return [];
     const meant = clientVariables.find((name) => editDistance(given, `QUORATE_${name}`) === 1);
-    return meant === undefined || !given.startsWith('QUORATE_') ? [] : `${given} is ignored: did you mean QUORATE_${meant}?`;
+    return meant === undefined ? [] : `${given} is ignored: did you mean QUORATE_${meant}?`;
   });
 }
 

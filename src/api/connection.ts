@@ -32,6 +32,7 @@ import {
 } from './stream-requests.ts';
 import { Arrivals } from './stream-arrivals.ts';
 import { EventFeed } from './stream-events.ts';
+import { Handovers } from './stream-handovers.ts';
 import { Replies } from './stream-replies.ts';
 import { type LargeValue, pastBytes, placeIn, type StreamPlace, streamRoom } from './stream-room.ts';
 import { jsonOfCommand, streamRefusal } from './text.ts';
@@ -96,6 +97,7 @@ export class ClientConnection {
   readonly #requests = new TransientMap<number, AbortController | undefined>();
   #writes = 0;
   readonly #arrivals: Arrivals;
+  readonly #handovers: Handovers;
   /** The ends of the chain of messages that have arrived. A long array would be slow to shift. */
   #oldest: Message | undefined;
   #newest: Message | undefined;
@@ -123,6 +125,7 @@ export class ClientConnection {
     this.#socket = socket;
     this.#room = placeIn(room, caller.id ?? { address });
     this.#arrivals = new Arrivals(this.#room.messages, () => socket.terminate());
+    this.#handovers = new Handovers(node, timers);
     this.#node = node;
     this.#timers = timers;
     this.#logger = logger;
@@ -142,6 +145,7 @@ export class ClientConnection {
   #onClose(code: number): void {
     this.#endPings();
     this.#replies.close();
+    this.#handovers.clear();
     this.#oldest = this.#newest = undefined;
     for (const wait of this.#requests.values()) wait?.abort();
     for (const unsubscribe of this.#subscriptions.values()) unsubscribe();
@@ -187,11 +191,13 @@ export class ClientConnection {
 
   /** Called with all that the socket reads. */
   onBytes(chunk: Uint8Array): void {
+    this.#handovers.clear();
     this.#arrivals.onBytes(chunk);
   }
 
   #onMessage(data: unknown): void {
     this.#isHeard = true;
+    this.#handovers.clear();
     const [before, message] = [this.#newest, { data, arrived: this.#arrivals.take(), next: 0 }];
     this.#newest = message;
     if (before === undefined) {
@@ -366,7 +372,7 @@ export class ClientConnection {
         if (agent === undefined || signal?.aborted === true) return [];
         this.#speaksFor(agent, generation);
         const inTurn = this.#replies.inTurn.bind(this.#replies, id);
-        return claimFor(this.#caller, node, { agent, generation, max, waitMs, types }, signal, inTurn);
+        return claimFor(this.#caller, node, { agent, generation, max, waitMs, types }, signal, inTurn, this.#handovers);
       }
       case 'sub': {
         const [from, kinds, ts] = [r.int(), r.texts(16, 16), r.int()];

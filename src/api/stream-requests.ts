@@ -18,6 +18,7 @@ import { decodeRequests, sizeOf, type StreamRequest } from '../wire/stream.ts';
 import type { Caller } from './callers.ts';
 import { streamNeeds } from './needs.ts';
 import type { ClientTurns } from './fair-turns.ts';
+import type { Handovers } from './stream-handovers.ts';
 import type { LargeValue } from './stream-room.ts';
 
 /** Limit on the requests in one message. */
@@ -103,6 +104,7 @@ export async function claimFor(
   request: ClaimRequest,
   signal: AbortSignal | undefined,
   inTurn: (make: () => LargeValue, bytes: number) => unknown,
+  handovers: Handovers,
 ): Promise<unknown> {
   const tasks = await node.claim(request, { signal });
   const bytes = tasks.reduce((sum, task) => sum + handedLength(task), 0);
@@ -110,6 +112,7 @@ export async function claimFor(
     return await inTurn(() => {
       const refused = caller.refusalOf('work');
       if (refused !== undefined) throw new QuorateError(refused);
+      handovers.add(request.agent, tasks, bytes);
       return [tasks, bytes];
     }, bytes);
   } catch (error) {

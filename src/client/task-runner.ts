@@ -16,6 +16,8 @@ export interface TaskRunnerParts {
   readonly ttlMs: number;
   /** The handler for tasks of this type. */
   readonly handlerOf: (type: string) => TaskHandler | undefined;
+  /** True once no further handler may begin. */
+  readonly isLeaving: () => boolean;
   /** Called when a task has ended or a handler is free. */
   readonly onChange: () => void;
   /** Called when handlers take longer than before: the open claim asks for more tasks than they will begin soon. */
@@ -287,6 +289,7 @@ export class TaskRunner {
     this.#lastLeaseMs = held.task.leaseMs;
     // Handlers may have blocked this process, or it slept, so that `#watch` came too late.
     this.#expire(held, this.#surroundings.now());
+    if (this.#parts.isLeaving()) this.#giveUp(held, 'released');
     const outcome = held.givenUp === undefined ? await this.#call(held) : nothing;
     if (outcome !== nothing && held.givenUp === undefined) this.#count(outcome);
     // Nothing is left to start.

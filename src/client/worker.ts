@@ -100,6 +100,7 @@ export class Worker {
       concurrency: this.#agent.concurrency ?? 1,
       ttlMs: this.#agent.ttlMs ?? defaultTtlMs,
       handlerOf: (type) => this.#handlers.get(type) ?? this.#handlers.get('*'),
+      isLeaving: () => this.#isLeaving,
       onChange: () => this.#wake(),
       onBehind: () => this.#withdrawAll(),
       onTrouble: (error, task) => this.#leaveSilent(error, this.#client.home && cellOf(task, this.#client.home.of)),

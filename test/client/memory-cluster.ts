@@ -62,6 +62,8 @@ export class MemoryCluster implements Surroundings {
   readonly events: StateEvent[] = [];
   /** Agents whose connection broke. */
   readonly lost: string[] = [];
+  /** Fences of answers that a node has given up on. */
+  readonly takenBack: number[] = [];
   /** Progress that workers reported with the renewals of their leases. */
   readonly progress: number[] = [];
   /** URL of the node that the others name as leader. */
@@ -288,7 +290,7 @@ export class MemoryCluster implements Surroundings {
         this.#listeners.add(hear);
         return () => this.#listeners.delete(hear);
       },
-      takeBack() {},
+      takeBack: (_, fences = []) => void this.takenBack.push(...fences),
       onConnectionLost: (agent) => void this.lost.push(agent),
       onMessage: (_agent, listener) => {
         this.#calls.add(listener);

@@ -6,6 +6,7 @@ import { createWorker } from '../../src/client/worker.ts';
 import type { WorkerOptions } from '../../src/client/worker-options.ts';
 import { failure, QuorateError } from '../../src/core/errors.ts';
 import { agentId, taskId } from '../../src/core/ids.ts';
+import { submission } from '../state/support.ts';
 import { MemoryCluster } from './memory-cluster.ts';
 
 describe('client: claims of a worker', () => {
@@ -55,6 +56,31 @@ describe('client: claims of a worker', () => {
     expect(errors).to.deep.equal([]);
     await cluster.outcome(running.drain());
   });
+
+  it('begins no task once it drains: the deadline could turn the result into a release', async () => {
+    let begun = 0;
+    const leaving = worker({}).onTask('t', async () => void begun++);
+    const receive = client.tasks.receive.bind(client.tasks);
+    client.tasks.receive = (...args) => receive(...args).finally(() => void leaving.drain({ deadlineMs: 0 }));
+    await cluster.outcome(leaving.start());
+
+    await cluster.outcome(client.tasks.submit({ id: 'a', type: 't' }));
+    await cluster.run(1000);
+
+    expect([begun, cluster.state.tasks.get(taskId('a'))?.state]).to.deep.equal([0, 'pending']);
+  });
+
+  for (const isSilent of [true, false])
+    it(`${isSilent ? 'loses' : 'keeps'} a task within seconds if its node hears ${isSilent ? 'nothing' : 'it'}`, async () => {
+      await cluster.outcome(worker({}).onTask('t', timed).start());
+      await cluster.run(100);
+
+      for (const node of cluster.nodes) node.isFrozen = isSilent;
+      cluster.apply(submission({ type: 't', payload: '5000', leaseMs: 60_000 }));
+      await cluster.run(2500);
+
+      expect(cluster.takenBack).to.have.length(isSilent ? 1 : 0);
+    });
 
   it('fails few of the tasks that came ahead, once its handler has broken', async () => {
     let failures = 0;

@@ -34,11 +34,10 @@ export async function benchBroadcast(options: ClusterBench, report: ReportFigure
         // A stream calls an agent that claims nothing only after its first heartbeat.
         await client.agents.heartbeat(id, worker.generation);
       };
-      await Promise.all(
-        Array.from({ length: agents }, (_, i) => clients[i % nodes] ?? [])
-          .flat()
-          .map((client, i) => start(client, `bench-${i}`)),
-      );
+      const places = Array.from({ length: agents }, (_, i) => clients[i % nodes] ?? []).flat();
+      // A busy node refuses a thousand registrations at once.
+      for (let at = 0; at < agents; at += 50)
+        await Promise.all(places.slice(at, at + 50).map((client, i) => start(client, `bench-${at + i}`)));
       await rateFor(1000);
       const value = await rateFor(1000 * seconds);
       report({ what: 'broadcasts to 1,000 workers', value, unit: 'deliveries/s', target: '100,000' });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type Status, statusSchema } from '../../../../daemon/cli/answers.ts';
 import { type Check, failOn, healthChecks, setupChecks } from '../../../../daemon/commands/doctor/cluster-checks.ts';
 import { nodeChecks, runtimeCheck } from '../../../../daemon/commands/doctor/machine-checks.ts';
-import { securityChecks } from '../../../../daemon/commands/doctor/security-checks.ts';
+import { openPorts, securityChecks } from '../../../../daemon/commands/doctor/security-checks.ts';
 import { lostStores, type MemberView, viewsOf } from '../../../../daemon/commands/doctor/member-view.ts';
 import { CliError } from '../../../../daemon/cli/errors.ts';
 import { Http } from '../../../../daemon/cli/http.ts';
@@ -443,5 +443,22 @@ describe('daemon: health of a node of this machine', () => {
       true,
       true,
     ]);
+  });
+});
+
+describe('daemon: doctor, about ports on loopback', () => {
+  it('names one that asks for no token only if another asks for one', async () => {
+    const answers = [
+      [200, statusOf('node-1')],
+      [401, { code: 'unauthorized', detail: 'this needs a token' }],
+    ] as const;
+    const nodes = await Promise.all(answers.map((answer) => fakeNode({ 'GET /v1/status': answer })));
+    const both = nodes.map(({ at: [, http] }, i): MemberView => Object({ ...members[i], http, status: statusOf('node-1') }));
+    const session = Object({ settings: {}, context: { interrupt: new AbortController().signal } });
+
+    const named = [await openPorts(both, session), await openPorts(both.slice(0, 1), session)];
+
+    for (const node of nodes) node.stop();
+    expect(named).to.deep.equal([['node-1'], []]);
   });
 });
