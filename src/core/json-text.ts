@@ -12,9 +12,14 @@ const escapedSurrogate = /\\u[dD][89a-fA-F]/;
 /** Every valid escape: complete surrogate pairs, and characters that aren't surrogates. */
 const wholeEscapes = /\\(?:[^u]|u(?![dD][89a-fA-F])|u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2})/g;
 
+/** @throws SyntaxError for JSON that could be parsed, but not serialized again */
+export function checkJsonDepth(text: string): void {
+  if (depthOf(text) > maxDepth) throw new SyntaxError(`it is nested deeper than ${maxDepth} levels`);
+}
+
 /** @throws SyntaxError for JSON that not every node and client would read as the same value */
 export function checkJsonText(text: string): void {
-  if (depthOf(text) > maxDepth) throw new SyntaxError(`it is nested deeper than ${maxDepth} levels`);
+  checkJsonDepth(text);
   // Search the text, because checking each parsed value takes ten times as long.
   if (escapedSurrogate.test(text) && text.replaceAll(wholeEscapes, ' ').includes('\\'))
     throw new SyntaxError('a string in it has half of a surrogate pair');

@@ -37,7 +37,7 @@ export function validateConfiguration(configuration: Configuration): string | un
   for (const ids of [voters, outgoing, learners, learnersNext]) {
     if (new Set(ids).size !== ids.length) return 'a member is named twice in one role';
   }
-  if (learners.length > maxLearners) return `there are more than ${maxLearners} learners`;
+  if (learners.length + learnersNext.length > maxLearners) return `there are more than ${maxLearners} learners`;
   if (learners.some((id) => isVoter(configuration, id))) return 'a learner is also a voter';
   if (learnersNext.some((id) => !outgoing.includes(id))) return 'a learner to be is not an outgoing voter';
   if (learnersNext.some((id) => voters.includes(id))) return 'a learner to be is also an incoming voter';

@@ -98,7 +98,7 @@ export class Messages {
 
   dropOldest(agent: AgentId): void {
     const { numbers, dropped } = this.mailboxOf(agent);
-    this.#mailboxes.set(agent, { numbers: numbers.slice(1), dropped: dropped + 1 });
+    this.#mailboxes.set(agent, { numbers: numbers.slice(1), dropped: Math.min(dropped + 1, Number.MAX_SAFE_INTEGER) });
     this.#leave(agent, numbers.slice(0, 1));
   }
 

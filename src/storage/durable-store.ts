@@ -134,7 +134,8 @@ export class DurableStore implements RaftStore, VoteStore, Checkable {
     return this.#writeChunks(staging, [snapshotChunk.data], isLast, (error) => {
       if (error !== undefined) return done(error);
       return this.#enqueue((draft) => {
-        if (isLast) this.#install(staging, draft);
+        // Raft takes voters and chain from the last chunk. A dishonest leader may name others in the first.
+        if (isLast) this.#install({ ...staging, meta: snapshotChunk.snapshot }, draft);
         add(draft);
       }, done);
     });

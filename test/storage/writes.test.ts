@@ -28,8 +28,7 @@ class NotingEngine extends VirtualEngine {
   }
 }
 
-async function openNoting(): Promise<OpenedStore & { readonly engine: NotingEngine; readonly disk: VirtualDisk }> {
-  const disk = new VirtualDisk();
+async function openNoting(disk = new VirtualDisk()): Promise<OpenedStore & { readonly engine: NotingEngine; readonly disk: VirtualDisk }> {
   const later = (job: () => void): void => void setImmediate(job);
   const engine = new NotingEngine(disk, { later, soon: later });
   const opened = await new Promise<OpenedStore>((resolve, reject) => {
@@ -78,6 +77,16 @@ describe('storage: the cost of a write', () => {
     for (const number of [0, 1, 2]) await chunk(30, number);
 
     expect(disk.files.names).to.have.length(1);
+  });
+
+  it("keeps the voters and the chain that a snapshot's last chunk names, as Raft does: only those are checked", async () => {
+    const { store, disk } = await openNoting();
+    const metas = [{ ...meta(10), chain: noise(32, 1) }, meta(10)];
+
+    for (const [chunk, snapshot] of metas.entries())
+      await save(store, { snapshotChunk: { snapshot, chunk, chunks: 2, data: noise(10, 1) } });
+
+    expect((await openNoting(disk)).state.snapshot?.meta).to.deep.equal(meta(10));
   });
 
   it('leaves no part of a snapshot that was still arriving when another leader sent the log', async () => {

@@ -5,7 +5,12 @@ import { checkNewRules } from '../../state/snapshot/work-records.ts';
 import { ClusterState, type Restoring } from '../../state/state.ts';
 import { LaterState } from '../../state/versions.ts';
 import type { Rule } from '../../tasks/rule.ts';
+import { maxChunkBytes, snapshotChunkBytes } from '../../wire/limits.ts';
+import { pack } from '../../wire/pack.ts';
 import { decodeSnapshot } from '../../wire/snapshot.ts';
+
+/** The largest record that fits into any chunk, after the other records and two lengths. */
+const maxRecordBytes = maxChunkBytes - snapshotChunkBytes - 8;
 
 /**
  * Reads a leader's snapshot as its chunks arrive, only to see that it can be read. A node that had replaced its state
@@ -50,8 +55,13 @@ export class ArrivingState {
 
   /** Returns the flaw of the next chunk, if it has one. */
   take(data: Uint8Array): string | undefined {
+    // Each byte that isn't UTF-8 is written again as three.
+    const mayOutgrow = !this.#isTrusted && 3 * data.length > maxRecordBytes;
     return this.#flawIn(() => {
-      for (const record of decodeSnapshot([data])) if (this.#state !== undefined) this.#take(record, this.#state);
+      for (const record of decodeSnapshot([data])) {
+        if (mayOutgrow && pack(record).length > maxRecordBytes) throw new RangeError('a record is too large');
+        if (this.#state !== undefined) this.#take(record, this.#state);
+      }
     });
   }
 

@@ -1,7 +1,7 @@
 import { agentId, taskId } from '../../core/ids.ts';
 import { maxPriority } from '../../tasks/limits.ts';
 import { byCreation, fenceOf, isHeld, isTerminal, maxTasksPerCommand, type StoredTask } from '../../tasks/task.ts';
-import { leaseMs, maxDateTs, maxTags } from '../bounds.ts';
+import { leaseMs, maxDateTs, maxKeyLength, maxTags } from '../bounds.ts';
 import { type Command, refusalOf } from '../commands.ts';
 import type { Machine } from '../machine.ts';
 import { newestVersion } from '../versions.ts';
@@ -46,6 +46,7 @@ export class Contradictions {
     const task = kind === 'task' && typeof name === 'string' ? tasks.record(taskId(name)) : undefined;
     const agent = kind === 'agent' && typeof name === 'string' ? registry.get(agentId(name)) : undefined;
     if (kind === 'state') expect(ts <= maxDateTs, 'its time is out of range');
+    if (kind === 'key') expect(name !== '' && String(name).length <= maxKeyLength, 'the name of a key is empty or too long');
     if (kind === 'session' || kind === 'message') expect(Number(name) <= index, `a ${kind} is newer than the state`);
     if (kind === 'reservation') expect(Number(name) < fenceOf(index + 1, 0), 'a reservation is newer than the state');
     if (task !== undefined) this.#checkTask(task);

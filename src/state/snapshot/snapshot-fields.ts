@@ -1,5 +1,6 @@
 import { type Failure, failureCodes } from '../../core/errors.ts';
 import { type AgentId, agentId, taskId } from '../../core/ids.ts';
+import { checkJsonDepth } from '../../core/json-text.ts';
 import { isObject, objectOf } from '../../core/object-of.ts';
 import { type Field, Flaw } from '../field.ts';
 import type { CommandResult, ResultValue } from '../results.ts';
@@ -188,6 +189,8 @@ function readValue(fields: RecordFields): ResultValue {
 function readFailure(fields: RecordFields): Failure {
   const code = fields.word(failureCodes);
   const detail = fields.text();
-  const data: unknown = JSON.parse(fields.maybe((each) => each.text()) ?? 'null');
+  const text = fields.maybe((each) => each.text()) ?? 'null';
+  checkJsonDepth(text);
+  const data: unknown = JSON.parse(text);
   return isObject(data) ? { code, detail, data } : { code, detail };
 }

@@ -168,6 +168,13 @@ describe('replica: the word of a leader that may lie', () => {
     expect(errors).to.deep.equal([{ peer: third, index: 1000 }]);
   });
 
+  it('begins no joint change that would end with too many learners, and so never', () => {
+    const full = { ...four, learners: Array.from({ length: 256 }, (_, i) => nodeId(`ghost-${i}`)) };
+    const changes = [{ type: 'add-learner', node: leader }] as const;
+
+    expect(changeConfiguration(full, { transition: 'joint-implicit', context: '', changes })).to.include({ ok: false });
+  });
+
   it('adds no more learners than a frame can name', () => {
     const changes = Array.from({ length: 257 }, (_, i) => ({ type: 'add-learner', node: nodeId(`ghost-${i}`) }) as const);
 

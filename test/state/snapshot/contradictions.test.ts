@@ -41,11 +41,35 @@ describe("state: a liar's snapshot", () => {
     ['a message has no reader', add(message)],
     ['a mailbox is out of order', add(message, ['mailbox', 'a1', 0, [1, 1]])],
     ['two records have the same name', add(message, ['mailbox', 'a1', 0, [1]], ['mailbox', 'a1', 0, []])],
+    ['the name of a key', add(['key', 'k'.repeat(1025), 'v', 1])],
+    ['nested deeper', add(['idempotent', 'k', 'f', 1, [false, 1, 'overloaded', '', `{"a":${'['.repeat(200)}${']'.repeat(200)}}`]])],
     ['PutHandleKey', add(['handlekey', 'x'])],
     ['PutMember', add(['member', 'n1', '', '', '', false])],
   ];
 
   for (const [refusal, lie] of lies) it(`is refused: ${refusal}`, () => void expect(() => restore(lie)).to.throw(refusal));
+
+  it('is refused if this node could not pass it on: bytes that are no UTF-8 triple', () => {
+    const [data = new Uint8Array()] = encodeSnapshot(
+      [
+        ['state', 2, 9, 1, 5],
+        ['key', 'k', '~'.repeat(1_300_000), 1],
+      ],
+      Infinity,
+    );
+
+    expect(new ArrivingState(new ClusterState(), false).take(data.fill(255, -1_300_001, -1))).to.contain('too large');
+  });
+
+  it('leaves a state that others take, also if it counts the most dropped messages', () => {
+    const log = new Log();
+    log.state = restore(add(['mailbox', 'a1', Number.MAX_SAFE_INTEGER, []]));
+    log.index = log.state.index;
+
+    for (let i = 0; i <= log.state.limits.maxUnread; i++) log.must(Object({ op: 'SendMessage', kind: 'agent', to: 'a1', text: 'x' }));
+
+    expect(() => ClusterState.restore(log.state.snapshot(), {}, true)).not.to.throw();
+  });
 
   it('is taken if a log could have made it', () => {
     expect(restore(add(message, ['mailbox', 'a1', 0, [1]])).tasks.size).to.equal(3);
