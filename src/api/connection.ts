@@ -145,7 +145,7 @@ export class ClientConnection {
   #onClose(code: number): void {
     this.#endPings();
     this.#replies.close();
-    this.#handovers.clear();
+    this.#handovers.close();
     this.#oldest = this.#newest = undefined;
     for (const wait of this.#requests.values()) wait?.abort();
     for (const unsubscribe of this.#subscriptions.values()) unsubscribe();
@@ -191,13 +191,13 @@ export class ClientConnection {
 
   /** Called with all that the socket reads. */
   onBytes(chunk: Uint8Array): void {
-    this.#handovers.clear();
+    this.#handovers.hear();
     this.#arrivals.onBytes(chunk);
   }
 
   #onMessage(data: unknown): void {
     this.#isHeard = true;
-    this.#handovers.clear();
+    this.#handovers.hear();
     const [before, message] = [this.#newest, { data, arrived: this.#arrivals.take(), next: 0 }];
     this.#newest = message;
     if (before === undefined) {

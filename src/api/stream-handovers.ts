@@ -3,20 +3,28 @@ import type { AgentId } from '../core/ids.ts';
 import type { NodeService } from '../node/service.ts';
 import type { HandedTask } from '../replica/requests/claims.ts';
 
-/** How long a client may be silent after an answer with tasks, besides the time that a slow link takes for it. */
-const silenceMs = 2000;
-const slowBytesPerMs = 10;
+const checkMs = 1000;
+/** The speed of a slow link. */
+const bytesPerMs = 10;
+
+interface Handover {
+  readonly agent: AgentId;
+  readonly tasks: readonly Pick<HandedTask, 'taskId' | 'fence'>[];
+  readonly bytes: number;
+}
 
 /**
- * The tasks that a stream has handed over since its client was last heard. An agent that claims ahead confirms its
- * tasks at once. If it stays silent, they return to the queue: its connection may be lost without a sign, and hundreds
- * of tasks would wait for the next pings.
+ * The tasks that a stream has handed to agents that claim ahead. These confirm their tasks at once. If the stream stays
+ * silent instead, the tasks return to the queue: it may be lost without a sign, and hundreds would wait for its pings.
  */
 export class Handovers {
   readonly #node: Pick<NodeService, 'state' | 'takeBack'>;
   readonly #timers: Timers;
-  #silent: { readonly agent: AgentId; readonly fences: readonly number[] }[] = [];
-  #bytes = 0;
+  #open: Handover[] = [];
+  /** The silence that the last check was sure of. */
+  #silentMs = 0;
+  /** Doubles with each return. A client that claims again was only blocked, and must get its tasks in the end. */
+  #patienceMs = 2000;
   #cancel = (): void => {};
 
   constructor(node: Pick<NodeService, 'state' | 'takeBack'>, timers: Timers) {
@@ -24,23 +32,46 @@ export class Handovers {
     this.#timers = timers;
   }
 
-  add(agent: AgentId, tasks: readonly HandedTask[], bytes: number): void {
-    if (tasks.length === 0 || (this.#node.state().registry.get(agent)?.ahead ?? 0) === 0) return;
-    this.#silent.push({ agent, fences: tasks.map(({ fence }) => fence) });
-    this.#bytes += bytes;
-    this.#cancel();
-    // In whole seconds, because Node.js keeps a list of timers for each duration.
-    this.#cancel = this.#timers.after(silenceMs + 1000 * Math.round(this.#bytes / slowBytesPerMs / 1000), () => {
-      for (const each of this.#silent) this.#node.takeBack(each.agent, each.fences);
-      this.clear();
-    });
+  add(agent: AgentId, handed: readonly HandedTask[], bytes: number): void {
+    if (handed.length === 0 || (this.#node.state().registry.get(agent)?.ahead ?? 0) === 0) return;
+    if (this.#open.length === 0) this.#checkLater();
+    this.#open.push({ agent, tasks: handed.map(({ taskId, fence }) => ({ taskId, fence })), bytes });
+    this.hear();
   }
 
-  /** The client was heard, or the stream has ended. */
-  clear(): void {
-    if (this.#silent.length === 0) return;
+  /** The silence begins again. */
+  hear(): void {
+    this.#silentMs = -checkMs;
+  }
+
+  close(): void {
     this.#cancel();
-    this.#silent = [];
-    this.#bytes = 0;
+  }
+
+  #checkLater(): void {
+    this.#cancel = this.#timers.after(checkMs, () => this.#check());
+  }
+
+  #check(): void {
+    const known = this.#node.state().tasks;
+    this.#open = this.#open.filter(({ tasks }) =>
+      tasks.some(({ taskId, fence }) => {
+        const task = known.record(taskId);
+        return task?.fence === fence && task.via !== undefined;
+      }),
+    );
+    if (this.#open.length === 0) return undefined;
+    this.#silentMs += checkMs;
+    const travelMs = this.#open.reduce((sum, { bytes }) => sum + bytes, 0) / bytesPerMs;
+    if (this.#silentMs < this.#patienceMs + checkMs * Math.floor(travelMs / checkMs)) return this.#checkLater();
+    this.#patienceMs *= 2;
+    // Silence is no crash, so it costs the tasks nothing.
+    for (const { agent, tasks } of this.#open.splice(0))
+      this.#node.takeBack(
+        agent,
+        tasks.map(({ fence }) => fence),
+        false,
+      );
+    return undefined;
   }
 }

@@ -1,10 +1,11 @@
 import { failure, QuorateError } from '../core/errors.ts';
 import { TransientMap } from '../core/transient-map.ts';
 import { maxAhead, maxPayloadLength } from '../state/bounds.ts';
-import { asUnknown, failedWith, isTemporary, messageOf } from './answers.ts';
+import { isTemporary, messageOf } from './answers.ts';
 import type { QuorateClient } from './client.ts';
 import { isFatal, type TaskHandler } from './handler.ts';
 import { taskContext, copyOf, extend, type Held, newlyHeld, renewalMs, reportError, workerTask } from './held-task.ts';
+import { repeatReport } from './repeat-report.ts';
 import type { Surroundings } from './surroundings.ts';
 import { afterSending, pause } from './timers.ts';
 import type { AgentReport, ClaimedTask } from './types.ts';
@@ -56,12 +57,6 @@ const patienceMs = 10_000;
 const retryMs = 250;
 /** Longest time for which new progress or output waits for a renewal of the lease, which carries it. */
 const progressMs = 1000;
-/**
- * How long at least to retry reporting a result when the cluster doesn't answer, with pauses up to `maxRetryMs`. Longer
- * leases count instead: the task waits for its result until then.
- */
-const reportMs = 60_000;
-const maxRetryMs = 2000;
 
 const reasons = {
   lost: 'the lease is lost',
@@ -105,6 +100,10 @@ export class TaskRunner {
   #lastOutput: Promise<unknown> | undefined;
   /** When `#watch` is due; Infinity while it has nothing to check. */
   #watchDueMs = Infinity;
+  /** True from a `#watch` that came late until its renewals have left. */
+  #hasLateRenewals = false;
+  /** A handler has begun since then. Otherwise no task pauses: other code may make each `#watch` late. */
+  #hasCalled = false;
 
   constructor(parts: TaskRunnerParts) {
     this.#parts = parts;
@@ -271,22 +270,23 @@ export class TaskRunner {
       if (this.#busy.size < this.#parts.concurrency) this.#occupy(held);
       else await new Promise<void>((resolve) => (held.begin = resolve));
     }
-    for (let isRenewed = false; held.givenUp === undefined; ) {
+    // After each wait all is checked again, because another handler may have blocked the process meanwhile.
+    for (let isRenewed = false, hasLetOut = false; held.givenUp === undefined; ) {
       const nowMs = this.#surroundings.now();
       held.renewsFirst ||= nowMs > beginByMs;
       // Handlers that only compute would follow each other without a pause: no result, heartbeat or task would leave.
-      if (nowMs > this.#watchDueMs + watchMs) await pause(this.#surroundings, 1);
-      else if (isRenewed || !held.renewsFirst) break;
-      // This begins the attempt. Not earlier: a task that waits for a handler may still go to another worker.
-      else if (await this.#renew(held)) isRenewed = true;
-      else await pause(this.#surroundings, retryMs, held.abort.signal);
+      if (this.#hasCalled && (nowMs > this.#watchDueMs + watchMs || this.#hasLateRenewals)) await pause(this.#surroundings, 1);
+      else if (held.renewsFirst && !isRenewed) {
+        // This begins the attempt. Not earlier: a task that waits for a handler may still go to another worker.
+        isRenewed = await this.#renew(held);
+        if (!isRenewed) await pause(this.#surroundings, retryMs, held.abort.signal);
+      } else if (held.task.leaseMs > this.#lastLeaseMs && !hasLetOut) {
+        // This handler may block for longer than the leases of those before it, whose results have yet to leave.
+        await afterSending(this.#surroundings);
+        await this.#lastOutput?.then(() => afterSending(this.#surroundings));
+        hasLetOut = true;
+      } else break;
     }
-    // This handler may block for longer than the leases of those before it, whose results have yet to leave.
-    if (held.task.leaseMs > this.#lastLeaseMs) {
-      await afterSending(this.#surroundings);
-      await this.#lastOutput?.then(() => afterSending(this.#surroundings));
-    }
-    this.#lastLeaseMs = held.task.leaseMs;
     // Handlers may have blocked this process, or it slept, so that `#watch` came too late.
     this.#expire(held, this.#surroundings.now());
     if (this.#parts.isLeaving()) this.#giveUp(held, 'released');
@@ -330,6 +330,8 @@ export class TaskRunner {
   async #call(held: Held): Promise<Outcome> {
     const { task } = held;
     held.isBegun = true;
+    this.#hasCalled = true;
+    this.#lastLeaseMs = task.leaseMs;
     try {
       const handler = this.#parts.handlerOf(task.type);
       if (handler === undefined) throw new Error(`this worker has no handler for tasks of type ${task.type}`);
@@ -347,7 +349,7 @@ export class TaskRunner {
     const { tasks } = this.#parts.client;
     const { taskId, fence } = held.task;
     const [givenUp, usage] = [held.givenUp, isUntouched ? {} : held.usage];
-    const tell = (call: () => Promise<unknown>) => this.#tell(call, held);
+    const tell = (call: () => Promise<unknown>) => repeatReport(this.#parts, call, held);
     const fail = (error: string, isRetryable: boolean) => tell(() => tasks.fail(taskId, fence, error, isRetryable, { usage }));
     if (givenUp === 'lost' && outcome !== nothing) return undefined;
     // The result ends the fence under which the last output has to be sent. It is worth one try.
@@ -361,36 +363,11 @@ export class TaskRunner {
     if (givenUp === 'cancelled') return await fail('cancelled', false);
     if (!outcome.ok) return await fail(outcome.error, outcome.isRetryable);
     try {
-      await this.#tell(() => tasks.complete(taskId, fence, outcome.result, { usage }), held, true);
+      await repeatReport(this.#parts, () => tasks.complete(taskId, fence, outcome.result, { usage }), held, true);
     } catch (error) {
       // The result itself is invalid, so it would be rejected every time.
       if (error instanceof QuorateError && error.code !== 'too_large' && error.code !== 'invalid_argument') throw error;
       await fail(`the result was rejected: ${messageOf(error)}`, false);
-    }
-  }
-
-  /**
-   * Retries a repeatable call until the cluster accepts or rejects it, or the client is closed. If nodes have no space
-   * for a result, the task waits for it as long as its lease is renewed. `isResult`: the cluster would accept the
-   * repeat of a call that has taken effect. It refuses that of a failure or a release.
-   */
-  async #tell(call: () => Promise<unknown>, held: Held, isResult = false): Promise<void> {
-    const forMs = Math.max(reportMs, held.task.leaseMs);
-    let untilMs = this.#surroundings.now() + forMs;
-    for (let waitMs = retryMs, isUnsure = false; ; waitMs = Math.min(2 * waitMs, maxRetryMs)) {
-      try {
-        await call();
-        return;
-      } catch (error) {
-        if (this.#parts.client.closed.aborted) return;
-        const nowMs = this.#surroundings.now();
-        if (held.givenUp === undefined && failedWith(error, 'overloaded', 'unavailable')) untilMs = nowMs + forMs;
-        if (isResult && !isTemporary(error)) throw error;
-        if (!isTemporary(error) || nowMs >= untilMs) throw isUnsure ? asUnknown(error) : error;
-        isUnsure ||= error instanceof QuorateError && !error.isDefinite;
-        this.#parts.onTrouble(error, held.task.taskId);
-      }
-      await pause(this.#surroundings, waitMs, this.#parts.client.closed);
     }
   }
 
@@ -399,8 +376,10 @@ export class TaskRunner {
     if (this.#watchDueMs < Infinity) return;
     this.#watchDueMs = this.#surroundings.now() + watchMs;
     this.#surroundings.after(watchMs, () => {
-      this.#watchDueMs = Infinity;
       const nowMs = this.#surroundings.now();
+      this.#hasLateRenewals = nowMs > this.#watchDueMs + watchMs;
+      if (this.#hasLateRenewals) void afterSending(this.#surroundings).then(() => (this.#hasLateRenewals = this.#hasCalled = false));
+      this.#watchDueMs = Infinity;
       for (const held of this.#held.values()) {
         this.#expire(held, nowMs);
         if (this.#parts.client.isCutOffFrom(held.task.taskId)) this.#setAside(held);

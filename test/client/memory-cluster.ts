@@ -322,7 +322,7 @@ export class MemoryCluster implements Surroundings {
       const pending = items.filter(({ type }) => types?.includes(type) !== false);
       if (pending.length > 0 && registered.state === 'up') {
         const ids = pending.map(({ id }) => id);
-        this.apply({ op: 'AssignTasks', assignments: ids.map((task) => ({ task, agent, generation })) });
+        this.apply({ op: 'AssignTasks', assignments: ids.map((task) => ({ task, agent, generation })), nodes: ids.map(() => 'n1') });
         return ids.flatMap((id) => {
           const task = this.state.tasks.get(id);
           if (task?.state !== 'assigned') return [];

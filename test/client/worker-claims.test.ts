@@ -77,7 +77,7 @@ describe('client: claims of a worker', () => {
 
       for (const node of cluster.nodes) node.isFrozen = isSilent;
       cluster.apply(submission({ type: 't', payload: '5000', leaseMs: 60_000 }));
-      await cluster.run(2500);
+      await cluster.run(3500);
 
       expect(cluster.takenBack).to.have.length(isSilent ? 1 : 0);
     });
@@ -156,6 +156,35 @@ describe('client: claims of a worker', () => {
     expect(cluster.state.tasks.get(taskId('long'))).to.include({ result: '20' });
     await cluster.outcome(running.drain());
   });
+
+  for (const leaseMs of [30_000, 60_000])
+    it(`sends its renewals between handlers that block, after a task with a lease of ${leaseMs} ms`, async () => {
+      let [blockedMs, isUnsent, isTurnOver] = [0, false, true];
+      const [now, after, { heartbeat }] = [cluster.now.bind(cluster), cluster.after.bind(cluster), client.tasks];
+      cluster.now = () => now() + blockedMs;
+      // Overdue timers fire together.
+      cluster.after = (ms, job) => after(ms === 50 ? 1 : ms, job);
+      client.tasks.heartbeat = (...given) => {
+        isUnsent = true;
+        cluster.defer(() => (isUnsent = false));
+        return heartbeat(...given);
+      };
+      const wereSent: boolean[] = [];
+      const running = worker({ concurrency: 4, ttlMs: 60_000 }).onTask('t', async ({ payload }) => {
+        if (blockedMs > 0) wereSent.push(isTurnOver && !isUnsent);
+        isTurnOver = false;
+        cluster.defer(() => (isTurnOver = true));
+        blockedMs += Number(payload);
+      });
+      await cluster.outcome(running.start());
+      await cluster.outcome(client.tasks.submit({ type: 't', payload: 0, leaseMs }));
+      await cluster.run(300);
+
+      for (const id of 'abcd') cluster.apply(submission({ task: taskId(id), type: 't', payload: '1000', leaseMs: 60_000 }));
+      await cluster.run(1000);
+
+      expect(wereSent).to.deep.equal([true, true, true]);
+    });
 
   it('leaves a handler half of its lease, also if the one before has blocked the process for as long', async () => {
     let blockedMs = 0;
