@@ -190,7 +190,7 @@ export class Assembly {
         },
         onHeard: (agent) => this.gossip.heard(agent),
         onRefused: (peer) => this.#connections?.rest(peer),
-        approvalOf: (action, mayAsk) => promotions?.approvalOf(action, mayAsk),
+        approvalOf: (...asked) => promotions?.approvalOf(...asked),
         placing: {
           infoOf: (node) => this.peers.infoOf(node),
           needsPeople: (spare) => needsPeople(this.#options, this.replica.guard, spare),

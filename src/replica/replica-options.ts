@@ -141,9 +141,9 @@ export interface ReplicaPorts {
   onMembers?(): void;
   /**
    * Returns the members' certificate, in base64, for a change of the voters that this leader wants. Until there is one,
-   * returns undefined and, if `mayAsk`, has the members vote on it.
+   * returns undefined and, if `mayAsk`, has the members vote on it. Nothing holds up the vote for long if `isNeeded`.
    */
-  approvalOf?(action: GuardedAction, mayAsk: boolean): string | undefined;
+  approvalOf?(action: GuardedAction, mayAsk: boolean, isNeeded?: boolean): string | undefined;
   /** Without it, autopilot knows no spare. */
   readonly placing?: Placing;
   /** Called when an agent has contacted this node. */

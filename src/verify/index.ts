@@ -1,6 +1,8 @@
 import { checkCertificate, decodeCertificate, flawText, maxCertificateBytes } from '../byzantine/certificates/certificate.ts';
 import type { VerifySignature } from '../byzantine/crypto.ts';
 import { rememberSignatures } from '../byzantine/certificates/member-notary.ts';
+import { successionAction } from '../byzantine/certificates/epoch-chain.ts';
+import type { EpochConfiguration } from '../byzantine/epoch.ts';
 import { digestOf } from '../byzantine/digest.ts';
 import { configurationDigest } from '../byzantine/encoding/encoding.ts';
 import { nodeHashes, verifySignature } from '../crypto/node.ts';
@@ -189,10 +191,19 @@ function verdictOn(file: FileText, founding: Founding, verify: VerifySignature, 
   const field = firstDifference(document, rebuilt);
   if (field !== undefined) return invalid('altered', `the field ${field} differs from the signed certificate`);
   const objections = objectionsOf(rebuilt, expected, configurations.length - 1);
+  if (expected.nowMs !== undefined && isVoid(rebuilt, configuration, configurations[epoch + 1]))
+    objections.push({ code: 'past_epoch', detail: `it is void: epoch ${epoch + 1} began with another change of the members` });
   return objections.length > 0 ? { valid: false, objections } : { valid: true, document: rebuilt };
 }
 
-function objectionsOf(document: CertificateDocument, expected: Expectation, newestEpoch: number): readonly Objection[] {
+/** True for a vote on a change of the members if another change has ended its epoch. */
+function isVoid({ kind, items }: CertificateDocument, its: EpochConfiguration, next: EpochConfiguration | undefined): boolean {
+  if (next === undefined || (kind !== 'membership' && kind !== 'evict')) return false;
+  const made = digestOf(nodeHashes.sha256(new TextEncoder().encode(successionAction(its, next).payload)));
+  return items.every(({ payloadDigest }) => payloadDigest !== made);
+}
+
+function objectionsOf(document: CertificateDocument, expected: Expectation, newestEpoch: number): Objection[] {
   const objections: Objection[] = [];
   if (expected.kind !== undefined && document.kind !== expected.kind)
     objections.push({ code: 'other_kind', detail: `its kind is ${document.kind}; expected ${expected.kind}` });

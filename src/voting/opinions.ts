@@ -73,6 +73,7 @@ export class Opinions {
       if (
         proposal.proposal.kind === action.kind &&
         changeKey(proposal.proposal) === change &&
+        proposal.proposal.options.includes(approval) &&
         endsSoon(proposal.proposal, trust.configuration)
       )
         return { state: 'open' };

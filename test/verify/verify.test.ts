@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { decodeCertificate } from '../../src/byzantine/certificates/certificate.ts';
 import * as fc from 'fast-check';
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -284,6 +285,18 @@ describe('verify: certificates of later epochs, by a chain', () => {
     expect(codes(oldest ?? '', { chain, nowMs: 0 }, genesis)).to.deep.equal(['past_epoch']);
     expect(codes(oldest ?? '', { chain }, genesis), 'an archive').to.deep.equal([]);
     expect(codes(last ?? '', { chain, nowMs: 0 }, genesis), 'it may have been under way').to.deep.equal([]);
+  });
+
+  it('permits no change of the members but the one that has ended its epoch', () => {
+    const { before, after, chain } = grown(4);
+    const made = successionAction(before.configuration, after.configuration);
+
+    const found = [made, { ...made, payload: 'another' }].map((action) => {
+      const certificate = defined(decodeCertificate(nodeHashes, before.approval(action)), 'it is a certificate');
+      return codes(fileOf(certificate, before.configuration), { chain, nowMs: 0 }, before.genesis);
+    });
+
+    expect(found).to.deep.equal([[], ['past_epoch']]);
   });
 
   it('does not hold with a link that is not certified, is certified for others, or is malformed', () => {

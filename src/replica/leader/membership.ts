@@ -252,7 +252,7 @@ export class Membership {
     // Those that are still being repaired would miss the beginning. But no liar may hold up a voiding so.
     const mayAsk = (isDue && !raft.configuration.voters.some((node) => this.#isRejoining(node))) || this.#isStuck(nowMs);
     // An approved change must be made in any case: until then the members approve no other, not even an eviction.
-    const context = approvalOf?.(renewal, mayAsk);
+    const context = approvalOf?.(renewal, mayAsk, isDue);
     if (context !== undefined) raft.proposeConfigChange({ ...promotionOf(raft.id), context });
   }
 

@@ -24,11 +24,13 @@ const validMs = 86_400_000;
 const [firstPauseMs, longestPauseMs] = [60_000, 3_600_000];
 /** Pause after a vote could not be opened, for example because too few members were reachable. */
 const refusedPauseMs = 1000;
+/** How long a needed change waits for anything but a vote of this leader. Any client or liar can cause the others. */
+const patienceMs = 15_000;
 
 /**
  * Has the members vote on the changes that a leader wants to make by itself, one at a time. It relies only on the
  * votes' own state, so the next leader finds the open vote or its certificate and continues. It retries failed votes
- * after a growing pause, but never rejected changes.
+ * after a growing pause, but rejected changes only if they are needed.
  */
 export class Promotions {
   readonly #ports: PromotionPorts;
@@ -37,6 +39,8 @@ export class Promotions {
   #opened: GuardedAction | undefined;
   /** Earliest time of the next vote, by payload. */
   readonly #notBeforeMs = new Map<string, number>();
+  /** Time from which a needed change gets a vote in any case. */
+  #insistsMs: number | undefined;
 
   constructor(ports: PromotionPorts) {
     this.#ports = ports;
@@ -44,13 +48,21 @@ export class Promotions {
 
   /**
    * Returns the certificate in base64, or undefined while there is none. The caller asks repeatedly. A vote is opened
-   * only if `mayAsk`.
+   * only if `mayAsk`, or if the change `isNeeded` and has waited for long.
    */
-  approvalOf(action: GuardedAction, mayAsk = true): string | undefined {
+  approvalOf(action: GuardedAction, mayAsk = true, isNeeded = false): string | undefined {
     const votes = this.#ports.votes();
     if (votes === undefined) return undefined;
     if (votes.configuration.epoch !== this.#epoch) this.#begin(votes.configuration.epoch);
     const found = votes.succession(action);
+    if (isNeeded && found.state !== 'approved') {
+      const nowMs = this.#ports.clock.monotonicMs();
+      this.#insistsMs ??= nowMs + patienceMs;
+      if (nowMs >= this.#insistsMs) {
+        this.#open(votes, action, 0, true);
+        return undefined;
+      }
+    }
     switch (found.state) {
       case 'approved':
         return changeContext(this.#ports.hashes, Buffer.from(found.certificate).toString('base64'));
@@ -63,24 +75,29 @@ export class Promotions {
         // A member approves one change at a time.
         if (!mayAsk) return undefined;
         if (this.#opened !== undefined && votes.succession(this.#opened).state === 'open') return undefined;
-        this.#open(votes, action, found.failed);
+        if (this.#hasPaused(action, found.failed)) this.#open(votes, action, found.failed, isNeeded);
         return undefined;
     }
   }
 
   #begin(epoch: number): void {
     this.#epoch = epoch;
-    this.#opened = undefined;
+    this.#opened = this.#insistsMs = undefined;
     this.#notBeforeMs.clear();
   }
 
-  #open(votes: Pick<Voting, 'open'>, action: GuardedAction, failed: number): void {
+  #hasPaused({ payload }: GuardedAction, failed: number): boolean {
+    const nowMs = this.#ports.clock.monotonicMs();
+    const notBeforeMs = this.#notBeforeMs.get(payload) ?? nowMs + pauseMs(failed);
+    this.#notBeforeMs.set(payload, notBeforeMs);
+    return nowMs >= notBeforeMs;
+  }
+
+  #open(votes: Pick<Voting, 'open'>, action: GuardedAction, failed: number, isNeeded: boolean): void {
     const { clock, logger } = this.#ports;
     const { kind, subject, payload } = action;
     const nowMs = clock.monotonicMs();
-    const notBeforeMs = this.#notBeforeMs.get(payload) ?? nowMs + pauseMs(failed);
-    this.#notBeforeMs.set(payload, notBeforeMs);
-    if (nowMs < notBeforeMs) return;
+    if (isNeeded) this.#insistsMs = nowMs + timeoutMs + firstPauseMs;
     this.#opened = action;
     this.#notBeforeMs.set(payload, nowMs + pauseMs(failed + 1));
     const options = [approval, 'reject'];
@@ -88,6 +105,7 @@ export class Promotions {
     votes.open(request, undefined, (answer) => {
       if (answer.ok) logger.info({ vote: answer.value.id, kind, subject }, 'the members vote on a change that this leader wants');
       else this.#notBeforeMs.set(payload, nowMs + refusedPauseMs);
+      if (!answer.ok && isNeeded) this.#insistsMs = nowMs + patienceMs;
     });
   }
 }

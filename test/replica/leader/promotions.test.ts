@@ -12,6 +12,8 @@ const minuteMs = 60_000;
 /** Members that vote, and the actions that each takes as leader. */
 class Leaders {
   readonly network = new VoteNetwork(4);
+  mayAsk = true;
+  isNeeded = false;
   #nowMs = 0;
   readonly #promotions = [0, 1].map(
     (member) =>
@@ -28,7 +30,7 @@ class Leaders {
     const stepMs = Math.max(100, ms / 100);
     let approvals: readonly (string | undefined)[] = [];
     for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; this.#nowMs += stepMs) {
-      approvals = wanted.map((each) => this.#promotions[member]?.approvalOf(each));
+      approvals = wanted.map((each) => this.#promotions[member]?.approvalOf(each, this.mayAsk, this.isNeeded));
       this.network.settle();
     }
     return approvals;
@@ -68,6 +70,30 @@ describe('node: votes that a leader opens', () => {
     ).to.equal('QCRT');
     expect(leaders.open).to.deep.equal([]);
   });
+
+  it('also beside a vote on the same change that nobody can approve', () => {
+    const leaders = new Leaders();
+    leaders.network.begin(1, { ...action, payload: new TextEncoder().encode(action.payload), options: ['yes', 'no'], timeoutMs: minuteMs });
+    leaders.network.settle();
+
+    leaders.lead(0, 1000, action);
+
+    expect(leaders.open).to.have.length(2);
+  });
+
+  for (const obstacle of ['a rejection', 'an open vote', 'a repair'])
+    it(`one for a needed change, after ${obstacle} has held it up for some seconds`, () => {
+      const leaders = new Leaders();
+      leaders.mayAsk = obstacle !== 'a repair';
+      leaders.lead(1, 1000, action);
+      if (obstacle === 'a rejection') leaders.vote(['reject', 'reject', 'reject']);
+      const before = leaders.open.length;
+      leaders.isNeeded = true;
+
+      const opened = [10_000, 10_000, 5 * minuteMs].map((ms) => (leaders.lead(0, ms, action), leaders.open.length - before));
+
+      expect(opened).to.deep.equal([0, 1, 1]);
+    });
 
   it('the next leader finds it, open or certified, and asks for no other', () => {
     const leaders = new Leaders();
