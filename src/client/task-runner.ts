@@ -1,6 +1,6 @@
 import { failure, QuorateError } from '../core/errors.ts';
 import { TransientMap } from '../core/transient-map.ts';
-import { maxAhead, maxPayloadLength } from '../state/bounds.ts';
+import { maxAhead } from '../state/bounds.ts';
 import { isTemporary, messageOf } from './answers.ts';
 import type { QuorateClient } from './client.ts';
 import { isFatal, type TaskHandler } from './handler.ts';
@@ -38,9 +38,9 @@ const aheadMs = 50;
 const maxWaitMs = 200;
 /**
  * How much text the payloads of one claim may have together, if they are as large as the last ones. On a slow link no
- * heartbeat is answered while they arrive.
+ * heartbeat is answered while they arrive. So the limit begins low, and doubles while full answers come quickly.
  */
-const maxClaimedText = 1024 * 1024;
+const claimedText = { least: 64 * 1024, most: 1024 * 1024, quickMs: 500 };
 /**
  * How much text the results may have that the cluster has yet to take. A slow cluster would not take many large ones
  * within their leases, and the tasks would be done again.
@@ -91,7 +91,9 @@ export class TaskRunner {
   /** Limit of the tasks ahead: the successes since the handlers last kept failing. */
   #credit = maxAhead;
   /** Length of the largest payload in the last claim. */
-  #payloadLength = maxPayloadLength;
+  #payloadLength = claimedText.least / 4;
+  #claimedText = claimedText.least;
+  #takenMs = -Infinity;
   /** Length of the last result, and of all that the cluster has yet to take. */
   #resultLength = 0;
   #untakenText = 0;
@@ -137,19 +139,34 @@ export class TaskRunner {
     const soonFree = this.#handlerMs > maxWaitMs ? 0 : ((concurrency - stuck) * aheadMs) / Math.max(this.#handlerMs, 0.01);
     const ahead = Math.floor(Math.min(this.#credit, soonFree, textLeft / Math.max(this.#resultLength, 1)));
     const free = concurrency + ahead - this.#busy.size - this.#waiting.size;
-    return Math.min(free, Math.floor(maxClaimedText / this.#payloadLength));
+    return Math.min(free, Math.max(1, Math.floor(this.#claimedText / this.#payloadLength)));
   }
 
   take(tasks: readonly ClaimedTask[]): void {
     const taken = tasks.filter((task) => !this.#held.has(this.#keyOf(task))).map((task) => newlyHeld(task, this.#surroundings.now()));
     if (taken.length === 0) return;
-    this.#payloadLength = Math.max(...taken.map(({ task }) => task.payload.length));
+    this.#fitClaims(tasks.map(({ payload }) => payload.length));
     for (const held of taken) {
       this.#held.set(this.#keyOf(held.task), held);
       this.#waiting.add(held);
     }
     void this.#receive(taken);
     this.#watch();
+  }
+
+  /** Claims a single task next. A call has timed out, perhaps behind an answer that is too large for the link. */
+  claimLess(): void {
+    if (this.#payloadLength === Infinity) return;
+    [this.#payloadLength, this.#claimedText] = [Infinity, claimedText.least];
+    this.#parts.onBehind();
+  }
+
+  #fitClaims(lengths: readonly number[]): void {
+    const nowMs = this.#surroundings.now();
+    const isFull = lengths.reduce((sum, length) => sum + length) >= this.#claimedText / 2;
+    const factor = nowMs - this.#takenMs < claimedText.quickMs ? 2 : 0.5;
+    if (isFull) this.#claimedText = Math.min(claimedText.most, Math.max(claimedText.least, this.#claimedText * factor));
+    [this.#payloadLength, this.#takenMs] = [Math.max(...lengths), nowMs];
   }
 
   /** Returns the tasks that have waited for a handler for so long to the queue, without an attempt. */

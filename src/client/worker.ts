@@ -462,12 +462,11 @@ export class Worker {
     this.#onError(error);
   }
 
-  /**
-   * Switches nodes after a timeout: a lease may be shorter than the time after which the stream leaves a silent node by
-   * itself.
-   */
+  /** Switches nodes after a timeout: a lease may end before the stream leaves a silent node by itself. */
   #leaveSilent(error: unknown, cell = this.#cell): void {
-    if (failedWith(error, 'timeout')) this.#client.reconnect(answerMs, cell);
+    if (!failedWith(error, 'timeout')) return;
+    this.#runner.claimLess();
+    this.#client.reconnect(answerMs, cell);
   }
 
   #slotFree(maxMs: number): Promise<void> {

@@ -82,6 +82,39 @@ describe('client: claims of a worker', () => {
       expect(cluster.takenBack).to.have.length(isSilent ? 1 : 0);
     });
 
+  for (const [travelMs, most] of [
+    [300, 4],
+    [1, 52],
+  ] as const)
+    it(`asks for up to ${most} tasks of 20 KB if messages take ${travelMs} ms`, async () => {
+      for (let i = 0; i < 120; i++) cluster.apply(submission({ task: taskId(`t${i}`), type: 't', payload: `"${'x'.repeat(20_000)}"` }));
+      const asked: number[] = [];
+      const { claim } = client.agents;
+      client.agents.claim = (...given) => (asked.push(given[2]?.max ?? 0), claim(...given));
+      cluster.travelMs = travelMs;
+
+      await cluster.outcome(
+        worker({ concurrency: 100 })
+          .onTask('t', async () => {})
+          .start(),
+      );
+      await cluster.run(5000);
+
+      expect(Math.max(...asked)).to.equal(most);
+    });
+
+  it('asks for a single task once a heartbeat has timed out, perhaps behind a large answer', async () => {
+    const asked: unknown[] = [];
+    const { claim } = client.agents;
+    client.agents.claim = (...given) => (asked.push(given[2]?.max), claim(...given));
+    client.agents.heartbeat = () => Promise.reject(new QuorateError(failure('timeout', 'no answer')));
+
+    await cluster.outcome(worker({ concurrency: 20 }).onTask('t', timed).start());
+    await cluster.run(5000);
+
+    expect(asked).to.deep.equal([4, 1]);
+  });
+
   it('fails few of the tasks that came ahead, once its handler has broken', async () => {
     let failures = 0;
     const running = worker({}).onTask('t', async ({ payload }) => {
