@@ -69,10 +69,14 @@ export class Certificates {
     return bytes && this.#latest;
   }
 
-  /** The number of a member's newest proposal that is kept; 0 if there is none. */
+  /**
+   * The number of a member's newest proposal that is kept; 0 if it is not of this epoch. In an earlier one a liar may
+   * have had the member's index, and used the highest number.
+   */
   lastSeqOf(proposer: MemberIndex): number {
     const id = [...(this.#byProposer.get(proposer)?.ids ?? [])].at(-1);
-    return (id === undefined ? undefined : this.get(id))?.proposal.proposal.proposerSeq ?? 0;
+    const proposal = id === undefined ? undefined : this.get(id)?.proposal.proposal;
+    return proposal?.epoch === this.#boot.record.epoch ? proposal.proposerSeq : 0;
   }
 
   has(id: ProposalId): boolean {

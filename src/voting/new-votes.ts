@@ -131,7 +131,7 @@ export class NewVotes {
     const { kind, options, minSupport, timeoutMs, validMs } = defined(requests[0], 'a vote is about something');
     const { cluster, epoch, members } = trust.configuration;
     const unixMs = clock.unixMs();
-    this.#proposerSeq = Math.max(this.#proposerSeq + 1, unixMs);
+    this.#proposerSeq = Math.min(Math.max(this.#proposerSeq + 1, unixMs), Number.MAX_SAFE_INTEGER);
     return {
       cluster,
       epoch,

@@ -8,6 +8,20 @@ import { Flush } from '../../src/voting/turn.ts';
 import { Electorate, someDigest } from '../byzantine/electorate.ts';
 
 describe('votes: the certificates that a node keeps', () => {
+  it("leave a liar's highest number to no member that has its index in a later epoch", () => {
+    const electorate = new Electorate(4);
+    const proposal = electorate.proposal({ proposer: 3, proposerSeq: Number.MAX_SAFE_INTEGER });
+    const stored = [encodeCertificate(electorate.certificate({ proposal }))];
+
+    const numbers = [0, 1].map((epoch) => {
+      const flush = new Flush();
+      const boot = new Boot(undefined, { configuration: { ...electorate.configuration, epoch }, from: 0, hasLostStore: false }, 0, flush);
+      return new Certificates(nodeHashes, stored, boot, flush, () => {}).lastSeqOf(3);
+    });
+
+    expect(numbers).to.deep.equal([Number.MAX_SAFE_INTEGER, 0]);
+  });
+
   it('are bounded by their bytes, and a flood of large ones displaces none of other members', () => {
     const electorate = new Electorate(4);
     const flush = new Flush();
