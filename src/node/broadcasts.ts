@@ -1,6 +1,7 @@
 import { AgingMap } from '../core/aging-map.ts';
 import { type Answer, failure } from '../core/errors.ts';
 import type { AgentId, NodeId } from '../core/ids.ts';
+import { checkJsonDepth } from '../core/json-text.ts';
 import { Room } from '../intake/room.ts';
 import type { ClusterState } from '../state/state.ts';
 import { type Broadcast, decodeBroadcast, type Delivery, encodeBroadcast, groupAt } from '../wire/broadcast.ts';
@@ -249,9 +250,10 @@ export function recipientsAt({ registry, seats }: ClusterState, address: string)
 /** Approximate memory of JSON once it is parsed. */
 const costOf = (text: string): number => text.length + valueBytes * (text.match(/[[{,:]/g)?.length ?? 0);
 
-/** False if another node's message isn't JSON. */
+/** False if another node's message isn't JSON, or is nested too deeply to be passed on. */
 function isJson(text: string): boolean {
   try {
+    checkJsonDepth(text);
     JSON.parse(text);
     return true;
   } catch {

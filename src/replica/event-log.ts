@@ -100,11 +100,12 @@ export function placeAfter(place: EventPlace, event: ToldEvent): EventPlace {
 
 /**
  * Limit of events kept for watchers that reconnect: a few seconds of full load, or hours of normal use. A vote counts
- * once for each of its items, and a note once more for each 256 characters.
+ * once for each of its items, and a note or the report of a heal once more for each 256 characters.
  */
 const capacity = 20_000;
-const sizeOf = (event: NodeEvent): number =>
-  event.kind === 'vote' ? event.subjects.length : 1 + (event.kind === 'task' ? Math.floor((event.note?.length ?? 0) / 256) : 0);
+const sizeOf = (event: NodeEvent): number => (event.kind === 'vote' ? event.subjects.length : 1 + Math.floor(textIn(event) / 256));
+const textIn = (event: NodeEvent): number =>
+  event.kind === 'task' ? (event.note?.length ?? 0) : event.kind === 'partition' ? JSON.stringify(event).length : 0;
 
 /** Of the past progress, a reader gets only the newest. No reader can resume within its index. */
 const maxPastProgress = 1024;

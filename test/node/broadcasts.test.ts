@@ -219,6 +219,14 @@ describe('node: broadcasts to a swarm', () => {
     expect(at(n1).take(a1)).to.have.length(5);
   });
 
+  it('are dropped if they are nested so deeply that packing them would end the node', () => {
+    const { at, send } = cluster(new Map([[a1, n1]]));
+
+    send(`${'['.repeat(30_000)}${']'.repeat(30_000)}`);
+
+    expect(at(n1).take(a1).length).to.equal(0);
+  });
+
   it('are dropped when their agent has gone elsewhere', () => {
     const moving = new Map([[a1, n1]]);
     const { at, send } = cluster(moving);

@@ -17,6 +17,15 @@ describe('node: event log', () => {
     expect(log.after(5)[0]?.kind).to.equal('gap');
   });
 
+  it('keeps few long reports of heals, which any member can cause', () => {
+    const log = new EventLog(0);
+
+    for (let index = 1; index <= 30; index++)
+      log.append([Object({ kind: 'partition', index, ts: 0, report: { notes: ['x'.repeat(800_000)] } })]);
+
+    expect(log.after(0).length).to.be.below(15);
+  });
+
   it('keeps the place of a reader that is ahead of the node', () => {
     const noticed = { kind: 'divergence', index: 866, ts: 9, odd: 'self', differing: [], detail: '' } as const;
 

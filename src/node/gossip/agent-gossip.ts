@@ -28,6 +28,8 @@ const agentPrefix = 'agent:';
 const nodePrefix = 'node:';
 /** Limit of updates per heartbeat interval about an agent that only asks for work. */
 const tellingsPerInterval = 4;
+/** Removals in one sweep. A liar can make up news in this node's name, and others would stop reading it for more. */
+const maxSwept = 1000;
 /**
  * Reports per second that are gossiped at once. With many more, this node would spend its budget at the others, and
  * they would stop reading its link, with the entries and acknowledgements on it.
@@ -93,13 +95,14 @@ export class AgentGossip {
    */
   sweep(gossip: Told): void {
     const { self, agentOf, isMember } = this.#parts;
+    let left = maxSwept;
     for (const [key, { siblings }] of gossip.entries()) {
       const isOfAgent = key.startsWith(agentPrefix);
       if (isOfAgent && agentOf(agentIn(key)) !== undefined) continue;
       // Not the winner, which may be a tombstone that was written while another node still heard the agent.
       const own = siblings.find(({ value }) => value !== undefined);
       if (siblings.every(({ dot }) => !isMember(dot.node))) gossip.drop(key);
-      else if (isOfAgent && own?.dot.node === self) gossip.write(key, undefined, own);
+      else if (isOfAgent && own?.dot.node === self && left-- > 0) gossip.write(key, undefined, own);
     }
   }
 

@@ -5,7 +5,7 @@ import type { Detector } from '../../detector/detector.ts';
 import { fittingDetector } from '../../detector/fitting-detector.ts';
 import { adoptionHeartbeats } from '../../detector/link-detector.ts';
 import { classify, type View } from '../../partition/classify.ts';
-import { emptyPart, type HealPart, type HealReport } from '../../partition/heal/heal-report.ts';
+import { emptyPart, type HealPart, type HealReport, loggedReport } from '../../partition/heal/heal-report.ts';
 import { Heal, type HealFacts } from '../../partition/heal/heal.ts';
 import type { Summary } from '../../partition/heal/summary.ts';
 import { isStableSplit, PartitionWatch, type Standing } from '../../partition/partition-state.ts';
@@ -435,7 +435,7 @@ export class Partition {
 
   #onReport(report: HealReport): void {
     const nowMs = this.#ports.clock.unixMs();
-    this.#ports.logger.info({ report }, 'healed');
+    this.#ports.logger.info({ report: loggedReport(report) }, 'healed');
     this.#ports.onStanding?.(this.#watch.standing, report.sides, report);
     this.history.classified(report.class, report.sides, nowMs);
     this.history.end(nowMs, report);

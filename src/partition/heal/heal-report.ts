@@ -65,6 +65,10 @@ export interface HealReport extends HealPart {
   readonly notes: readonly string[];
 }
 
+/** Only the id of a long report: any member can cause those, and would fill the disk. */
+export const loggedReport = (report: HealReport): Pick<HealReport, 'id'> =>
+  JSON.stringify(report).length > 8192 ? { id: report.id } : report;
+
 export const emptyPart: HealPart = {
   raft: { caughtUpEntries: 0, truncated: [], snapshots: 0 },
   gossip: { merged: 0, conflicts: [], tombstoned: 0 },

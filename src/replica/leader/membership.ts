@@ -77,6 +77,8 @@ export class Membership {
   #transfer: PendingTransfer | undefined;
   /** When a transfer last timed out. */
   #notTakenMs = -Infinity;
+  /** When each node last asked for a transfer that failed. */
+  readonly #failedMs = new Map<NodeId, number>();
   /** Nodes that want another leader, until this one has led for a while. */
   readonly #wishes = new Map<NodeId, { readonly question: QuestionOf<'transfer'>; readonly respond: Respond }>();
   /** When this node last handed over because another one asked. */
@@ -432,14 +434,16 @@ export class Membership {
       return respond(refused(raft.configuration.learners.includes(to) ? 'wrong_state' : 'not_found', `node ${to} is not a voter`));
     // Each transfer holds up writes, so a member that always asks for another leader must not get one each time.
     if (asker !== raft.id && nowMs - (this.#askedMs.get(asker) ?? -Infinity) < transferPauseMs)
-      return respond(refused('change_pending', `leadership moved less than a minute ago because node ${asker} asked; try again later`));
+      return respond(refused('change_pending', `node ${asker} asked for a transfer less than a minute ago; try again later`));
     const target = this.#mostUpToDate(to === undefined ? raft.configuration.voters : [to], nowMs);
     if (target === undefined)
       return respond(refused('unavailable', to === undefined ? 'no other voter can be reached' : `node ${to} can't be reached`));
     this.#askedMs.set(asker, nowMs);
     // It answers only if the transfer fails; otherwise the next leader does.
     return this.#handOver(target, nowMs, (reply) => {
-      this.#askedMs.delete(asker);
+      // One failure is free. A liar could otherwise ask again and again, and never take over.
+      if (nowMs - (this.#failedMs.get(asker) ?? -Infinity) >= transferPauseMs) this.#askedMs.delete(asker);
+      this.#failedMs.set(asker, nowMs);
       respond(reply);
     });
   }

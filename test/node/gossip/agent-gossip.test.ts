@@ -202,6 +202,15 @@ describe('node: gossip about agents', () => {
     expect(cutOff.entries.get('agent:gone')?.siblings.map(({ value }) => value)).to.deep.equal([undefined, undefined]);
   });
 
+  it('is removed a thousand at a time, which the budget of this node at the others allows', () => {
+    const { gossip: told, agents, entries } = new Teller(n1);
+    for (let i = 0; i < 1500; i++) told.write(`agent:gone-${i}`, Uint8Array.of(1), { generation: 1, role: 'observer' });
+
+    const left = [1, 2].map(() => (agents.sweep(told), [...entries.values()].filter(({ siblings }) => siblings[0]?.value).length));
+
+    expect(left).to.deep.equal([500, 0]);
+  });
+
   it('is forgotten with the agent: each node removes its own words, and all forget those of nodes that have left', () => {
     const [reader, gone] = [new Teller(n1), new Teller(n2)];
     const as = { generation: 1, role: 'observer' } as const;

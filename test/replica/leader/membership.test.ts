@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import type { Raft } from '../../../src/raft/raft.ts';
 import { calmPlan } from '../../../sim/plan/plan.ts';
 import { World } from '../../../sim/world/world.ts';
 import { nodeId, type NodeId } from '../../../src/core/ids.ts';
@@ -370,6 +371,18 @@ describe('node: changes of the members', () => {
 
     expect(codeOf(answer)).to.equal('would_lose_quorum');
     expect(answer?.ok === false && answer.failure.data?.['unreachable']).to.deep.equal([`n${dead + 1}`]);
+  });
+
+  it('tries a transfer twice in a minute for a node that never takes over', () => {
+    const cluster = new Cluster(3, 3);
+    const liar = cluster.follower();
+    const raft: Raft = Object(cluster.world.replica(liar)?.raft);
+    const step = raft.step.bind(raft);
+    raft.step = (from, message) => (message.type === 'TimeoutNow' ? undefined : step(from, message));
+
+    const codes = [1, 2, 3].map(() => codeOf(cluster.transfer(liar, raft.id)));
+
+    expect(codes).to.deep.equal(['timeout', 'timeout', 'change_pending']);
   });
 
   it('transfers leadership once a minute for a node that keeps asking', () => {
