@@ -42,7 +42,7 @@ describe('api: readers of events', () => {
       const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}), request: { ip: '' } });
       const connection = new AbortController();
       connections.push(connection);
-      const context = { header: () => undefined, check() {}, signal: connection.signal, reply } as never;
+      const context = { header: () => undefined, check() {}, refusal() {}, signal: connection.signal, reply } as never;
       void events?.handle({ params: {}, query: {}, body: undefined }, context);
       return raw;
     };
@@ -71,7 +71,7 @@ describe('api: readers of events', () => {
     const connection = new AbortController();
     const raw = Object.assign(new IdleReader(), { write: (text: string | Buffer) => overHttp.push(text.toString()) });
     const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
-    const context = { header: () => undefined, by: 'reader', check() {}, signal: connection.signal, reply } as never;
+    const context = { header: () => undefined, by: 'reader', check() {}, refusal() {}, signal: connection.signal, reply } as never;
     void eventRoutes(node)[0]?.handle({ params: {}, query: { from: '7' }, body: undefined }, context);
     const send = (bytes: Uint8Array): void => void overStream.push(Buffer.from(bytes).toString());
     new EventFeed(node, eventTurns(systemTimers).of(''), { from: 7, ts: 0, kinds: [] }, send, () => {}).goOn();
@@ -101,7 +101,7 @@ describe('api: readers of events', () => {
       const raw = Object.assign(new IdleReader(), { write: (more: string | Buffer) => (text += more.toString()) });
       const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
       const header = (): string | undefined => text.match(/(?<=^id: ).*/gm)?.at(-1);
-      const context = { header, by: 'reader', check() {}, signal: connection.signal, reply } as never;
+      const context = { header, by: 'reader', check() {}, refusal() {}, signal: connection.signal, reply } as never;
       void eventRoutes(node)[0]?.handle({ params: {}, query: {}, body: undefined }, context);
       meanwhile();
       connection.abort();
@@ -123,7 +123,7 @@ describe('api: readers of events', () => {
       const raw = new IdleReader();
       connection.signal.addEventListener('abort', () => raw.emit('close'));
       const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
-      const context = { header: () => undefined, by, signal: connection.signal, reply } as never;
+      const context = { header: () => undefined, by, refusal() {}, signal: connection.signal, reply } as never;
       void events?.handle({ params: {}, query: {}, body: undefined }, context);
       return connection;
     };
@@ -143,7 +143,7 @@ describe('api: readers of events', () => {
     const read = (by: string): IdleReader => {
       const raw = Object.assign(new IdleReader(), { writableLength: 2 ** 24 - 100 });
       const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
-      const context = { header: () => undefined, by, signal: new AbortController().signal, reply } as never;
+      const context = { header: () => undefined, by, refusal() {}, signal: new AbortController().signal, reply } as never;
       void events?.handle({ params: {}, query: { from: '0' }, body: undefined }, context);
       return raw;
     };
@@ -162,7 +162,7 @@ describe('api: readers of events', () => {
     const connection = new AbortController();
     const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}), request: { ip: '' } });
 
-    const context = { header: () => undefined, signal: connection.signal, reply } as never;
+    const context = { header: () => undefined, refusal() {}, signal: connection.signal, reply } as never;
     void eventRoutes(node)[0]?.handle({ params: {}, query: { from: '0' }, body: undefined }, context);
     connection.abort();
 
@@ -177,7 +177,7 @@ describe('api: readers of events', () => {
     const read = (by: string): number => {
       const raw = new IdleReader();
       const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
-      const context = { header: () => undefined, by, signal: AbortSignal.abort(), reply } as never;
+      const context = { header: () => undefined, by, refusal() {}, signal: AbortSignal.abort(), reply } as never;
       void events?.handle({ params: {}, query: { from: '0' }, body: undefined }, context);
       return raw.writableLength;
     };
@@ -197,7 +197,7 @@ describe('api: readers of events', () => {
     const [connection, written]: [AbortController, unknown[]] = [new AbortController(), []];
     const raw = Object.assign(new IdleReader(), { writableLength: 1, write: (bytes: unknown) => written.push(bytes) });
     const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
-    const context = { header: () => undefined, by: 'reader', check() {}, signal: connection.signal, reply } as never;
+    const context = { header: () => undefined, by: 'reader', check() {}, refusal() {}, signal: connection.signal, reply } as never;
     void eventRoutes(node as unknown as NodeService)[0]?.handle({ params: {}, query: {}, body: undefined }, context);
 
     log.append([{ kind: 'key', index: 2, key: 'k' } as NodeEvent]);
@@ -215,7 +215,7 @@ describe('api: readers of events', () => {
     const readers = Array.from({ length: 40 }, () => new IdleReader());
     for (const raw of readers) {
       const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
-      const context = { header: () => undefined, by: 'reader', check() {}, signal: connection.signal, reply } as never;
+      const context = { header: () => undefined, by: 'reader', check() {}, refusal() {}, signal: connection.signal, reply } as never;
       void events?.handle({ params: {}, query: {}, body: undefined }, context);
     }
 
