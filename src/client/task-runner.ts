@@ -93,6 +93,8 @@ export class TaskRunner {
   /** Length of the largest payload in the last claim. */
   #payloadLength = claimedText.least / 4;
   #claimedText = claimedText.least;
+  /** Limit of a claim's tasks after a timeout. Each full answer adds one: small tasks say nothing about the next. */
+  #mostClaimed = Infinity;
   #takenMs = -Infinity;
   /** Length of the last result, and of all that the cluster has yet to take. */
   #resultLength = 0;
@@ -139,13 +141,13 @@ export class TaskRunner {
     const soonFree = this.#handlerMs > maxWaitMs ? 0 : ((concurrency - stuck) * aheadMs) / Math.max(this.#handlerMs, 0.01);
     const ahead = Math.floor(Math.min(this.#credit, soonFree, textLeft / Math.max(this.#resultLength, 1)));
     const free = concurrency + ahead - this.#busy.size - this.#waiting.size;
-    return Math.min(free, Math.max(1, Math.floor(this.#claimedText / this.#payloadLength)));
+    return Math.min(free, this.#mostClaimed, Math.max(1, Math.floor(this.#claimedText / this.#payloadLength)));
   }
 
   take(tasks: readonly ClaimedTask[]): void {
     const taken = tasks.filter((task) => !this.#held.has(this.#keyOf(task))).map((task) => newlyHeld(task, this.#surroundings.now()));
     if (taken.length === 0) return;
-    this.#fitClaims(tasks.map(({ payload }) => payload.length));
+    this.#fitClaims(tasks.map(lengthOf));
     for (const held of taken) {
       this.#held.set(this.#keyOf(held.task), held);
       this.#waiting.add(held);
@@ -156,13 +158,14 @@ export class TaskRunner {
 
   /** Claims a single task next. A call has timed out, perhaps behind an answer that is too large for the link. */
   claimLess(): void {
-    if (this.#payloadLength === Infinity) return;
-    [this.#payloadLength, this.#claimedText] = [Infinity, claimedText.least];
+    if (this.#mostClaimed === 1) return;
+    [this.#mostClaimed, this.#claimedText] = [1, claimedText.least];
     this.#parts.onBehind();
   }
 
   #fitClaims(lengths: readonly number[]): void {
     const nowMs = this.#surroundings.now();
+    if (lengths.length >= this.#mostClaimed) this.#mostClaimed++;
     const isFull = lengths.reduce((sum, length) => sum + length) >= this.#claimedText / 2;
     const factor = nowMs - this.#takenMs < claimedText.quickMs ? 2 : 0.5;
     if (isFull) this.#claimedText = Math.min(claimedText.most, Math.max(claimedText.least, this.#claimedText * factor));
@@ -484,5 +487,9 @@ export class TaskRunner {
     held.begin?.();
   }
 }
+
+/** Length of the texts that come with a task. */
+const lengthOf = ({ payload, baggage, after }: ClaimedTask): number =>
+  (after ?? []).reduce((sum, { result }) => sum + (result?.length ?? 0), payload.length + (baggage?.length ?? 0));
 
 const nothing: Outcome = { ok: true, result: undefined };

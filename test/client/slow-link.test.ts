@@ -108,7 +108,7 @@ describe('client: a slow link', () => {
 
     const assigned = cluster.events.filter((event) => event.kind === 'task' && event.state === 'assigned').map(({ index }) => index);
     const claims = [...new Set(assigned)].map((index) => assigned.filter((other) => other === index).length);
-    expect(claims).to.deep.equal([4, 4, 4, 4, 14]);
+    expect(claims, 'the limit doubles from 64 KiB').to.deep.equal([4, 1, 1, 1, 2, 4, 4, 13]);
     client.close();
   });
 

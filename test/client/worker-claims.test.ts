@@ -110,9 +110,11 @@ describe('client: claims of a worker', () => {
     client.agents.heartbeat = () => Promise.reject(new QuorateError(failure('timeout', 'no answer')));
 
     await cluster.outcome(worker({ concurrency: 20 }).onTask('t', timed).start());
-    await cluster.run(5000);
+    await cluster.run(5500);
+    cluster.apply(submission({ type: 't', payload: '0' }));
+    await cluster.run(50);
 
-    expect(asked).to.deep.equal([4, 1]);
+    expect(asked).to.deep.equal([4, 1, 2]);
   });
 
   it('fails few of the tasks that came ahead, once its handler has broken', async () => {
