@@ -165,6 +165,7 @@ export class LargeWorld implements GossipListener {
     const rows = new AgentGossip({
       self: id,
       agentOf: () => undefined,
+      agents: () => 0,
       nameOf: (node) => node,
       isMember: () => true,
       onBeat() {},

@@ -14,7 +14,7 @@ import { batchId, FlushPace, UpdateOutbox } from './outbox.ts';
 import type { GossipReady, GossipRefusal, GossipVerdict } from './ready.ts';
 import { type GossipCounters, Refusals } from './refusals.ts';
 import { type Merged, Reunion } from './reunion.ts';
-import { Store } from './store.ts';
+import { type HasRoom, Store } from './store.ts';
 import type { StreamDigest } from './streams.ts';
 
 /** The current time by two clocks. */
@@ -36,10 +36,9 @@ export interface GossipOptions {
   readonly random: Random;
   /** A member that has spent its budget isn't heard until time has refilled it. */
   readonly budgets: Budgets<NodeId>;
-  /**
-   * Must also return true for a registration that this node's log doesn't have yet. By default every write is allowed.
-   */
+  /** Must also allow a registration that this node's log doesn't have yet. By default every write is allowed. */
   readonly mayWrite?: MayWrite;
+  readonly hasRoom?: HasRoom | undefined;
   /**
    * The minimum time between two flushes of this node's updates, 5 to 50; by default 10. Updates written in between
    * share a batch.
@@ -91,7 +90,7 @@ export class Gossip {
   #messages: OutgoingGossip[] = [];
   #changed = new Set<string>();
 
-  constructor({ self, boot, sealer, random, budgets, mayWrite, flushMs }: GossipOptions, now: Moment) {
+  constructor({ self, boot, sealer, random, budgets, mayWrite, hasRoom, flushMs }: GossipOptions, now: Moment) {
     assert(Number.isInteger(boot) && boot >= 1 && boot <= maxBoot, 'starts are counted from 1 and fit a counter');
     this.#self = self;
     this.#sealer = sealer;
@@ -102,7 +101,7 @@ export class Gossip {
     this.#pace = new FlushPace(flushMs ?? 10);
     this.#counter = counterOf(boot, 0);
     this.#outbox = new UpdateOutbox(this.#counter);
-    this.#store = new Store(this.#members.has);
+    this.#store = new Store(this.#members.has, hasRoom);
     this.#antiEntropy = new AntiEntropy(this.#store, random, this.#chores, now.ms);
     this.#heardMs = now.ms;
   }

@@ -16,6 +16,9 @@ const noteEveryMs = 1000;
 /** The result of merging another node's entry. */
 type Taken = 'changed' | 'known' | 'full';
 
+/** Whether a store with so many keys takes this new one. */
+export type HasRoom = (key: string, keys: number) => boolean;
+
 /** All keys that a node stores, with an index of writes and the bucket hashes. */
 export class Store {
   readonly #entries = new Map<string, GossipEntry>();
@@ -24,12 +27,14 @@ export class Store {
   readonly #tombstones = new Map<string, Tombstone>();
   /** When each member's digest was last compared with the tombstones. */
   readonly #notedMs = new Map<NodeId, number>();
+  readonly #hasRoom: HasRoom;
   #isMember: (node: NodeId) => boolean;
   #isKnown: (node: NodeId) => boolean;
   #conflicts = 0;
   #hasRefused = false;
 
-  constructor(isMember: (node: NodeId) => boolean) {
+  constructor(isMember: (node: NodeId) => boolean, hasRoom: HasRoom = () => true) {
+    this.#hasRoom = hasRoom;
     this.#isMember = isMember;
     this.#isKnown = isMember;
     this.#streams = new Streams(isMember);
@@ -70,7 +75,8 @@ export class Store {
   }
 
   isFull(key: string): boolean {
-    return this.#entries.size >= gossipLimits.keys && !this.#entries.has(key);
+    const { size } = this.#entries;
+    return !this.#entries.has(key) && (size >= gossipLimits.keys || !this.#hasRoom(key, size));
   }
 
   /** Stores this node's own write. */

@@ -2,6 +2,7 @@ import type { Clock } from '../../core/clock.ts';
 import { type AgentId, agentId, isName, type NodeId } from '../../core/ids.ts';
 import type { MayWrite } from '../../gossip/gossip.ts';
 import { resolve } from '../../gossip/entry.ts';
+import type { HasRoom } from '../../gossip/store.ts';
 import { Budgets } from '../../intake/budgets.ts';
 import type { Agent } from '../../registry/agent.ts';
 import { decodeAgentWord, encodeAgentWord } from '../../wire/gossip.ts';
@@ -11,6 +12,8 @@ import type { GossipDriver } from './driver.ts';
 interface AgentGossipParts {
   readonly self: NodeId;
   readonly agentOf: (agent: AgentId) => Agent | undefined;
+  /** Number of agents in the log. */
+  readonly agents: () => number;
   /** The name by which registrations refer to a node, including this one. */
   readonly nameOf: (node: NodeId) => string | undefined;
   readonly isMember: (node: NodeId) => boolean;
@@ -30,6 +33,8 @@ const nodePrefix = 'node:';
 const tellingsPerInterval = 4;
 /** Removals in one sweep. A liar can make up news in this node's name, and others would stop reading it for more. */
 const maxSwept = 1000;
+/** Room for agents that the log doesn't have. Their news may come before the log, or be made up. */
+const maxUnknown = 10_000;
 /**
  * Reports per second that are gossiped at once. With many more, this node would spend its budget at the others, and
  * they would stop reading its link, with the entries and acknowledgements on it.
@@ -61,6 +66,14 @@ export class AgentGossip {
     if (agent === undefined) return isMember(node);
     return role === 'observer' || agent.generation !== generation || nameOf(node) === agent.node;
   };
+
+  /** Made-up agents never take the room of real ones, or of rows. */
+  readonly hasRoom: HasRoom = (key, keys) =>
+    keys < this.#parts.agents() + maxUnknown || !key.startsWith(agentPrefix) || this.#isRegistered(key);
+
+  #isRegistered(key: string): boolean {
+    return isName(key.slice(agentPrefix.length)) && this.#parts.agentOf(agentIn(key)) !== undefined;
+  }
 
   /**
    * This node has heard an agent. New reports are gossiped at once. Mere requests for work, and reports in a flood,
@@ -94,11 +107,11 @@ export class AgentGossip {
    * dropped by every node, because no other could remove it, and isn't accepted again (`mayWrite`).
    */
   sweep(gossip: Told): void {
-    const { self, agentOf, isMember } = this.#parts;
+    const { self, isMember } = this.#parts;
     let left = maxSwept;
     for (const [key, { siblings }] of gossip.entries()) {
       const isOfAgent = key.startsWith(agentPrefix);
-      if (isOfAgent && agentOf(agentIn(key)) !== undefined) continue;
+      if (isOfAgent && this.#isRegistered(key)) continue;
       // Not the winner, which may be a tombstone that was written while another node still heard the agent.
       const own = siblings.find(({ value }) => value !== undefined);
       if (siblings.every(({ dot }) => !isMember(dot.node))) gossip.drop(key);

@@ -6,6 +6,7 @@ import type { Random } from '../../core/random.ts';
 import type { SealedBatch, Sealer } from '../../gossip/batch.ts';
 import type { GossipEntry, Sibling, WriterRole } from '../../gossip/entry.ts';
 import { Gossip, type MayWrite, type Moment } from '../../gossip/gossip.ts';
+import type { HasRoom } from '../../gossip/store.ts';
 import type { GossipMessage } from '../../gossip/messages.ts';
 import type { GossipVerdict } from '../../gossip/ready.ts';
 import type { GossipCounters } from '../../gossip/refusals.ts';
@@ -61,6 +62,7 @@ interface GossipDriverParts {
   readonly wire: GossipWire;
   readonly joinTopic: (options: PubsubOptions, changes?: PubsubChanges) => Promise<Pubsub>;
   readonly mayWrite: MayWrite;
+  readonly hasRoom?: HasRoom;
   readonly clock: Clock;
   readonly random: Random;
   readonly budgets: Budgets<NodeId>;
@@ -89,9 +91,9 @@ export class GossipDriver implements SplitGossip {
 
   constructor(parts: GossipDriverParts) {
     this.#parts = parts;
-    const { self, boot, settings, wire, random, budgets, mayWrite } = parts;
+    const { self, boot, settings, wire, random, budgets, mayWrite, hasRoom } = parts;
     const { sealer } = wire;
-    this.#gossip = new Gossip({ self, boot, sealer, random, budgets, mayWrite, flushMs: settings.flushMs ?? 10 }, this.#now());
+    this.#gossip = new Gossip({ self, boot, sealer, random, budgets, mayWrite, hasRoom, flushMs: settings.flushMs ?? 10 }, this.#now());
     const take = (from: NodeId, batch: SealedBatch): GossipVerdict => this.#take(from, batch);
     this.#mesh = new MeshCarrier({
       send: (targets, batch, hops) => wire.send(targets, { type: 'batch', batch }, hops),

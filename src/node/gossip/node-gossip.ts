@@ -60,6 +60,7 @@ export class NodeGossip {
     this.#agents = new AgentGossip({
       self: replica.id,
       agentOf: (agent) => replica.state.registry.get(agent),
+      agents: () => replica.state.registry.size,
       nameOf,
       isMember: (node) => members(replica.raft.configuration).includes(node),
       onBeat: (agent, generation, sign) => replica.liveness.beat(agent, generation, sign),
@@ -79,6 +80,7 @@ export class NodeGossip {
         return started.pubsub(options, changes);
       },
       mayWrite: this.#agents.mayWrite,
+      hasRoom: this.#agents.hasRoom,
       clock,
       random,
       logger,

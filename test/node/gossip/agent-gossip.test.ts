@@ -3,6 +3,7 @@ import * as fc from 'fast-check';
 import { type AgentId, agentId, type NodeId, nodeId } from '../../../src/core/ids.ts';
 import type { GossipEntry, Sibling, WriterRole } from '../../../src/gossip/entry.ts';
 import { stampMs } from '../../../src/gossip/hybrid-clock.ts';
+import { Store } from '../../../src/gossip/store.ts';
 import { AgentGossip } from '../../../src/node/gossip/agent-gossip.ts';
 import { heartbeatSign, type SignOfLife } from '../../../src/replica/liveness.ts';
 import type { Agent } from '../../../src/registry/agent.ts';
@@ -49,6 +50,7 @@ class Teller {
     this.agents = new AgentGossip({
       self,
       agentOf,
+      agents: () => 1,
       nameOf: (node) => names.get(node),
       isMember: (node) => names.has(node) && !this.left.has(node),
       onBeat: (_agent, _generation, sign) => void this.heard.push(sign),
@@ -110,6 +112,19 @@ describe('node: which node may write about agents', () => {
 
 describe('node: gossip about agents', () => {
   const busy = { status: 'busy' as const, load: 3 };
+
+  it('keeps few made-up agents, and then still has room for real ones and rows', () => {
+    const store = new Store(() => true, new Teller(n1).agents.hasRoom);
+    const take = (key: string, counter: number) => {
+      const dot = { node: n2, counter: 2 ** 32 + counter };
+      return store.take(key, { vector: [dot], siblings: [{ dot, stamp: 1, generation: 1, role: 'owner', value: Uint8Array.of(1) }] }, 0);
+    };
+
+    for (let i = 1; i <= 11_000; i++) take(`agent:x${i}`, i);
+
+    expect(store.size).to.equal(10_001);
+    expect(['agent:a', `node:${n2}`, 'agent:?'].map((key, i) => take(key, 20_000 + i))).to.deep.equal(['changed', 'changed', 'full']);
+  });
 
   it('has a thousand reports a second, however many an agent sends', () => {
     const here = new Teller(n1);
