@@ -45,7 +45,9 @@ export const highest = Symbol('highest');
 /** Returns the bytes with one bit flipped. */
 export function flipped(bytes: Uint8Array, random: Random): Uint8Array {
   const at = random.below(Math.max(1, bytes.length));
-  return Uint8Array.from(bytes, (byte, i) => (i === at ? byte ^ (1 << random.below(8)) : byte));
+  const copy = new Uint8Array(bytes);
+  if (copy.length > 0) copy[at] = (copy[at] ?? 0) ^ (1 << random.below(8));
+  return copy;
 }
 
 /** The words of fields that have a choice of them. */

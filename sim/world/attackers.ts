@@ -118,7 +118,7 @@ export class Attackers {
     const attacker = this.#attackers.get(index);
     if (attacker === undefined || replica === undefined) return [frame];
     const { manners, fields } = attacker;
-    const sender = { ...this.liarOf(replica), votes: votes && voteKeysOf(id, votes) };
+    const sender = Object.assign(this.liarOf(replica), { votes: votes && voteKeysOf(id, votes) });
     const forged = manners.has('forge') ? fields.forge(sender, frame) : undefined;
     if (forged !== undefined) this.counts.forgeries++;
     if (manners.has('forge')) return [forged ?? frame];
@@ -161,8 +161,8 @@ export class Attackers {
   liarOf({ id, raft }: Replica): Liar {
     const { term, leader, commitIndex: index } = raft;
     const others = members(raft.configuration).filter((member) => member !== id);
-    const cluster = { clusterId: 'simulated', clusterTag: 7, others, term, leader, end: { index, term: raft.termAt(index) ?? 0 } };
-    return { ...cluster, id, keys: simulatedKeys(id), unixMs: 0, random: this.#ports.random, most: 3 };
+    const [end, { random }] = [{ index, term: raft.termAt(index) ?? 0 }, this.#ports];
+    return { clusterId: 'simulated', clusterTag: 7, others, term, leader, end, id, keys: simulatedKeys(id), unixMs: 0, random, most: 3 };
   }
 
   #tell(node: number, framesOf: (self: Liar) => readonly Uint8Array[], only?: number): void {

@@ -22,8 +22,12 @@ function signatureOf(publicKey: Uint8Array, message: Uint8Array): Uint8Array {
   return signature;
 }
 
+/** All worlds have the same few nodes, and decoding an id takes far longer than signing. */
+const publicKeys = new Map<NodeId, Uint8Array>();
+
 export function simulatedSign(node: NodeId): Sign {
-  const publicKey = defined(publicKeyOf(node), 'a node that votes has its key in its id');
+  const publicKey = publicKeys.get(node) ?? defined(publicKeyOf(node), 'a node that votes has its key in its id');
+  publicKeys.set(node, publicKey);
   return (message) => signatureOf(publicKey, message);
 }
 
