@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander';
+import { isObject } from '../../../src/core/object-of.ts';
 import { durationFrom, durationMs, list, pairs, wholeNumber } from '../../cli/arguments.ts';
 import { messageOf, usageError } from '../../cli/errors.ts';
 import { backoff } from '../task/task-flags.ts';
@@ -97,8 +98,6 @@ export function namingFlags(error: unknown): never {
 }
 
 const nested = (path: string, value: unknown): unknown => path.split('.').reduceRight((inner, name) => ({ [name]: inner }), value);
-
-const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null && !Array.isArray(value);
 
 function merged(first: unknown, second: unknown, name: string): unknown {
   if (first === undefined || first === second) return second;

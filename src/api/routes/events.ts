@@ -45,7 +45,7 @@ export function eventRoutes(node: NodeService): Route[] {
       isStream: true,
       query: eventsQuery,
       answers: { 200: 'text/event-stream' },
-      handle: ({ query: { from, kinds }, header, by, check, refusal, signal, reply }) => {
+      handle: ({ query: { from, kinds }, header, by, refusal, signal, reply }) => {
         if (node.isRemoved) throw new QuorateError(removedNode);
         const last = /^(\d{1,16})(?:\.(\d{1,16}))?$/.exec(header('last-event-id') ?? '');
         const start = last === null ? from : Number(last[1]);
@@ -103,21 +103,21 @@ export function eventRoutes(node: NodeService): Route[] {
           const wanted = raw.destroyed ? [] : wantedOf(events);
           if (wanted.length === 0) return 0;
           const text = eventsText(wanted, place, fits);
-          if (!isAllowed(check)) end();
+          if (refusal() !== undefined) end();
           else if (text.count === wanted.length) send(text);
           else raw.destroy();
           return priceOfTelling(wanted.length, text.bytes.length);
         });
         let isRowUnsent = false;
         const tellRows = (text: string): void => {
-          if (!isAllowed(check)) return end();
+          if (refusal() !== undefined) return end();
           // A later one replaces it, so one at a time is enough for a slow reader.
           if (isRowUnsent) return;
           isRowUnsent = true;
           raw.write(text, () => (isRowUnsent = false));
         };
         const timer = setInterval(() => {
-          if (isAllowed(check)) raw.write(':\n\n');
+          if (refusal() === undefined) raw.write(':\n\n');
           else end();
         }, keepAliveMs);
         const end = (): void => {
@@ -135,14 +135,4 @@ export function eventRoutes(node: NodeService): Route[] {
       },
     }),
   ];
-}
-
-/** Whether the reader's token is still valid. */
-function isAllowed(check: () => void): boolean {
-  try {
-    check();
-    return true;
-  } catch {
-    return false;
-  }
 }
