@@ -1,15 +1,15 @@
 import type { Timers } from '../core/clock.ts';
 import { failure, QuorateError } from '../core/errors.ts';
-import { type AgentId, agentId, type NodeId, taskId } from '../core/ids.ts';
+import { type AgentId, type NodeId, taskId } from '../core/ids.ts';
 import { parsedBytesOf } from '../core/json-text.ts';
 import type { Logger } from '../core/logger.ts';
 import { TransientMap } from '../core/transient-map.ts';
 import type { BeatAnswer, NodeService } from '../node/service.ts';
 import { encodeSessionCommand, resultFields } from '../wire/commands.ts';
-import { maxKeyLength, maxNameLength, maxTags } from '../state/bounds.ts';
+import { maxKeyLength, maxNameLength } from '../state/bounds.ts';
 import { Flaw } from '../state/field.ts';
 import type { Subject } from '../state/rights.ts';
-import { maxClaimWaitMs, maxSharedBeats } from '../wire/limits.ts';
+import { maxSharedBeats } from '../wire/limits.ts';
 import { FieldReader } from '../wire/reader.ts';
 import { eventsReply, failureReply, sizeOf, type StreamReply, type StreamRequest, type StreamSocket } from '../wire/stream.ts';
 import { anyone, type Caller, knowRegistration, lacksAssignment } from './callers.ts';
@@ -21,6 +21,7 @@ import {
   checkCell,
   checkRequest,
   claimFor,
+  claimIn,
   commandIn,
   failureOf,
   greetingOf,
@@ -364,15 +365,14 @@ export class ClientConnection {
         return task === undefined ? null : node.taskHeartbeat(task, fence, report);
       }
       case 'claim': {
-        const agent = r.name(agentId);
-        const [generation, max, waitMs] = [r.int(), r.int(1, 256), r.int(0, maxClaimWaitMs)];
-        const types = r.optional(() => r.texts(maxTags, maxNameLength));
+        const request = claimIn(r);
+        const { agent, generation } = request;
         await knowRegistration(node, generation);
         check({ agent, generation });
-        if (agent === undefined || signal?.aborted === true) return [];
+        if (signal?.aborted === true) return [];
         this.#speaksFor(agent, generation);
         const inTurn = this.#replies.inTurn.bind(this.#replies, id);
-        return claimFor(this.#caller, node, { agent, generation, max, waitMs, types }, signal, inTurn, this.#handovers);
+        return claimFor(this.#caller, node, request, signal, inTurn, this.#handovers);
       }
       case 'sub': {
         const [from, kinds, ts] = [r.int(), r.texts(16, 16), r.int()];

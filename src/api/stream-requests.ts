@@ -5,16 +5,18 @@ import { type AgentId, agentId } from '../core/ids.ts';
 import { merged } from '../core/merged.ts';
 import { isObject } from '../core/object-of.ts';
 import type { HeardReport, KeyLife, NodeService, NodeStatus, TaskReport } from '../node/service.ts';
-import { type ClaimRequest, handedLength } from '../replica/requests/claims.ts';
-import { maxKeyLength, maxOutputBytes, maxProgress, maxProgressNoteLength } from '../state/bounds.ts';
+import type { ClaimRequest } from '../replica/requests/claims.ts';
+import { handedLength } from '../tasks/handed-texts.ts';
+import { maxKeyLength, maxNameLength, maxOutputBytes, maxProgress, maxProgressNoteLength, maxTags } from '../state/bounds.ts';
 import type { Subject } from '../state/rights.ts';
 import type { SessionCommand } from '../state/commands.ts';
 import { Flaw } from '../state/field.ts';
 import { decodeSessionCommand } from '../wire/commands.ts';
+import { maxClaimWaitMs } from '../wire/limits.ts';
 import { maxOutputOffset } from '../wire/output.ts';
 import { readReport, readUsage } from '../wire/questions.ts';
 import { FieldReader } from '../wire/reader.ts';
-import { decodeRequests, sizeOf, type StreamRequest } from '../wire/stream.ts';
+import { decodeRequests, maxStreamMessageBytes, sizeOf, type StreamRequest } from '../wire/stream.ts';
 import type { Caller } from './callers.ts';
 import { streamNeeds } from './needs.ts';
 import type { ClientTurns } from './fair-turns.ts';
@@ -151,6 +153,16 @@ export interface Beat {
 
 /** The result is only valid if the reader is `ok`. */
 export const beatIn = (r: FieldReader): Beat => ({ agent: r.name(agentId) ?? unnamed, generation: r.int(), report: reportIn(r) });
+
+/** The same for a claim. */
+export const claimIn = (r: FieldReader): ClaimRequest => ({
+  agent: r.name(agentId) ?? unnamed,
+  generation: r.int(),
+  max: r.int(1, 256),
+  waitMs: r.int(0, maxClaimWaitMs),
+  types: r.optional(() => r.texts(maxTags, maxNameLength)),
+  ...r.optional(() => ({ maxText: r.int(1, maxStreamMessageBytes) })),
+});
 
 const unnamed = agentId('unnamed');
 

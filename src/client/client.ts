@@ -42,6 +42,7 @@ import type {
   AgentReport,
   CallOptions,
   ClaimedTask,
+  ClaimOptions,
   ClientOptions,
   ClusterEvent,
   ClusterStatus,
@@ -269,14 +270,10 @@ export class QuorateClient {
     claim: (
       id: string,
       generation: number,
-      {
-        max = 1,
-        waitMs: claimMs = 0,
-        types,
-      }: { readonly max?: number; readonly waitMs?: number; readonly types?: readonly string[] | undefined },
+      { max = 1, waitMs: claimMs = 0, types, maxText }: ClaimOptions,
       options: CallOptions = {},
     ): Promise<readonly ClaimedTask[]> =>
-      this.#request('claim', [id, generation, max, claimMs, types ?? null], {
+      this.#request('claim', [id, generation, max, claimMs, types ?? null, ...(maxText === undefined ? [] : [maxText])], {
         ...options,
         timeoutMs: claimMs + (options.timeoutMs ?? this.timeoutMs),
       }),

@@ -19,6 +19,8 @@ interface StreamHandlers {
 
 /** How long the node may take to complete the closing handshake. */
 const goodbyeMs = 500;
+/** A message is on its way while it arrives at this speed, with pauses up to this long. */
+const [minBytesPerMs, maxGapMs] = [5, 2000];
 
 /**
  * One WebSocket to one node. Requests made in the same turn of the event loop are sent together, in as few messages as
@@ -30,6 +32,7 @@ export class StreamConnection {
   readonly #socket: StreamSocket;
   #requests: Uint8Array[] = [];
   #isFlushing = false;
+  #receivesUntilMs = -Infinity;
   #endGoodbye = (): void => {};
 
   constructor(endpoint: string, token: string | undefined, surroundings: Surroundings, handlers: StreamHandlers) {
@@ -41,7 +44,12 @@ export class StreamConnection {
     let trouble = '';
     this.#socket.on('open', () => handlers.onOpen());
     this.#socket.on('ping', () => handlers.onSign());
+    this.#socket.on('part', (bytes) => {
+      const nowMs = surroundings.now();
+      this.#receivesUntilMs = Math.min(nowMs + maxGapMs, Math.max(nowMs, this.#receivesUntilMs) + bytes / minBytesPerMs);
+    });
     this.#socket.on('message', (data) => {
+      this.#receivesUntilMs = -Infinity;
       handlers.onSign();
       const replies = data instanceof Buffer ? decodeReplies(data) : undefined;
       if (replies === undefined) {
@@ -65,6 +73,11 @@ export class StreamConnection {
 
   get isOpen(): boolean {
     return this.#socket.readyState === this.#socket.OPEN;
+  }
+
+  /** True while a long message arrives. Answers wait behind it, and another node would have to send it again. */
+  get isReceiving(): boolean {
+    return this.#surroundings.now() < this.#receivesUntilMs;
   }
 
   /** `request`: encoded by `encodeStreamRequest`. */

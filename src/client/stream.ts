@@ -205,7 +205,7 @@ export class ClientStream {
 
   /** Switches to another node, because this one doesn't respond. Not if it has had less than `graceMs` to do so. */
   reconnect(graceMs = 0): void {
-    if (this.#connection === undefined || this.#surroundings.now() < this.#openedMs + graceMs) return;
+    if (this.#connection?.isReceiving !== false || this.#surroundings.now() < this.#openedMs + graceMs) return;
     this.#leave(this.#connection, 'the node did not answer');
   }
 
@@ -321,7 +321,7 @@ export class ClientStream {
     this.#endWatch();
     this.#endWatch = this.#surroundings.after(lookMs, () => {
       this.#watch();
-      this.#look();
+      if (this.#connection?.isReceiving !== true) this.#look();
     });
   }
 

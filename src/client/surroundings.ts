@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { uptime } from 'node:os';
-import { WebSocket } from 'ws';
+import { type ClientOptions, WebSocket } from 'ws';
 import type { Timers } from '../core/clock.ts';
 import type { StreamSocket } from '../wire/stream.ts';
 import { systemClock, systemTimers } from '../core/system-time.ts';
@@ -46,7 +46,17 @@ const handshakeTimeout = 3000;
  */
 const generateMask = (mask: Buffer): void => void mask.fill(0);
 
-const socketOptions = { perMessageDeflate: false, handshakeTimeout, generateMask };
+function openSocket(url: string, options: ClientOptions): StreamSocket {
+  const socket = new WebSocket(url, { perMessageDeflate: false, handshakeTimeout, generateMask, ...options });
+  let hasEnded = false;
+  const onData = ({ length }: Buffer): void => {
+    if (!hasEnded) socket.emit('part', length);
+    hasEnded = false;
+  };
+  socket.on('message', () => (hasEnded = true));
+  // Once it is open, so that `ws` reads each chunk first.
+  return socket.once('upgrade', (answer) => socket.once('open', () => answer.socket.on('data', onData)));
+}
 
 /** How far the wall clock must have moved against the monotonic one before the machine may have slept. */
 const jumpMs = 500;
@@ -73,7 +83,7 @@ export function sleeplessClock(monotonicMs: () => number, wallMs: () => number, 
 
 export const realSurroundings: Surroundings = {
   ...systemTimers,
-  connect: (url, headers) => new WebSocket(url, { ...socketOptions, headers }),
+  connect: (url, headers) => openSocket(url, { headers }),
   fetch: (url, init) => fetch(url, init),
   now: sleeplessClock(
     () => systemClock.monotonicMs(),
@@ -87,6 +97,6 @@ export const realSurroundings: Surroundings = {
 /** The same with certificates of the client's own choice. */
 export const secureSurroundings = (tls: ClientTls): Surroundings => ({
   ...realSurroundings,
-  connect: (url, headers) => new WebSocket(url, { ...socketOptions, headers, ...tls }),
+  connect: (url, headers) => openSocket(url, { headers, ...tls }),
   fetch: secureFetch(tls),
 });

@@ -19,7 +19,7 @@ export interface TaskRunnerParts {
   readonly handlerOf: (type: string) => TaskHandler | undefined;
   /** True once no further handler may begin. */
   readonly isLeaving: () => boolean;
-  /** Called when a task has ended or a handler is free. */
+  /** Called when a task has ended, a handler is free, or the last task that waited has begun. */
   readonly onChange: () => void;
   /** Called when handlers take longer than before: the open claim asks for more tasks than they will begin soon. */
   readonly onBehind: () => void;
@@ -36,11 +36,6 @@ type Outcome =
 const aheadMs = 50;
 /** A task that has waited for a handler for so long goes back to the cluster: another worker may be free. */
 const maxWaitMs = 200;
-/**
- * How much text the payloads of one claim may have together, if they are as large as the last ones. On a slow link no
- * heartbeat is answered while they arrive. So the limit begins low, and doubles while full answers come quickly.
- */
-const claimedText = { least: 64 * 1024, most: 1024 * 1024, quickMs: 500 };
 /**
  * How much text the results may have that the cluster has yet to take. A slow cluster would not take many large ones
  * within their leases, and the tasks would be done again.
@@ -90,12 +85,6 @@ export class TaskRunner {
   #failures = 0;
   /** Limit of the tasks ahead: the successes since the handlers last kept failing. */
   #credit = maxAhead;
-  /** Length of the largest payload in the last claim. */
-  #payloadLength = claimedText.least / 4;
-  #claimedText = claimedText.least;
-  /** Limit of a claim's tasks after a timeout. Each full answer adds one: small tasks say nothing about the next. */
-  #mostClaimed = Infinity;
-  #takenMs = -Infinity;
   /** Length of the last result, and of all that the cluster has yet to take. */
   #resultLength = 0;
   #untakenText = 0;
@@ -123,6 +112,10 @@ export class TaskRunner {
     return this.#busy.size;
   }
 
+  get haveAllBegun(): boolean {
+    return this.#waiting.size === 0 && [...this.#busy].every(({ isBegun }) => isBegun);
+  }
+
   /** The handlers' figures. Rounded, because a report that differs from the last one costs the cluster more. */
   get measured(): Pick<AgentReport, 'latencyMs' | 'successRate'> {
     if (this.#handlerMs === Infinity) return {};
@@ -140,36 +133,18 @@ export class TaskRunner {
     // Slow handlers that have just begun are not free soon. A task would be returned each time, and be dead in the end.
     const soonFree = this.#handlerMs > maxWaitMs ? 0 : ((concurrency - stuck) * aheadMs) / Math.max(this.#handlerMs, 0.01);
     const ahead = Math.floor(Math.min(this.#credit, soonFree, textLeft / Math.max(this.#resultLength, 1)));
-    const free = concurrency + ahead - this.#busy.size - this.#waiting.size;
-    return Math.min(free, this.#mostClaimed, Math.max(1, Math.floor(this.#claimedText / this.#payloadLength)));
+    return concurrency + ahead - this.#busy.size - this.#waiting.size;
   }
 
   take(tasks: readonly ClaimedTask[]): void {
     const taken = tasks.filter((task) => !this.#held.has(this.#keyOf(task))).map((task) => newlyHeld(task, this.#surroundings.now()));
     if (taken.length === 0) return;
-    this.#fitClaims(tasks.map(lengthOf));
     for (const held of taken) {
       this.#held.set(this.#keyOf(held.task), held);
       this.#waiting.add(held);
     }
     void this.#receive(taken);
     this.#watch();
-  }
-
-  /** Claims a single task next. A call has timed out, perhaps behind an answer that is too large for the link. */
-  claimLess(): void {
-    if (this.#mostClaimed === 1) return;
-    [this.#mostClaimed, this.#claimedText] = [1, claimedText.least];
-    this.#parts.onBehind();
-  }
-
-  #fitClaims(lengths: readonly number[]): void {
-    const nowMs = this.#surroundings.now();
-    if (lengths.length >= this.#mostClaimed) this.#mostClaimed++;
-    const isFull = lengths.reduce((sum, length) => sum + length) >= this.#claimedText / 2;
-    const factor = nowMs - this.#takenMs < claimedText.quickMs ? 2 : 0.5;
-    if (isFull) this.#claimedText = Math.min(claimedText.most, Math.max(claimedText.least, this.#claimedText * factor));
-    [this.#payloadLength, this.#takenMs] = [Math.max(...lengths), nowMs];
   }
 
   /** Returns the tasks that have waited for a handler for so long to the queue, without an attempt. */
@@ -351,6 +326,7 @@ export class TaskRunner {
     const { task } = held;
     held.isBegun = true;
     this.#hasCalled = true;
+    if (this.#waiting.size === 0) this.#parts.onChange();
     this.#lastLeaseMs = task.leaseMs;
     try {
       const handler = this.#parts.handlerOf(task.type);
@@ -487,9 +463,5 @@ export class TaskRunner {
     held.begin?.();
   }
 }
-
-/** Length of the texts that come with a task. */
-const lengthOf = ({ payload, baggage, after }: ClaimedTask): number =>
-  (after ?? []).reduce((sum, { result }) => sum + (result?.length ?? 0), payload.length + (baggage?.length ?? 0));
 
 const nothing: Outcome = { ok: true, result: undefined };

@@ -432,3 +432,11 @@ export interface EventOptions {
   readonly kinds?: readonly EventKind[] | undefined;
   readonly signal?: AbortSignal | undefined;
 }
+
+export interface ClaimOptions {
+  readonly max?: number;
+  readonly waitMs?: number;
+  readonly types?: readonly string[] | undefined;
+  /** No further task comes once payloads and the results of predecessors have this length together; up to 4 MiB. */
+  readonly maxText?: number | undefined;
+}

@@ -5,6 +5,7 @@ import { maxClaimWaitMs } from '../wire/limits.ts';
 import { failedWith, isForgotten, isTemporary, replacement } from './answers.ts';
 import { isJudge } from './arguments.ts';
 import { ClaimTurns, turnMs } from './claim-turns.ts';
+import { ClaimWindow } from './claim-window.ts';
 import type { QuorateClient } from './client.ts';
 import type { Surroundings } from './surroundings.ts';
 import type { TaskHandler } from './handler.ts';
@@ -20,8 +21,6 @@ const retryMs = 250;
 /** Longest pause after a rejected claim, and after one that found no leader or no quorum: that may pass any moment. */
 const maxClaimPauseMs = 10_000;
 const maxRetryMs = 2000;
-/** Longest wait of a claim that release 0.1.0 accepts. */
-const earlierClaimWaitMs = 30_000;
 /** How long a new connection has to answer what the last one did not, for all workers of the client. */
 const answerMs = 1000;
 /** Shortest interval at which an idle worker sends no extra heartbeats. It has to pass two silent nodes within it. */
@@ -73,7 +72,7 @@ export class Worker {
   #isResting = false;
   #hasSkipped = false;
   #isClaiming = false;
-  #claimWaitMs = maxClaimWaitMs;
+  #window = new ClaimWindow();
   /** Each ends a wait for a free slot, or for the end of all tasks. */
   readonly #waits = new Set<() => void>();
   /** Withdraws the open claim. */
@@ -316,6 +315,7 @@ export class Worker {
       });
     this.#isUnsure = this.#isRegistering = false;
     this.#generation = generation;
+    this.#window = new ClaimWindow();
     const [{ home }, { group }] = [this.#client, this.#agent];
     this.#cell ??= home && (group === undefined ? home.number : cellOf(group, home.of));
     this.#heartbeatMs = heartbeatMs;
@@ -336,7 +336,7 @@ export class Worker {
         continue;
       }
       const cell = this.#cell ?? 0;
-      const turn = this.#turns?.next(cell);
+      const turn = this.#window.isSlow && !this.#runner.haveAllBegun ? 'hold' : this.#turns?.next(cell);
       if (turn === 'hold') {
         await this.#slotFree(turnMs);
         continue;
@@ -345,8 +345,11 @@ export class Worker {
       this.#withdraw = () => open.abort();
       try {
         const types = this.#handlers.has('*') ? undefined : [...this.#handlers.keys()];
-        const claim = { max: Math.min(room, maxClaimed), waitMs: turn === 'ask' ? 0 : this.#claimWaitMs, types };
+        const { waitMs, maxText } = this.#window.limits;
+        const claim = { max: Math.min(room, maxClaimed), waitMs: turn === 'ask' ? 0 : waitMs, types, maxText };
+        const sentMs = this.#surroundings.now();
         const tasks = await this.#client.agents.claim(this.#agent.id, this.#generation, claim, { signal: open.signal, cell });
+        this.#window.onAnswer(tasks, this.#surroundings.now() - sentMs);
         this.#runner.take(tasks);
         // The first answer wins. The runner returns what the other cells have assigned anyway.
         if (tasks.length > 0) for (const each of this.#all) if (each !== this) each.#withdraw();
@@ -355,7 +358,7 @@ export class Worker {
         pauseMs = retryMs;
       } catch (error) {
         if (!open.signal.aborted) this.#turns?.onFailure(cell);
-        if (open.signal.aborted || this.#claimsShorter(error) || (await this.#isRegisteredAnew(error))) continue;
+        if (open.signal.aborted || this.#window.fallsBack(error) || (await this.#isRegisteredAnew(error))) continue;
         const restMs = pauseMs * (0.5 + this.#surroundings.random());
         // The tasks and turns of the other cells would end the pause at once.
         await (this.#turns === undefined ? this.#slotFree(restMs) : pause(this.#surroundings, restMs, signal));
@@ -364,13 +367,6 @@ export class Worker {
     }
     this.#isClaiming = false;
     this.#wake();
-  }
-
-  /** True if the node may only have rejected the claim's long wait. */
-  #claimsShorter(error: unknown): boolean {
-    if (!failedWith(error, 'invalid_argument') || this.#claimWaitMs === earlierClaimWaitMs) return false;
-    this.#claimWaitMs = earlierClaimWaitMs;
-    return true;
   }
 
   /**
@@ -464,9 +460,7 @@ export class Worker {
 
   /** Switches nodes after a timeout: a lease may end before the stream leaves a silent node by itself. */
   #leaveSilent(error: unknown, cell = this.#cell): void {
-    if (!failedWith(error, 'timeout')) return;
-    this.#runner.claimLess();
-    this.#client.reconnect(answerMs, cell);
+    if (failedWith(error, 'timeout')) this.#client.reconnect(answerMs, cell);
   }
 
   #slotFree(maxMs: number): Promise<void> {

@@ -6,6 +6,8 @@ export interface FreeAgent extends Candidate {
   load: number;
   /** How many more tasks it may get. */
   free: number;
+  /** It gets no further task once this is used up. */
+  textLeft?: number | undefined;
   /** The rest of its `TypedSlots`, if its claims differ in their types. */
   readonly byType?: Map<string | undefined, number> | undefined;
 }

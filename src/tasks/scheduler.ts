@@ -233,7 +233,8 @@ class Round {
     const isScored = strategy.score !== undefined && (strategy.learns !== true || turns.guard.mayLearn);
     const knowledge = { weights, learning: memory.learning, reportOf: memory.reportOf };
     const score = isScored ? (worker: FreeAgent): number => strategy.score?.(worker, task, knowledge) ?? 0 : undefined;
-    return Pool.choose((group.pools ??= this.#workers.poolsFor(group.pending, task, name)), accepts, score, ({ agent, byType }) => {
+    return Pool.choose((group.pools ??= this.#workers.poolsFor(group.pending, task, name)), accepts, score, (worker) => {
+      const { agent, byType } = worker;
       if (byType !== undefined) takeSlot(byType, task.type);
       const given = memory.ofAgent(agent.id);
       given.turn = ++memory.choices;
@@ -247,7 +248,7 @@ class Round {
       if (strategy.learns === true) memory.onGuardedChoice(turns, task.id);
       if (hasOutage(queue)) memory.onTrial(turns, task.type);
       line.room--;
-      this.#workers.onChosen();
+      this.#workers.onChosen(worker, task);
       this.#noteTaken(task, agent.id);
     });
   }

@@ -2,6 +2,7 @@ import type { AgentId, TaskId } from '../core/ids.ts';
 import type { Agent } from '../registry/agent.ts';
 import { awaitedFor, holdsSuspect, isAble, isBackup, mayWorkIn, roomAt } from './gates/agent.ts';
 import type { GateTables } from './gates/gate.ts';
+import { handedLength, textsOf } from './handed-texts.ts';
 import { maxExcluded, maxTakerLookups } from './limits.ts';
 import type { PendingGroup } from './pending-tasks.ts';
 import { type FreeAgent, Pool } from './pool.ts';
@@ -28,6 +29,8 @@ export interface DemandEntry {
   readonly types: ReadonlySet<string> | undefined;
   /** Undefined if each slot takes each of these types. */
   readonly byType?: TypedSlots | undefined;
+  /** The text after which its claims take no further task. */
+  readonly maxText?: number | undefined;
 }
 
 /** Open claims, from the leader's memory. */
@@ -95,14 +98,21 @@ export class Workers {
     return this.#pooled > Math.max(maxPooled, (maxTypes + 1) * this.#known.size);
   }
 
-  /** One of the free slots was taken. */
-  onChosen(): void {
+  /** The task has taken one of the worker's free slots. */
+  onChosen(worker: FreeAgent, task: Task): void {
     this.#free--;
+    if (worker.textLeft === undefined) return;
+    worker.textLeft -= handedLength(textsOf(task, this.#facts.work.tasks));
+    if (worker.textLeft <= 0) this.#close(worker);
   }
 
   /** The agent gets no more tasks until the next round that sees all tasks. */
   reserve(worker: FreeAgent): void {
     this.#facts.memory.reserved.add(worker.agent.id);
+    this.#close(worker);
+  }
+
+  #close(worker: FreeAgent): void {
     this.#free -= worker.free;
     worker.free = 0;
   }
@@ -182,6 +192,7 @@ export class Workers {
       types: asked.types === undefined ? anyType : [...asked.types].filter((type) => this.#wanted.has(type)),
       load: agent.load + coming,
       free,
+      textLeft: asked.maxText,
       byType: asked.byType && new Map(asked.byType),
       given: memory.ofAgent(id),
     };

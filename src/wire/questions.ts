@@ -72,6 +72,8 @@ export type Question =
       readonly types: readonly string[] | undefined;
       /** Only if the claims differ in their types, and from state version 5 on. */
       readonly byType?: TypedSlots | undefined;
+      /** The sum of the claims' limits, if all have one. From state version 5 on. */
+      readonly maxText?: number | undefined;
       /** How much longer the last of the claims stays open. With 0, they get tasks at once or never. */
       readonly waitMs: number;
       /** Index up to which the sender has applied the log. A later assignment may have answered one of the claims. */
@@ -179,9 +181,10 @@ export function questionFields(question: Question): readonly unknown[] {
       return ['taskBeat', task, fence, progress ?? null, ...(note === undefined ? ifGiven(usage) : [usage ?? null, note])];
     }
     case 'claim': {
-      const { agent, generation, slots, types, waitMs, applied, byType } = question;
+      const { agent, generation, slots, types, waitMs, applied, byType, maxText } = question;
       const typed = byType && [...byType].map(([type, count]) => [type ?? null, count]);
-      return ['claim', agent, generation, slots, types ?? null, waitMs, applied, ...ifGiven(typed)];
+      const rest = maxText === undefined ? ifGiven(typed) : [typed ?? null, maxText];
+      return ['claim', agent, generation, slots, types ?? null, waitMs, applied, ...rest];
     }
     case 'members':
       return ['members', encodeConfigurationChange(question.change)];
@@ -226,6 +229,7 @@ export function readQuestion(r: FieldReader): Question {
         waitMs: r.int(0, maxClaimWaitMs),
         applied: r.int(),
         ...r.optional(() => ({ byType: new Map(r.list(maxTags + 1, (i) => [i.optional(() => i.text(maxNameLength)), i.int()] as const)) })),
+        ...r.optional(() => ({ maxText: r.int(1) })),
       };
     case 'members':
       return { kind, change: readChange(r) };

@@ -28,6 +28,8 @@ export interface StreamSocket {
   on(event: 'open' | 'ping' | 'pong', listener: () => void): unknown;
   /** `data` is a Buffer for every binary message. */
   on(event: 'message', listener: (data: unknown) => void): unknown;
+  /** A client's socket has read so many bytes of a message whose end is still to come. Not an event of `ws`. */
+  on(event: 'part', listener: (bytes: number) => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
   /** Emitted once, as the last event. The code is 1006 if the connection broke. */
   on(event: 'close', listener: (code: number) => void): unknown;

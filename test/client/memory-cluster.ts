@@ -10,6 +10,7 @@ import { silentLogger } from '../../src/core/logger.ts';
 import { CellBook } from '../../src/node/cell-book.ts';
 import type { Interruption, NodeStatus } from '../../src/node/service.ts';
 import type { Agent } from '../../src/registry/agent.ts';
+import { handedLength, textsOf } from '../../src/tasks/handed-texts.ts';
 import { claimed, type HandedTask, type ClaimRequest } from '../../src/replica/requests/claims.ts';
 import type { CommandResult } from '../../src/state/results.ts';
 import type { Command, SessionCommand } from '../../src/state/commands.ts';
@@ -275,7 +276,8 @@ export class MemoryCluster implements Surroundings {
       },
       claim: async (request, options) => {
         await admit('claim');
-        if (node.isEarlier && request.waitMs > 30_000) throw new QuorateError(failure('invalid_argument', 'the wait is too long'));
+        if (node.isEarlier && (request.waitMs > 30_000 || request.maxText !== undefined))
+          throw new QuorateError(failure('invalid_argument', 'a field is out of range'));
         return await this.#claim(node, request, options?.signal);
       },
       eventsAfter: (index) => {
@@ -311,7 +313,7 @@ export class MemoryCluster implements Surroundings {
 
   async #claim(
     node: MemoryNode,
-    { agent, generation, max, waitMs, types }: ClaimRequest,
+    { agent, generation, max, waitMs, types, maxText = Infinity }: ClaimRequest,
     signal: Interruption | undefined,
   ): Promise<readonly HandedTask[]> {
     const endMs = this.now() + waitMs;
@@ -319,7 +321,13 @@ export class MemoryCluster implements Surroundings {
       if (signal?.aborted === true) throw new QuorateError(failure(node.refusal ?? 'aborted', 'the request was aborted'));
       const registered = this.#registered(agent, generation);
       const { items } = this.state.tasks.list({ state: 'pending', type: undefined, agent: undefined }, 0, max);
-      const pending = items.filter(({ type }) => types?.includes(type) !== false);
+      const pending: Task[] = [];
+      let text = 0;
+      for (const task of items) {
+        if (text >= maxText || types?.includes(task.type) === false) continue;
+        pending.push(task);
+        text += handedLength(textsOf(task, this.state.tasks));
+      }
       if (pending.length > 0 && registered.state === 'up') {
         const ids = pending.map(({ id }) => id);
         this.apply({ op: 'AssignTasks', assignments: ids.map((task) => ({ task, agent, generation })), nodes: ids.map(() => 'n1') });

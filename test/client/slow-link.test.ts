@@ -26,7 +26,60 @@ class SlowLink extends MemoryCluster {
   }
 }
 
+/** The client's machine reads so many bytes in a millisecond from each connection. */
+class SlowDownlink extends MemoryCluster {
+  speed = 20;
+  connections = 0;
+
+  override connect(url: string): VirtualSocket {
+    this.connections++;
+    const socket = super.connect(url);
+    const emit = socket.emit.bind(socket);
+    let freeMs = 0;
+    const arrive = (bytes: number, event: string, data: unknown): void => {
+      freeMs = Math.max(freeMs, this.now()) + bytes / this.speed;
+      this.after(freeMs - this.now(), () => socket.readyState === socket.OPEN && emit(event, data));
+    };
+    socket.emit = (event, data) => {
+      if (!(data instanceof Buffer)) return emit(event, data);
+      for (let left = data.length; left >= 1000; left -= 1000) arrive(1000, 'part', 1000);
+      arrive(data.length % 1000, 'message', data);
+      return true;
+    };
+    return socket;
+  }
+}
+
 describe('client: a slow link', () => {
+  for (const ttlMs of [10_000, 300_000])
+    it(`brings tasks that take it 11 s each, once, to a worker with a time to live of ${ttlMs} ms`, async () => {
+      const link = new SlowDownlink();
+      const client = link.client();
+      const worker = createWorker({ client, agent: { id: 'w', capabilities: [], concurrency: 50, ttlMs }, onError: () => {} });
+      const sizes = [1, 1, 1, 1, 1, 220_000, 220_000, 220_000, 220_000];
+      await link.outcome(client.tasks.submitAll(sizes.map((size) => ({ type: 't', payload: 'x'.repeat(size) }))));
+      let runs = 0;
+
+      await link.outcome(worker.onTask('t', async () => runs++).start());
+      await link.run(50_000);
+
+      expect([link.state.tasks.counts().succeeded, runs, link.connections]).to.deep.equal([9, 9, 1]);
+      client.close();
+    });
+
+  it('is left if an answer only trickles', async () => {
+    const link = new SlowDownlink();
+    const client = link.client();
+    await link.outcome(client.kv.put('k', 'v'.repeat(100_000)));
+    link.speed = 1;
+
+    client.kv.get('k').catch(() => {});
+    await link.run(6000);
+
+    expect(link.connections).to.be.above(1);
+    client.close();
+  });
+
   it('carries a large value, although the node is silent until it has all of it', async () => {
     const link = new SlowLink(200);
     const client = link.client();
@@ -108,7 +161,7 @@ describe('client: a slow link', () => {
 
     const assigned = cluster.events.filter((event) => event.kind === 'task' && event.state === 'assigned').map(({ index }) => index);
     const claims = [...new Set(assigned)].map((index) => assigned.filter((other) => other === index).length);
-    expect(claims, 'the limit doubles from 64 KiB').to.deep.equal([4, 1, 1, 1, 2, 4, 4, 13]);
+    expect(claims, 'the limit doubles from 64 KiB').to.deep.equal([1, 1, 2, 3, 23]);
     client.close();
   });
 

@@ -1,10 +1,29 @@
+import { once } from 'node:events';
 import { expect } from 'chai';
-import { sleeplessClock } from '../../src/client/surroundings.ts';
+import { WebSocketServer } from 'ws';
+import { realSurroundings, sleeplessClock } from '../../src/client/surroundings.ts';
 import { createWorker } from '../../src/client/worker.ts';
+import { assert } from '../../src/core/assert.ts';
 import { taskId } from '../../src/core/ids.ts';
 import { MemoryCluster } from './memory-cluster.ts';
 
 describe('client: surroundings', () => {
+  it('reports the parts of a message that has yet to end', async () => {
+    const server = new WebSocketServer({ host: '127.0.0.1', port: 0 }).on('connection', (far) => far.send(Buffer.alloc(1_000_000)));
+    await once(server, 'listening');
+    const address = server.address();
+    assert(typeof address === 'object' && address !== null, 'the server has a port');
+    const socket = realSurroundings.connect(`ws://127.0.0.1:${address.port}`, {});
+    let bytes = 0;
+
+    socket.on('part', (length) => (bytes += length));
+    await new Promise((resolve) => socket.on('message', resolve));
+    socket.terminate();
+    server.close();
+
+    expect(bytes).to.be.within(800_000, 1_000_009);
+  });
+
   it('runs the production client, stream and worker in virtual time', async () => {
     const cluster = new MemoryCluster();
     const client = cluster.client();

@@ -83,14 +83,14 @@ describe('client: claims of a worker', () => {
     });
 
   for (const [travelMs, most] of [
-    [300, 4],
-    [1, 52],
+    [300, 64],
+    [1, 1024],
   ] as const)
-    it(`asks for up to ${most} tasks of 20 KB if messages take ${travelMs} ms`, async () => {
+    it(`asks for up to ${most} KiB of tasks if messages take ${travelMs} ms`, async () => {
       for (let i = 0; i < 120; i++) cluster.apply(submission({ task: taskId(`t${i}`), type: 't', payload: `"${'x'.repeat(20_000)}"` }));
       const asked: number[] = [];
       const { claim } = client.agents;
-      client.agents.claim = (...given) => (asked.push(given[2]?.max ?? 0), claim(...given));
+      client.agents.claim = (...given) => (asked.push((given[2].maxText ?? Infinity) / 1024), claim(...given));
       cluster.travelMs = travelMs;
 
       await cluster.outcome(
@@ -102,20 +102,6 @@ describe('client: claims of a worker', () => {
 
       expect(Math.max(...asked)).to.equal(most);
     });
-
-  it('asks for a single task once a heartbeat has timed out, perhaps behind a large answer', async () => {
-    const asked: unknown[] = [];
-    const { claim } = client.agents;
-    client.agents.claim = (...given) => (asked.push(given[2]?.max), claim(...given));
-    client.agents.heartbeat = () => Promise.reject(new QuorateError(failure('timeout', 'no answer')));
-
-    await cluster.outcome(worker({ concurrency: 20 }).onTask('t', timed).start());
-    await cluster.run(5500);
-    cluster.apply(submission({ type: 't', payload: '0' }));
-    await cluster.run(50);
-
-    expect(asked).to.deep.equal([4, 1, 2]);
-  });
 
   it('fails few of the tasks that came ahead, once its handler has broken', async () => {
     let failures = 0;

@@ -27,6 +27,19 @@ describe('tasks: scheduler', () => {
     expect(choose(log, demand([a1, 9]), nothing, 1)).to.deep.equal(['t2→a1']);
   });
 
+  it('counts the results of predecessors towards the text of a claim, and gives the rest to others', () => {
+    const log = new Log();
+    for (const agent of [a1, a2]) log.must(registration({ agent, concurrency: 9 }));
+    log.must(submission({ task: t1 }));
+    log.must({ op: 'AssignTasks', assignments: schedule(log.state, demand([a1, 1]), log.ts, nothing, 512) });
+    log.must({ op: 'CompleteTask', task: t1, fence: log.task(t1).fence, result: `"${'x'.repeat(1000)}"` });
+    for (const id of ['a', 'b', 'c', 'd']) log.must(submission({ task: taskId(id), options: { after: [t1] } }));
+
+    const wanted = new Map([...demand([a2, 9]), [a1, { slots: 9, types: undefined, maxText: 1000 }]]);
+
+    expect(choose(log, wanted)).to.deep.equal(['a→a1', 'b→a2', 'c→a2', 'd→a2']);
+  });
+
   it('tells the longest requirements apart by short keys, because V8 hashes long ones by their length', () => {
     const log = new Log();
     const shared = Array.from({ length: 63 }, (_, k) => `${k}`.padEnd(128, '"'));

@@ -4,7 +4,8 @@ import type { NodeService } from '../../node/service.ts';
 import { seatView } from '../../node/seat-views.ts';
 import { registrationLength } from '../../registry/agent.ts';
 import { heartbeatMsOf } from '../../replica/liveness.ts';
-import { claimed as handedOf, handedLength, type HandedTask } from '../../replica/requests/claims.ts';
+import { claimed as handedOf, type HandedTask } from '../../replica/requests/claims.ts';
+import { handedLength } from '../../tasks/handed-texts.ts';
 import type { CommandOf } from '../../state/commands.ts';
 import { indexOfFence, isHeld } from '../../tasks/task.ts';
 import {

@@ -121,7 +121,11 @@ export class Demands {
     return true;
   }
 
-  setOpen(from: NodeId, { agent, slots, types, byType, waitMs, applied }: QuestionOf<'claim'>, nowMs: number): OpenSlots | undefined {
+  setOpen(
+    from: NodeId,
+    { agent, slots, types, byType, maxText, waitMs, applied }: QuestionOf<'claim'>,
+    nowMs: number,
+  ): OpenSlots | undefined {
     if (slots === 0) {
       this.#forgetOpen(agent, from);
       return undefined;
@@ -130,6 +134,7 @@ export class Demands {
       slots,
       types: types === undefined ? undefined : new Set(types),
       byType,
+      maxText,
       applied,
       expiresMs: nowMs + waitMs + claimGraceMs,
     };
@@ -195,5 +200,7 @@ const typedSlotsOf = ({ slots, types, byType }: DemandEntry): TypedSlots => byTy
 function together(a: DemandEntry, b: DemandEntry): DemandEntry {
   const byType = new Map(typedSlotsOf(a));
   for (const [type, slots] of typedSlotsOf(b)) byType.set(type, (byType.get(type) ?? 0) + slots);
-  return { slots: a.slots + b.slots, types: a.types && b.types && new Set([...a.types, ...b.types]), byType };
+  // The first node may get all tasks, so the limits don't add up.
+  const maxText = a.maxText ?? b.maxText;
+  return { slots: a.slots + b.slots, types: a.types && b.types && new Set([...a.types, ...b.types]), byType, maxText };
 }

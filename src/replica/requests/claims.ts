@@ -4,7 +4,8 @@ import type { AgentId, LogIndex, TaskId } from '../../core/ids.ts';
 import { parsedBytesOf } from '../../core/json-text.ts';
 import { SortedList } from '../../registry/sorted-list.ts';
 import type { StateEvent } from '../../tasks/events.ts';
-import { defaultQueue, type Task, type TaskState, wasLost } from '../../tasks/task.ts';
+import { handedLength, type HandedTexts, textsOf } from '../../tasks/handed-texts.ts';
+import { defaultQueue, type Task, wasLost } from '../../tasks/task.ts';
 import { maxConcurrency, maxTags } from '../../state/bounds.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { Context } from '../context.ts';
@@ -19,13 +20,13 @@ export interface ClaimRequest {
   /** 0..30000. */
   readonly waitMs: number;
   readonly types: readonly string[] | undefined;
+  /** The leader assigns no further task once their `handedLength` has reached this. */
+  readonly maxText?: number | undefined;
 }
 
-export interface HandedTask {
+export interface HandedTask extends HandedTexts {
   readonly taskId: TaskId;
   readonly type: string;
-  /** JSON text. */
-  readonly payload: string;
   readonly attempt: number;
   readonly fence: number;
   readonly leaseMs: number;
@@ -39,17 +40,7 @@ export interface HandedTask {
   readonly queue?: string;
   readonly correlation?: string | undefined;
   readonly traceparent?: string | undefined;
-  readonly baggage?: string | undefined;
-  /** Its predecessors. A result that would make all of them longer than 64 KiB is left out. */
-  readonly after?: readonly { readonly id: TaskId; readonly state: TaskState; readonly result: string | undefined }[] | undefined;
 }
-
-/** Limit of the results of predecessors that go with a task. */
-const maxResultsText = 64 * 1024;
-
-/** Length of the text that goes to the agent with a task, but for some short fields. */
-export const handedLength = ({ payload, baggage = '', after = [] }: HandedTask): number =>
-  after.reduce((sum, { id, result = '' }) => sum + id.length + result.length + 64, payload.length + baggage.length);
 
 /** Its size for the limit of an answer. */
 export const handedWeight = (task: HandedTask): number =>
@@ -298,13 +289,16 @@ export class Claims {
     const slots = this.#isBehind ? 0 : Math.min(asked, maxConcurrency);
     const waitMs = Math.round(Math.max(0, ...claims.map(({ waitUntilMs }) => waitUntilMs - nowMs)));
     const named = this.#named.get(nameOf({ agent, generation })) ?? new Map<undefined, number>();
-    const isMixed = this.#context.applier.state.version >= 5 && [...named.values()].some((count) => count < asked);
+    const maxText = claims.reduce((sum, { request }) => sum + (request.maxText ?? Infinity), 0);
+    const { version } = this.#context.applier.state;
+    const isMixed = version >= 5 && [...named.values()].some((count) => count < asked);
     const question = {
       agent,
       generation,
       slots,
       types: this.#typesOf({ agent, generation }),
       ...(isMixed ? { byType: new Map(named) } : {}),
+      ...(version >= 5 && slots > 0 && maxText < Infinity ? { maxText } : {}),
       waitMs,
       applied: this.#context.applier.index,
     };
@@ -412,12 +406,6 @@ export function claimed(task: Task, ts: number, { tasks, queues }: Pick<ClusterS
   };
   if (task.queue !== defaultQueue) Object.assign(handed, { queue: task.queue });
   if (task.extras === undefined) return handed;
-  const { correlation, traceparent, baggage, after } = task.extras;
-  let left = maxResultsText;
-  const resultOf = ({ id, state, result }: Task) => {
-    const fits = result !== undefined && result.length <= left;
-    if (fits) left -= result.length;
-    return { id, state, result: fits ? result : undefined };
-  };
-  return { ...handed, correlation, traceparent, baggage, after: after?.flatMap((id) => tasks.get(id) ?? []).map(resultOf) };
+  const { correlation, traceparent } = task.extras;
+  return { ...handed, correlation, traceparent, ...textsOf(task, tasks) };
 }

@@ -138,6 +138,16 @@ function claimsThatAsk(ask: (question: Question) => void): Claims {
 }
 
 describe('node: claims', () => {
+  it('assigns no further task once a claim has its text, and at least one', () => {
+    const leader = new Leader(9);
+    for (const [i, size] of [5000, 10, 600, 600, 10].entries())
+      leader.apply(submission({ task: taskId(`t${i}`), payload: '1'.repeat(size) }));
+
+    const answers = [1, 2, 3].map(() => leader.claim({ max: 9, maxText: 1000 }).answer);
+
+    expect(answers.map((answer) => answer?.ok === true && answer.value.length)).to.deep.equal([1, 3, 1]);
+  });
+
   it('weigh a limited amount of text for one entry, and assume the worst of further tasks', () => {
     const leader = new Leader(32);
     const claims = Array.from({ length: 8 }, () => leader.claim({ max: 4 }));

@@ -1,0 +1,35 @@
+import type { TaskId } from '../core/ids.ts';
+import type { Task, TaskState } from './task.ts';
+
+/** The texts that go to an agent with a task, and may be long. */
+export interface HandedTexts {
+  /** JSON text. */
+  readonly payload: string;
+  readonly baggage?: string | undefined;
+  /** Its predecessors. A result that would make all of them longer than 64 KiB is left out. */
+  readonly after?: readonly { readonly id: TaskId; readonly state: TaskState; readonly result: string | undefined }[] | undefined;
+}
+
+/** Limit of the results of predecessors that go with a task. */
+const maxResultsText = 64 * 1024;
+
+export function textsOf({ payload, extras }: Task, tasks: { get(id: TaskId): Task | undefined }): HandedTexts {
+  let left = maxResultsText;
+  const resultOf = ({ id, state, result }: Task) => {
+    const fits = result !== undefined && result.length <= left;
+    if (fits) left -= result.length;
+    return { id, state, result: fits ? result : undefined };
+  };
+  return { payload, baggage: extras?.baggage, after: extras?.after?.flatMap((id) => tasks.get(id) ?? []).map(resultOf) };
+}
+
+/** The same at either end of a stream, where `undefined` arrives as `null`. */
+interface Texts {
+  readonly payload: string;
+  readonly baggage?: string | null | undefined;
+  readonly after?: readonly { readonly id: string; readonly result?: string | null | undefined }[] | null | undefined;
+}
+
+/** Length of the text that goes to the agent with a task, but for some short fields. */
+export const handedLength = ({ payload, baggage, after }: Texts): number =>
+  (after ?? []).reduce((sum, { id, result }) => sum + id.length + (result?.length ?? 0) + 64, payload.length + (baggage?.length ?? 0));
