@@ -41,6 +41,8 @@ const maxWrites = 16_384;
 const maxSize = 64 * 1024 * 1024;
 /** Size of unanswered writes beyond which a bulk submission waits. At 8 Mbit/s, they take four seconds. */
 const crowdedSize = 4 * 1024 * 1024;
+/** At 0.5 Mbit/s, these take a second. */
+const muchBytes = 64 * 1024;
 /** Limits on writes in flight to a node; the rest is queued here. */
 const maxInFlight = 8_192;
 const maxInFlightBytes = 8 * 1024 * 1024;
@@ -78,6 +80,11 @@ export class ClientSession {
 
   get isIdle(): boolean {
     return this.#writes.size === 0;
+  }
+
+  /** Other calls may be late only because they wait behind the writes. */
+  get isSendingMuch(): boolean {
+    return this.#inFlightBytes >= muchBytes;
   }
 
   /** More writes would make each other late over a slow link. */

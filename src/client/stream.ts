@@ -206,6 +206,8 @@ export class ClientStream {
   /** Switches to another node, because this one doesn't respond. Not if it has had less than `graceMs` to do so. */
   reconnect(graceMs = 0): void {
     if (this.#connection?.isReceiving !== false || this.#surroundings.now() < this.#openedMs + graceMs) return;
+    // Another node would need all of it again. `#look` still leaves one that is silent.
+    if (graceMs > 0 && this.#connection.isOpen && this.#session.isSendingMuch) return;
     this.#leave(this.#connection, 'the node did not answer');
   }
 

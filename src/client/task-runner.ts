@@ -6,6 +6,7 @@ import type { QuorateClient } from './client.ts';
 import { isFatal, type TaskHandler } from './handler.ts';
 import { taskContext, copyOf, extend, type Held, newlyHeld, renewalMs, reportError, workerTask } from './held-task.ts';
 import { repeatReport } from './repeat-report.ts';
+import { ResultWindow } from './result-window.ts';
 import type { Surroundings } from './surroundings.ts';
 import { afterSending, pause } from './timers.ts';
 import type { AgentReport, ClaimedTask } from './types.ts';
@@ -72,6 +73,7 @@ const reasons = {
 export class TaskRunner {
   readonly #parts: TaskRunnerParts;
   readonly #surroundings: Surroundings;
+  readonly #results: ResultWindow;
   /** By fence: the same task may be assigned to this worker again while the old attempt is still ending. */
   readonly #held = new TransientMap<number | string, Held>();
   /** Those without a handler, in order of arrival. */
@@ -101,6 +103,7 @@ export class TaskRunner {
   constructor(parts: TaskRunnerParts) {
     this.#parts = parts;
     this.#surroundings = parts.client.surroundings;
+    this.#results = new ResultWindow(this.#surroundings);
   }
 
   /** Number of tasks that it holds. */
@@ -129,7 +132,7 @@ export class TaskRunner {
     let stuck = 0;
     for (const { sinceMs } of this.#busy) if (nowMs - sinceMs > aheadMs) stuck++;
     const textLeft = maxUntakenText - this.#untakenText;
-    if (textLeft <= 0) return 0;
+    if (textLeft <= 0 || this.#results.isCrowded) return 0;
     // Slow handlers that have just begun are not free soon. A task would be returned each time, and be dead in the end.
     const soonFree = this.#handlerMs > maxWaitMs ? 0 : ((concurrency - stuck) * aheadMs) / Math.max(this.#handlerMs, 0.01);
     const ahead = Math.floor(Math.min(this.#credit, soonFree, textLeft / Math.max(this.#resultLength, 1)));
@@ -252,6 +255,7 @@ export class TaskRunner {
       // If no handler has begun, nothing is lost: the cluster has taken the task back, or will.
       if (outcome !== nothing) this.#parts.onError(reportError(held, error));
     } finally {
+      this.#results.leave(held);
       this.#untakenText -= held.untaken;
       this.#held.delete(this.#keyOf(held.task));
       this.#parts.onChange();
@@ -279,6 +283,7 @@ export class TaskRunner {
         // This handler may block for longer than the leases of those before it, whose results have yet to leave.
         await afterSending(this.#surroundings);
         await this.#lastOutput?.then(() => afterSending(this.#surroundings));
+        while (this.#results.isCrowded && held.givenUp === undefined) await pause(this.#surroundings, watchMs);
         hasLetOut = true;
       } else break;
     }
@@ -358,6 +363,8 @@ export class TaskRunner {
     if (givenUp === 'lost' || givenUp === 'released') return await tell(() => tasks.release(taskId, fence, { usage, begun: !isUntouched }));
     if (givenUp === 'cancelled') return await fail('cancelled', false);
     if (!outcome.ok) return await fail(outcome.error, outcome.isRetryable);
+    const turn = this.#results.enter(held);
+    if (turn !== undefined) await turn;
     try {
       await repeatReport(this.#parts, () => tasks.complete(taskId, fence, outcome.result, { usage }), held, true);
     } catch (error) {
@@ -399,6 +406,7 @@ export class TaskRunner {
   /** Its cell doesn't answer. It must not take up a slot, or the room for results, that the other cells could use. */
   #setAside(held: Held): void {
     if (!held.isBegun) this.#giveUp(held, 'released');
+    this.#results.leave(held);
     this.#untakenText -= held.untaken;
     held.untaken = 0;
     this.#parts.onChange();

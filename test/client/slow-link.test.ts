@@ -67,6 +67,29 @@ describe('client: a slow link', () => {
       client.close();
     });
 
+  for (const [concurrency, length] of [
+    [30, 50_000],
+    [4, 200_000],
+  ] as const)
+    it(`carries ${concurrency} results of ${length} bytes that are ready together, and no task runs twice`, async () => {
+      const link = new SlowLink(62);
+      const client = link.client();
+      const worker = createWorker({ client, agent: { id: 'w', capabilities: [], concurrency }, onError: () => {} });
+      await link.outcome(client.tasks.submitAll(Array.from({ length: 2 * concurrency }, () => ({ type: 't' }))));
+      let runs = 0;
+      worker.onTask('t', () => {
+        runs++;
+        return new Promise((resolve) => link.after(500, () => resolve('x'.repeat(length))));
+      });
+
+      await link.outcome(worker.start());
+      await link.run(60_000);
+
+      expect([link.state.tasks.counts().succeeded, runs]).to.deep.equal([2 * concurrency, 2 * concurrency]);
+      expect(link.connections).to.be.at.most(2);
+      client.close();
+    });
+
   it('is left if an answer only trickles', async () => {
     const link = new SlowDownlink();
     const client = link.client();
