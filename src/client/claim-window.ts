@@ -1,12 +1,23 @@
 import { handedLength } from '../tasks/handed-texts.ts';
 import { maxClaimWaitMs } from '../wire/limits.ts';
 import { failedWith } from './answers.ts';
+import type { QuorateClient } from './client.ts';
+import { Lane } from './lane.ts';
 import type { ClaimedTask } from './types.ts';
 
 const [least, most] = [64 * 1024, 1024 * 1024];
 const quickMs = 500;
 /** The limits that release 0.1.0 accepts. */
 const earlierLimits = { waitMs: 30_000 };
+
+const lanes = new WeakMap<QuorateClient, Lane[]>();
+
+/** The workers of a client share its stream to a cell. If that is slow, they claim one at a time, without waiting. */
+export function slowLane(client: QuorateClient, cell: number): Lane {
+  const byCell = lanes.get(client) ?? [];
+  lanes.set(client, byCell);
+  return (byCell[cell] ??= new Lane(client.surroundings, 1));
+}
 
 /**
  * How much text a worker asks for with one claim. On a slow link no heartbeat is answered while the tasks arrive. So

@@ -5,7 +5,7 @@ import { maxClaimWaitMs } from '../wire/limits.ts';
 import { failedWith, isForgotten, isTemporary, replacement } from './answers.ts';
 import { isJudge } from './arguments.ts';
 import { ClaimTurns, turnMs } from './claim-turns.ts';
-import { ClaimWindow } from './claim-window.ts';
+import { ClaimWindow, slowLane } from './claim-window.ts';
 import type { QuorateClient } from './client.ts';
 import type { Surroundings } from './surroundings.ts';
 import type { TaskHandler } from './handler.ts';
@@ -343,12 +343,15 @@ export class Worker {
       }
       const open = new AbortController();
       this.#withdraw = () => open.abort();
+      const lane = this.#window.isSlow ? slowLane(this.#client, cell) : undefined;
+      if (lane !== undefined && !(await lane.enter(open.signal))) continue;
       try {
         const types = this.#handlers.has('*') ? undefined : [...this.#handlers.keys()];
         const { waitMs, maxText } = this.#window.limits;
-        const claim = { max: Math.min(room, maxClaimed), waitMs: turn === 'ask' ? 0 : waitMs, types, maxText };
+        const claim = { max: Math.min(room, maxClaimed), waitMs: turn === 'ask' || lane !== undefined ? 0 : waitMs, types, maxText };
         const sentMs = this.#surroundings.now();
-        const tasks = await this.#client.agents.claim(this.#agent.id, this.#generation, claim, { signal: open.signal, cell });
+        const answer = this.#client.agents.claim(this.#agent.id, this.#generation, claim, { signal: open.signal, cell });
+        const tasks = await (lane === undefined ? answer : answer.finally(() => lane.leave()));
         this.#window.onAnswer(tasks, this.#surroundings.now() - sentMs);
         this.#runner.take(tasks);
         // The first answer wins. The runner returns what the other cells have assigned anyway.

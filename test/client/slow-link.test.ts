@@ -90,6 +90,26 @@ describe('client: a slow link', () => {
       client.close();
     });
 
+  it('brings their tasks to many workers of one client', async () => {
+    const link = new SlowDownlink();
+    link.speed = 62;
+    const client = link.client();
+    let runs = 0;
+    for (let i = 0; i < 10; i++) {
+      const worker = createWorker({ client, agent: { id: `w${i}`, capabilities: [], concurrency: 2 }, onError: () => {} });
+      await link.outcome(worker.onTask('t', async () => runs++).start());
+    }
+    const tasks = Array.from({ length: 60 }, () => ({ type: 't', payload: 'x'.repeat(50_000), maxAttempts: 1 }));
+    const other = link.client();
+
+    await link.outcome(other.tasks.submitAll(tasks));
+    await link.run(90_000);
+
+    // This cluster requeues none of the first answers, which come together and may be lost with their connection.
+    expect(runs).to.be.within(50, 60);
+    for (const each of [client, other]) each.close();
+  });
+
   it('is left if an answer only trickles', async () => {
     const link = new SlowDownlink();
     const client = link.client();
