@@ -5,7 +5,8 @@ import type { QuorateClient } from './client.ts';
 import { Lane } from './lane.ts';
 import type { ClaimedTask } from './types.ts';
 
-const [least, most] = [64 * 1024, 1024 * 1024];
+/** If a fast link falls to 0.5 Mbit/s, the most still arrives within half of the default lease. */
+const [least, most] = [64 * 1024, 256 * 1024];
 const quickMs = 500;
 /** The limits that release 0.1.0 accepts. */
 const earlierLimits = { waitMs: 30_000 };

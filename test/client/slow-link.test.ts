@@ -110,6 +110,26 @@ describe('client: a slow link', () => {
     for (const each of [client, other]) each.close();
   });
 
+  it('stops no handler if it was fast a moment ago', async () => {
+    const link = new SlowDownlink();
+    link.speed = 100_000;
+    const client = link.client();
+    const worker = createWorker({ client, agent: { id: 'w', capabilities: [], concurrency: 30 }, onError: () => {} });
+    await link.outcome(client.tasks.submit({ type: 'long' }));
+    await link.outcome(client.tasks.submitAll(Array.from({ length: 100 }, () => ({ type: 't', payload: 'x'.repeat(50_000) }))));
+    let [runs, stops] = [0, 0];
+    worker.onTask('long', (_, { signal }) => new Promise(() => signal.addEventListener('abort', () => stops++)));
+    worker.onTask('t', async () => {
+      if (++runs === 40) link.speed = 62;
+    });
+
+    await link.outcome(worker.start());
+    await link.run(60_000);
+
+    expect([runs, stops]).to.deep.equal([100, 0]);
+    client.close();
+  });
+
   it('is left if an answer only trickles', async () => {
     const link = new SlowDownlink();
     const client = link.client();
@@ -204,7 +224,7 @@ describe('client: a slow link', () => {
 
     const assigned = cluster.events.filter((event) => event.kind === 'task' && event.state === 'assigned').map(({ index }) => index);
     const claims = [...new Set(assigned)].map((index) => assigned.filter((other) => other === index).length);
-    expect(claims, 'the limit doubles from 64 KiB').to.deep.equal([1, 1, 2, 3, 23]);
+    expect(claims, 'the limit doubles from 64 KiB').to.deep.equal([1, 1, 2, 2, 2, 2, 20]);
     client.close();
   });
 

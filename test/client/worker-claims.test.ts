@@ -84,7 +84,7 @@ describe('client: claims of a worker', () => {
 
   for (const [travelMs, most] of [
     [300, 64],
-    [1, 1024],
+    [1, 256],
   ] as const)
     it(`asks for up to ${most} KiB of tasks if messages take ${travelMs} ms`, async () => {
       for (let i = 0; i < 120; i++) cluster.apply(submission({ task: taskId(`t${i}`), type: 't', payload: `"${'x'.repeat(20_000)}"` }));
