@@ -3,6 +3,8 @@ import type { Held } from './held-task.ts';
 import type { Surroundings } from './surroundings.ts';
 
 const least = 64 * 1024;
+/** Shorter results take the link no longer than the renewals that they would need while they wait. */
+const minText = 1024;
 const quickMs = 500;
 
 /**
@@ -26,6 +28,7 @@ export class ResultWindow {
 
   /** Undefined if the result may be sent at once. */
   enter(held: Held): Promise<void> | undefined {
+    if (held.untaken < minText) return undefined;
     if (this.#text >= this.#maxText) return new Promise((resolve) => this.#waiting.set(held, resolve));
     this.#admit(held);
     return undefined;
