@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { defined } from '../../src/core/assert.ts';
+import { deedsOf } from '../../src/node/audited-log.ts';
 import { createJoinToken, joinRequest, readJoinToken } from '../../src/node/join-token.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { createIdentity } from '../../src/transport/identity.ts';
@@ -243,5 +244,36 @@ describe('api: joining with a token that never existed', () => {
     await local.stop();
     expect(status).to.equal(403);
     expect(submitted).to.deep.equal([]);
+  });
+});
+
+describe('api: a member that repeats its join', () => {
+  it('does not undo its removal', async () => {
+    let afterSubmit = async (): Promise<unknown> => undefined;
+    const local = await localNode(
+      {},
+      (service) =>
+        new Proxy(service, {
+          get(_, name: keyof NodeService) {
+            // The repeat enters the log before the node's record is forgotten, and is answered after the removal.
+            const submit: NodeService['submit'] = (...given) => service.submit(...given).finally(afterSubmit);
+            const value: unknown = name === 'submit' ? submit : service[name];
+            return typeof value === 'function' ? value.bind(service) : value;
+          },
+        }),
+    );
+    const [{ service }, identity] = [local.node, await newIdentity()];
+    const token = defined(readJoinToken(String((await json(`${local.base}/v1/members/tokens`, posting({})))?.['token'])), 'a token');
+    const where = { name: 'node-9', http: 'http://127.0.0.1:18009', peer: '127.0.0.1:18010', role: 'learner' };
+    const join = () => json(`${local.base}/v1/members/join`, posting(joinRequest(token, identity, where)));
+    await join();
+    afterSubmit = () => service.changeMembers({ transition: 'auto', changes: [{ type: 'remove', node: identity.nodeId }], context: '' });
+
+    const repeated = await join();
+
+    const deeds = service.trail(0).entries.flatMap(deedsOf);
+    await local.stop();
+    expect(repeated).to.have.property('roster');
+    expect(deeds.filter(({ about }) => about['type'] === 'add-learner')).to.have.length(1);
   });
 });

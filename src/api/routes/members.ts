@@ -123,13 +123,16 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
       checkName(node, member);
       checkUnmoved(node, member);
       const hash = tokenHash(tokenKey);
-      const isKnown = (): boolean => node.state().members.hasToken(hash) || node.state().members.get(member.nodeId) !== undefined;
+      const isUnused = (): boolean => node.state().members.hasToken(hash);
       // Anybody can make up a token, and must not fill the log. A real one may be newer than this node's state.
-      if (!isKnown()) await node.readPoint('linearizable', { signal });
-      if (!isKnown()) throw new QuorateError(failure('token_refused', 'the token is unknown, used or expired'));
-      resultOf(await submit({ op: 'JoinMember', tokenHash: hash, member }));
-      // If the request is repeated, the node is already a learner or a voter.
-      if (!isMember(node, member.nodeId)) await change(node, { signal }, { type: 'add-learner', node: member.nodeId });
+      if (!isUnused()) await node.readPoint('linearizable', { signal });
+      if (!isUnused() && node.state().members.get(member.nodeId)?.name !== member.name)
+        throw new QuorateError(failure('token_refused', 'the token is unknown, used or expired'));
+      // The repeat of a member changes nothing. Otherwise one that is in flight would undo its removal.
+      if (isUnused() || !isMember(node, member.nodeId)) {
+        resultOf(await submit({ op: 'JoinMember', tokenHash: hash, member }));
+        if (!isMember(node, member.nodeId)) await change(node, { signal }, { type: 'add-learner', node: member.nodeId });
+      }
       await node.readPoint('linearizable', { signal });
       return { body: { genesis: node.genesis(), cells: node.cells?.records, ...node.roster(tokenKey) } };
     },
