@@ -440,6 +440,7 @@ export class Replica {
         this.#context.onCommand?.(index, sent, result, events.slice(from));
         this.#pipeline.onApplied(sent, result);
         this.leadership.onCommand(command);
+        if (command.op === 'PutSecret' && this.state.version < 2) this.divergence.withhold();
         if (command.op === 'AuditState' && result.ok) this.divergence.audit.begin(this.state);
         if (result.ok || result.failure.code !== 'stale_fence') return;
         if ('task' in command) this.counters.staleFences++;

@@ -1,5 +1,7 @@
 import { expect } from 'chai';
 import { secretRoutes } from '../../src/api/routes/secrets.ts';
+import { json } from '../end-to-end/dev-cluster.ts';
+import { localNode } from './local-node.ts';
 
 /** Reads a secret of release 0.1.0 that the log has as unlocked. The node and the request have only what that needs. */
 async function read(unlockedUntilTs: number): Promise<unknown> {
@@ -13,5 +15,18 @@ describe('api: a secret in clear text', () => {
   it("is locked again by the node's clock, if the leader holds back the log's time", async () => {
     expect(await read(8e15)).to.have.nested.property('body.value', 'hush');
     expect(await read(1).catch((error: unknown) => error)).to.include({ code: 'locked' });
+  });
+
+  it('is not in the log that auditors get, because they would need no vote', async () => {
+    const local = await localNode({}, undefined, 1);
+    await local.node.service.submit({ op: 'PutSecret', name: 'db', value: 'hush' });
+    await local.node.service.submit({ op: 'PutKey', key: 'later', value: '', ifVersion: undefined });
+
+    const { entries } = (await json(`${local.base}/v1/audit`)) as { entries: { data: string }[] };
+
+    await local.stop();
+    const text = entries.map(({ data }) => atob(data)).join();
+    expect(text).to.contain('later');
+    expect(text).not.to.contain('hush');
   });
 });

@@ -72,6 +72,7 @@ export class Divergence {
   readonly #peers: PeerLogs;
   readonly #witness = new HeadWitness();
   #kept: KeptEntries;
+  #isWithheld = false;
   #odd: Odd = 'peers';
   #own: SignedHead | undefined;
   #sentMs = -Infinity;
@@ -95,7 +96,14 @@ export class Divergence {
   /** Adds the next applied entry. */
   add(entry: Entry): void {
     this.log.add(entry);
-    this.#kept.push(merged(entry, { chain: this.log.head.chain }));
+    if (this.#isWithheld) this.#kept = new KeptEntries(this.log.head);
+    else this.#kept.push(merged(entry, { chain: this.log.head.chain }));
+    this.#isWithheld = false;
+  }
+
+  /** Lets the log for auditors begin after the entry that is being applied, because that has a secret in clear text. */
+  withhold(): void {
+    this.#isWithheld = true;
   }
 
   /** RAFT_DIVERGENCE: this node's log may differ from the cluster's. */
