@@ -36,7 +36,9 @@ export async function submitOne(submitter: Submitter, body: TaskRequest, turn: (
   // One entry may have thousands of small repeats, and each answer has the task's result.
   if (node.state().tasks.get(id)?.result !== undefined) await turn();
   const task = node.state().tasks.get(id);
-  return { status: 200, headers, body: task === undefined ? { id, state, index } : { ...taskView(node, task), index: task.createdIndex } };
+  // An idempotency key may outlast its task, and another client's task may have the id by now.
+  if (task?.digest !== command.digest) return { status: 200, headers, body: { id, state, index } };
+  return { status: 200, headers, body: { ...taskView(node, task), index: task.createdIndex } };
 }
 
 /**

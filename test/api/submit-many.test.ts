@@ -105,4 +105,28 @@ describe('api: a repeated submission', () => {
     expect(body).to.include({ state: 'succeeded', result: 1 });
     expect(turns).to.equal(1);
   });
+
+  it('does not show a later task that has got the same id', async () => {
+    const log = new WorkLog({ maxTerminal: 1, maxPurgedIds: 1 });
+    const submitter = {
+      node: { ...node, state: () => log.state },
+      submit: async (command: Command, key?: string) => log.applyBy(undefined, command, key),
+      header: () => undefined,
+      waitMs: 0,
+      signal: new AbortController().signal,
+    };
+    const send = (key?: string) => submitOne({ ...submitter, key }, taskBody.parse({ id: 't', type: 'work' }), async () => {});
+    await send();
+    await send('kept');
+    for (const id of ['t', 'u', 'v', 'w']) {
+      if (id !== 't') log.submit(id);
+      log.starts(id);
+      log.complete(id);
+    }
+    log.submit('t', { swarm: 'other', payload: '"hush"' });
+
+    const { body } = await send('kept');
+
+    expect(JSON.stringify(body)).not.to.contain('hush');
+  });
 });
