@@ -6,6 +6,7 @@ import { indexOfFence } from '../tasks/task.ts';
 import type { Command } from './commands.ts';
 import { type Holding, isFenced } from './holding.ts';
 import type { Machine } from './machine.ts';
+import { scheduleOfTask } from './schedules.ts';
 import type { Token } from './tokens.ts';
 
 /** Everything in a request that a token can be narrowed to. */
@@ -27,6 +28,8 @@ export interface Subject {
   readonly held?: readonly Holding[];
   /** Tasks that their submitter changes, or whose results it uses. */
   readonly tasks?: readonly TaskId[];
+  /** Ids of submitted tasks. */
+  readonly submitted?: readonly TaskId[];
   /** Queues that submissions name. */
   readonly queues?: readonly (string | undefined)[];
   /** A group, for whose seat the request speaks. */
@@ -56,6 +59,7 @@ export function subjectOf(command: Command): Subject {
     const all = op === 'SubmitTask' ? [command] : command.tasks;
     return {
       swarms: all.map(({ swarm }) => swarm),
+      submitted: all.map(({ task }) => task),
       queues: all.map(({ queue }) => queue),
       tasks: all.flatMap(({ options }) => options?.after ?? []),
     };
@@ -71,7 +75,7 @@ export function subjectOf(command: Command): Subject {
   return op === 'CompleteTask' || op === 'FailTask' || op === 'ReleaseTask' ? { held: [command] } : {};
 }
 
-type Tables = Pick<Machine, 'tasks' | 'registry' | 'tokens' | 'queues' | 'seats' | 'reservations' | 'index' | 'version'>;
+type Tables = Pick<Machine, 'tasks' | 'registry' | 'tokens' | 'queues' | 'seats' | 'schedules' | 'reservations' | 'index' | 'version'>;
 
 /**
  * Why a token is not for this, although it has the scope. Nodes ask before they pass a command on, and `apply` asks
@@ -80,7 +84,7 @@ type Tables = Pick<Machine, 'tasks' | 'registry' | 'tokens' | 'queues' | 'seats'
 export function refusalBeyond(
   { id, scopes, agents, swarm, keys }: Pick<Token, 'id' | 'scopes'> & Partial<Token>,
   subject: () => Subject,
-  { tasks, registry, tokens, queues, seats, reservations, index, version }: Tables,
+  { tasks, registry, tokens, queues, seats, schedules, reservations, index, version }: Tables,
 ): Failure | undefined {
   if (scopes.includes('admin')) return undefined;
   const about = subject();
@@ -131,6 +135,9 @@ export function refusalBeyond(
     const queue = about.queues?.find((name) => name !== undefined && queues.get(name)?.settings.swarm !== swarm);
     if (queue !== undefined) return refused(`queue ${queue}, which is for another, or for none`, `swarm ${swarm}`);
   }
+  // A schedule leaves out a date whose id is taken.
+  const dated = about.submitted?.find((task) => version >= 5 && schedules.has(scheduleOfTask(task) ?? ''));
+  if (dated !== undefined) return failure('forbidden', `the id ${dated} belongs to a schedule; choose another`, { scope: 'admin' });
   // The permit stops autopilot, and lets nodes restart.
   if (version >= 5 && about.isWrite === true && about.keys?.some((name) => name.startsWith(upgradeKeys)) === true)
     return failure('forbidden', `keys that begin with ${upgradeKeys} need the scope admin; token ${id} has ${scopes.join(', ')}`, {

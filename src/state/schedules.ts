@@ -33,3 +33,7 @@ export const taskOfDate = (schedule: string, ts: number): TaskId =>
       .toISOString()
       .replace(/(:00)?\.\d+Z$/, 'Z')}`,
   );
+
+/** The name of the schedule that would make a task with this id, if it has that form. */
+export const scheduleOfTask = (task: TaskId): string | undefined =>
+  task.endsWith('Z') ? /^\{?([^{}]+)\}?@[\d-]+T[\d:]+Z$/.exec(task)?.[1] : undefined;

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import type { Command } from '../../src/state/commands.ts';
+import { taskOfDate } from '../../src/state/schedules.ts';
 import { forNewCluster } from '../../src/state/snapshot/snapshot.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { foundingToken, maxRetiredIds } from '../../src/state/tokens.ts';
@@ -193,5 +194,16 @@ describe('state: commands that tokens gave', () => {
 
     expect(others).to.include({ ok: true });
     expect(repeated).to.deep.equal(mine);
+  });
+
+  it("can't take the id of a schedule's next task, which would leave that date out", () => {
+    const log = new Log();
+    log.must(tokenCreation({ scopes: ['submit'], swarm: 'x' }));
+    const tasks = [submission()];
+    log.must({ op: 'PutSchedule', name: 'nightly', cron: '@daily', tz: 'UTC', overlap: 'skip', missed: 'last', tasks, nextTs: startTs });
+    const take = (name: string) => log.applyBy('ci', submission({ task: taskOfDate(name, startTs), swarm: 'x' }));
+
+    for (const name of ['nightly', '{nightly}']) expect(take(name), name).to.have.nested.property('failure.code', 'forbidden');
+    expect(take('mine')).to.include({ ok: true });
   });
 });
