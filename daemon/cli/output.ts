@@ -72,9 +72,15 @@ export class Printer {
     this.colors = colorsFor(context);
   }
 
-  /** Prints stored content byte by byte. Escapes it only on a terminal. */
+  /** Prints stored content and ends its last line. Escapes it only on a terminal. */
   content(value: unknown, text: () => string): void {
     if (this.format === 'table' && !this.#context.stdoutIsTerminal) this.#write(text());
+    else this.value(value, text);
+  }
+
+  /** Like `content`, but ends the line only on a terminal: with a line break, a key is another key. */
+  exact(value: unknown, text: () => string): void {
+    if (this.format === 'table' && !this.#context.stdoutIsTerminal) this.#context.out(text());
     else this.value(value, text);
   }
 

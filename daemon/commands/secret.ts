@@ -122,11 +122,11 @@ function addReading(secret: Command, context: Context): void {
       if (request === undefined) {
         // Secrets from before state version 2 are in clear text: every client reads them while they are unlocked.
         const { value } = z.object({ value: z.unknown() }).parse(await http.request('GET', pathOf(name)));
-        if (typeof value === 'string') return printer.content({ name, value }, () => value);
+        if (typeof value === 'string') return printer.exact({ name, value }, () => value);
         throw usageError(`${requestFile(name)} is not in this directory`, `ask the members first: quorate secret ask ${name}`);
       }
       const value = await forPeople(readSecret(http, request, wait ? (settings.givenTimeoutMs ?? maxWaitMs) : undefined));
-      printer.content({ name, value }, () => value);
+      printer.exact({ name, value }, () => value);
       return rm(requestFile(name), { force: true });
     });
 }
