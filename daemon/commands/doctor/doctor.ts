@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { secureFetch } from '../../../src/client/secure-fetch.ts';
 import type { Status } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { exitCodes, interrupted } from '../../cli/errors.ts';
@@ -34,7 +35,7 @@ export function addDoctorCommand(program: Command, context: Context): void {
 }
 
 async function clusterChecks(session: Session): Promise<readonly Check[]> {
-  const { http, settings, context } = session;
+  const { http, settings } = session;
   const answers = await Promise.all(settings.endpoints.map(async (url) => ({ url, status: await askStatus(url, session) })));
   const silent = answers.filter(({ status }) => status === undefined).map(({ url }) => url);
   const [refusal] = (await Promise.all(silent.map((url) => refusalOf(url, session)))).flatMap((found) => found ?? []);
@@ -68,7 +69,7 @@ async function clusterChecks(session: Session): Promise<readonly Check[]> {
     ...(await layoutChecks(http)),
     ...securityChecks(views, await openPorts(views, session)),
     ...(await tokenChecks(http)),
-    await clocks(views, context.interrupt),
+    await clocks(views, session),
     ...(await secrets(http)),
     ...(await cellChecks(asked, session)),
   ];
@@ -92,9 +93,9 @@ async function secrets(http: Http): Promise<readonly Check[]> {
  */
 const mostSkewMs = 2000;
 
-async function clocks(views: readonly MemberView[], signal: AbortSignal): Promise<Check> {
+async function clocks(views: readonly MemberView[], session: Session): Promise<Check> {
   const running = views.filter(({ status }) => status !== undefined);
-  const skews = await Promise.all(running.map(async ({ name, http }) => ({ name, ms: await skewOf(http, signal) })));
+  const skews = await Promise.all(running.map(async ({ name, http }) => ({ name, ms: await skewOf(http, session) })));
   const wrong = skews.filter(({ ms }) => Math.abs(ms) > mostSkewMs);
   return {
     name: 'clocks',
@@ -108,11 +109,13 @@ async function clocks(views: readonly MemberView[], signal: AbortSignal): Promis
 }
 
 /** Returns how far a node's clock is ahead of the local one, to the second; 0 if unknown. */
-async function skewOf(endpoint: string, signal: AbortSignal): Promise<number> {
+async function skewOf(endpoint: string, { settings, context }: Session): Promise<number> {
   try {
     const beganMs = Date.now();
-    const response = await fetch(new URL('/livez', endpoint), { signal: AbortSignal.any([signal, AbortSignal.timeout(1_000)]) });
-    const theirsMs = Date.parse(response.headers.get('date') ?? '');
+    const signal = AbortSignal.any([context.interrupt, AbortSignal.timeout(1_000)]);
+    const response = await secureFetch(settings.tls)(new URL('/livez', endpoint).href, { method: 'GET', headers: {}, signal });
+    await response.text();
+    const theirsMs = Date.parse(String(response.rawHeaders?.['date']));
     // The header has no fractions of a second.
     return Number.isNaN(theirsMs) ? 0 : theirsMs + 500 - (beganMs + Date.now()) / 2;
   } catch {
