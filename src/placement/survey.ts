@@ -64,3 +64,6 @@ function problemsOf(layout: Layout, voters: readonly Located[], isGuarded: boole
     `without zone ${fatal}, ${leftWithout(fatal)} of ${voters.length} voters are left, and a majority is ${majority(voters.length)}`,
   ];
 }
+
+/** The number of these voters that a certificate takes. */
+export const certificateQuorum = (voters: number): number => byzantineQuorum(voters);

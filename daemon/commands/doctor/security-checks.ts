@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { certificateQuorum } from '../../../src/placement/survey.ts';
 import { exitCodes } from '../../cli/errors.ts';
 import { Http } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
@@ -46,6 +47,29 @@ export async function tokenChecks(http: Http): Promise<readonly Check[]> {
   return [{ name: 'tokens', ok: later.length === 0, detail, next: 'create others with `quorate token create --ttl`, and revoke these' }];
 }
 
+/** Votes need more voters than writes do. Undefined if they have enough, or if writes have stopped too. */
+function tooFewForVotes(voters: readonly MemberView[]): Check | undefined {
+  if (voters.length < 4 || !voters.some(({ status }) => status !== undefined && canChangeMembers(status))) return undefined;
+  const heard = new Set(voters.flatMap(({ status }) => status?.partition.reachable ?? []));
+  const down = voters.filter(({ nodeId, status }) => status === undefined && !heard.has(nodeId)).map(({ name }) => name);
+  const barred = voters.filter(({ status }) => status?.mayVote === false).map(({ name }) => name);
+  const [left, needed] = [voters.length - down.length - barred.length, certificateQuorum(voters.length)];
+  if (left >= needed) return undefined;
+  const reasons = [
+    ...(down.length === 0 ? [] : [`${down.join(' and ')} can't be reached`]),
+    ...(barred.length === 0 ? [] : [`${barred.join(' and ')} lost a store`]),
+  ];
+  return {
+    name: 'votes',
+    ok: false,
+    detail: `no vote can be decided and no secret opened: ${reasons.join('; ')}; ${left} voters are left, and it takes ${needed}`,
+    next:
+      left + down.length >= needed
+        ? 'start the voters that are down'
+        : 'if this lasts and the members are guarded, only `quorate recover` helps, which drops all sealed secrets; see docs/backup.md',
+  };
+}
+
 /** Checks for what an attacker, or one lying member, could use. */
 export function securityChecks(views: readonly MemberView[], open: readonly string[]): readonly Check[] {
   const voters = views.filter(({ voter }) => voter);
@@ -82,12 +106,12 @@ export function securityChecks(views: readonly MemberView[], open: readonly stri
       detail: shared.length === 0 ? apart : shared.join('; '),
       next: 'give each voter a machine and an operator of its own: who controls one machine controls all votes there',
     },
-    {
+    tooFewForVotes(voters) ?? {
       name: 'votes',
       ok: barred.length === 0,
       detail:
         barred.length === 0
-          ? 'all voters may take part in votes'
+          ? 'all voters that answer may take part in votes'
           : `${barred.join(' and ')} may not take part in votes, because of a lost store`,
       next: views.some(({ status }) => status !== undefined && canChangeMembers(status))
         ? renewal

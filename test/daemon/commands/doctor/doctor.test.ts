@@ -130,6 +130,20 @@ describe('daemon: security of a cluster', () => {
     ]);
   });
 
+  for (const [how, status, advice] of [
+    ['are down', undefined, 'start the voters'],
+    ['lost their stores', statusOf('other', { mayVote: false }), 'quorate recover'],
+  ] as const)
+    it(`says that no vote can be decided if two of five voters ${how}`, () => {
+      const others = ['node-4', 'node-5'].map((name) => ({ nodeId: name, name, http: `http://${name}:7401`, voter: true, status }));
+
+      const votes = securityChecks([...views(), ...others], []).at(-1);
+
+      expect(votes?.ok).to.equal(false);
+      expect(votes?.detail).to.contain('node-4 and node-5').and.to.contain('3 voters are left, and it takes 4');
+      expect(votes?.next).to.contain(advice).and.not.to.contain('approve');
+    });
+
   it('says how a voter gets its vote back in a small cluster, whose leader does not renew the members', () => {
     const next = securityChecks(views({ 'node-2': { mayVote: false } }), []).at(-1)?.next;
 
