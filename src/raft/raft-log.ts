@@ -145,11 +145,9 @@ export class RaftLog {
    * §5.3).
    */
   lastWithTermAtMost(index: LogIndex, term: Term): Position {
-    let at = this.#at(index + 1) - 1;
-    for (; at >= 0; at--) {
-      const entry = this.#entries[at];
-      if (entry !== undefined && entry.term <= term) return { index: entry.index, term: entry.term };
-    }
+    // Terms never fall along the log. A walk would let one frame of rejections hold up the leader for seconds.
+    const entry = this.#entries[firstIndex(this.#at(index + 1), (at) => (this.#entries[at]?.term ?? 0) > term) - 1];
+    if (entry !== undefined) return { index: entry.index, term: entry.term };
     return this.#compacted.index <= index && this.#compacted.term <= term ? this.#compacted : { index: 0, term: 0 };
   }
 

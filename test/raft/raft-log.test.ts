@@ -27,4 +27,19 @@ describe('raft: log', () => {
     expect(log.compact(7, 0)).to.deep.equal({ index: 7, term: 1 });
     expect(log.compact(8, 0)).to.deep.equal({ index: 8, term: 1 });
   });
+
+  it('looks at few entries to find where two logs may agree', () => {
+    let looks = 0;
+    const entries = Array.from({ length: 1000 }, (_, i) => ({
+      ...entry(i + 1, 0),
+      get term() {
+        looks++;
+        return i < 3 ? 1 : 2;
+      },
+    }));
+    const log = new RaftLog(entries, { index: 0, term: 0 }, 0, 0);
+
+    expect(log.lastWithTermAtMost(1000, 1)).to.deep.equal({ index: 3, term: 1 });
+    expect(looks).to.be.below(20);
+  });
 });
