@@ -146,7 +146,7 @@ export class SnapshotKeeper {
    */
   get #isUrgent(): boolean {
     const { store, applier, snapshotBytes } = this.#context;
-    if (this.#isWanted && this.#waiting.some(({ index }) => index <= applier.index)) return true;
+    if (this.#isWanted) return true;
     const bytes = store.logBytes - applier.waitingBytes;
     if (this.#commands > 0 && (this.#isWrong || (bytes >= snapshotBytes / patience && this.#needsRoom))) return true;
     return this.#isOverdue(bytes);
@@ -154,7 +154,8 @@ export class SnapshotKeeper {
 
   /** Whether a request waits for a newer snapshot, and no one still reads the newest one. */
   get #isWanted(): boolean {
-    const [oldest] = this.#waiting;
+    // No snapshot can serve a request for a later index, and a liar may name one that never comes.
+    const oldest = this.#waiting.find(({ index }) => index <= this.#context.applier.index);
     if (oldest === undefined || this.#context.applier.index <= (this.#newest?.index ?? 0)) return false;
     return !this.#isRead || this.#context.clock.monotonicMs() - oldest.sinceMs >= maxDeferMs;
   }
