@@ -161,3 +161,6 @@ export class Budgets<Sender> {
 
 /** The price of receiving a frame. */
 export const priceOf = (frame: Uint8Array, kibibyte: number = prices.kibibyte): number => prices.frame + (kibibyte * frame.length) / 1024;
+
+/** The price of checking a certificate of this length. It may have a signature in every 64 bytes, and 257 in all. */
+export const priceOfCertificate = (length: number): number => prices.signature * Math.min(257, length / 64);

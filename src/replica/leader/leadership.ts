@@ -1,6 +1,6 @@
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { nonceOf } from '../../core/random.ts';
-import { prices } from '../../intake/budgets.ts';
+import { priceOfCertificate, prices } from '../../intake/budgets.ts';
 import { members } from '../../raft/configuration.ts';
 import { type Command, notYetKnown } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
@@ -139,10 +139,19 @@ export class Leader {
    * answer.
    */
   onQuestion(from: NodeId, id: number, question: Question, nowMs: number): void {
-    const { leader, raft, applier } = this.#context;
+    const { leader, raft, applier, budgets } = this.#context;
+    // Paid now, because no one pays for a question that has waited. An honest node asks again.
+    const price = this.#priceOf(question);
+    if (price > 0 && !budgets.afford(price)) return;
     if (leader.isServing && applier.isUpToDate) this.#answer(from, id, question, nowMs);
     else if (raft.role === 'leader' && this.#early.length < maxEarly)
       this.#early.push({ from, id, question, index: applier.committedIndex });
+  }
+
+  /** The price of the answer, beyond that of any question. */
+  #priceOf(question: Question): number {
+    if (question.kind === 'enact') return priceOfCertificate(question.certificate.length);
+    return question.kind === 'members' ? priceOfCertificate(question.change.context.length) : 0;
   }
 
   #answerEarly(nowMs: number): void {

@@ -1,6 +1,24 @@
 import { expect } from 'chai';
-import { encodeFrame } from '../../../src/wire/frames.ts';
+import type { Replica } from '../../../src/replica/replica.ts';
+import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
+import type { Question } from '../../../src/wire/questions.ts';
 import { learner, Pair, voter } from '../snapshots/pair.ts';
+
+/** Number of replies to one frame with 1,000 copies of a question. */
+function repliesTo(prepare: (leader: Replica, pair: Pair) => Question): number {
+  const pair = new Pair({ snapshotBytes: 1e9 });
+  const leader = pair.start(voter, pair.disk);
+  pair.pass(3000);
+  const question = prepare(leader, pair);
+  let replies = 0;
+  pair.startLearner().onFrame = (_from, bytes) => {
+    const frame = decodeFrame(7, bytes);
+    if (typeof frame !== 'string' && frame.kind === 'reply') replies += frame.replies.length;
+  };
+  leader.onFrame(learner, encodeFrame(7, { kind: 'ask', questions: Array.from({ length: 1000 }, (_, id) => ({ id, question })) }));
+  pair.pass(100);
+  return replies;
+}
 
 describe('replica: questions that cost a leader much', () => {
   it('takes no snapshots for an index that its log has not reached', () => {
@@ -15,5 +33,13 @@ describe('replica: questions that cost a leader much', () => {
     }
 
     expect(leader.counters.snapshotsTaken).to.equal(0);
+  });
+
+  it('checks only the certificates that their sender can pay for', () => {
+    const action = { kind: 'k', subject: 's', payload: '' };
+    const change = { transition: 'auto', changes: [{ type: 'remove', node: voter }], context: 'x'.repeat(4000) } as const;
+
+    expect(repliesTo(() => ({ kind: 'enact', action, certificate: new Uint8Array(4000) }))).to.be.within(10, 40);
+    expect(repliesTo(() => ({ kind: 'members', change }))).to.be.within(10, 40);
   });
 });
