@@ -20,6 +20,8 @@ export const prices = {
   item: 10,
   /** An agent that was heard: to note it and tell the others. */
   agent: 1,
+  /** Each task that an agent holds, to find the cancelled ones for its heartbeat. */
+  heldTask: 0.03,
   /** A command that can have no effect, but is written to all disks. */
   idleCommand: 5000,
   signature: 62,

@@ -150,6 +150,8 @@ export class Leader {
 
   /** The price of the answer, beyond that of any question. */
   #priceOf(question: Question): number {
+    const { registry } = this.#context.applier.state;
+    if (question.kind === 'beat') return Math.floor(prices.heldTask * (registry.get(question.agent)?.load ?? 0));
     if (question.kind === 'enact') return priceOfCertificate(question.certificate.length);
     return question.kind === 'members' ? priceOfCertificate(question.change.context.length) : 0;
   }

@@ -1,7 +1,9 @@
 import { expect } from 'chai';
+import { agentId } from '../../../src/core/ids.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
 import type { Question } from '../../../src/wire/questions.ts';
+import { registration } from '../../state/support.ts';
 import { learner, Pair, voter } from '../snapshots/pair.ts';
 
 /** Number of replies to one frame with 1,000 copies of a question. */
@@ -41,5 +43,18 @@ describe('replica: questions that cost a leader much', () => {
 
     expect(repliesTo(() => ({ kind: 'enact', action, certificate: new Uint8Array(4000) }))).to.be.within(10, 40);
     expect(repliesTo(() => ({ kind: 'members', change }))).to.be.within(10, 40);
+  });
+
+  it('answers few heartbeats of an agent that holds 10,000 tasks', () => {
+    const replies = repliesTo((leader, pair) => {
+      const agent = agentId('a1');
+      leader.requests.submit(registration(), undefined, 5000, () => {});
+      pair.pass(20);
+      const known = leader.state.registry.get(agent);
+      Object.assign(known ?? {}, { load: 10_000 });
+      return { kind: 'beat', agent, generation: known?.generation ?? 0, report: {} };
+    });
+
+    expect(replies).to.be.within(200, 500);
   });
 });
