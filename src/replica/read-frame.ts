@@ -1,5 +1,5 @@
 import type { NodeId } from '../core/ids.ts';
-import { prices } from '../intake/budgets.ts';
+import { priceOfCertificate, prices } from '../intake/budgets.ts';
 import { decodeFrame, type Frame } from '../wire/frames.ts';
 import type { Context } from './context.ts';
 
@@ -30,7 +30,11 @@ function isForClient(frame: Frame): boolean {
  * they are noted. Heads of logs have long names and signatures to decode, and an honest node sends ten a second.
  */
 function priceOfItems(frame: Frame): number {
-  if (frame.kind === 'raft') return prices.item * Math.max(0, frame.messages.length - 1);
+  if (frame.kind === 'raft') return prices.item * Math.max(0, frame.messages.length - 1) + priceOfEpochs(frame);
   if (frame.kind === 'heads') return prices.signature * frame.heads.length;
   return frame.kind === 'ask' ? prices.item * frame.questions.length : 0;
 }
+
+/** One certificate is paid at most: the check ends at the first false one, and a liar can't make true ones. */
+const priceOfEpochs = ({ election }: Extract<Frame, { readonly kind: 'raft' }>): number =>
+  priceOfCertificate(election?.epochs.reduce((most, { certificate = '' }) => Math.max(most, certificate.length), 0) ?? 0);

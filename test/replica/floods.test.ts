@@ -13,6 +13,12 @@ const beat = { kind: 'taskBeat', task: taskId('none'), fence: 1, progress: undef
 
 const floods: Readonly<Record<string, Frame>> = {
   'answers of elections': { kind: 'raft', unixMs: 0, messages: times(2000, () => vote) },
+  'certificates of epochs': {
+    kind: 'raft',
+    unixMs: 0,
+    messages: [],
+    election: { term: 9, leader: liar, votes: [], epochs: [{ configuration: '', certificate: 'x'.repeat(20_000) }] },
+  },
   questions: { kind: 'ask', questions: times(2000, (id) => ({ id, question: beat })) },
   'unknown agents': { kind: 'alive', node: liar, agents: times(2000, (i) => ({ agent: agentId(`none-${i}`), generation: 1 })) },
 };
