@@ -219,6 +219,8 @@ export class Pipeline {
     const { sessions, version } = applier.state;
     const { session, command: sent, by } = command;
     if (isTooEarly(sent, bytes, version)) return false;
+    // Honest nodes refuse these themselves, and the first half of the reserve is for those on their way.
+    if (this.#context.room.ofCluster === 2 && this.#context.refusalOf?.(sent) !== undefined) return false;
     const isOpening = sent.op === 'OpenSession' && !sessions.knows(sent.nonce, by);
     if (isOpening && !this.#openings.serve(from, 1, () => {})) return false;
     // Its only effect is the answer that the session has expired. A new leader may have yet to apply its opening.

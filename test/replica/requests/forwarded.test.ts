@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { failure } from '../../../src/core/errors.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import { Pipeline } from '../../../src/replica/requests/pipeline.ts';
 import { ClusterState } from '../../../src/state/state.ts';
@@ -27,5 +28,17 @@ describe('replica: forwarded commands', () => {
     };
 
     expect([isTakenAt(4, null), isTakenAt(4, null, null), isTakenAt(5, null, null)]).to.deep.equal([true, false, true]);
+  });
+
+  it('nor one that adds data, once half of the reserve of disk or memory is used', () => {
+    const command = { op: 'PutKey', key: 'k', value: '', ifVersion: undefined } as const;
+    const bytes = encodeSessionCommand({ session: 1, seq: 1, acked: 0, idempotencyKey: undefined, command });
+    const isTakenAt = (ofCluster: number): boolean => {
+      const context = contextOf({ room: { ofCluster }, refusalOf: () => failure('overloaded', 'no room') });
+      Object.defineProperty(context.raft, 'role', { value: 'leader' });
+      return new Pipeline(context).takeForwarded(nodeId('n2'), bytes);
+    };
+
+    expect([1, 2].map(isTakenAt)).to.deep.equal([true, false]);
   });
 });
