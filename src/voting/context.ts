@@ -26,8 +26,8 @@ export interface VotesOptions {
   /** True if autopilot's rules permit the exchange, by this node's own observations. */
   readonly approvesExchange?: ((exchange: Exchange) => boolean) | undefined;
   readonly learners: () => readonly NodeId[];
-  /** True if a voter lost its disk in this epoch, and it isn't too soon after its loss before. */
-  readonly isRenewalDue: () => boolean;
+  /** The voters that lost their disks in this epoch; none while it is too soon after their losses before. */
+  readonly awaitingRenewal: () => readonly NodeId[];
   /** True if the node lost its disk since the last start. It may have voted without remembering it. */
   readonly hasLostStore: boolean;
 }

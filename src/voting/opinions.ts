@@ -6,6 +6,7 @@ import { type Proposal, type ProposalId, proposalLimits } from '../byzantine/pro
 import { byzantineQuorum } from '../byzantine/quorum.ts';
 import { maxPolicyKinds } from '../byzantine/channel/records.ts';
 import { type Answer, type Failure, failure } from '../core/errors.ts';
+import type { NodeId } from '../core/ids.ts';
 import type { Certificates } from './certificates.ts';
 import type { VoteContext } from './context.ts';
 import type { Instance } from './instance.ts';
@@ -221,8 +222,22 @@ export class Opinions {
    * client could use up the epochs. An open eviction goes first, because the next epoch would make its vote void.
    */
   #wantsRenewal(): boolean {
-    const { open, isRenewalDue } = this.#parts;
-    return isRenewalDue() && ![...open].some((instance) => this.#isLiveEviction(instance));
+    const lost = this.#parts.awaitingRenewal();
+    return (
+      lost.length > 0 && ![...this.#parts.open].some((instance) => this.#isLiveEviction(instance) || this.#bindsTooMany(instance, lost))
+    );
+  }
+
+  /**
+   * True if so many have approved another change that a renewal can't pass. A ballot for it would only keep this node
+   * from approving that change, which begins an epoch too. Liars gain nothing by this: they could as well be silent.
+   */
+  #bindsTooMany({ proposal: { proposal }, ballots }: Instance, lost: readonly NodeId[]): boolean {
+    if (!isSuccession(proposal.kind) || changeKey(proposal) === this.#renewal) return false;
+    const { members } = this.#parts.trust.configuration;
+    const approve = proposal.options.indexOf(approval);
+    const free = members.filter(({ nodeId }, member) => !lost.includes(nodeId) && ballots[member]?.choices[0] !== approve);
+    return free.length < byzantineQuorum(members.length);
   }
 
   /** True for a valid eviction whose time isn't up. A vote that only some members have taken may stay open for good. */

@@ -103,8 +103,8 @@ export class VoteEpochs {
     });
     if (configuration.members.some(({ nodeId }) => nodeId === self)) {
       const hasLostStore = this.#ports.isRejoining();
-      const isRenewalDue = () => this.#isRenewalDue(configuration.epoch);
-      const options = { self, configuration, from, configurationOf, autoApprove, mayBecomeVoter, learners, isRenewalDue, hasLostStore };
+      const awaitingRenewal = () => this.#awaitingRenewal(configuration.epoch);
+      const options = { self, configuration, from, configurationOf, autoApprove, mayBecomeVoter, learners, awaitingRenewal, hasLostStore };
       this.#votes = new Voting({ ...options, approvesExchange }, votes, held);
       return;
     }
@@ -120,10 +120,11 @@ export class VoteEpochs {
     });
   }
 
-  #isRenewalDue(epoch: number): boolean {
+  #awaitingRenewal(epoch: number): readonly NodeId[] {
+    const lost = this.#ports.lostIn(epoch);
     const nowMs = this.#ports.votes.clock.monotonicMs();
-    if (this.#dueEpoch !== epoch && this.#ports.lostIn(epoch).some((voter) => this.#losses.allows(voter, nowMs, 0))) this.#dueEpoch = epoch;
-    return this.#dueEpoch === epoch;
+    if (this.#dueEpoch !== epoch && lost.some((voter) => this.#losses.allows(voter, nowMs, 0))) this.#dueEpoch = epoch;
+    return this.#dueEpoch === epoch ? lost : [];
   }
 
   /** Notes that the others have taken this node in again after it lost its disk, if they have. */

@@ -463,6 +463,23 @@ describe('A renewal of the epoch', () => {
     expect(seconds).to.deep.equal([0, 10, 20, 0]);
   });
 
+  for (const [approver, outcomes] of [
+    [0, [undefined, 'approve']],
+    [3, ['approve', undefined]],
+  ] as const)
+    it(`leaves a way to the next epoch if ${approver === 3 ? 'the lost' : 'another'} voter has approved another change`, () => {
+      const network = new VoteNetwork(4);
+      const promotion = network.begin(1, asked(adding(5)));
+      network.castAll([approver], promotion, 'approve');
+      network.lost = voters.slice(3);
+
+      const renewed = renewal(network)(3000);
+      for (const member of [1, 2]) network.cast(member, promotion, 'approve');
+      network.pass(100);
+
+      expect([renewed, network.view(1, promotion)?.outcome ?? undefined]).to.deep.equal(outcomes);
+    });
+
   it('waits for an open eviction, which it would make void', () => {
     const network = new VoteNetwork(4);
     const eviction = network.begin(1, asked(changeTo(founding.configuration, voters.slice(0, 3))));
