@@ -29,7 +29,7 @@ export class ClaimWindow {
   #isEarlier = false;
   #isSlow = false;
 
-  /** True if the last answer was long and came late. The calls that begin its tasks must not wait behind the next one. */
+  /** True if the last answer was long and came late. The calls that begin its tasks must not wait behind another. */
   get isSlow(): boolean {
     return this.#isSlow;
   }

@@ -256,7 +256,11 @@ describe('api: a member that repeats its join', () => {
         new Proxy(service, {
           get(_, name: keyof NodeService) {
             // The repeat enters the log before the node's record is forgotten, and is answered after the removal.
-            const submit: NodeService['submit'] = (...given) => service.submit(...given).finally(afterSubmit);
+            const submit: NodeService['submit'] = async (...given) => {
+              const result = await service.submit(...given);
+              await afterSubmit();
+              return result;
+            };
             const value: unknown = name === 'submit' ? submit : service[name];
             return typeof value === 'function' ? value.bind(service) : value;
           },

@@ -30,6 +30,8 @@ interface Open {
   /** Pause before the next retry; it doubles each time. */
   pauseMs: number;
   wasAsked: boolean;
+  /** The node to which it was last sent. */
+  sentTo: NodeId | undefined;
 }
 
 /**
@@ -92,7 +94,7 @@ export class Questions {
       return;
     }
     const deadlineMs = clock.monotonicMs() + timeoutMs;
-    const again = { resendMs: Infinity, pauseMs: electionTimeoutMs, wasAsked: false };
+    const again = { resendMs: Infinity, pauseMs: electionTimeoutMs, wasAsked: false, sentTo: undefined };
     const open: Open = { id: this.#nextId++, token, from, bytes, question, deadlineMs, done, ...again };
     this.#open.set(open.id, open);
     this.#unsent.add(open);
@@ -129,8 +131,9 @@ export class Questions {
   /** Sends the leader the questions that are new or have to be repeated, as many as it has time for. */
   flush(leader: NodeId, nowMs: number): void {
     const hasTime = ({ bytes }: Open): boolean => this.#asked.serve(leader, prices.item + bytes.length / 256, () => {});
-    for (const questions of inFrames(this.takeUnsent(nowMs, hasTime), ({ bytes }) => bytes.length))
-      this.#context.outbox.frame(leader, { kind: 'ask', questions });
+    const taken = this.takeUnsent(nowMs, hasTime);
+    for (const open of taken) open.sentTo = leader;
+    for (const questions of inFrames(taken, ({ bytes }) => bytes.length)) this.#context.outbox.frame(leader, { kind: 'ask', questions });
   }
 
   takeUnsent(nowMs: number, hasTime?: (open: Open) => boolean): readonly Open[] {
@@ -157,7 +160,8 @@ export class Questions {
 
   onReply(from: NodeId, id: number, reply: Reply): void {
     const open = this.#open.get(id);
-    if (open === undefined) return;
+    // Any member can guess the id, and could confirm a lease that the leader has ended.
+    if (open === undefined || (from !== open.sentTo && from !== this.#context.id)) return;
     // A former leader's refusal proves nothing: its successor is asked too, and may make the change.
     if (reply.kind === 'failure' && isChanging(open.question) && from !== this.#context.leader.id) return;
     this.#end(open, reply);

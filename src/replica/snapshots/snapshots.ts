@@ -1,5 +1,6 @@
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { failure } from '../../core/errors.ts';
+import { Pauses } from '../../core/pauses.ts';
 import { prices } from '../../intake/budgets.ts';
 import type { Entry, SnapshotMeta } from '../../raft/messages.ts';
 import type { EntryRead, SnapshotSend } from '../../raft/ready.ts';
@@ -105,6 +106,8 @@ export class SnapshotKeeper {
   #readMs = -Infinity;
   /** Nodes for which a chunk is being read. */
   readonly #givingTo = new Set<NodeId>();
+  /** A member causes new snapshots ever more rarely. An honest one needs one for each repair. */
+  readonly #asked = new Pauses(1000, 600_000);
   /** Identifies the installation in progress. */
   #installing: object | undefined;
   /** Requests for a fresh snapshot, oldest first. */
@@ -216,15 +219,16 @@ export class SnapshotKeeper {
    * further questions of a node while it reads a chunk for it, because an answer is much larger than a question.
    */
   give(to: NodeId, { index, chunk }: { readonly index: LogIndex; readonly chunk: number }, respond: (reply: Reply) => void): void {
-    const { budgets, chunkBytes } = this.#context;
-    if (this.#givingTo.has(to) || !budgets.afford((prices.answeredKibibyte * chunkBytes) / 1024)) return;
+    const { budgets, chunkBytes, clock } = this.#context;
+    if (this.#givingTo.has(to) || !budgets.afford((prices.answeredKibibyte * chunkBytes) / 1024)) return undefined;
     this.#givingTo.add(to);
     const answer = (reply: Reply): void => {
       this.#givingTo.delete(to);
       respond(reply);
     };
     const none: Reply = { kind: 'failure', failure: failure('unavailable', 'this snapshot is not available now; try again later') };
-    this.fresh(index, (meta) => {
+    if (index > (this.#newest?.index ?? 0) && !this.#asked.allows(to, clock.monotonicMs(), 0)) return answer(none);
+    return this.fresh(index, (meta) => {
       if (meta === undefined) return answer(none);
       return this.#readChunk(meta.index, chunk, (data, chunks) =>
         answer(data === undefined || chunks === undefined ? none : { kind: 'state', index: meta.index, chunk, chunks, data }),

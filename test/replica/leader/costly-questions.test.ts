@@ -23,6 +23,21 @@ function repliesTo(prepare: (leader: Replica, pair: Pair) => Question): number {
 }
 
 describe('replica: questions that cost a leader much', () => {
+  it('takes ever fewer snapshots for a member that always wants the newest state', () => {
+    const pair = new Pair({ snapshotBytes: 1e9 });
+    const leader = pair.start(voter, pair.disk);
+    pair.pass(3000);
+
+    for (let id = 1; id <= 40; id++) {
+      leader.requests.submit({ op: 'PutKey', key: 'k', value: '', ifVersion: undefined }, undefined, 5000, () => {});
+      pair.pass(1500);
+      const question = { kind: 'state', index: leader.appliedIndex, chunk: 0 } as const;
+      leader.onFrame(learner, encodeFrame(7, { kind: 'ask', questions: [{ id, question }] }));
+    }
+
+    expect(leader.counters.snapshotsTaken).to.be.within(2, 7);
+  });
+
   it('takes no snapshots for an index that its log has not reached', () => {
     const pair = new Pair({ snapshotBytes: 1e9 });
     const leader = pair.start(voter, pair.disk);

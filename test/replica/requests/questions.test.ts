@@ -21,6 +21,19 @@ function idsIn(bytes: Uint8Array): readonly number[] {
 }
 
 describe('node: questions to the leader', () => {
+  it('takes a reply only from the node that it has asked', () => {
+    const questions = new Questions(contextOf({ send: () => {} }), 1);
+    const replies: unknown[] = [];
+    const claim = { agent: agentId('a'), generation: 1, slots: 1, types: undefined, waitMs: 0, applied: 0 };
+    questions.ask({ kind: 'claim', ...claim }, (reply) => replies.push(reply));
+    questions.flush(n2, 0);
+
+    questions.onReply(nodeId('n3'), 1, { kind: 'claim', index: 3 });
+    questions.onReply(n2, 1, { kind: 'claim', index: 2 });
+
+    expect(replies).to.deep.equal([{ kind: 'claim', index: 2 }]);
+  });
+
   it('each frame has room for its questions, however many agents claim work of many types', () => {
     const types = Array.from({ length: 64 }, () => '\u6587'.repeat(128));
     const question: Question = {
