@@ -65,7 +65,7 @@ function endsOwnPermit({ applier: { state }, placing }: View, from: NodeId, comm
  * sender may have seen the version rise before a new leader has.
  */
 export const isTooEarly = (command: Command, bytes: Uint8Array, version: number): boolean =>
-  notYetKnown(command, version, fieldCountOf(bytes)) !== undefined;
+  (command.op === 'SetStateVersion' && command.version > version) || notYetKnown(command, version, fieldCountOf(bytes)) !== undefined;
 
 export function refusalOfSender(view: View, from: NodeId, question: Question): Failure | undefined {
   return !administers(from, question) || mayAdminister(view, from) ? undefined : noVoter;

@@ -41,4 +41,13 @@ describe('replica: forwarded commands', () => {
 
     expect([1, 2].map(isTakenAt)).to.deep.equal([true, false]);
   });
+
+  it('nor a later state version, which the old release cannot even read', () => {
+    const context = contextOf({ applier: { state: new ClusterState({}, 4), index: 0 } });
+    Object.defineProperty(context.raft, 'role', { value: 'leader' });
+    const command = { op: 'SetStateVersion', version: 5 } as const;
+    const bytes = encodeSessionCommand({ session: 1, seq: 1, acked: 0, idempotencyKey: undefined, command });
+
+    expect(new Pipeline(context).takeForwarded(nodeId('n2'), bytes)).to.equal(false);
+  });
 });
