@@ -7,7 +7,7 @@ import type { CommandResult } from '../../state/results.ts';
 import { Flaw } from '../../state/field.ts';
 import { openingOf } from '../../state/sessions.ts';
 import { Durations } from '../../tasks/figures.ts';
-import { commandChecksum, decodeSessionCommand, encodeEntry, encodeSessionCommand, refusalOfEncoded } from '../../wire/commands.ts';
+import { commandChecksum, encodeEntry, encodeSessionCommand, refusalOfEncoded } from '../../wire/commands.ts';
 import { maxEntryBytes } from '../../wire/limits.ts';
 import { maxRelayedBytes } from '../../wire/partition.ts';
 import type { Context } from '../context.ts';
@@ -17,6 +17,7 @@ import { TransientMap } from '../../core/transient-map.ts';
 import { FairQueue } from '../../intake/fair-queue.ts';
 import { Room } from '../../intake/room.ts';
 import { batchOf } from './batch.ts';
+import { decodePaid } from './decoding.ts';
 import type { Draft, OnAnswer, Pending, Queued, Sender } from './waiting-commands.ts';
 import { slowestMs, Window } from './window.ts';
 
@@ -67,6 +68,8 @@ export class Pipeline {
   /** Commands of all nodes that wait at this leader, and its own decisions. One node may use half of it. */
   readonly #queue: FairQueue<NodeId, Queued>;
   readonly #openings: Budgets<NodeId>;
+  /** Apart from the budgets for frames: the clients of an honest node must not cost it its acknowledgements. */
+  readonly #decoding: Budgets<NodeId>;
   #isRefused = false;
   /** The batch that Raft has refused. It comes before the queue. */
   #refused: readonly Queued[] = [];
@@ -90,6 +93,7 @@ export class Pipeline {
     this.#clients = new FairQueue(maxPending, maxPendingBytes);
     this.#queue = new FairQueue(4 * maxPending, 2 * maxPendingBytes);
     this.#openings = new Budgets(context.clock, maxOpened);
+    this.#decoding = new Budgets(context.clock);
     this.#window = new Window(context.clock, context.electionTimeoutMs);
   }
 
@@ -211,7 +215,8 @@ export class Pipeline {
     const { raft, applier, budgets, leader } = this.#context;
     if (raft.role !== 'leader') return true;
     if (budgets.isOverdrawn || !this.#queue.fits(from, bytes.length)) return false;
-    const command = decodeSessionCommand(bytes, 0, bytes.length, true);
+    const command = decodePaid(this.#decoding, from, bytes);
+    if (command === undefined) return false;
     if (command instanceof Flaw || !mayForward(this.#context, from, command)) {
       budgets.blame();
       return false;

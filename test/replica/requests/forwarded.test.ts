@@ -50,4 +50,18 @@ describe('replica: forwarded commands', () => {
 
     expect(new Pipeline(context).takeForwarded(nodeId('n2'), bytes)).to.equal(false);
   });
+
+  it('few that are slow to decode, and all that have long texts', () => {
+    const takenOf = (...fields: readonly unknown[]): number => {
+      const context = contextOf({ applier: { state: new ClusterState({}, 5), index: 0 } });
+      Object.defineProperty(context.raft, 'role', { value: 'leader' });
+      const [pipeline, bytes] = [new Pipeline(context), pack([1, 1, 0, ...fields])];
+      return Array.from({ length: 50 }).filter(() => pipeline.takeForwarded(nodeId('n2'), bytes)).length;
+    };
+    const rules = `[{"id":[${'[],'.repeat(20_000)}0],"id":"a","when":{},"to":"default"}]`;
+
+    expect(takenOf([null, 'token', Array.from({ length: 60_000 }, () => [])], 2, 'k', '', null)).to.be.within(10, 20);
+    expect(takenOf(null, 44, rules, null)).to.be.within(10, 20);
+    expect(takenOf(null, 2, 'k', '\u6587'.repeat(60_000), null)).to.equal(50);
+  });
 });
