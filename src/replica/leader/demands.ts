@@ -18,12 +18,16 @@ export interface OpenSlots extends DemandEntry {
 const claimGraceMs = 1000;
 /** Limit of the types that are remembered beyond their claims. Those of 100,000 agents could fill the heap. */
 const maxTypesText = 2 ** 24;
+/** The same for the open claims of one node. Its further ones get no tasks. */
+const maxOpenText = 2 ** 26;
 
-function textOf(types: Iterable<string> = []): number {
+function textOf(types: Iterable<string | undefined> = []): number {
   let text = 0;
-  for (const type of types) text += 32 + type.length;
+  for (const type of types) text += 32 + (type?.length ?? 0);
   return text;
 }
+
+const textOfOpen = ({ types, byType }: DemandEntry): number => textOf(types) + textOf(byType?.keys());
 
 /** The open claims of all agents, as their nodes report them to the leader. */
 export class Demands {
@@ -32,6 +36,7 @@ export class Demands {
   /** Types that each agent last asked for; undefined means all. A busy agent has no open claim. */
   readonly #types = new AgingMap<AgentId, ReadonlySet<string> | undefined>();
   #typesText = 0;
+  readonly #openText = new Map<NodeId, number>();
   /**
    * Id of the question with which each node last reported the agent's claims. Frames may be repeated or overtaken, and
    * an older report must not replace a newer one: the agent would wait for nothing until its claim ends.
@@ -54,13 +59,14 @@ export class Demands {
   }
 
   clear(): void {
-    for (const map of [this.#open, this.#types, this.#reports, this.#assignedAt, this.#unserved]) map.clear();
+    for (const map of [this.#open, this.#openText, this.#types, this.#reports, this.#assignedAt, this.#unserved]) map.clear();
     this.#typesText = 0;
   }
 
   /** The agent has a new registration, or none. Nodes report its claims again. */
   forget(agent: AgentId): void {
-    for (const map of [this.#open, this.#reports, this.#assignedAt, this.#unserved]) map.delete(agent);
+    for (const node of this.#open.get(agent)?.keys() ?? []) this.#forgetOpen(agent, node);
+    for (const map of [this.#reports, this.#assignedAt, this.#unserved]) map.delete(agent);
     this.#forgetTypes(agent);
   }
 
@@ -138,6 +144,10 @@ export class Demands {
       applied,
       expiresMs: nowMs + waitMs + claimGraceMs,
     };
+    const before = this.#open.get(agent)?.get(from);
+    const text = (this.#openText.get(from) ?? 0) + textOfOpen(open) - (before === undefined ? 0 : textOfOpen(before));
+    if (text > maxOpenText) return undefined;
+    this.#openText.set(from, text);
     const others = [...(this.#open.get(agent) ?? [])].filter(([node]) => node !== from);
     // The newest claims first, because the connection of earlier ones may be broken without a sign.
     this.#open.set(agent, new Map([...others, [from, open] as const].toSorted(([, a], [, b]) => b.expiresMs - a.expiresMs)));
@@ -147,6 +157,8 @@ export class Demands {
 
   #forgetOpen(agent: AgentId, node: NodeId): void {
     const byNode = this.#open.get(agent);
+    const open = byNode?.get(node);
+    if (open !== undefined) this.#openText.set(node, (this.#openText.get(node) ?? 0) - textOfOpen(open));
     if (byNode?.delete(node) === true && byNode.size === 0) this.#open.delete(agent);
   }
 

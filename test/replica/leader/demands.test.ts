@@ -12,4 +12,17 @@ describe('leader: the types that agents have asked for', () => {
     }
     expect(['w0', 'w1000', 'w1999'].map((id) => demands.at(0).get(agentId(id))?.types?.size)).to.deep.equal([undefined, 64, 64]);
   });
+
+  it('fill only the room of the node that reports them', () => {
+    const demands = new Demands({ isReachable: () => true });
+    const types = Array.from({ length: 64 }, (_, i) => String(i).padEnd(128, 'x'));
+    const claim = { kind: 'claim', generation: 1, slots: 1, types, waitMs: 1, applied: 0 } as const;
+    const opens = (node: string, agent: string): boolean =>
+      demands.setOpen(nodeId(node), { ...claim, agent: agentId(agent) }, 0) !== undefined;
+    for (let i = 0; i < 7000; i++) opens('n1', `w${i}`);
+
+    expect([opens('n1', 'a'), opens('n1', 'w0'), opens('n2', 'a')]).to.deep.equal([false, true, true]);
+    demands.forget(agentId('w0'));
+    expect(opens('n1', 'a')).to.equal(true);
+  });
 });
