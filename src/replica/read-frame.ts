@@ -35,6 +35,12 @@ function priceOfItems(frame: Frame): number {
   return frame.kind === 'ask' ? prices.item * frame.questions.length : 0;
 }
 
-/** One certificate is paid at most: the check ends at the first false one, and a liar can't make true ones. */
+/**
+ * One epoch is paid at most: the check ends at the first false one, and a liar can't make true ones. To find the key of
+ * a member takes as long as to check a signature.
+ */
 const priceOfEpochs = ({ election }: Extract<Frame, { readonly kind: 'raft' }>): number =>
-  priceOfCertificate(election?.epochs.reduce((most, { certificate = '' }) => Math.max(most, certificate.length), 0) ?? 0);
+  priceOfCertificate(
+    election?.epochs.reduce((most, { configuration, certificate = '' }) => Math.max(most, configuration.length + certificate.length), 0) ??
+      0,
+  );

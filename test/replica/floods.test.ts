@@ -19,6 +19,12 @@ const floods: Readonly<Record<string, Frame>> = {
     messages: [],
     election: { term: 9, leader: liar, votes: [], epochs: [{ configuration: '', certificate: 'x'.repeat(20_000) }] },
   },
+  'members of epochs': {
+    kind: 'raft',
+    unixMs: 0,
+    messages: [],
+    election: { term: 9, leader: liar, votes: [], epochs: [{ configuration: 'x'.repeat(15_000), certificate: undefined }] },
+  },
   questions: { kind: 'ask', questions: times(2000, (id) => ({ id, question: beat })) },
   'unknown agents': { kind: 'alive', node: liar, agents: times(2000, (i) => ({ agent: agentId(`none-${i}`), generation: 1 })) },
 };

@@ -153,7 +153,9 @@ export class Leader {
     const { registry } = this.#context.applier.state;
     if (question.kind === 'beat') return Math.floor(prices.heldTask * (registry.get(question.agent)?.load ?? 0));
     if (question.kind === 'enact') return priceOfCertificate(question.certificate.length);
-    return question.kind === 'members' ? priceOfCertificate(question.change.context.length) : 0;
+    if (question.kind !== 'members') return 0;
+    // The key of each new voter is taken from its id.
+    return priceOfCertificate(question.change.context.length) + prices.signature * question.change.changes.length;
   }
 
   #answerEarly(nowMs: number): void {

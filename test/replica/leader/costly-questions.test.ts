@@ -72,4 +72,10 @@ describe('replica: questions that cost a leader much', () => {
 
     expect(replies).to.be.within(200, 500);
   });
+
+  it('judges few changes that name many voters', () => {
+    const changes = Array.from({ length: 100 }, () => ({ type: 'add-voter', node: learner }) as const);
+
+    expect(repliesTo(() => ({ kind: 'members', change: { transition: 'auto', changes, context: '' } }))).to.be.within(5, 40);
+  });
 });
