@@ -67,6 +67,8 @@ export class Pipeline {
   readonly #clients: FairQueue<Sender, Pending>;
   /** Commands of all nodes that wait at this leader, and its own decisions. One node may use half of it. */
   readonly #queue: FairQueue<NodeId, Queued>;
+  /** The leader's own commands in that queue, as JSON. */
+  readonly #added = new Set<string>();
   readonly #openings: Budgets<NodeId>;
   /** Apart from the budgets for frames: the clients of an honest node must not cost it its acknowledgements. */
   readonly #decoding: Budgets<NodeId>;
@@ -201,6 +203,10 @@ export class Pipeline {
 
   /** Adds a command without a session to the next batch. Losing or repeating it must do no harm. */
   add(command: Command): void {
+    // A member can ask for the same one thousands of times, and this node's clients would wait behind them.
+    const text = JSON.stringify(command);
+    if (this.#added.has(text)) return;
+    this.#added.add(text);
     const sent = unnumbered(command);
     this.#queue.add({ from: this.#context.id, sent, bytes: encodeSessionCommand(sent) });
   }
@@ -321,6 +327,7 @@ export class Pipeline {
         break;
       }
       for (const { pending } of batch) if (pending !== undefined) pending.sentMs ??= nowMs;
+      for (const { session, command } of commands) if (session === 0) this.#added.delete(JSON.stringify(command));
       this.#proposedIndex = answer.index;
       applier.expect(data, commands);
       proposed.push({ index: answer.index, ts, commands: commands.map(({ command }) => command) });
@@ -331,6 +338,7 @@ export class Pipeline {
   /** Another leader gets the commands from their nodes again, and takes no decisions of this one. */
   #forget(): void {
     this.#proposedIndex = 0;
+    this.#added.clear();
     this.#refused = [];
     while (this.#queue.take() !== undefined) continue;
   }

@@ -78,4 +78,18 @@ describe('replica: questions that cost a leader much', () => {
 
     expect(repliesTo(() => ({ kind: 'members', change: { transition: 'auto', changes, context: '' } }))).to.be.within(5, 40);
   });
+
+  it('writes one command for many heartbeats of an agent that drains', () => {
+    let written = (): number => 0;
+    repliesTo((leader, pair) => {
+      const agent = agentId('a1');
+      leader.requests.submit(registration(), undefined, 5000, () => {});
+      pair.pass(20);
+      const before = leader.appliedIndex;
+      written = () => leader.appliedIndex - before;
+      return { kind: 'beat', agent, generation: leader.state.registry.get(agent)?.generation ?? 0, report: { status: 'draining' } };
+    });
+
+    expect(written()).to.equal(1);
+  });
 });
