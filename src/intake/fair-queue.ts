@@ -59,14 +59,17 @@ export class FairQueue<Sender, Item extends Waiting<Sender>> {
     this.#room.free(from, bytes.length);
   }
 
-  /** Removes the next item and returns it, or undefined if there is none or the caller doesn't want it. */
-  take(isWanted: (item: Item) => boolean = () => true): Item | undefined {
+  /**
+   * Removes the next item and returns it, or undefined if there is none or the caller doesn't want it. Its sender then
+   * owes the bytes that `weigh` returns.
+   */
+  take(isWanted: (item: Item) => boolean = () => true, weigh?: (item: Item) => number): Item | undefined {
     for (const [from, line] of this.#lines) {
       const item = defined(line.items.oldest, 'each line has an item');
       const price = bytesPerItem + item.bytes.length;
       if (line.credit >= price) {
         if (!isWanted(item)) return undefined;
-        line.credit -= price;
+        line.credit -= price + (weigh?.(item) ?? 0);
         this.delete(item);
         return item;
       }

@@ -27,7 +27,8 @@ const patternSteps = (path: string): number => 1000 + 50 * path.length;
 export const stepsOf = (state: StepTables, command: Command): number =>
   command.op === 'PutKey' ? 0 : Math.max(usualSteps, knownStepsOf(state, command));
 
-function knownStepsOf({ rules, registry, tasks }: StepTables, command: Command): number {
+/** The same for commands that are known to be slow, and 0 for others. */
+export function knownStepsOf({ rules, registry, tasks }: StepTables, command: Command): number {
   if (command.op === 'SubmitTask') return rules.stepsForOne(command);
   if (command.op === 'SendMessage') return command.kind === 'swarm' ? swarmMessageSteps : 0;
   if (command.op === 'ReceiveTasks' || command.op === 'RequeueTasks') return taskSteps * command.tasks.length;
@@ -36,8 +37,7 @@ function knownStepsOf({ rules, registry, tasks }: StepTables, command: Command):
     return agent === undefined ? 0 : taskSteps * movesOfLoss({ tasks }, agent);
   }
   if (command.op === 'ReservePaths') return command.paths.reduce((steps, path) => steps + patternSteps(path), 0);
-  // Compiling regular expressions may take as long.
-  if (command.op === 'PutRoutes')
-    return command.rules.some(({ when }) => Object.values(when).some((condition) => typeof condition !== 'string')) ? maxRuleSteps : 0;
+  // Compiling regular expressions may take as long, and the steps of the next tasks depend on the new rules.
+  if (command.op === 'PutRoutes') return maxRuleSteps;
   return command.op === 'SubmitTasks' ? command.tasks.reduce((steps, task) => steps + rules.stepsForOne(task) + needsSteps, 0) : 0;
 }

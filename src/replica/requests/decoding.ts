@@ -1,24 +1,48 @@
+import type { Clock } from '../../core/clock.ts';
 import type { NodeId } from '../../core/ids.ts';
 import { isObject } from '../../core/object-of.ts';
-import { type Budgets, prices } from '../../intake/budgets.ts';
+import { Budgets, prices } from '../../intake/budgets.ts';
 import type { SessionCommand } from '../../state/commands.ts';
 import { Flaw } from '../../state/field.ts';
 import { decodeSessionCommand } from '../../wire/commands.ts';
+import type { Queued } from './waiting-commands.ts';
 
 /** The numbers and lengths of a usual command. */
 const freeBytes = 64;
 
 /**
- * Decodes a forwarded command, unless its sender has nothing left. Texts are free. Each other byte may be a value of
- * msgpack or JSON, and a frame of those takes seconds.
+ * The time that a leader has to decode each node's forwarded commands. Texts are free. Each other byte may be a value
+ * of msgpack or JSON, and a frame of those takes seconds. It is apart from the budgets for frames: the clients of an
+ * honest node must not cost it its acknowledgements.
  */
-export function decodePaid(budgets: Budgets<NodeId>, from: NodeId, bytes: Uint8Array): SessionCommand | Flaw | undefined {
-  if (!budgets.admits(from)) return undefined;
-  const command = decodeSessionCommand(bytes, 0, bytes.length, true);
-  const values = bytes.length - freeBytes - (command instanceof Flaw ? 0 : textBytesOf(command));
-  if (values > 0) budgets.serve(from, prices.value * values, () => {});
-  return command;
+export class Decoding {
+  readonly #taken: Budgets<NodeId>;
+  readonly #sent: Budgets<NodeId>;
+
+  constructor(clock: Clock) {
+    this.#taken = new Budgets(clock);
+    this.#sent = new Budgets(clock);
+  }
+
+  /** Undefined if the sender has nothing left. */
+  decode(from: NodeId, bytes: Uint8Array): SessionCommand | Flaw | undefined {
+    if (!this.#taken.admits(from)) return undefined;
+    const command = decodeSessionCommand(bytes, 0, bytes.length, true);
+    this.#taken.serve(from, priceOfValues(bytes, command instanceof Flaw ? undefined : command), () => {});
+    return command;
+  }
+
+  /**
+   * Pays for a command to the leader; false if it has to wait. A follower stays below its budget. Otherwise one client
+   * could make the leader drop the commands of all others.
+   */
+  pay(leader: NodeId, { bytes, sent }: Pick<Queued, 'bytes' | 'sent'>): boolean {
+    return this.#sent.admits(leader) && this.#sent.serve(leader, 1.25 * priceOfValues(bytes, sent), () => {});
+  }
 }
+
+const priceOfValues = ({ length }: Uint8Array, command: SessionCommand | undefined): number =>
+  prices.value * Math.max(0, length - freeBytes - textBytesOf(command));
 
 function textBytesOf(value: unknown): number {
   // A byte that isn't UTF-8 would count as three.

@@ -17,7 +17,8 @@ import { TransientMap } from '../../core/transient-map.ts';
 import { FairQueue } from '../../intake/fair-queue.ts';
 import { Room } from '../../intake/room.ts';
 import { batchOf } from './batch.ts';
-import { decodePaid } from './decoding.ts';
+import { Decoding } from './decoding.ts';
+import { Unapplied } from './unapplied.ts';
 import type { Draft, OnAnswer, Pending, Queued, Sender } from './waiting-commands.ts';
 import { slowestMs, Window } from './window.ts';
 
@@ -35,11 +36,6 @@ export interface Proposed {
  */
 const defaultPending = 32_768;
 const maxPendingBytes = 128 * 1024 * 1024;
-/**
- * Commands in the log of a leader that it has yet to apply, plus the rest of an entry: some tenths of a second's work.
- * The others wait in the queue, where each node has its share.
- */
-const defaultUnapplied = 4096;
 /**
  * Sessions that each node may open in a second. Beyond 10,000, each new one ends the least recently used, so that one
  * node could end those of all others.
@@ -70,15 +66,13 @@ export class Pipeline {
   /** The leader's own commands in that queue, as JSON. */
   readonly #added = new Set<string>();
   readonly #openings: Budgets<NodeId>;
-  /** Apart from the budgets for frames: the clients of an honest node must not cost it its acknowledgements. */
-  readonly #decoding: Budgets<NodeId>;
+  readonly #decoding: Decoding;
   #isRefused = false;
   /** The batch that Raft has refused. It comes before the queue. */
   #refused: readonly Queued[] = [];
   /** Commands that were passed on and not answered yet. */
   readonly #window: Window;
-  /** Index of the last command that this leader has proposed, or 0. */
-  #proposedIndex: LogIndex = 0;
+  readonly #unapplied: Unapplied;
   /** Moving average of the time from first sending a command until it is applied. */
   #latencyMs = 0;
   /** This node's own session; 0 if none is open. */
@@ -95,7 +89,8 @@ export class Pipeline {
     this.#clients = new FairQueue(maxPending, maxPendingBytes);
     this.#queue = new FairQueue(4 * maxPending, 2 * maxPendingBytes);
     this.#openings = new Budgets(context.clock, maxOpened);
-    this.#decoding = new Budgets(context.clock);
+    this.#decoding = new Decoding(context.clock);
+    this.#unapplied = new Unapplied(context);
     this.#window = new Window(context.clock, context.electionTimeoutMs);
   }
 
@@ -221,7 +216,7 @@ export class Pipeline {
     const { raft, applier, budgets, leader } = this.#context;
     if (raft.role !== 'leader') return true;
     if (budgets.isOverdrawn || !this.#queue.fits(from, bytes.length)) return false;
-    const command = decodePaid(this.#decoding, from, bytes);
+    const command = this.#decoding.decode(from, bytes);
     if (command === undefined) return false;
     if (command instanceof Flaw || !mayForward(this.#context, from, command)) {
       budgets.blame();
@@ -294,7 +289,8 @@ export class Pipeline {
     const nowMs = clock.monotonicMs();
     // A third node may have to relay the frame. A larger command goes alone.
     const taken = batchOf<Pending>(applier.state, leader === id ? maxEntryBytes : maxRelayedBytes / 2, (isWanted) => {
-      const next = this.#window.isFull ? undefined : this.#clients.take(isWanted);
+      const mayGo = leader === id ? isWanted : (item: Pending) => isWanted(item) && this.#decoding.pay(leader, item);
+      const next = this.#window.isFull ? undefined : this.#clients.take(mayGo);
       if (next !== undefined) this.#notePassedOn(next, nowMs);
       return next;
     });
@@ -311,9 +307,9 @@ export class Pipeline {
   #propose(): readonly Proposed[] {
     const { raft, applier, clock } = this.#context;
     const proposed: Proposed[] = [];
-    while (!this.#isRefused && this.#proposedIndex - applier.index < (this.#context.maxUnapplied ?? defaultUnapplied)) {
-      const taken =
-        this.#refused.length > 0 ? this.#refused : batchOf<Queued>(applier.state, maxEntryBytes, (isWanted) => this.#queue.take(isWanted));
+    const take = (isWanted: (item: Queued) => boolean) => this.#queue.take(isWanted, ({ sent }) => this.#unapplied.weigh(sent.command));
+    while (!this.#isRefused && !this.#unapplied.isFull) {
+      const taken = this.#refused.length > 0 ? this.#refused : batchOf(applier.state, maxEntryBytes, take);
       if (taken.length === 0) break;
       this.#refused = [];
       const batch = taken.filter(({ pending }) => pending?.isOpen !== false);
@@ -328,7 +324,7 @@ export class Pipeline {
       }
       for (const { pending } of batch) if (pending !== undefined) pending.sentMs ??= nowMs;
       for (const { session, command } of commands) if (session === 0) this.#added.delete(JSON.stringify(command));
-      this.#proposedIndex = answer.index;
+      this.#unapplied.onProposed(answer.index);
       applier.expect(data, commands);
       proposed.push({ index: answer.index, ts, commands: commands.map(({ command }) => command) });
     }
@@ -337,7 +333,7 @@ export class Pipeline {
 
   /** Another leader gets the commands from their nodes again, and takes no decisions of this one. */
   #forget(): void {
-    this.#proposedIndex = 0;
+    this.#unapplied.clear();
     this.#added.clear();
     this.#refused = [];
     while (this.#queue.take() !== undefined) continue;

@@ -1,9 +1,11 @@
 import { expect } from 'chai';
 import { failure } from '../../../src/core/errors.ts';
-import { nodeId } from '../../../src/core/ids.ts';
+import { nodeId, taskId } from '../../../src/core/ids.ts';
 import { Pipeline } from '../../../src/replica/requests/pipeline.ts';
+import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import { encodeSessionCommand } from '../../../src/wire/commands.ts';
+import { decodeFrame } from '../../../src/wire/frames.ts';
 import { pack } from '../../../src/wire/pack.ts';
 import { contextOf } from '../support.ts';
 
@@ -49,6 +51,54 @@ describe('replica: forwarded commands', () => {
     const bytes = encodeSessionCommand({ session: 1, seq: 1, acked: 0, idempotencyKey: undefined, command });
 
     expect(new Pipeline(context).takeForwarded(nodeId('n2'), bytes)).to.equal(false);
+  });
+
+  const tasks = Array.from({ length: 4000 }, () => ({ task: taskId('t'), fence: 2 ** 40 }));
+  const numbered = (command: Command, seq: number) => ({ session: 1, seq, acked: 0, idempotencyKey: undefined, command });
+
+  for (const [slow, most] of [
+    [{ op: 'ReceiveTasks', tasks }, 6],
+    [{ op: 'PutRoutes', rules: [], ifVersion: undefined }, 1],
+  ] as const)
+    it(`few of ${slow.op} enter the log at once, and the writes of other nodes overtake the rest`, () => {
+      const applier = { state: new ClusterState({}, 5), index: 0, expect: () => {} };
+      const context = contextOf({ applier });
+      let index = 0;
+      Object.defineProperty(context.raft, 'role', { value: 'leader' });
+      context.raft.propose = (_, count = 1) => ({ ok: true, index: (index += count), term: 1 });
+      const pipeline = new Pipeline(context);
+      const forward = (from: string, command: Command, count: number): void => {
+        for (let seq = 1; seq <= count; seq++) pipeline.takeForwarded(nodeId(from), encodeSessionCommand(numbered(command, seq)));
+      };
+      const flush = () => pipeline.flush(context.id).flatMap(({ commands }) => commands.map(({ op }) => op));
+
+      forward('n2', slow, 15);
+      const first = flush();
+      forward('n3', { op: 'PutKey', key: 'k', value: '', ifVersion: undefined }, 200);
+      Object.assign(context.applier, { index });
+
+      expect([first.length, flush().indexOf(slow.op)]).to.deep.equal([most, 200]);
+    });
+
+  it('a follower holds back what its leader would have no time to decode', () => {
+    const frames: Uint8Array[] = [];
+    const follower = new Pipeline(contextOf({ send: (_to, frame) => frames.push(frame) }));
+    const context = contextOf({ applier: { state: new ClusterState({}, 5), index: 0 } });
+    Object.defineProperty(context.raft, 'role', { value: 'leader' });
+    const leader = new Pipeline(context);
+
+    for (let seq = 1; seq <= 40; seq++) {
+      const command = numbered({ op: 'ReceiveTasks', tasks }, seq);
+      follower.submitEncoded(command, encodeSessionCommand(command), 5000, () => {});
+      follower.flush(nodeId('n2'));
+      follower.onApplied(command, { ok: false, index: seq, failure: failure('not_found', 'no task') });
+    }
+
+    const commands = frames
+      .map((bytes) => decodeFrame(7, bytes))
+      .flatMap((frame) => (typeof frame !== 'string' && frame.kind === 'forward' ? frame.commands : []));
+    expect(commands.length).to.be.above(10);
+    expect(commands.filter((bytes) => !leader.takeForwarded(nodeId('n3'), bytes))).to.have.length(0);
   });
 
   it('few that are slow to decode, and all that have long texts', () => {
