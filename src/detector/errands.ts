@@ -9,10 +9,30 @@ interface Errand {
 
 /** Limit of open errands. Beyond it the oldest is dropped, which costs its asker one indirect probe of three. */
 const maxErrands = 1024;
+/**
+ * Probes of one node for one asker in a second. This node pays for them from its budget there, so without a limit a
+ * liar could make the two stop reading each other.
+ */
+const maxPerSecond = 20;
 
 /** Probes that this node makes on behalf of other nodes. */
 export class Errands {
   readonly #open = new Map<number, Errand>();
+  /** The requests of this second, by asker and target. */
+  readonly #counts = new Map<string, number>();
+  #secondBeganMs = -Infinity;
+
+  /** Counts a request. False if there were too many. */
+  admits(asker: NodeId, target: NodeId, nowMs: number): boolean {
+    if (nowMs - this.#secondBeganMs >= 1000) {
+      this.#secondBeganMs = nowMs;
+      this.#counts.clear();
+    }
+    const pair = `${asker} ${target}`;
+    const count = (this.#counts.get(pair) ?? 0) + 1;
+    this.#counts.set(pair, count);
+    return count <= maxPerSecond;
+  }
 
   add(nonce: number, errand: Errand): void {
     const [oldest] = this.#open.keys();

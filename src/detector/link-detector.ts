@@ -109,7 +109,7 @@ export class LinkDetector implements Detector {
         this.#messages.push({ to: from, message: { type: 'Ack', nonce: message.nonce, updates: [] } });
         return;
       case 'ProbeRequest': {
-        if (!this.#watches.has(message.target)) return;
+        if (!this.#watches.has(message.target) || !this.#errands.admits(from, message.target, nowMs)) return;
         const nonce = this.#nextNonce();
         this.#errands.add(nonce, { asker: from, nonce: message.nonce, askedMs: listenedMs });
         this.#messages.push({ to: message.target, message: { type: 'Probe', nonce, updates: [] } });

@@ -120,7 +120,7 @@ export class Swim implements Detector {
         this.#send(from, { type: 'Ack', nonce: message.nonce });
         return;
       case 'ProbeRequest': {
-        if (!this.#list.has(message.target)) return;
+        if (!this.#list.has(message.target) || !this.#errands.admits(from, message.target, nowMs)) return;
         const nonce = this.#nextNonce();
         this.#errands.add(nonce, { asker: from, nonce: message.nonce, askedMs: listenedMs });
         this.#send(message.target, { type: 'Probe', nonce });

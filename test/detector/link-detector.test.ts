@@ -26,6 +26,16 @@ describe('link detector', () => {
     expect(peers.filter((peer) => listener.detector.isHeard(peer, listener.nowMs))).to.deep.equal([n2, n3, n4]);
   });
 
+  it('probes a peer only so often for one asker, because it pays for that at the peer', () => {
+    const { detector } = new Listener(peers);
+    const probesFor = (asker: NodeId, nowMs: number): number | undefined => {
+      for (let nonce = 0; nonce < 2000; nonce++) detector.step(asker, { type: 'ProbeRequest', nonce, target: n2, updates: [] }, nowMs);
+      return detector.takeReady()?.messages.length;
+    };
+
+    expect([probesFor(n1, 0), probesFor(n3, 0), probesFor(n1, 500), probesFor(n1, 1000)]).to.deep.equal([20, 20, undefined, 20]);
+  });
+
   it('gets used to the silences of a slow link, and goes on hearing its peer', () => {
     const listener = new Listener(peers);
     listener.run(10_000);
