@@ -7,6 +7,7 @@ import { multiaddr, type Multiaddr } from '@multiformats/multiaddr';
 import type { Libp2p, Libp2pOptions } from 'libp2p';
 import type { NodeId } from '../core/ids.ts';
 import { linkVersions } from '../core/link-versions.ts';
+import { maxWindowBytes, MuxerGuard } from './muxer-guard.ts';
 
 // Derived from libp2p's return types, so that its package of interfaces isn't needed as a dependency whose version
 // could differ.
@@ -82,7 +83,7 @@ export function libp2pSettings(
         streamOptions: {
           // The window grows to 16 MiB by default, but libp2p aborts a reader whose buffer exceeds
           // `maxReadBufferLength`. So the buffer must be larger than the window, for readers that pause.
-          maxStreamWindowSize: 4 * 1024 * 1024,
+          maxStreamWindowSize: maxWindowBytes,
           maxReadBufferLength: 8 * 1024 * 1024,
         },
       }),
@@ -148,9 +149,22 @@ function quietYamux(init: YamuxMuxerInit): (components: unknown) => MuxerFactory
   return () => {
     const factory = yamux(init)();
     const create = factory.createStreamMuxer.bind(factory);
-    factory.createStreamMuxer = (connection) => create(silencedOnceClosed(connection));
+    factory.createStreamMuxer = (connection) => create(guarded(silencedOnceClosed(connection)));
     return factory;
   };
+}
+
+/** Ends a connection on which the peer abuses yamux itself, or leaves its answers unread. */
+function guarded(connection: Muxed): Muxed {
+  const guard = new MuxerGuard();
+  connection.maxWriteBufferLength = 4 * maxWindowBytes;
+  connection.addEventListener('message', (event) => {
+    const chunks = event.data instanceof Uint8Array ? [event.data] : [...event.data];
+    if (chunks.every((chunk) => guard.admits(chunk, performance.now()))) return;
+    event.stopImmediatePropagation();
+    connection.abort(new Error('the peer exceeded the limits of a connection'));
+  });
+  return connection;
 }
 
 /** The streams learn of the end from the connection's `close` event. */

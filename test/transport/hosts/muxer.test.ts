@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { createLibp2p, type Libp2p } from 'libp2p';
 import { createIdentity, loadIdentity } from '../../../src/transport/identity.ts';
 import { libp2pSettings } from '../../../src/transport/libp2p-settings.ts';
+import { eventually } from '../support.ts';
 
 const protocol = '/test/1';
 
@@ -34,4 +35,22 @@ describe('transport: yamux', () => {
 
     expect(await asked).to.not.equal('opened');
   });
+
+  const abuses = {
+    'announces a frame of 4 GiB': '0000000000000001ffffffff',
+    'floods it with pings': '000200010000000000000001'.repeat(100),
+    'opens and resets stream after stream': '000100090000006500000000'.repeat(100),
+  };
+  for (const [abuse, hex] of Object.entries(abuses))
+    it(`ends the connection of a peer that ${abuse}`, async () => {
+      const [here, there] = [await start(), await start()];
+      const connection = await here.dial(there.getMultiaddrs());
+      await connection.newStream(protocol);
+      const muxer = Reflect.get(connection, 'muxer') as { onData(): void; send(bytes: Uint8Array): void };
+      muxer.onData = () => {};
+
+      muxer.send(Buffer.from(hex, 'hex'));
+
+      await eventually(() => there.getConnections().length === 0, 'the connection ends', 2000);
+    });
 });
