@@ -20,6 +20,11 @@ const defaultLimits = {
 export const secretBytes = 32;
 /** The first byte of a TLS connection. libp2p's begin with the length of a line of text, 19. */
 const tlsHandshake = 0x16;
+/**
+ * How libp2p begins: it asks for TLS. Until then it would answer any number of other questions, in one turn of the
+ * event loop.
+ */
+const libp2pGreeting = Buffer.from('\x13/multistream/1.0.0\n\x0b/tls/1.0.0\n');
 const admitted = Uint8Array.of(1);
 
 export interface Offer {
@@ -35,7 +40,7 @@ interface OpenOffer {
 /**
  * TLS connections between members without libp2p, on the same port. A node offers one to a peer by a secret, which it
  * sends over a libp2p stream. The peer opens the connection with it, once. Both sides prove their node ids by the same
- * certificates as in libp2p. Everything else on the port goes to libp2p, and what proves nothing in time is closed.
+ * certificates as in libp2p. What begins like libp2p is passed on, and what proves nothing in time is closed.
  */
 export class DirectConnections {
   readonly #context: SecureContext;
@@ -106,15 +111,14 @@ export class DirectConnections {
     };
     socket.on('error', () => {});
     socket.on('close', settle);
-    socket.once('readable', () => {
-      const start: unknown = socket.read();
-      if (!(start instanceof Uint8Array)) return;
-      socket.unshift(start);
+    peek(socket, (start) => {
       if (start[0] === tlsHandshake) {
         this.#answer(socket, settle);
-      } else {
+      } else if (libp2pGreeting.equals(start.subarray(0, libp2pGreeting.length))) {
         settle();
         passOn();
+      } else {
+        socket.destroy();
       }
     });
   }
@@ -169,6 +173,21 @@ export class DirectConnections {
     }
     return ++this.#handshakes <= this.#limits.maxHandshakesPerSecond;
   }
+}
+
+/** Shows enough of a connection's first bytes to tell what it is, and leaves them to be read. */
+function peek(socket: Socket, show: (start: Buffer) => void, before: Buffer = Buffer.alloc(0)): void {
+  socket.once('readable', () => {
+    const more: unknown = socket.read();
+    if (!(more instanceof Uint8Array)) return;
+    const start = Buffer.concat([before, more]);
+    if (start[0] !== tlsHandshake && start.length < libp2pGreeting.length) {
+      peek(socket, show, start);
+      return;
+    }
+    socket.unshift(start);
+    show(start);
+  });
 }
 
 /** Rejects unless the other side has proved that it is this peer. */

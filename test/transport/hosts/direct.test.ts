@@ -303,14 +303,14 @@ describe('transport: what a direct connection takes', () => {
     await eventually(() => here.refused === 1, 'it was counted');
   });
 
-  it('passes everything but TLS on to libp2p, with all its bytes', async () => {
+  it('passes what begins like libp2p on to it, with all its bytes', async () => {
     const here = await start();
-    dial(here).write('\x13/multistream/1.0.0\n');
+    dial(here).write('\x13/multistream/1.0.0\n\x0b/tls/1.0.0\n');
     await eventually(() => here.passed.length === 1, 'it was passed on');
 
     const [first] = await once(here.passed[0] ?? dial(here), 'data');
 
-    expect(String(first)).to.equal('\x13/multistream/1.0.0\n');
+    expect(String(first)).to.equal('\x13/multistream/1.0.0\n\x0b/tls/1.0.0\n');
     expect(here.refused).to.equal(0);
   });
 });
