@@ -1,5 +1,6 @@
 import type { NodeId } from '../core/ids.ts';
 import { type GossipEntry, isTombstone } from './entry.ts';
+import { gossipLimits } from './limits.ts';
 
 export const bucketCount = 16;
 
@@ -49,6 +50,8 @@ export class Buckets {
   }
 
   #hashOf(node: NodeId): number {
+    // A liar can make up ever new writers.
+    if (this.#nodes.size > 2 * gossipLimits.vectorNodes) this.#nodes.clear();
     let hash = this.#nodes.get(node);
     if (hash === undefined) this.#nodes.set(node, (hash = hashText(node)));
     return hash;
