@@ -381,10 +381,11 @@ export class Engine {
 
   #isOwed(member: MemberIndex, peer: Peer): boolean {
     if (peer.mustAsk) return true;
-    if (this.#agreement.statementOf(member)?.decided !== undefined) return false;
     const { boot, revision, view, viewChange, decided } = this.statement;
     // A member that has asked for the next view runs no timer, and a member that has decided answers only when asked.
+    // The next view may need that member too: its word alone decides nothing.
     if (viewChange > view && decided === undefined) return true;
+    if (this.#agreement.statementOf(member)?.decided !== undefined) return false;
     return (revision > 0 && isNewer({ boot, revision }, peer.seen)) || this.#lackedBy(member, peer).length > 0;
   }
 

@@ -329,7 +329,7 @@ describe('byzantine: the engine, time', () => {
     expect(drain(one, 140).messages).to.deep.equal([]);
   });
 
-  it('resends after a view has timed out, also to peers that had everything, but not to one that has decided', () => {
+  it('resends after a view has timed out, also to peers that had everything or have decided', () => {
     const one = conclusive();
     one.tick(150);
     drain(one, 150);
@@ -342,8 +342,8 @@ describe('byzantine: the engine, time', () => {
     };
 
     expect([asked(300), asked(100_000)]).to.deep.equal([
-      [1, 2],
-      [1, 2],
+      [1, 2, 3],
+      [1, 2, 3],
     ]);
   });
 
