@@ -5,6 +5,7 @@ import { tls } from '@libp2p/tls';
 import { yamux, type YamuxMuxerInit } from '@libp2p/yamux';
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr';
 import type { Libp2p, Libp2pOptions } from 'libp2p';
+import { assert } from '../core/assert.ts';
 import type { NodeId } from '../core/ids.ts';
 import { linkVersions } from '../core/link-versions.ts';
 import { maxWindowBytes, MuxerGuard } from './muxer-guard.ts';
@@ -77,7 +78,7 @@ export function libp2pSettings(
     privateKey,
     addresses: { listen: [toMultiaddr(listen).toString()] },
     transports: [sharedTcp(doorkeeper)],
-    connectionEncrypters: [tls()],
+    connectionEncrypters: [briefTls],
     streamMuxers: [
       quietYamux({
         streamOptions: {
@@ -149,22 +150,69 @@ function quietYamux(init: YamuxMuxerInit): (components: unknown) => MuxerFactory
   return () => {
     const factory = yamux(init)();
     const create = factory.createStreamMuxer.bind(factory);
-    factory.createStreamMuxer = (connection) => create(guarded(silencedOnceClosed(connection)));
+    factory.createStreamMuxer = (connection) => {
+      muxed.add(connection);
+      const muxer = create(guarded(silencedOnceClosed(connection)));
+      // libp2p's types don't mention this method. A listener for `stream` would take the early streams away from it.
+      const take: unknown = Reflect.get(muxer, 'onRemoteStream');
+      assert(typeof take === 'function', 'yamux passes on each stream that the peer opens');
+      const onRemoteStream = (stream: Stream): unknown =>
+        take.call(
+          muxer,
+          negotiatedBriefly(stream, () => stream.protocol !== ''),
+        );
+      return Object.assign(muxer, { onRemoteStream });
+    };
     return factory;
   };
 }
 
-/** Ends a connection on which the peer abuses yamux itself, or leaves its answers unread. */
+/** Connections that have agreed on yamux. */
+const muxed = new WeakSet<Muxed>();
+
+const briefTls: ReturnType<typeof tls> = (components) => {
+  const encrypter = tls()(components);
+  const secure = encrypter.secureInbound.bind(encrypter);
+  encrypter.secureInbound = async (...given) => {
+    const secured = await secure(...given);
+    negotiatedBriefly(secured.connection, () => muxed.has(secured.connection));
+    return secured;
+  };
+  return encrypter;
+};
+
+/** A member proposes each of its protocols once. */
+const maxAnswers = 16;
+
+/** Ends the choice of a protocol if it goes on and on. libp2p would answer a million proposals in one turn. */
+function negotiatedBriefly(stream: Muxed, isAgreed: () => boolean): Muxed {
+  const send = stream.send.bind(stream);
+  let answers = 0;
+  stream.send = (data) => {
+    if (!isAgreed() && ++answers > maxAnswers) throw new Error('the peer proposes too many protocols');
+    return send(data);
+  };
+  return stream;
+}
+
+/** Ends a connection on which the peer abuses yamux itself, or leaves its answers unread. Slows down a busy one. */
 function guarded(connection: Muxed): Muxed {
   const guard = new MuxerGuard();
   connection.maxWriteBufferLength = 4 * maxWindowBytes;
   connection.addEventListener('message', (event) => {
     const chunks = event.data instanceof Uint8Array ? [event.data] : [...event.data];
-    if (chunks.every((chunk) => guard.admits(chunk, performance.now()))) return;
+    if (chunks.every((chunk) => guard.admits(chunk, performance.now()))) return rest(connection, guard.restMs(performance.now()));
     event.stopImmediatePropagation();
-    connection.abort(new Error('the peer exceeded the limits of a connection'));
+    return connection.abort(new Error('the peer exceeded the limits of a connection'));
   });
   return connection;
+}
+
+function rest(connection: Muxed, ms: number): void {
+  const is = (status: string): boolean => 'readStatus' in connection && connection.readStatus === status;
+  if (ms === 0 || !is('readable')) return;
+  connection.pause();
+  setTimeout(() => is('paused') && connection.resume(), ms).unref();
 }
 
 /** The streams learn of the end from the connection's `close` event. */

@@ -2,6 +2,8 @@
 export const maxWindowBytes = 4 * 1024 * 1024;
 /** New streams and pings in a second. A member opens two streams on a connection, and pings twice a minute. */
 const maxRequests = 64;
+/** The time that each frame takes of its connection: 4,000 pass in a second, and a second's worth at once. */
+const [frameMs, burstMs] = [0.25, 1000];
 
 /** A header of yamux: version u8, type u8, flags u16, stream u32, length u32, big endian. */
 const headerBytes = 12;
@@ -18,6 +20,12 @@ export class MuxerGuard {
   #dataLeft = 0;
   #requests = 0;
   #secondBeganMs = -Infinity;
+  #paidUntilMs = -Infinity;
+
+  /** How long the connection must not be read, because it has brought many frames. */
+  restMs(nowMs: number): number {
+    return Math.max(0, this.#paidUntilMs - burstMs - nowMs);
+  }
 
   /** False if no honest member sends this. */
   admits(chunk: Uint8Array, nowMs: number): boolean {
@@ -31,6 +39,7 @@ export class MuxerGuard {
       header.setUint8(this.#filled++, chunk[at++] ?? 0);
       if (this.#filled < headerBytes) continue;
       this.#filled = 0;
+      this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs) + frameMs;
       const length = header.getUint8(1) === dataType ? header.getUint32(8) : 0;
       if ((header.getUint16(2) & synFlag) !== 0) this.#requests++;
       if (length > maxWindowBytes || this.#requests > maxRequests) return false;

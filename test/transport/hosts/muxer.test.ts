@@ -36,6 +36,31 @@ describe('transport: yamux', () => {
     expect(await asked).to.not.equal('opened');
   });
 
+  it('ends a stream on which the peer proposes protocol after protocol', async () => {
+    const [here, there] = [await start(), await start()];
+    const connection = await here.dial(there.getMultiaddrs());
+    const opensAfter = (count: number): Promise<boolean> =>
+      connection.newStream([...Array.from({ length: count }, (_, i) => `/other/${i}`), protocol]).then(
+        () => true,
+        () => false,
+      );
+
+    expect([await opensAfter(100), await opensAfter(8)]).to.deep.equal([false, true]);
+  });
+
+  it('rests after a flood of frames, and then goes on', async () => {
+    const [here, there] = [await start(), await start()];
+    const connection = await here.dial(there.getMultiaddrs());
+    await connection.newStream(protocol);
+    const far = Reflect.get(there.getConnections()[0] ?? {}, 'muxer') as { maConn: { readStatus: string } };
+    const muxer = Reflect.get(connection, 'muxer') as { send(bytes: Uint8Array): void };
+
+    muxer.send(Buffer.from('00010000000003e700000000'.repeat(12_000), 'hex'));
+
+    await eventually(() => far.maConn.readStatus === 'paused', 'the connection rests');
+    expect((await connection.newStream(protocol)).status).to.equal('open');
+  }).timeout(10_000);
+
   const abuses = {
     'announces a frame of 4 GiB': '0000000000000001ffffffff',
     'floods it with pings': '000200010000000000000001'.repeat(100),
