@@ -1,4 +1,5 @@
 import { TransientMap } from '../core/transient-map.ts';
+import type { QuorateClient } from './client.ts';
 import type { Held } from './held-task.ts';
 import type { Surroundings } from './surroundings.ts';
 
@@ -7,8 +8,17 @@ const least = 64 * 1024;
 const minText = 1024;
 const quickMs = 500;
 
+const windows = new WeakMap<QuorateClient, ResultWindow>();
+
+/** The workers of a client share its link, and so one window. */
+export function resultWindowOf(client: QuorateClient): ResultWindow {
+  const window = windows.get(client) ?? new ResultWindow(client.surroundings);
+  windows.set(client, window);
+  return window;
+}
+
 /**
- * How much text of a worker's results is on its way at once. Renewals wait behind it, also those for these results. So
+ * How much text of a client's results is on its way at once. Renewals wait behind it, also those for these results. So
  * the limit begins low, and grows while results wait and answers come quickly.
  */
 export class ResultWindow {
@@ -20,10 +30,6 @@ export class ResultWindow {
 
   constructor(clock: Pick<Surroundings, 'now'>) {
     this.#clock = clock;
-  }
-
-  get isCrowded(): boolean {
-    return this.#waiting.size > 0;
   }
 
   /** Undefined if the result may be sent at once. */
@@ -43,7 +49,7 @@ export class ResultWindow {
     this.#sent.delete(held);
     this.#text -= held.untaken;
     if (tookMs >= 2 * quickMs) this.#maxText = least;
-    else if (tookMs < quickMs && this.isCrowded) this.#maxText += held.untaken;
+    else if (tookMs < quickMs && this.#waiting.size > 0) this.#maxText += held.untaken;
     for (const next of this.#waiting.keys()) {
       if (this.#text >= this.#maxText) break;
       this.#admit(next);

@@ -6,7 +6,7 @@ import type { QuorateClient } from './client.ts';
 import { isFatal, type TaskHandler } from './handler.ts';
 import { taskContext, copyOf, extend, type Held, newlyHeld, renewalMs, reportError, workerTask } from './held-task.ts';
 import { repeatReport } from './repeat-report.ts';
-import { ResultWindow } from './result-window.ts';
+import { type ResultWindow, resultWindowOf } from './result-window.ts';
 import type { Surroundings } from './surroundings.ts';
 import { afterSending, pause } from './timers.ts';
 import type { AgentReport, ClaimedTask } from './types.ts';
@@ -90,6 +90,8 @@ export class TaskRunner {
   /** Length of the last result, and of all that the cluster has yet to take. */
   #resultLength = 0;
   #untakenText = 0;
+  /** Number of its results that wait for their turn to leave. */
+  #waitingResults = 0;
   #lastLeaseMs = Infinity;
   /** The newest call that a result waits for. */
   #lastOutput: Promise<unknown> | undefined;
@@ -103,7 +105,7 @@ export class TaskRunner {
   constructor(parts: TaskRunnerParts) {
     this.#parts = parts;
     this.#surroundings = parts.client.surroundings;
-    this.#results = new ResultWindow(this.#surroundings);
+    this.#results = resultWindowOf(parts.client);
   }
 
   /** Number of tasks that it holds. */
@@ -132,7 +134,7 @@ export class TaskRunner {
     let stuck = 0;
     for (const { sinceMs } of this.#busy) if (nowMs - sinceMs > aheadMs) stuck++;
     const textLeft = maxUntakenText - this.#untakenText;
-    if (textLeft <= 0 || this.#results.isCrowded) return 0;
+    if (textLeft <= 0 || this.#waitingResults > 0) return 0;
     // Slow handlers that have just begun are not free soon. A task would be returned each time, and be dead in the end.
     const soonFree = this.#handlerMs > maxWaitMs ? 0 : ((concurrency - stuck) * aheadMs) / Math.max(this.#handlerMs, 0.01);
     const ahead = Math.floor(Math.min(this.#credit, soonFree, textLeft / Math.max(this.#resultLength, 1)));
@@ -283,7 +285,7 @@ export class TaskRunner {
         // This handler may block for longer than the leases of those before it, whose results have yet to leave.
         await afterSending(this.#surroundings);
         await this.#lastOutput?.then(() => afterSending(this.#surroundings));
-        while (this.#results.isCrowded && held.givenUp === undefined) await pause(this.#surroundings, watchMs);
+        while (this.#waitingResults > 0 && held.givenUp === undefined) await pause(this.#surroundings, watchMs);
         hasLetOut = true;
       } else break;
     }
@@ -364,7 +366,11 @@ export class TaskRunner {
     if (givenUp === 'cancelled') return await fail('cancelled', false);
     if (!outcome.ok) return await fail(outcome.error, outcome.isRetryable);
     const turn = this.#results.enter(held);
-    if (turn !== undefined) await turn;
+    if (turn !== undefined) {
+      this.#waitingResults++;
+      await turn;
+      this.#waitingResults--;
+    }
     try {
       await repeatReport(this.#parts, () => tasks.complete(taskId, fence, outcome.result, { usage }), held, true);
     } catch (error) {

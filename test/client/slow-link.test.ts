@@ -1,11 +1,15 @@
 import { expect } from 'chai';
 import type { VirtualSocket } from '../../sim/clients/virtual-socket.ts';
+import type { QuorateClient } from '../../src/client/client.ts';
+import type { TaskContext } from '../../src/client/handler.ts';
 import { createWorker } from '../../src/client/worker.ts';
 import { MemoryCluster } from './memory-cluster.ts';
 
 /** The client's machine sends so many bytes in a millisecond over each connection. */
 class SlowLink extends MemoryCluster {
   readonly #bytesPerMs: number;
+  /** The longest time that a message took. */
+  longestMs = 0;
   connections = 0;
 
   constructor(bytesPerMs: number) {
@@ -20,6 +24,7 @@ class SlowLink extends MemoryCluster {
     let freeMs = 0;
     socket.send = (message, taken) => {
       freeMs = Math.max(freeMs, this.now()) + message.length / this.#bytesPerMs;
+      this.longestMs = Math.max(this.longestMs, freeMs - this.now());
       this.after(freeMs - this.now(), () => send(message, taken));
     };
     return socket;
@@ -48,6 +53,24 @@ class SlowDownlink extends MemoryCluster {
     };
     return socket;
   }
+}
+
+/** Starts workers whose handlers call `end` after half a second. The returned function runs tasks, and counts the calls. */
+async function working(link: SlowLink, client: QuorateClient, concurrencies: readonly number[], end: (context: TaskContext) => unknown) {
+  let runs = 0;
+  for (const [at, concurrency] of concurrencies.entries()) {
+    const worker = createWorker({ client, agent: { id: `w${at}`, capabilities: [], concurrency }, onError: () => {} });
+    worker.onTask('t', (_, context) => {
+      runs++;
+      return new Promise((resolve) => link.after(500, () => resolve(end(context))));
+    });
+    await link.outcome(worker.start());
+  }
+  return async (length: number) => {
+    await link.outcome(client.tasks.submitAll(Array.from({ length }, () => ({ type: 't' }))));
+    await link.run(60_000);
+    return { succeeded: link.state.tasks.counts().succeeded, runs, doRenewalsPass: link.longestMs < 6000 };
+  };
 }
 
 describe('client: a slow link', () => {
@@ -89,6 +112,15 @@ describe('client: a slow link', () => {
       expect(link.connections).to.be.at.most(2);
       client.close();
     });
+
+  it('carries the large results of many workers of one client', async () => {
+    const link = new SlowLink(62);
+    const client = link.client();
+    const run = await working(link, client, Array<number>(10).fill(2), () => 'x'.repeat(50_000));
+
+    expect(await run(40)).to.deep.equal({ succeeded: 40, runs: 40, doRenewalsPass: true });
+    client.close();
+  });
 
   it('brings their tasks to many workers of one client', async () => {
     const link = new SlowDownlink();
