@@ -3,7 +3,8 @@ import type { QuorateClient } from './client.ts';
 import type { Held } from './held-task.ts';
 import type { Surroundings } from './surroundings.ts';
 
-const least = 64 * 1024;
+/** If a fast link falls to 0.5 Mbit/s, the most still leaves within half of the default lease. */
+const [least, most] = [64 * 1024, 256 * 1024];
 /** Shorter results take the link no longer than the renewals that they would need while they wait. */
 const minText = 1024;
 const quickMs = 500;
@@ -49,7 +50,7 @@ export class ResultWindow {
     this.#sent.delete(held);
     this.#text -= held.untaken;
     if (tookMs >= 2 * quickMs) this.#maxText = least;
-    else if (tookMs < quickMs && this.#waiting.size > 0) this.#maxText += held.untaken;
+    else if (tookMs < quickMs && this.#waiting.size > 0) this.#maxText = Math.min(most, this.#maxText + held.untaken);
     for (const next of this.#waiting.keys()) {
       if (this.#text >= this.#maxText) break;
       this.#admit(next);

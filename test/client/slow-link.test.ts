@@ -7,14 +7,14 @@ import { MemoryCluster } from './memory-cluster.ts';
 
 /** The client's machine sends so many bytes in a millisecond over each connection. */
 class SlowLink extends MemoryCluster {
-  readonly #bytesPerMs: number;
+  speed: number;
   /** The longest time that a message took. */
   longestMs = 0;
   connections = 0;
 
   constructor(bytesPerMs: number) {
     super();
-    this.#bytesPerMs = bytesPerMs;
+    this.speed = bytesPerMs;
   }
 
   override connect(url: string): VirtualSocket {
@@ -23,7 +23,7 @@ class SlowLink extends MemoryCluster {
     const send = socket.send.bind(socket);
     let freeMs = 0;
     socket.send = (message, taken) => {
-      freeMs = Math.max(freeMs, this.now()) + message.length / this.#bytesPerMs;
+      freeMs = Math.max(freeMs, this.now()) + message.length / this.speed;
       this.longestMs = Math.max(this.longestMs, freeMs - this.now());
       this.after(freeMs - this.now(), () => send(message, taken));
     };
@@ -119,6 +119,18 @@ describe('client: a slow link', () => {
     const run = await working(link, client, Array<number>(10).fill(2), () => 'x'.repeat(50_000));
 
     expect(await run(40)).to.deep.equal({ succeeded: 40, runs: 40, doRenewalsPass: true });
+    client.close();
+  });
+
+  it('carries large results if it was fast before', async () => {
+    const link = new SlowLink(100_000);
+    const client = link.client();
+    const run = await working(link, client, [30], () => 'x'.repeat(50_000));
+    await run(120);
+
+    link.speed = 62;
+
+    expect(await run(30)).to.deep.equal({ succeeded: 150, runs: 150, doRenewalsPass: true });
     client.close();
   });
 
