@@ -118,13 +118,13 @@ export function reportError({ task, givenUp }: Held, error: unknown): unknown {
 }
 
 /**
- * A copy of a result, and its length as JSON: the next handler may change the object before it is sent. One that the
+ * A copy of a result, and its bytes as JSON: the next handler may change the object before it is sent. One that the
  * client rejects stays as it is.
  */
 export function copyOf(result: unknown): { readonly result: unknown; readonly length: number } {
   try {
     const text = JSON.stringify(result ?? null);
-    return { result: typeof result === 'object' ? JSON.parse(text) : result, length: text.length };
+    return { result: typeof result === 'object' ? JSON.parse(text) : result, length: Buffer.byteLength(text) };
   } catch {
     return { result, length: 0 };
   }

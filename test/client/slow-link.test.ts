@@ -134,6 +134,15 @@ describe('client: a slow link', () => {
     client.close();
   });
 
+  it('carries results whose characters take three bytes', async () => {
+    const link = new SlowLink(25);
+    const client = link.client();
+    const run = await working(link, client, [12], () => '語'.repeat(15_000));
+
+    expect(await run(24)).to.deep.equal({ succeeded: 24, runs: 24, doRenewalsPass: true });
+    client.close();
+  });
+
   it('brings their tasks to many workers of one client', async () => {
     const link = new SlowDownlink();
     link.speed = 62;
