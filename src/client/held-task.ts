@@ -33,7 +33,7 @@ export interface Held {
   isBegun: boolean;
   /** Its handler has ended, and the cluster has yet to confirm how. */
   isUnconfirmed: boolean;
-  /** Length of its result, until the cluster has taken it. */
+  /** Bytes of its result and last output, until the cluster has taken it. */
   untaken: number;
 }
 

@@ -284,8 +284,8 @@ export class TaskRunner {
       } else if (held.task.leaseMs > this.#lastLeaseMs && !hasLetOut) {
         // This handler may block for longer than the leases of those before it, whose results have yet to leave.
         await afterSending(this.#surroundings);
-        await this.#lastOutput?.then(() => afterSending(this.#surroundings));
         while (this.#waitingResults > 0 && held.givenUp === undefined) await pause(this.#surroundings, watchMs);
+        await this.#lastOutput?.then(() => afterSending(this.#surroundings));
         hasLetOut = true;
       } else break;
     }
@@ -355,9 +355,22 @@ export class TaskRunner {
     const tell = (call: () => Promise<unknown>) => repeatReport(this.#parts, call, held);
     const fail = (error: string, isRetryable: boolean) => tell(() => tasks.fail(taskId, fence, error, isRetryable, { usage }));
     if (givenUp === 'lost' && outcome !== nothing) return undefined;
-    // The result ends the fence under which the last output has to be sent. It is worth one try.
-    if (held.news.hasOutput) {
-      const { progress, note, output } = held.news.tell();
+    // The result ends the fence under which the last output has to be sent. It is worth one try, in the result's turn.
+    const last = held.news.hasOutput ? held.news.tell() : undefined;
+    if (last?.output !== undefined) {
+      last.onTaken();
+      const bytes = Buffer.byteLength(last.output.text);
+      held.untaken += bytes;
+      this.#untakenText += bytes;
+    }
+    const turn = givenUp === undefined ? this.#results.enter(held) : undefined;
+    if (turn !== undefined) {
+      this.#waitingResults++;
+      await turn;
+      this.#waitingResults--;
+    }
+    if (last !== undefined) {
+      const { progress, note, output } = last;
       this.#lastOutput = tasks.heartbeat(taskId, fence, progress, { note, output, timeoutMs: progressMs }).catch(() => {});
       await this.#lastOutput;
     }
@@ -365,12 +378,6 @@ export class TaskRunner {
     if (givenUp === 'lost' || givenUp === 'released') return await tell(() => tasks.release(taskId, fence, { usage, begun: !isUntouched }));
     if (givenUp === 'cancelled') return await fail('cancelled', false);
     if (!outcome.ok) return await fail(outcome.error, outcome.isRetryable);
-    const turn = this.#results.enter(held);
-    if (turn !== undefined) {
-      this.#waitingResults++;
-      await turn;
-      this.#waitingResults--;
-    }
     try {
       await repeatReport(this.#parts, () => tasks.complete(taskId, fence, outcome.result, { usage }), held, true);
     } catch (error) {

@@ -143,6 +143,15 @@ describe('client: a slow link', () => {
     client.close();
   });
 
+  it('carries the last output of handlers that end together', async () => {
+    const link = new SlowLink(62);
+    const client = link.client();
+    const run = await working(link, client, [20], (context) => context.output('x'.repeat(50_000)));
+
+    expect(await run(40)).to.deep.equal({ succeeded: 40, runs: 40, doRenewalsPass: true });
+    client.close();
+  });
+
   it('brings their tasks to many workers of one client', async () => {
     const link = new SlowDownlink();
     link.speed = 62;
