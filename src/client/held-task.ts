@@ -25,6 +25,7 @@ export interface Held {
   /** Its handler begins only after a renewal, which starts the attempt in the log. */
   renewsFirst: boolean;
   readonly news: TaskNews;
+  isSendingOutput: boolean;
   usage: Usage | undefined;
   /** Why the handler's result no longer counts. */
   givenUp: 'lost' | 'cancelled' | 'released' | undefined;
@@ -48,6 +49,7 @@ export function newlyHeld(task: ClaimedTask, nowMs: number): Held {
     renewMs: Infinity,
     renewsFirst: true,
     news: new TaskNews(),
+    isSendingOutput: false,
     usage: undefined,
     givenUp: undefined,
     stuckMs: Infinity,

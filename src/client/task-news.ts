@@ -25,8 +25,9 @@ export class TaskNews {
     return this.#taken < this.#changes;
   }
 
-  get hasOutput(): boolean {
-    return this.#output.bytes.length > 0;
+  /** Bytes of output that the cluster doesn't have. */
+  get untaken(): number {
+    return this.#output.bytes.length;
   }
 
   setProgress(fraction: unknown, given: unknown): void {
@@ -46,14 +47,14 @@ export class TaskNews {
   }
 
   /** Each renewal repeats the progress, because a new leader doesn't know it. */
-  tell(): Told {
+  tell({ hasOutput = true } = {}): Told {
     const [piece, changes] = [this.#output, this.#changes];
     return {
       progress: this.#progress,
       note: this.#note,
-      output: this.hasOutput ? { offset: piece.offset, text: textOfPiece(piece) } : undefined,
+      output: hasOutput && this.untaken > 0 ? { offset: piece.offset, text: textOfPiece(piece) } : undefined,
       onTaken: () => {
-        this.#output = restOf(this.#output, offsetAfter(piece));
+        if (hasOutput) this.#output = restOf(this.#output, offsetAfter(piece));
         this.#taken = Math.max(this.#taken, changes);
       },
     };

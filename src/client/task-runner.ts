@@ -6,7 +6,8 @@ import type { QuorateClient } from './client.ts';
 import { isFatal, type TaskHandler } from './handler.ts';
 import { taskContext, copyOf, extend, type Held, newlyHeld, renewalMs, reportError, workerTask } from './held-task.ts';
 import { repeatReport } from './repeat-report.ts';
-import { type ResultWindow, resultWindowOf } from './result-window.ts';
+import { sendOutput } from './send-output.ts';
+import { minWindowedBytes, type SendWindow, sendWindowOf } from './send-window.ts';
 import type { Surroundings } from './surroundings.ts';
 import { afterSending, pause } from './timers.ts';
 import type { AgentReport, ClaimedTask } from './types.ts';
@@ -73,7 +74,7 @@ const reasons = {
 export class TaskRunner {
   readonly #parts: TaskRunnerParts;
   readonly #surroundings: Surroundings;
-  readonly #results: ResultWindow;
+  readonly #window: SendWindow;
   /** By fence: the same task may be assigned to this worker again while the old attempt is still ending. */
   readonly #held = new TransientMap<number | string, Held>();
   /** Those without a handler, in order of arrival. */
@@ -105,7 +106,7 @@ export class TaskRunner {
   constructor(parts: TaskRunnerParts) {
     this.#parts = parts;
     this.#surroundings = parts.client.surroundings;
-    this.#results = resultWindowOf(parts.client);
+    this.#window = sendWindowOf(parts.client);
   }
 
   /** Number of tasks that it holds. */
@@ -257,7 +258,7 @@ export class TaskRunner {
       // If no handler has begun, nothing is lost: the cluster has taken the task back, or will.
       if (outcome !== nothing) this.#parts.onError(reportError(held, error));
     } finally {
-      this.#results.leave(held);
+      this.#window.leave(held);
       this.#untakenText -= held.untaken;
       this.#held.delete(this.#keyOf(held.task));
       this.#parts.onChange();
@@ -356,20 +357,18 @@ export class TaskRunner {
     const fail = (error: string, isRetryable: boolean) => tell(() => tasks.fail(taskId, fence, error, isRetryable, { usage }));
     if (givenUp === 'lost' && outcome !== nothing) return undefined;
     // The result ends the fence under which the last output has to be sent. It is worth one try, in the result's turn.
-    const last = held.news.hasOutput ? held.news.tell() : undefined;
-    if (last?.output !== undefined) {
-      last.onTaken();
-      const bytes = Buffer.byteLength(last.output.text);
-      held.untaken += bytes;
-      this.#untakenText += bytes;
-    }
-    const turn = givenUp === undefined ? this.#results.enter(held) : undefined;
-    if (turn !== undefined) {
+    const last = held.news.untaken > 0 ? held.news.tell() : undefined;
+    held.untaken += held.news.untaken;
+    this.#untakenText += held.news.untaken;
+    last?.onTaken();
+    const turn = this.#window.enter(held);
+    // A task that was stopped doesn't wait for the sake of its output: its lease isn't renewed.
+    if (turn !== undefined && givenUp === undefined) {
       this.#waitingResults++;
       await turn;
       this.#waitingResults--;
     }
-    if (last !== undefined) {
+    if (last !== undefined && (turn === undefined || givenUp === undefined)) {
       const { progress, note, output } = last;
       this.#lastOutput = tasks.heartbeat(taskId, fence, progress, { note, output, timeoutMs: progressMs }).catch(() => {});
       await this.#lastOutput;
@@ -419,7 +418,7 @@ export class TaskRunner {
   /** Its cell doesn't answer. It must not take up a slot, or the room for results, that the other cells could use. */
   #setAside(held: Held): void {
     if (!held.isBegun) this.#giveUp(held, 'released');
-    this.#results.leave(held);
+    for (const upload of [held, held.news]) this.#window.leave(upload);
     this.#untakenText -= held.untaken;
     held.untaken = 0;
     this.#parts.onChange();
@@ -428,7 +427,9 @@ export class TaskRunner {
   /** False if the renewal has to be retried. */
   async #renew(held: Held): Promise<boolean> {
     const { task, abort } = held;
-    const { progress, onTaken, ...news } = held.news.tell();
+    const hasOutput = held.news.untaken < minWindowedBytes;
+    if (!hasOutput) void sendOutput(this.#parts.client, held);
+    const { progress, onTaken, ...news } = held.news.tell({ hasOutput });
     const sentMs = this.#surroundings.now();
     held.renewMs = Infinity;
     try {

@@ -55,7 +55,7 @@ class SlowDownlink extends MemoryCluster {
   }
 }
 
-/** Starts workers whose handlers call `end` after half a second. The returned function runs tasks, and counts the calls. */
+/** Starts workers whose handlers call `end` after half a second. Returns a function that runs tasks. */
 async function working(link: SlowLink, client: QuorateClient, concurrencies: readonly number[], end: (context: TaskContext) => unknown) {
   let runs = 0;
   for (const [at, concurrency] of concurrencies.entries()) {
@@ -140,6 +140,20 @@ describe('client: a slow link', () => {
     const run = await working(link, client, [12], () => '語'.repeat(15_000));
 
     expect(await run(24)).to.deep.equal({ succeeded: 24, runs: 24, doRenewalsPass: true });
+    client.close();
+  });
+
+  it('renews the leases of handlers that write more than it takes', async () => {
+    const link = new SlowLink(62);
+    const client = link.client();
+    const run = await working(link, client, [20], async (context) => {
+      for (let i = 0; i < 25; i++) {
+        context.output('x'.repeat(10_000));
+        await new Promise<void>((resolve) => link.after(1000, resolve));
+      }
+    });
+
+    expect(await run(20)).to.deep.equal({ succeeded: 20, runs: 20, doRenewalsPass: true });
     client.close();
   });
 

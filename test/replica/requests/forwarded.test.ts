@@ -65,7 +65,7 @@ describe('replica: forwarded commands', () => {
       const context = contextOf({ applier });
       let index = 0;
       Object.defineProperty(context.raft, 'role', { value: 'leader' });
-      context.raft.propose = (_, count = 1) => ({ ok: true, index: (index += count), term: 1 });
+      context.raft.propose = (_, count?: number) => ({ ok: true, index: (index += count ?? 1), term: 1 });
       const pipeline = new Pipeline(context);
       const forward = (from: string, command: Command, count: number): void => {
         for (let seq = 1; seq <= count; seq++) pipeline.takeForwarded(nodeId(from), encodeSessionCommand(numbered(command, seq)));
