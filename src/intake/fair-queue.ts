@@ -27,6 +27,8 @@ export class FairQueue<Sender, Item extends Waiting<Sender>> {
   readonly #room: Room<Sender>;
   /** In the order of their turns. Each has at least one item. */
   readonly #lines = new Map<Sender, Line<Item>>();
+  /** What senders without a line still owe. Otherwise heavy items would be free, if they come one by one. */
+  readonly #debts = new Map<Sender, number>();
 
   constructor(maxItems: number, maxBytes: number) {
     this.#room = new Room(maxItems, maxBytes);
@@ -45,9 +47,14 @@ export class FairQueue<Sender, Item extends Waiting<Sender>> {
   add(item: Item): void {
     const { from, bytes } = item;
     this.#room.add(from, bytes.length);
-    const line = this.#lines.get(from);
-    if (line === undefined) this.#lines.set(from, { items: new AgingMap<Item, true>().set(item, true), credit: bytesPerTurn });
-    else line.items.set(item, true);
+    (this.#lines.get(from) ?? this.#openLine(from)).items.set(item, true);
+  }
+
+  #openLine(from: Sender): Line<Item> {
+    const line = { items: new AgingMap<Item, true>(), credit: bytesPerTurn - (this.#debts.get(from) ?? 0) };
+    this.#debts.delete(from);
+    this.#lines.set(from, line);
+    return line;
   }
 
   /** Removes an item, if it waits here. */
@@ -55,8 +62,10 @@ export class FairQueue<Sender, Item extends Waiting<Sender>> {
     const { from, bytes } = item;
     const line = this.#lines.get(from);
     if (line?.items.delete(item) !== true) return;
-    if (line.items.size === 0) this.#lines.delete(from);
     this.#room.free(from, bytes.length);
+    if (line.items.size > 0) return;
+    this.#lines.delete(from);
+    if (line.credit < 0) this.#debts.set(from, -line.credit);
   }
 
   /**

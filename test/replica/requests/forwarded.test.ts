@@ -80,6 +80,25 @@ describe('replica: forwarded commands', () => {
       expect([first.length, flush().indexOf(slow.op)]).to.deep.equal([most, 200]);
     });
 
+  it('they also overtake slow commands that come one by one', () => {
+    const applier = { state: new ClusterState({}, 5), index: 0, expect: () => {} };
+    const context = contextOf({ applier });
+    let index = 0;
+    Object.defineProperty(context.raft, 'role', { value: 'leader' });
+    context.raft.propose = (_, count?: number) => ({ ok: true, index: (index += count ?? 1), term: 1 });
+    const pipeline = new Pipeline(context);
+    const forward = (from: string, command: Command) => pipeline.takeForwarded(nodeId(from), encodeSessionCommand(numbered(command, 1)));
+
+    for (let i = 0; i < 400; i++) forward('n3', { op: 'PutKey', key: 'k', value: '', ifVersion: undefined });
+    for (let round = 0; round < 2; round++) {
+      forward('n2', { op: 'PutRoutes', rules: [], ifVersion: undefined });
+      pipeline.flush(context.id);
+      Object.assign(context.applier, { index });
+    }
+
+    expect(index).to.equal(402);
+  });
+
   it('a follower holds back what its leader would have no time to decode', () => {
     const frames: Uint8Array[] = [];
     const follower = new Pipeline(contextOf({ send: (_to, frame) => frames.push(frame) }));
