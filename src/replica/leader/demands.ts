@@ -1,5 +1,6 @@
 import { AgingMap } from '../../core/aging-map.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
+import { Room } from '../../intake/room.ts';
 import type { Assignment } from '../../tasks/scheduler.ts';
 import { hasSlot, slotsAlike, takeSlot, type TypedSlots } from '../../tasks/typed-slots.ts';
 import type { Demand, DemandEntry } from '../../tasks/workers.ts';
@@ -12,13 +13,15 @@ export interface OpenSlots extends DemandEntry {
   /** Index up to which the node had applied the log when it reported. */
   readonly applied: LogIndex;
   readonly expiresMs: number;
+  /** The token that has registered the agent, or empty. */
+  readonly token: string;
 }
 
 /** How long an expired claim still counts. The node withdraws a claim itself, unless it is lost. */
 const claimGraceMs = 1000;
 /** Limit of the types that are remembered beyond their claims. Those of 100,000 agents could fill the heap. */
 const maxTypesText = 2 ** 24;
-/** The same for the open claims of one node. Its further ones get no tasks. */
+/** The same for the open claims of one node. A token may use half, and its further ones get no tasks. */
 const maxOpenText = 2 ** 26;
 
 function textOf(types: Iterable<string | undefined> = []): number {
@@ -36,7 +39,7 @@ export class Demands {
   /** Types that each agent last asked for; undefined means all. A busy agent has no open claim. */
   readonly #types = new AgingMap<AgentId, ReadonlySet<string> | undefined>();
   #typesText = 0;
-  readonly #openText = new Map<NodeId, number>();
+  readonly #openText = new Map<NodeId, Room<string>>();
   /**
    * Id of the question with which each node last reported the agent's claims. Frames may be repeated or overtaken, and
    * an older report must not replace a newer one: the agent would wait for nothing until its claim ends.
@@ -131,6 +134,7 @@ export class Demands {
     from: NodeId,
     { agent, slots, types, byType, maxText, waitMs, applied }: QuestionOf<'claim'>,
     nowMs: number,
+    token = '',
   ): OpenSlots | undefined {
     if (slots === 0) {
       this.#forgetOpen(agent, from);
@@ -143,11 +147,15 @@ export class Demands {
       maxText,
       applied,
       expiresMs: nowMs + waitMs + claimGraceMs,
+      token,
     };
     const before = this.#open.get(agent)?.get(from);
-    const text = (this.#openText.get(from) ?? 0) + textOfOpen(open) - (before === undefined ? 0 : textOfOpen(before));
-    if (text > maxOpenText) return undefined;
-    this.#openText.set(from, text);
+    const room = this.#openText.get(from) ?? new Room<string>(Infinity, maxOpenText);
+    const growth = textOfOpen(open) - (before === undefined ? 0 : textOfOpen(before));
+    if (growth > 0 && !room.fits(token, growth)) return undefined;
+    if (before !== undefined) room.free(before.token, textOfOpen(before));
+    room.add(token, textOfOpen(open));
+    this.#openText.set(from, room);
     const others = [...(this.#open.get(agent) ?? [])].filter(([node]) => node !== from);
     // The newest claims first, because the connection of earlier ones may be broken without a sign.
     this.#open.set(agent, new Map([...others, [from, open] as const].toSorted(([, a], [, b]) => b.expiresMs - a.expiresMs)));
@@ -158,7 +166,7 @@ export class Demands {
   #forgetOpen(agent: AgentId, node: NodeId): void {
     const byNode = this.#open.get(agent);
     const open = byNode?.get(node);
-    if (open !== undefined) this.#openText.set(node, (this.#openText.get(node) ?? 0) - textOfOpen(open));
+    if (open !== undefined) this.#openText.get(node)?.free(open.token, textOfOpen(open));
     if (byNode?.delete(node) === true && byNode.size === 0) this.#open.delete(agent);
   }
 

@@ -163,7 +163,8 @@ export class LeaderDuties {
         if (refused !== undefined) return respond(refused);
         // A report without slots may mean that the agent is gone.
         if (question.slots > 0) this.#liveness.beat(question.agent, question.generation, { atMs: nowMs, by: from });
-        const open = this.#demands.isNews(from, questionId, question.agent) ? this.#demands.setOpen(from, question, nowMs) : undefined;
+        const by = state.registry.get(question.agent)?.by;
+        const open = this.#demands.isNews(from, questionId, question.agent) ? this.#demands.setOpen(from, question, nowMs, by) : undefined;
         this.#workToDo ||= open !== undefined;
         this.#asked.push({ agent: question.agent, from, ending: question.waitMs === 0 ? open : undefined, respond });
         return undefined;

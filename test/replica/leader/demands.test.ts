@@ -13,6 +13,18 @@ describe('leader: the types that agents have asked for', () => {
     expect(['w0', 'w1000', 'w1999'].map((id) => demands.at(0).get(agentId(id))?.types?.size)).to.deep.equal([undefined, 64, 64]);
   });
 
+  it('leave room for the agents of other tokens at the same node', () => {
+    const demands = new Demands({ isReachable: () => true });
+    const long = Array.from({ length: 64 }, (_, i) => String(i).padEnd(128, 'x'));
+    const claim = { kind: 'claim', generation: 1, slots: 1, waitMs: 30_000, applied: 0 } as const;
+    const opens = (token: string, agent: string, types: readonly string[]): boolean =>
+      demands.setOpen(nodeId('n1'), { ...claim, types, agent: agentId(agent) }, 0, token) !== undefined;
+
+    for (let i = 0; i < 7000; i++) opens('flood', `w${i}`, i < 6600 ? long : ['t']);
+
+    expect(opens('shop', 'a', ['mail'])).to.equal(true);
+  });
+
   it('fill only the room of the node that reports them', () => {
     const demands = new Demands({ isReachable: () => true });
     const types = Array.from({ length: 64 }, (_, i) => String(i).padEnd(128, 'x'));
