@@ -45,6 +45,7 @@ const maxOpenBytes = 64 * 1024 * 1024;
  * spend it all, and the leader would drop the writes of others, and acknowledgements.
  */
 const askedPerSecond = 62_500;
+const bytesPerPrice = 256;
 /** Questions by which a leader changes the cluster. It may have done so if its answer is lost. */
 export const isChanging = (question: Question): boolean =>
   question.kind === 'upgrade' ? question.finish : ['members', 'transfer', 'enact'].includes(question.kind);
@@ -88,7 +89,9 @@ export class Questions {
     const agent = this.hear(question);
     const from = agent === undefined ? question.kind : `agent ${agent}`;
     const token = registrationIn(question, applier.state)?.by ?? by;
-    const bytes = { length: bytesOf(question) };
+    // The leader charges this node for held tasks, so they count in the pace and in the token's share.
+    const held = question.kind === 'beat' ? (applier.state.registry.get(question.agent)?.load ?? 0) : 0;
+    const bytes = { length: bytesOf(question) + bytesPerPrice * Math.floor(prices.heldTask * held) };
     if (!this.#takeRoom(token, from, bytes.length)) {
       done({ kind: 'failure', failure: failure('overloaded', 'too many requests are waiting at this node; try again later') });
       return;
@@ -130,7 +133,7 @@ export class Questions {
 
   /** Sends the leader the questions that are new or have to be repeated, as many as it has time for. */
   flush(leader: NodeId, nowMs: number): void {
-    const hasTime = ({ bytes }: Open): boolean => this.#asked.serve(leader, prices.item + bytes.length / 256, () => {});
+    const hasTime = ({ bytes }: Open): boolean => this.#asked.serve(leader, prices.item + bytes.length / bytesPerPrice, () => {});
     const taken = this.takeUnsent(nowMs, hasTime);
     for (const open of taken) open.sentTo = leader;
     for (const questions of inFrames(taken, ({ bytes }) => bytes.length)) this.#context.outbox.frame(leader, { kind: 'ask', questions });

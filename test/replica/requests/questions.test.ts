@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { calmPlan } from '../../../sim/plan/plan.ts';
 import { World } from '../../../sim/world/world.ts';
 import { agentId, nodeId, taskId } from '../../../src/core/ids.ts';
-import { priceOf } from '../../../src/intake/budgets.ts';
+import { priceOf, prices } from '../../../src/intake/budgets.ts';
 import { readFrame } from '../../../src/replica/read-frame.ts';
 import { Questions } from '../../../src/replica/requests/questions.ts';
 import { decodeFrame } from '../../../src/wire/frames.ts';
@@ -108,6 +108,20 @@ describe('node: questions to the leader', () => {
     }
 
     expect(asked.size).to.equal(16_001);
+  });
+
+  it('nor can it with the heartbeats of an agent that holds many tasks', () => {
+    const log = new Log();
+    const frames: Uint8Array[] = [];
+    const agent = agentId('a1');
+    log.must(registration());
+    Object.assign(log.state.registry.get(agent) ?? {}, { load: 2000 });
+    const questions = new Questions(contextOf({ applier: log, send: (_to, frame) => frames.push(frame) }), 1);
+
+    for (let i = 0; i < 5000; i++) questions.ask({ kind: 'beat', agent, generation: log.index, report: {} }, () => {});
+    questions.flush(n2, 0);
+
+    expect(frames.flatMap(idsIn).length * (prices.item + 2000 * prices.heldTask)).to.be.within(50_000, 63_000);
   });
 
   it('a token that floods a node with renewals neither shuts out nor delays those of another', () => {
