@@ -41,7 +41,7 @@ export class SendWindow {
   /** Undefined if it may be sent at once. */
   enter(upload: Upload): Promise<void> | undefined {
     if (upload.untaken < minWindowedBytes) return undefined;
-    if (this.#bytes >= this.#maxBytes) return new Promise((resolve) => this.#waiting.set(upload, resolve));
+    if (this.#waiting.size > 0 || !this.#fits(upload)) return new Promise((resolve) => this.#waiting.set(upload, resolve));
     this.#admit(upload);
     return undefined;
   }
@@ -57,9 +57,14 @@ export class SendWindow {
     if (tookMs >= 2 * quickMs) this.#maxBytes = least;
     else if (tookMs < quickMs && this.#waiting.size > 0) this.#maxBytes = Math.min(most, this.#maxBytes + sent.bytes);
     for (const next of this.#waiting.keys()) {
-      if (this.#bytes >= this.#maxBytes) break;
+      if (!this.#fits(next)) break;
       this.#admit(next);
     }
+  }
+
+  /** One that is larger than the limit leaves alone. */
+  #fits({ untaken }: Upload): boolean {
+    return this.#bytes === 0 || this.#bytes + untaken <= this.#maxBytes;
   }
 
   #admit(upload: Upload): void {

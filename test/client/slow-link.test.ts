@@ -113,6 +113,17 @@ describe('client: a slow link', () => {
       client.close();
     });
 
+  it('gets no more output at once than the window holds', async () => {
+    const link = new SlowLink(62);
+    const client = link.client();
+    const run = await working(link, client, [2], (context) => context.output('x'.repeat(60_000)));
+
+    await run(4);
+
+    expect(link.longestMs * link.speed).to.be.below(64 * 1024);
+    client.close();
+  });
+
   it('carries the large results of many workers of one client', async () => {
     const link = new SlowLink(62);
     const client = link.client();
@@ -143,19 +154,23 @@ describe('client: a slow link', () => {
     client.close();
   });
 
-  it('renews the leases of handlers that write more than it takes', async () => {
-    const link = new SlowLink(62);
-    const client = link.client();
-    const run = await working(link, client, [20], async (context) => {
-      for (let i = 0; i < 25; i++) {
-        context.output('x'.repeat(10_000));
-        await new Promise<void>((resolve) => link.after(1000, resolve));
-      }
-    });
+  for (const [speed, count] of [
+    [62, 20],
+    [30, 10],
+  ] as const)
+    it(`renews the leases of handlers that write more than its ${speed} KB a second`, async () => {
+      const link = new SlowLink(speed);
+      const client = link.client();
+      const run = await working(link, client, [count], async (context) => {
+        for (let i = 0; i < 25; i++) {
+          context.output('x'.repeat(10_000));
+          await new Promise<void>((resolve) => link.after(1000, resolve));
+        }
+      });
 
-    expect(await run(20)).to.deep.equal({ succeeded: 20, runs: 20, doRenewalsPass: true });
-    client.close();
-  });
+      expect(await run(count)).to.deep.equal({ succeeded: count, runs: count, doRenewalsPass: true });
+      client.close();
+    });
 
   it('carries the last output of handlers that end together', async () => {
     const link = new SlowLink(62);
