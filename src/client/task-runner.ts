@@ -370,7 +370,9 @@ export class TaskRunner {
     }
     if (last !== undefined && (turn === undefined || givenUp === undefined)) {
       const { progress, note, output } = last;
-      this.#lastOutput = tasks.heartbeat(taskId, fence, progress, { note, output, timeoutMs: progressMs }).catch(() => {});
+      // As long as for a renewal: if the stream moves to another node, it repeats only the calls that still wait.
+      const timeoutMs = givenUp === undefined ? Math.max(progressMs, this.#thirdOf(held.task.leaseMs)) : progressMs;
+      this.#lastOutput = tasks.heartbeat(taskId, fence, progress, { note, output, timeoutMs }).catch(() => {});
       await this.#lastOutput;
     }
     // The cluster may still hold a lost task for this worker. If no handler has begun, the attempt must not count.

@@ -67,6 +67,8 @@ export class MemoryCluster implements Surroundings {
   readonly takenBack: number[] = [];
   /** Progress that workers reported with the renewals of their leases. */
   readonly progress: number[] = [];
+  /** Output that came under a valid fence. */
+  readonly outputs: string[] = [];
   /** URL of the node that the others name as leader. */
   leader: string | undefined;
   /** URLs of the nodes that clients are told for each cell. All still share one state. */
@@ -258,7 +260,7 @@ export class MemoryCluster implements Surroundings {
           commands: [...cancelled.map(({ id }) => ({ type: 'cancel', taskId: id })), ...this.#messages.splice(0, hasRoom() ? 1 : 0)],
         };
       },
-      taskHeartbeat: async (id, fence, { progress }) => {
+      taskHeartbeat: async (id, fence, { progress, output }) => {
         await admit('tbeat');
         if (progress !== undefined) this.progress.push(progress);
         const held = (): Task => {
@@ -272,6 +274,7 @@ export class MemoryCluster implements Surroundings {
           await new Promise<void>((resolve) => this.after(5, resolve));
         }
         const task = held();
+        if (output !== undefined) this.outputs.push(output.text);
         return { leaseMs: task.leaseMs, cancelRequested: task.state === 'cancelling' };
       },
       claim: async (request, options) => {

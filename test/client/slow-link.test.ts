@@ -172,6 +172,17 @@ describe('client: a slow link', () => {
       client.close();
     });
 
+  it('carries the last output although the stream leaves its node meanwhile', async () => {
+    const link = new SlowLink(22);
+    const client = link.client();
+    const run = await working(link, client, [1], (context) => context.output('x'.repeat(60_000)));
+
+    await run(1);
+
+    expect(link.outputs.map(({ length }) => length)).to.deep.equal([60_000]);
+    client.close();
+  });
+
   it('carries the last output of handlers that end together', async () => {
     const link = new SlowLink(62);
     const client = link.client();
