@@ -46,6 +46,10 @@ export class SendWindow {
     return undefined;
   }
 
+  isWaiting(upload: Upload): boolean {
+    return this.#waiting.has(upload);
+  }
+
   /** It was answered, or shall hold up no others. */
   leave(upload: Upload): void {
     this.#endWait(upload);

@@ -68,6 +68,8 @@ const maxClaimingLooks = 11;
 const shunMs = 5000;
 /** How long a node's failure counts. If all nodes failed within this time, the callers get the error. */
 const refusedMs = 1000;
+/** Bytes of a long request, as with output, and of so many that other calls may be late behind them. */
+const [longRequest, muchBytes] = [1024, 32 * 1024];
 /** Requests that may wait at the node for as long as the caller wants. */
 const patient: ReadonlySet<string> = new Set(['claim']);
 /** Kind of a request that the caller aborted and the node has not answered yet. */
@@ -206,8 +208,9 @@ export class ClientStream {
   /** Switches to another node, because this one doesn't respond. Not if it has had less than `graceMs` to do so. */
   reconnect(graceMs = 0): void {
     if (this.#connection?.isReceiving !== false || this.#surroundings.now() < this.#openedMs + graceMs) return;
+    const longBytes = [...this.#requests.values()].reduce((sum, { bytes: { length } }) => (length < longRequest ? sum : sum + length), 0);
     // Another node would need all of it again. `#look` still leaves one that is silent.
-    if (graceMs > 0 && this.#connection.isOpen && this.#session.isSendingMuch) return;
+    if (graceMs > 0 && this.#connection.isOpen && (this.#session.isSendingMuch || longBytes >= muchBytes)) return;
     this.#leave(this.#connection, 'the node did not answer');
   }
 

@@ -463,7 +463,8 @@ export class TaskRunner {
   }
 
   #expire(held: Held, nowMs: number): void {
-    if (nowMs >= held.leaseEndsMs) this.#giveUp(held, 'lost');
+    // A result that waits for its turn has no handler to stop. Its renewals go on until the cluster refuses one.
+    if (nowMs >= held.leaseEndsMs && !this.#window.isWaiting(held)) this.#giveUp(held, 'lost');
     if (nowMs < held.ttlEndsMs || held.givenUp !== undefined || !this.#busy.has(held)) return;
     // Released, because after an outage of the whole cluster the agent isn't down, and the lease may last for hours.
     this.#giveUp(held, 'released');

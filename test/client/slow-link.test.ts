@@ -183,6 +183,40 @@ describe('client: a slow link', () => {
     client.close();
   });
 
+  for (const [speed, concurrency, length, seconds] of [
+    [30, 10, 10_000, 25],
+    [27, 20, 3000, 25],
+    [21, 10, 10_000, 8],
+  ] as const)
+    it(`keeps the leases of ${concurrency} tasks until their output has left at ${speed} KB a second`, async () => {
+      const link = new SlowLink(speed);
+      link.travelMs = 30;
+      const client = link.client();
+      const [{ heartbeat }, renewedMs] = [client.tasks, new Map<string, number>()];
+      let longestMs = 0;
+      client.tasks.heartbeat = async (id, ...rest) => {
+        const answer = await heartbeat(id, ...rest);
+        longestMs = Math.max(longestMs, link.now() - (renewedMs.get(id) ?? link.now()));
+        renewedMs.set(id, link.now());
+        return answer;
+      };
+      const worker = createWorker({ client, agent: { id: 'w', capabilities: [], concurrency }, onError: () => {} });
+      worker.onTask('t', async (_, context) => {
+        for (let i = 0; i < seconds; i++) {
+          context.output('x'.repeat(length));
+          await new Promise<void>((resolve) => link.after(1000, resolve));
+        }
+      });
+      await link.outcome(worker.start());
+
+      await link.outcome(client.tasks.submitAll(Array.from({ length: concurrency }, () => ({ type: 't' }))));
+      await link.run(90_000);
+
+      expect(link.state.tasks.counts().succeeded).to.equal(concurrency);
+      expect(longestMs).to.be.below(11_000);
+      client.close();
+    });
+
   it('carries the last output of handlers that end together', async () => {
     const link = new SlowLink(62);
     const client = link.client();
