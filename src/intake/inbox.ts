@@ -1,5 +1,5 @@
 import type { Clock } from '../core/clock.ts';
-import { type Budgets, priceOf } from './budgets.ts';
+import { type Budgets, priceOf, prices } from './budgets.ts';
 import { FairQueue } from './fair-queue.ts';
 
 /**
@@ -32,8 +32,14 @@ export class Inbox<Sender> {
 
   /** The caller may reuse the bytes afterwards. */
   put(from: Sender, frame: Uint8Array): void {
+    if (!this.#queue.fits(from, frame.length)) {
+      // If this were free, a flood would go on until the next turn.
+      this.#budgets.serve(from, prices.frame, () => {});
+      this.#counters.framesDropped++;
+      return;
+    }
     // Copies the frame, because its buffer is reused before the write is done.
-    if (this.#budgets.admits(from) && this.#queue.fits(from, frame.length)) this.#queue.add({ from, bytes: new Uint8Array(frame) });
+    if (this.#budgets.admits(from)) this.#queue.add({ from, bytes: new Uint8Array(frame) });
     else this.#counters.framesDropped++;
   }
 

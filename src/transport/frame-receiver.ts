@@ -1,5 +1,6 @@
 import type { TLSSocket } from 'node:tls';
 import { equalBytes } from '../core/bytes.ts';
+import { Backlog } from './backlog.ts';
 import type { Offer } from './direct.ts';
 import { FrameReader } from './framing.ts';
 import { offersDirect, type Stream } from './libp2p-settings.ts';
@@ -18,6 +19,8 @@ export interface ReceiverParts {
 
 /** One heartbeat: a peer that isn't heard for longer would seem to be down. */
 const restMs = 100;
+/** Bytes that are read between two rests at least: one record of TLS, as on a direct connection. */
+const sliceBytes = 16 * 1024;
 
 /**
  * The way on which one member sends frames to this node: the counterpart of its `FrameSender`. A direct connection is
@@ -27,6 +30,7 @@ export class FrameReceiver {
   readonly #stream: Stream;
   readonly #parts: ReceiverParts;
   readonly #reader: FrameReader;
+  readonly #backlog: Backlog;
   /** Until frames come over the direct connection. */
   #offer: Offer | undefined;
   #socket: TLSSocket | undefined;
@@ -36,9 +40,7 @@ export class FrameReceiver {
     this.#stream = stream;
     this.#parts = parts;
     this.#reader = new FrameReader(parts.maxFrameBytes, (frame) => this.#onFrame(frame));
-    stream.addEventListener('message', ({ data }) => {
-      for (const chunk of data instanceof Uint8Array ? [data] : data) this.#read(chunk);
-    });
+    this.#backlog = new Backlog(stream, () => this.#readBacklog());
     // The peer has stopped writing. Without this, the other half of the stream would stay open.
     stream.addEventListener('remoteCloseWrite', () => this.abort('the peer closed its stream'));
     stream.addEventListener('close', () => {
@@ -61,20 +63,29 @@ export class FrameReceiver {
   /** Reads nothing for a heartbeat, so that the peer's frames wait on its own side. */
   rest(): void {
     const socket = this.#offer === undefined ? this.#socket : undefined;
-    if (this.#isResting || (socket === undefined && this.#stream.readStatus !== 'readable')) return;
+    if (this.#isResting) return;
     this.#isResting = true;
-    (socket ?? this.#stream).pause();
+    socket?.pause();
+    // A liar may go on sending on the stream beside its direct connection.
+    this.#backlog.pause();
     setTimeout(() => {
       this.#isResting = false;
       socket?.resume();
-      // A stream that has closed meanwhile would throw.
-      if (this.#stream.readStatus === 'paused') this.#stream.resume();
+      this.#readBacklog();
     }, restMs);
   }
 
   /** Closes it at once. */
   abort(reason: string): void {
     this.#stream.abort(new Error(reason));
+  }
+
+  #readBacklog(): void {
+    while (!this.#isResting) {
+      const slice = this.#backlog.take(sliceBytes);
+      if (slice === undefined) return;
+      this.#read(slice);
+    }
   }
 
   #read(chunk: Uint8Array): void {

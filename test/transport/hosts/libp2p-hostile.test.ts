@@ -296,6 +296,21 @@ describe('transport: members that misbehave', () => {
     expect([a.recorder.downs(b.id), b.recorder.downs(a.id)]).to.deep.equal([0, 0]);
   });
 
+  it('that have to wait do so in the middle of a large write', async () => {
+    const { a, seat } = await scene('member');
+    const stream = await (await dial(await startRaw(seat), a)).newStream(protocol);
+    let frames = 0;
+    a.recorder.onFrame = (from) => {
+      frames++;
+      a.transport.rest(from);
+    };
+
+    stream.send(Buffer.alloc(200_000, Uint8Array.of(1, 0, 0, 0, 7)));
+    await eventually(() => frames > 0, 'the first frames');
+
+    expect(frames).to.be.below(5000);
+  });
+
   it('get all frames of one turn of the event loop as one write', async () => {
     const given = await scene('member');
     const chunks: number[] = [];
