@@ -9,7 +9,8 @@ import {
 import { peerIdFromString } from '@libp2p/peer-id';
 import { assert } from '../core/assert.ts';
 import { type NodeId, nodeId } from '../core/ids.ts';
-import type { Connection } from './libp2p-settings.ts';
+import type { Connection, Stream } from './libp2p-settings.ts';
+import { type PacedStream, PacedStreams } from './paced-streams.ts';
 
 /** The receiver's verdict on a message: `accept` passes it on, `reject` lowers the score of the peer that sent it. */
 export type PubsubVerdict = 'accept' | 'ignore' | 'reject';
@@ -61,6 +62,8 @@ const gossipsubOptions = ({ topic, members, idOf }: PubsubOptions): Partial<Goss
   allowPublishToZeroTopicPeers: true,
   ignoreDuplicatePublishError: true,
   maxInboundDataLength: maxMessageBytes,
+  // The stream to a peer that leaves this much unread is closed. By default there is no limit.
+  maxOutboundBufferSize: 128 * maxMessageBytes,
   // There are two streams for a moment while a peer replaces its connection.
   maxInboundStreams: 4,
   maxOutboundStreams: 4,
@@ -104,6 +107,17 @@ type Router = GossipSub & { start(): Promise<void>; stop(): Promise<void>; getMe
 
 const isRouter = (value: GossipSub): value is Router => 'start' in value && 'stop' in value && 'getMeshPeers' in value;
 
+function pace(router: Router): void {
+  const streams = new PacedStreams();
+  const take: unknown = Reflect.get(router, 'onIncomingStream');
+  assert(typeof take === 'function', 'gossipsub takes each stream that a peer opens');
+  const onIncomingStream = (stream: Stream, connection: Connection): void => {
+    const paced: PacedStream = streams.of(connection.remotePeer.toString(), stream);
+    take.call(router, paced, connection);
+  };
+  Object.assign(router, { onIncomingStream });
+}
+
 /**
  * A topic that all linked members share: gossipsub over a libp2p host, but not as its service. libp2p would announce
  * peers by its identify protocol; here the links announce them, because the members are known.
@@ -121,6 +135,7 @@ export class Pubsub {
     this.#components = components;
     const router = gossipsub({ ...gossipsubOptions(options), ...changes })(components);
     assert(isRouter(router), 'gossipsub can be started and stopped');
+    pace(router);
     this.#router = router;
   }
 
