@@ -1,3 +1,4 @@
+import { setTimeout } from 'node:timers/promises';
 import {
   gossipsub,
   type GossipSub,
@@ -30,6 +31,8 @@ export interface PubsubOptions {
 
 /** Limit of a gossipsub transmission: more than one batch of 48 KB with its overhead. */
 const maxMessageBytes = 128 * 1024;
+/** Time in which peers may take the last messages when the node stops. gossipsub would wait without end. */
+const lastMessagesMs = 500;
 
 /**
  * gossipsub's options for a cluster of authenticated members: few hops, quick repair and no lasting penalties. The
@@ -183,6 +186,6 @@ export class Pubsub {
 
   async stop(): Promise<void> {
     this.#isStopped = true;
-    await this.#router.stop();
+    await Promise.race([this.#router.stop(), setTimeout(lastMessagesMs, undefined, { ref: false })]);
   }
 }

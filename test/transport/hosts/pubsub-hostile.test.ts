@@ -58,4 +58,17 @@ describe('transport: gossipsub with a lying member', () => {
 
     await eventually(() => unread[0]?.status === 'reset', 'the stream is closed', 5000);
   });
+
+  it('stops although a stream is left unread', async () => {
+    const { pubsub, stream } = await scene((bytes) => bytes.slice(0, 8));
+    stream.send(subscription);
+    await eventually(() => pubsub.meshSize === 1, 'a mesh');
+    for (let i = 0; i < 60; i++) pubsub.publish(Buffer.alloc(100_000, `${i} `));
+    await new Promise((resolve) => setImmediate(resolve));
+    let isStopped = false;
+
+    void cluster.stop().then(() => (isStopped = true));
+
+    await eventually(() => isStopped, 'the node has stopped', 5000).finally(() => raw?.stop());
+  });
 });
