@@ -22,7 +22,7 @@ export class TaskNews {
 
   /** True if something has changed that the cluster doesn't have. */
   get isFresh(): boolean {
-    return this.#taken < this.#changes;
+    return this.#taken < this.#changes || this.untaken > 0;
   }
 
   /** Bytes of output that the cluster doesn't have. */

@@ -70,14 +70,16 @@ export class FairQueue<Sender, Item extends Waiting<Sender>> {
 
   /**
    * Removes the next item and returns it, or undefined if there is none or the caller doesn't want it. Its sender then
-   * owes the bytes that `weigh` returns.
+   * owes the bytes that `weigh` returns. Other senders pass an item that is wanted `later`.
    */
-  take(isWanted: (item: Item) => boolean = () => true, weigh?: (item: Item) => number): Item | undefined {
+  take(isWanted: (item: Item) => boolean | 'later' = () => true, weigh?: (item: Item) => number): Item | undefined {
     for (const [from, line] of this.#lines) {
       const item = defined(line.items.oldest, 'each line has an item');
       const price = bytesPerItem + item.bytes.length;
       if (line.credit >= price) {
-        if (!isWanted(item)) return undefined;
+        const wanted = isWanted(item);
+        if (wanted === 'later') continue;
+        if (!wanted) return undefined;
         line.credit -= price + (weigh?.(item) ?? 0);
         this.delete(item);
         return item;

@@ -10,14 +10,17 @@ import type { Queued } from './waiting-commands.ts';
 /** The numbers and lengths of a usual command. */
 const freeBytes = 64;
 
+/** Small commands have a purse of their own, because a single large one may leave a debt of a second. */
+const purseOf = (node: NodeId, { length }: Uint8Array): string => (length <= 16 * 1024 ? node : `${node} large`);
+
 /**
  * The time that a leader has to decode each node's forwarded commands. Texts are free. Each other byte may be a value
  * of msgpack or JSON, and a frame of those takes seconds. It is apart from the budgets for frames: the clients of an
  * honest node must not cost it its acknowledgements.
  */
 export class Decoding {
-  readonly #taken: Budgets<NodeId>;
-  readonly #sent: Budgets<NodeId>;
+  readonly #taken: Budgets<string>;
+  readonly #sent: Budgets<string>;
 
   constructor(clock: Clock) {
     this.#taken = new Budgets(clock);
@@ -26,9 +29,10 @@ export class Decoding {
 
   /** Undefined if the sender has nothing left. */
   decode(from: NodeId, bytes: Uint8Array): SessionCommand | Flaw | undefined {
-    if (!this.#taken.admits(from)) return undefined;
+    const purse = purseOf(from, bytes);
+    if (!this.#taken.admits(purse)) return undefined;
     const command = decodeSessionCommand(bytes, 0, bytes.length, true);
-    this.#taken.serve(from, priceOfValues(bytes, command instanceof Flaw ? undefined : command), () => {});
+    this.#taken.serve(purse, priceOfValues(bytes, command instanceof Flaw ? undefined : command), () => {});
     return command;
   }
 
@@ -37,7 +41,8 @@ export class Decoding {
    * could make the leader drop the commands of all others.
    */
   pay(leader: NodeId, { bytes, sent }: Pick<Queued, 'bytes' | 'sent'>): boolean {
-    return this.#sent.admits(leader) && this.#sent.serve(leader, 1.25 * priceOfValues(bytes, sent), () => {});
+    const purse = purseOf(leader, bytes);
+    return this.#sent.admits(purse) && this.#sent.serve(purse, 1.25 * priceOfValues(bytes, sent), () => {});
   }
 }
 
@@ -46,7 +51,7 @@ const priceOfValues = ({ length }: Uint8Array, command: SessionCommand | undefin
 
 function textBytesOf(value: unknown): number {
   // A byte that isn't UTF-8 would count as three.
-  if (typeof value === 'string') return value.includes('\uFFFD') ? value.length : Buffer.byteLength(value);
+  if (typeof value === 'string') return Buffer.byteLength(value.replaceAll('\uFFFD', ''));
   const parts: readonly unknown[] = Array.isArray(value) ? value : isObject(value) ? Object.values(value) : [];
   return parts.reduce<number>((sum, part) => sum + textBytesOf(part), 0);
 }

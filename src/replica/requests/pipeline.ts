@@ -289,7 +289,7 @@ export class Pipeline {
     const nowMs = clock.monotonicMs();
     // A third node may have to relay the frame. A larger command goes alone.
     const taken = batchOf<Pending>(applier.state, leader === id ? maxEntryBytes : maxRelayedBytes / 2, (isWanted) => {
-      const mayGo = leader === id ? isWanted : (item: Pending) => isWanted(item) && this.#decoding.pay(leader, item);
+      const mayGo = leader === id ? isWanted : (item: Pending) => isWanted(item) && (this.#decoding.pay(leader, item) || 'later');
       const next = this.#window.isFull ? undefined : this.#clients.take(mayGo);
       if (next !== undefined) this.#notePassedOn(next, nowMs);
       return next;

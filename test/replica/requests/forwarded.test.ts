@@ -99,7 +99,7 @@ describe('replica: forwarded commands', () => {
     expect(index).to.equal(402);
   });
 
-  it('a follower holds back what its leader would have no time to decode', () => {
+  it('a follower holds back what its leader would have no time to decode, and lets small writes pass', () => {
     const frames: Uint8Array[] = [];
     const follower = new Pipeline(contextOf({ send: (_to, frame) => frames.push(frame) }));
     const context = contextOf({ applier: { state: new ClusterState({}, 5), index: 0 } });
@@ -113,10 +113,17 @@ describe('replica: forwarded commands', () => {
       follower.onApplied(command, { ok: false, index: seq, failure: failure('not_found', 'no task') });
     }
 
+    const small = { ...numbered({ op: 'PutKey', key: 'k', value: '', ifVersion: undefined }, 1), session: 2 };
+    for (const command of [numbered({ op: 'ReceiveTasks', tasks }, 41), small]) {
+      follower.submitEncoded(command, encodeSessionCommand(command), 5000, () => {});
+      follower.flush(nodeId('n2'));
+    }
+
     const commands = frames
       .map((bytes) => decodeFrame(7, bytes))
       .flatMap((frame) => (typeof frame !== 'string' && frame.kind === 'forward' ? frame.commands : []));
     expect(commands.length).to.be.above(10);
+    expect(commands.at(-1)).to.have.length(encodeSessionCommand(small).length);
     expect(commands.filter((bytes) => !leader.takeForwarded(nodeId('n3'), bytes))).to.have.length(0);
   });
 

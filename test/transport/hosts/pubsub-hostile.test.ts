@@ -69,6 +69,6 @@ describe('transport: gossipsub with a lying member', () => {
 
     void cluster.stop().then(() => (isStopped = true));
 
-    await eventually(() => isStopped, 'the node has stopped', 5000).finally(() => raw?.stop());
+    await eventually(() => isStopped, 'the node has stopped', 5000).finally(() => void raw?.stop());
   });
 });
