@@ -27,7 +27,7 @@ export class FairQueue<Sender, Item extends Waiting<Sender>> {
   readonly #room: Room<Sender>;
   /** In the order of their turns. Each has at least one item. */
   readonly #lines = new Map<Sender, Line<Item>>();
-  /** What senders without a line still owe. Otherwise heavy items would be free, if they come one by one. */
+  /** The debts of senders without a line. Otherwise heavy items would be free, if they come one by one. */
   readonly #debts = new Map<Sender, number>();
 
   constructor(maxItems: number, maxBytes: number) {
