@@ -97,6 +97,9 @@ function bareTarget({ port, httpPort }: Ports): Target {
     register: () => Promise.resolve(),
     heartbeat: (i, done) => request(kinds.heartbeat, String(i), done),
     watch: (key, onChange) => open(onChange)(callFrame(kinds.watch, key)),
+    unwatch: () => {
+      for (const socket of sockets.splice(1)) socket.destroy();
+    },
     close: () => {
       for (const socket of sockets) socket.destroy();
       http.close();

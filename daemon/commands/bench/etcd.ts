@@ -83,7 +83,10 @@ async function leaderOf(urls: readonly string[], interrupt: AbortSignal): Promis
 /** Calls to the leader, which costs etcd the least. */
 function etcdTarget(leader: string): Target {
   const grpc = new GrpcClient(leader);
-  const connections = [grpc];
+  const watchers: GrpcClient[] = [];
+  const unwatch = (): void => {
+    for (const watcher of watchers.splice(0)) watcher.close();
+  };
   const http = new HttpCalls(leader);
   const beats: ((isOk: boolean) => void)[] = [];
   const beat = grpc.stream('etcdserverpb.Lease/LeaseKeepAlive', () => beats.shift()?.(true));
@@ -102,7 +105,7 @@ function etcdTarget(leader: string): Target {
     },
     watch: (key, onChange) => {
       const connection = new GrpcClient(leader);
-      connections.push(connection);
+      watchers.push(connection);
       let answers = 0;
       // The first answer says that the watch exists. It begins with the first revision, so it misses nothing.
       const watch = connection.stream('etcdserverpb.Watch/Watch', () => {
@@ -110,8 +113,10 @@ function etcdTarget(leader: string): Target {
       });
       watch({ 1: { 1: key, 3: 1 } });
     },
+    unwatch,
     close: () => {
-      for (const connection of connections) connection.close();
+      unwatch();
+      grpc.close();
       http.close();
     },
   };

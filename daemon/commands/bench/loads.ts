@@ -19,6 +19,8 @@ export interface Target {
   heartbeat(i: number, done: Done): void;
   /** Follows a key that nothing has written yet, over a connection of its own. */
   watch(key: string, onChange: () => void): void;
+  /** Closes the connections of all watchers. */
+  unwatch(): void;
   close(): void;
 }
 
@@ -72,6 +74,8 @@ export const loads: Readonly<Record<LoadName, Load>> = {
       const onChange = (): void => {
         if (--missing === 0) onLast(true);
       };
+      // A stream has the events of all keys, so the watchers of an earlier measurement would get these too.
+      target.unwatch();
       for (let i = 0; i < watchers; i++) target.watch(key, onChange);
       return (_, done) => {
         [missing, onLast] = [watchers, done];

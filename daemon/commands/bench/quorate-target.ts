@@ -1,6 +1,6 @@
 import { ClientStream } from '../../../src/client/stream.ts';
 import { realSurroundings } from '../../../src/client/surroundings.ts';
-import { createClient } from '../../../src/index.ts';
+import { createClient, type QuorateClient } from '../../../src/index.ts';
 import { HttpCalls } from './http-calls.ts';
 import type { Target } from './loads.ts';
 
@@ -11,37 +11,45 @@ const limits = { timeoutMs: 10_000 };
 export async function quorateTarget(endpoints: readonly string[]): Promise<Target> {
   const stream = new ClientStream(endpoints, realSurroundings);
   const client = createClient({ endpoints });
-  const clients = [client];
-  const { leader, appliedIndex } = await client.status();
+  const watchers: QuorateClient[] = [];
+  const unwatch = (): void => {
+    for (const watcher of watchers.splice(0)) watcher.close();
+  };
+  const status = await client.status();
+  const { leader } = status;
+  /** Index of the newest write. A watcher begins after it. */
+  let from = status.appliedIndex;
   const http = new HttpCalls(leader?.http ?? endpoints[0] ?? '');
   const generations: number[] = [];
-  const request = async (kind: string, args: readonly unknown[], done: (isOk: boolean) => void): Promise<void> => {
-    const answer = stream.request(kind, args, limits);
-    const isOk = await answer.then(
-      () => true,
-      () => false,
+  const request = (kind: string, args: readonly unknown[], done: (isOk: boolean) => void): void =>
+    void stream.request(kind, args, limits).then(
+      () => done(true),
+      () => done(false),
     );
-    done(isOk);
-  };
   return {
-    put: (key, value, done) => stream.write({ op: 'PutKey', key, value, ifVersion: undefined }, undefined, limits, ({ ok }) => done(ok)),
-    get: (key, done) => void request('get', [key, 'linearizable'], done),
+    put: (key, value, done) =>
+      stream.write({ op: 'PutKey', key, value, ifVersion: undefined }, undefined, limits, (result) => {
+        if (result.ok) from = result.index;
+        done(result.ok);
+      }),
+    get: (key, done) => request('get', [key, 'linearizable'], done),
     putOverHttp: (key, value, done) => http.call('PUT', `/v1/kv/${key}`, { value }, done),
     register: async (i) => {
       ({ generation: generations[i] } = await client.agents.register({ id: `bench-${i}`, capabilities: [], ttlMs: 300_000 }));
     },
-    heartbeat: (i, done) => void request('beat', [`bench-${i}`, generations[i], {}], done),
+    heartbeat: (i, done) => request('beat', [`bench-${i}`, generations[i], {}], done),
     watch: (key, onChange) => {
       const watcher = createClient({ endpoints });
-      clients.push(watcher);
+      watchers.push(watcher);
       void (async () => {
-        for await (const event of watcher.events({ from: appliedIndex, kinds: ['key'] }))
-          if (event.kind === 'key' && event.key === key) onChange();
+        for await (const event of watcher.events({ from, kinds: ['key'] })) if (event.kind === 'key' && event.key === key) onChange();
       })();
     },
+    unwatch,
     close: () => {
+      unwatch();
       stream.close();
-      for (const each of clients) each.close();
+      client.close();
       http.close();
     },
   };
