@@ -5,16 +5,16 @@ import { TaskRunner } from '../../src/client/task-runner.ts';
 import { createWorker } from '../../src/client/worker.ts';
 import { drawnId } from '../../src/core/cell.ts';
 import { agentId } from '../../src/core/ids.ts';
-import { MemoryCluster } from './memory-cluster.ts';
+import { SlowLink } from './slow-uplink.ts';
 
 const nothing = (): void => {};
 
 describe('client: cells', () => {
-  let cluster: MemoryCluster;
+  let cluster: SlowLink;
   let client: QuorateClient;
 
   beforeEach(() => {
-    cluster = new MemoryCluster();
+    cluster = new SlowLink(Infinity);
     const urls = cluster.nodes.map(({ url }) => url);
     cluster.cells = [urls.slice(0, 2), urls.slice(2)];
     client = cluster.client({ endpoints: urls.slice(1, 2) });
@@ -63,6 +63,20 @@ describe('client: cells', () => {
     await cluster.run(500);
 
     expect(runner.room).to.equal(5);
+  });
+
+  it('still sends the results in turn over a slow link, after their cell was lost for a moment', async () => {
+    await runnerWith(30, () => new Promise((resolve) => cluster.after(300, () => resolve('x'.repeat(50_000)))));
+    cluster.speed = 62;
+    await cluster.run(500);
+
+    cluster.nodes[2]?.crash();
+    await cluster.run(500);
+    for (const node of cluster.nodes) node.isDown = false;
+    await cluster.run(40_000);
+
+    expect(cluster.state.tasks.counts().succeeded).to.equal(30);
+    expect(cluster.longestMs).to.be.below(3333);
   });
 
   it('starts a worker in another cell after the one that greeted has failed', async () => {

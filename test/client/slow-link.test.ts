@@ -4,32 +4,7 @@ import type { QuorateClient } from '../../src/client/client.ts';
 import type { TaskContext } from '../../src/client/handler.ts';
 import { createWorker } from '../../src/client/worker.ts';
 import { MemoryCluster } from './memory-cluster.ts';
-
-/** The client's machine sends so many bytes in a millisecond over each connection. */
-class SlowLink extends MemoryCluster {
-  speed: number;
-  /** The longest time that a message took. */
-  longestMs = 0;
-  connections = 0;
-
-  constructor(bytesPerMs: number) {
-    super();
-    this.speed = bytesPerMs;
-  }
-
-  override connect(url: string): VirtualSocket {
-    this.connections++;
-    const socket = super.connect(url);
-    const send = socket.send.bind(socket);
-    let freeMs = 0;
-    socket.send = (message, taken) => {
-      freeMs = Math.max(freeMs, this.now()) + message.length / this.speed;
-      this.longestMs = Math.max(this.longestMs, freeMs - this.now());
-      this.after(freeMs - this.now(), () => send(message, taken));
-    };
-    return socket;
-  }
-}
+import { SlowLink } from './slow-uplink.ts';
 
 /** The client's machine reads so many bytes in a millisecond from each connection. */
 class SlowDownlink extends MemoryCluster {
