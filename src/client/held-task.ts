@@ -34,7 +34,7 @@ export interface Held {
   isBegun: boolean;
   /** Its handler has ended, and the cluster has yet to confirm how. */
   isUnconfirmed: boolean;
-  /** Bytes of its result and last output, until the cluster has taken it. */
+  /** Bytes of its result or error, and of its last output. */
   untaken: number;
 }
 

@@ -2,6 +2,7 @@ import { QuorateError } from '../core/errors.ts';
 import { asUnknown, failedWith, isTemporary } from './answers.ts';
 import type { QuorateClient } from './client.ts';
 import type { Held } from './held-task.ts';
+import { sendWindowOf } from './send-window.ts';
 import { pause } from './timers.ts';
 
 interface Reporter {
@@ -44,5 +45,16 @@ export async function repeatReport(
       onTrouble(error, held.task.taskId);
     }
     await pause(client.surroundings, waitMs, client.closed);
+  }
+}
+
+/** Waits until the task's cell answers again, and then for a new turn. Otherwise all its results would leave at once. */
+export async function waitForCell(client: QuorateClient, held: Held): Promise<void> {
+  const window = sendWindowOf(client);
+  while (held.givenUp === undefined && client.isCutOffFrom(held.task.taskId)) {
+    window.leave(held);
+    await pause(client.surroundings, firstRetryMs, client.closed);
+    if (client.closed.aborted) return;
+    if (!client.isCutOffFrom(held.task.taskId)) await window.enter(held);
   }
 }

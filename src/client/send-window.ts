@@ -1,12 +1,15 @@
-import { TransientMap } from '../core/transient-map.ts';
+import { ByteLane } from './byte-lane.ts';
 import type { QuorateClient } from './client.ts';
 import type { Surroundings } from './surroundings.ts';
 
-/** If a fast link falls to 0.5 Mbit/s, the most still leaves within half of the default lease. */
-const [least, most] = [64 * 1024, 256 * 1024];
-/** Shorter texts take the link no longer than the renewals that they would need while they wait. */
-export const minWindowedBytes = 1024;
-const quickMs = 500;
+/**
+ * The slowest link carries the least well within a third of the default lease. If a fast link falls to 0.5 Mbit/s, the
+ * most still leaves within half of it.
+ */
+const [least, most] = [32 * 1024, 256 * 1024];
+/** Bytes of a report beside its text. */
+export const commandBytes = 128;
+const windowMs = 1000;
 
 const windows = new WeakMap<QuorateClient, SendWindow>();
 
@@ -17,68 +20,73 @@ export function sendWindowOf(client: QuorateClient): SendWindow {
   return window;
 }
 
-/** A result, or the output of a running task. */
+/** A report, or the output of a running task. */
 interface Upload {
-  /** Its bytes. Output may grow while it waits. */
+  /** Bytes of its text. Output may grow while it waits. */
   readonly untaken: number;
 }
 
 /**
- * How many bytes of a client's results and output are on their way at once. Renewals wait behind them. So the limit
- * begins low, and grows while more waits and answers come quickly.
+ * Measures how many bytes of a client's reports and output the cluster confirms in a second. That limits what is on its
+ * way, because renewals wait behind it. It also limits the tasks that begin, because a drain has to send their results.
  */
 export class SendWindow {
+  /**
+   * All unconfirmed reports, and those that are expected of the handlers that have just begun. It holds one window
+   * that leaves, and one that handlers fill meanwhile. The next report is extra, so that this holds for large ones too.
+   */
+  readonly backlog = new ByteLane((nextBytes) => nextBytes + 2 * Math.max(least, this.#bytesPerWindow));
+  /** A few quick answers prove little, so this limit grows only by what was confirmed. */
+  readonly #sent = new ByteLane(() => Math.max(least, Math.min(most, this.#bytesPerWindow, this.#confirmedBytes)));
   readonly #clock: Pick<Surroundings, 'now'>;
-  readonly #sent = new TransientMap<Upload, { readonly bytes: number; readonly atMs: number }>();
-  readonly #waiting = new Map<Upload, () => void>();
-  #bytes = 0;
-  #maxBytes = least;
+  /** Sums that fade within `windowMs`. Only time with something on its way counts: an idle link is not a slow one. */
+  #confirmedBytes = 0;
+  #busyMs = 0;
+  #countedMs = 0;
+  /** The longest recent wait for an answer. */
+  #longestGapMs = 0;
 
   constructor(clock: Pick<Surroundings, 'now'>) {
     this.#clock = clock;
   }
 
+  get #bytesPerWindow(): number {
+    return (this.#confirmedBytes * windowMs) / Math.max(1, this.#busyMs);
+  }
+
+  /** How long a running handler counts in the backlog. Only briefly on a fast link, where long tasks must not queue. */
+  get expectMs(): number {
+    return Math.min(windowMs, 2 * this.#longestGapMs);
+  }
+
   /** Undefined if it may be sent at once. */
   enter(upload: Upload): Promise<void> | undefined {
-    if (upload.untaken < minWindowedBytes) return undefined;
-    if (this.#waiting.size > 0 || !this.#fits(upload)) return new Promise((resolve) => this.#waiting.set(upload, resolve));
-    this.#admit(upload);
-    return undefined;
+    if (this.#sent.isEmpty) this.#countedMs = this.#clock.now();
+    return this.#sent.enter(upload, () => commandBytes + upload.untaken);
   }
 
   isWaiting(upload: Upload): boolean {
-    return this.#waiting.has(upload);
+    return this.#sent.isWaiting(upload);
   }
 
-  /** It was answered, or shall hold up no others. */
+  has(upload: Upload): boolean {
+    return this.#sent.isWaiting(upload) || this.#sent.bytesOf(upload) !== undefined;
+  }
+
+  /** The cluster has taken it. To call before `leave`. */
+  confirm(upload: Upload): void {
+    const gapMs = this.#clock.now() - this.#countedMs;
+    const [bytes, kept] = [this.#sent.bytesOf(upload), Math.exp(-gapMs / windowMs)];
+    if (bytes === undefined) return;
+    this.#confirmedBytes = kept * this.#confirmedBytes + bytes;
+    this.#busyMs = kept * this.#busyMs + gapMs;
+    this.#longestGapMs = Math.max(gapMs, kept * this.#longestGapMs);
+    this.#countedMs += gapMs;
+  }
+
+  /** It has ended, or shall hold up no others. */
   leave(upload: Upload): void {
-    this.#endWait(upload);
-    const sent = this.#sent.get(upload);
-    if (sent === undefined) return;
-    const tookMs = this.#clock.now() - sent.atMs;
-    this.#sent.delete(upload);
-    this.#bytes -= sent.bytes;
-    if (tookMs >= 2 * quickMs) this.#maxBytes = least;
-    else if (tookMs < quickMs && this.#waiting.size > 0) this.#maxBytes = Math.min(most, this.#maxBytes + sent.bytes);
-    for (const next of this.#waiting.keys()) {
-      if (!this.#fits(next)) break;
-      this.#admit(next);
-    }
-  }
-
-  /** One that is larger than the limit leaves alone. */
-  #fits({ untaken }: Upload): boolean {
-    return this.#bytes === 0 || this.#bytes + untaken <= this.#maxBytes;
-  }
-
-  #admit(upload: Upload): void {
-    this.#sent.set(upload, { bytes: upload.untaken, atMs: this.#clock.now() });
-    this.#bytes += upload.untaken;
-    this.#endWait(upload);
-  }
-
-  #endWait(upload: Upload): void {
-    this.#waiting.get(upload)?.();
-    this.#waiting.delete(upload);
+    this.#sent.leave(upload);
+    this.backlog.leave(upload);
   }
 }

@@ -1,13 +1,13 @@
 import { failure, QuorateError } from '../core/errors.ts';
 import { TransientMap } from '../core/transient-map.ts';
-import { maxAhead } from '../state/bounds.ts';
+import { maxAhead, maxErrorLength } from '../state/bounds.ts';
 import { isTemporary, messageOf } from './answers.ts';
 import type { QuorateClient } from './client.ts';
 import { isFatal, type TaskHandler } from './handler.ts';
 import { taskContext, copyOf, extend, type Held, newlyHeld, renewalMs, reportError, workerTask } from './held-task.ts';
-import { repeatReport } from './repeat-report.ts';
+import { repeatReport, waitForCell } from './repeat-report.ts';
 import { sendOutput } from './send-output.ts';
-import { minWindowedBytes, type SendWindow, sendWindowOf } from './send-window.ts';
+import { commandBytes, type SendWindow, sendWindowOf } from './send-window.ts';
 import type { Surroundings } from './surroundings.ts';
 import { afterSending, pause } from './timers.ts';
 import type { AgentReport, ClaimedTask } from './types.ts';
@@ -38,11 +38,6 @@ type Outcome =
 const aheadMs = 50;
 /** A task that has waited for a handler for so long goes back to the cluster: another worker may be free. */
 const maxWaitMs = 200;
-/**
- * How much text the results may have that the cluster has yet to take. A slow cluster would not take many large ones
- * within their leases, and the tasks would be done again.
- */
-const maxUntakenText = 1024 * 1024;
 /** Failures in a row after which tasks ahead go back. The agent's breaker opens only once the log has them. */
 const maxFailures = 3;
 /** How often to check waiting tasks, and the leases of running ones. */
@@ -88,9 +83,8 @@ export class TaskRunner {
   #failures = 0;
   /** Limit of the tasks ahead: the successes since the handlers last kept failing. */
   #credit = maxAhead;
-  /** Length of the last result, and of all that the cluster has yet to take. */
-  #resultLength = 0;
-  #untakenText = 0;
+  /** Moving average of the bytes of a result or error, with the last output. */
+  #reportBytes: number | undefined;
   /** Number of its results that wait for their turn to leave. */
   #waitingResults = 0;
   #lastLeaseMs = Infinity;
@@ -133,12 +127,13 @@ export class TaskRunner {
     const { concurrency } = this.#parts;
     const nowMs = this.#surroundings.now();
     let stuck = 0;
-    for (const { sinceMs } of this.#busy) if (nowMs - sinceMs > aheadMs) stuck++;
-    const textLeft = maxUntakenText - this.#untakenText;
-    if (textLeft <= 0 || this.#waitingResults > 0) return 0;
+    for (const held of this.#busy) {
+      if (!held.isBegun && this.#window.backlog.isWaiting(held)) return 0;
+      if (nowMs - held.sinceMs > aheadMs) stuck++;
+    }
     // Slow handlers that have just begun are not free soon. A task would be returned each time, and be dead in the end.
     const soonFree = this.#handlerMs > maxWaitMs ? 0 : ((concurrency - stuck) * aheadMs) / Math.max(this.#handlerMs, 0.01);
-    const ahead = Math.floor(Math.min(this.#credit, soonFree, textLeft / Math.max(this.#resultLength, 1)));
+    const ahead = Math.floor(Math.min(this.#credit, soonFree, this.#window.backlog.freeBytes / (commandBytes + (this.#reportBytes ?? 0))));
     return concurrency + ahead - this.#busy.size - this.#waiting.size;
   }
 
@@ -158,6 +153,7 @@ export class TaskRunner {
     const beforeMs = this.#surroundings.now() - waitedMs;
     for (const held of this.#waiting)
       if (waitedMs === 0 || (held.begin !== undefined && held.sinceMs <= beforeMs)) this.#giveUp(held, 'released');
+    if (waitedMs === 0) for (const held of this.#busy) if (this.#window.backlog.isWaiting(held)) this.#giveUp(held, 'released');
   }
 
   /**
@@ -254,12 +250,12 @@ export class TaskRunner {
     held.isUnconfirmed = outcome !== nothing && held.givenUp === undefined;
     try {
       await this.#report(held, outcome, held.renewsFirst && !held.isBegun);
+      if (held.isUnconfirmed) this.#window.confirm(held);
     } catch (error) {
       // If no handler has begun, nothing is lost: the cluster has taken the task back, or will.
       if (outcome !== nothing) this.#parts.onError(reportError(held, error));
     } finally {
       this.#window.leave(held);
-      this.#untakenText -= held.untaken;
       this.#held.delete(this.#keyOf(held.task));
       this.#parts.onChange();
     }
@@ -271,6 +267,14 @@ export class TaskRunner {
       held.sinceMs = this.#surroundings.now();
       if (this.#busy.size < this.#parts.concurrency) this.#occupy(held);
       else await new Promise<void>((resolve) => (held.begin = resolve));
+    }
+    const turn = held.givenUp === undefined ? this.#window.backlog.enter(held, () => Math.round(this.#reportBytes ?? 0)) : undefined;
+    if (turn !== undefined) {
+      // It keeps its handler. If it went back each time, it could be dead without having begun.
+      held.renewMs = beginByMs;
+      await turn;
+      held.renewsFirst ||= this.#surroundings.now() >= beginByMs;
+      this.#occupy(held);
     }
     // After each wait all is checked again, because another handler may have blocked the process meanwhile.
     for (let isRenewed = false, hasLetOut = false; held.givenUp === undefined; ) {
@@ -340,11 +344,16 @@ export class TaskRunner {
       const handler = this.#parts.handlerOf(task.type);
       if (handler === undefined) throw new Error(`this worker has no handler for tasks of type ${task.type}`);
       const { result, length } = copyOf(await handler(workerTask(held), taskContext(held)));
-      this.#resultLength = held.untaken = length;
-      this.#untakenText += held.untaken;
+      held.untaken = length;
       return { ok: true, result };
-    } catch (error) {
-      return { ok: false, error: messageOf(error), isRetryable: !isFatal(error) };
+    } catch (thrown) {
+      const error = messageOf(thrown).slice(0, maxErrorLength);
+      held.untaken = Buffer.byteLength(error);
+      return { ok: false, error, isRetryable: !isFatal(thrown) };
+    } finally {
+      const bytes = held.untaken + held.news.untaken;
+      this.#reportBytes = (7 * (this.#reportBytes ?? bytes) + bytes) / 8;
+      this.#window.backlog.set(held, commandBytes + bytes);
     }
   }
 
@@ -359,7 +368,6 @@ export class TaskRunner {
     // The result ends the fence under which the last output has to be sent. It is worth one try, in the result's turn.
     const last = held.news.untaken > 0 ? held.news.tell() : undefined;
     held.untaken += held.news.untaken;
-    this.#untakenText += held.news.untaken;
     last?.onTaken();
     const turn = this.#window.enter(held);
     // A task that was stopped doesn't wait for the sake of its output: its lease isn't renewed.
@@ -368,6 +376,7 @@ export class TaskRunner {
       await turn;
       this.#waitingResults--;
     }
+    if (this.#parts.client.isCutOffFrom(taskId)) await waitForCell(this.#parts.client, held);
     if (last !== undefined && (turn === undefined || givenUp === undefined)) {
       const { progress, note, output } = last;
       // As long as for a renewal: if the stream moves to another node, it repeats only the calls that still wait.
@@ -400,6 +409,7 @@ export class TaskRunner {
       for (const held of this.#held.values()) {
         this.#expire(held, nowMs);
         if (this.#parts.client.isCutOffFrom(held.task.taskId)) this.#setAside(held);
+        if (held.isBegun && this.#busy.has(held) && nowMs > held.sinceMs + this.#window.expectMs) this.#window.backlog.leave(held);
         if (held.news.isFresh && held.renewMs < Infinity) held.renewMs = Math.min(held.renewMs, nowMs + progressMs);
         if (nowMs >= held.renewMs && this.#isRenewed(held)) void this.#renew(held);
       }
@@ -408,7 +418,7 @@ export class TaskRunner {
       this.giveBack(maxWaitMs);
       // Each task that came now would be returned. If dozens of workers return it one after the other, it is dead.
       if (this.#waiting.size < size || this.room <= 0) this.#parts.onBehind();
-      if ([...this.#held.values()].some((held) => this.#isRenewed(held) || held.givenUp === 'released' || held.untaken > 0)) this.#watch();
+      if ([...this.#held.values()].some((it) => this.#isRenewed(it) || it.givenUp === 'released' || this.#window.has(it))) this.#watch();
     });
   }
 
@@ -421,22 +431,19 @@ export class TaskRunner {
   #setAside(held: Held): void {
     if (!held.isBegun) this.#giveUp(held, 'released');
     for (const upload of [held, held.news]) this.#window.leave(upload);
-    this.#untakenText -= held.untaken;
-    held.untaken = 0;
     this.#parts.onChange();
   }
 
   /** False if the renewal has to be retried. */
   async #renew(held: Held): Promise<boolean> {
     const { task, abort } = held;
-    const hasOutput = held.news.untaken < minWindowedBytes;
-    if (!hasOutput) void sendOutput(this.#parts.client, held);
-    const { progress, onTaken, ...news } = held.news.tell({ hasOutput });
+    if (held.news.untaken > 0) void sendOutput(this.#parts.client, held);
+    const { progress, onTaken, note } = held.news.tell({ hasOutput: false });
     const sentMs = this.#surroundings.now();
     held.renewMs = Infinity;
     try {
       const { leaseMs, cancelRequested } = await this.#parts.client.tasks.heartbeat(task.taskId, task.fence, progress, {
-        ...news,
+        note,
         signal: held.givenUp === undefined ? abort.signal : undefined,
         usage: held.usage,
         timeoutMs: this.#thirdOf(task.leaseMs),
@@ -484,6 +491,7 @@ export class TaskRunner {
     held.stuckMs = this.#surroundings.now() + patienceMs;
     // Not once its handler has ended: a refused renewal may only mean that the cluster already has the result.
     if (this.#busy.has(held) || this.#waiting.has(held)) held.abort.abort(new Error(reasons[why]));
+    if (this.#busy.has(held)) this.#window.backlog.leave(held);
     this.#waiting.delete(held);
     held.begin?.();
   }
