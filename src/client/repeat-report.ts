@@ -48,7 +48,7 @@ export async function repeatReport(
   }
 }
 
-/** Waits until the task's cell answers again, and then for a new turn. Otherwise all its results would leave at once. */
+/** Waits until the task's cell answers again, and then for a new turn. Otherwise all results would leave at once. */
 export async function waitForCell(client: QuorateClient, held: Held): Promise<void> {
   const window = sendWindowOf(client);
   while (held.givenUp === undefined && client.isCutOffFrom(held.task.taskId)) {

@@ -190,7 +190,7 @@ export class TaskRunner {
       this.#parts.onError(new Error(`the handler of task ${held.task.taskId} ${why}`, { cause: held.abort.signal.reason }));
       if (held.givenUp !== 'cancelled') continue;
       // Otherwise the task would end only with its lease, which may be hours long. If this fails, it has ended already.
-      this.#report(held, nothing).catch(() => {});
+      void Promise.allSettled([this.#report(held, nothing)]).then(() => this.#window.leave(held));
       // The handler has nothing left to report.
       held.givenUp = 'lost';
     }
