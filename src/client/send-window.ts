@@ -8,7 +8,7 @@ import type { Surroundings } from './surroundings.ts';
  */
 const [least, most] = [32 * 1024, 256 * 1024];
 /** Bytes of a report beside its text. */
-export const commandBytes = 128;
+export const commandBytes = 96;
 const windowMs = 1000;
 
 const windows = new WeakMap<QuorateClient, SendWindow>();

@@ -30,14 +30,14 @@ describe('client: a worker whose handlers are quicker than its link', () => {
   }
 
   const chatter = async (context: TaskContext): Promise<void> => {
-    for (let i = 0; i < 6; i++) await wait(1000).then(() => context.output('x'.repeat(900)));
+    for (let i = 0; i < 6; i++) await wait(1000).then(() => context.output('x'.repeat(400)));
   };
 
   for (const [what, workers, concurrency, count, end] of [
     ['results of 900 bytes', 1, 4, 1000, () => 'x'.repeat(900)],
     ['results of 900 bytes from ten workers', 10, 4, 1000, () => 'x'.repeat(900)],
     ['failures with long texts', 1, 100, 200, () => Promise.reject(new FatalTaskError('x'.repeat(4000)))],
-    ['short output of many tasks', 1, 150, 150, chatter],
+    ['short output of many tasks', 1, 250, 250, chatter],
   ] as const)
     it(`keeps the lease of a long task beside ${what}, at 25 KB a second`, async () => {
       let stops = 0;
