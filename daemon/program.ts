@@ -1,14 +1,9 @@
-import { readFileSync } from 'node:fs';
-import { Command, Option } from 'commander';
-import { wholeNumber } from './cli/arguments.ts';
-import { failIfMissing } from './cli/missing-cells.ts';
+import type { Command } from 'commander';
 import type { Context } from './cli/context.ts';
-import { examples } from './commands/examples.ts';
-
-type Add = (program: Command, context: Context) => void;
+import { type Groups, programOf } from './command-tree.ts';
 
 /** Headings of `quorate --help`, and below them the commands, in order. A file is loaded only for its own commands. */
-const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Add>>>>> = {
+const groups: Groups = {
   'Work:': {
     task: async () => (await import('./commands/task/task.ts')).addTaskCommands,
     flow: async () => (await import('./commands/task/flow.ts')).addFlowCommands,
@@ -69,92 +64,5 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<Add>
   },
 };
 
-/**
- * Builds the tree of commands: only the branch that the arguments name, or all of it. Parsing runs the chosen command.
- * Errors are thrown, never printed here.
- */
-export async function createProgram(context: Context, args: readonly string[] = []): Promise<Command> {
-  const program = new Command('quorate')
-    .description('Distributed consensus for swarms of agents: daemon and client in one executable.')
-    .exitOverride()
-    .configureOutput({
-      writeOut: (text) => context.out(text),
-      // `main.ts` reports usage errors. Help that commander prints after one goes to stderr.
-      writeErr: (text) => context.err(text),
-      outputError: () => {},
-    })
-    .addHelpCommand(
-      new Command('help').argument('[command]').description('display help for a command').helpOption(false).helpGroup('Other:'),
-    )
-    .version(ownVersion(), '--version', 'print the version')
-    .addOption(new Option('-o, --output <format>', 'table, json or ndjson (env QUORATE_OUTPUT)'))
-    .option(
-      '--endpoints <urls>',
-      'comma-separated node URLs (env QUORATE_ENDPOINTS; default: the cluster of `dev up` in this directory, else http://127.0.0.1:7401)',
-    )
-    .option('--context <name>', 'named cluster to ask, see `quorate context list` (env QUORATE_CONTEXT)')
-    .option(
-      '--token <token>',
-      "token of `quorate token create`, or of a node's operator to act for it (env QUORATE_TOKEN, or its file in QUORATE_TOKEN_FILE)",
-    )
-    .option('--ca <file>', 'certificates (PEM) to trust for https endpoints (env QUORATE_CA; default: those of Node.js)')
-    .option('--timeout <duration>', 'time limit of a request (env QUORATE_TIMEOUT, default 10s)')
-    .option('--consistency <level>', 'consistency of reads: linearizable, leader or local (env QUORATE_CONSISTENCY, default linearizable)')
-    .option('--max-age <duration>', "read the node's own state if it is at most this old, otherwise linearizably")
-    .option('--cell <n>', 'in a cluster with cells: ask this one alone, for example for its status or members', wholeNumber(0, 1023))
-    .hook('postAction', () => failIfMissing(context))
-    .hook('preAction', (_program, command) => {
-      const { consistency, maxAge } = program.opts();
-      if ((consistency ?? maxAge) !== undefined && !reads.test(pathOf(command)))
-        context.err(`${maxAge === undefined ? '--consistency' : '--max-age'} has no effect on \`quorate ${pathOf(command)}\`\n`);
-    });
-  const parts = Object.entries(groups).flatMap(([heading, group]) =>
-    Object.entries(group).map(([names, load]) => ({ heading, names: names.split(' '), load })),
-  );
-  const named = parts.filter(({ names }) => names.includes(commandIn(args, program.options)));
-  for (const { heading, load } of named.length === 0 ? parts : named) {
-    program.commandsGroup(heading);
-    (await load())(program, context);
-  }
-  program.addHelpText('after', firstSteps);
-  addExamples(program);
-  return program;
-}
-
-/** The first argument that is neither an option nor its value. Empty for `completion`, which needs all commands. */
-function commandIn(args: readonly string[], options: readonly Option[]): string {
-  const takesValue = (arg = ''): boolean => options.some(({ required, short, long }) => required && (arg === short || arg === long));
-  const name = args.find((arg, at) => !arg.startsWith('-') && !takesValue(args[at - 1])) ?? '';
-  return name === 'completion' ? '' : name;
-}
-
-const firstSteps = `
-Example:
-  quorate dev up --nodes 3 --detach
-  quorate kv put greeting hello
-  quorate status
-  quorate dev down`;
-
-function addExamples(parent: Command): void {
-  for (const command of parent.commands) {
-    const example = examples[pathOf(command)];
-    if (example !== undefined)
-      command.addHelpText('after', `\nExample:\n  ${example}\n\nSee \`quorate --help\` for the options of all commands.`);
-    addExamples(command);
-  }
-}
-
-const ownVersion = (): string => {
-  const { version }: { readonly version: string } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'));
-  return version;
-};
-
-/** Commands that read the replicated state and take --consistency. */
-const reads =
-  /^(agent (get|list|query|messages)|(token|reservation) list|swarm (list|members)|task (get|list|wait|submit|tree|output)|queue stats|(dlq|queue|group|schedule) (get|list)|route (list|test)|layout show|waiting|(kv|session) (get|list|watch)|explain (agent|task)|vote (decisions|epoch))$/;
-
-/** Returns for example `kv get`. */
-function pathOf(command: Command): string {
-  const { parent } = command;
-  return parent === null || parent.parent === null ? command.name() : `${pathOf(parent)} ${command.name()}`;
-}
+/** The executable with all its commands, or with those that the arguments name. */
+export const createProgram = (context: Context, args: readonly string[] = []): Promise<Command> => programOf(groups, context, args);

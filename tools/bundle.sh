@@ -12,10 +12,11 @@ esbuild daemon/main.ts daemon/launch.ts daemon/commands/bench/gossip-hosts.ts da
   --banner:js="const require=process.getBuiltinModule('module').createRequire(import.meta.url);" \
   --sourcemap --sources-content=false \
   --entry-names=[name] --outdir=dist/bundle --log-level=warning
-# The same as one function, which daemon/launch.ts calls.
-esbuild daemon/main.ts \
+# `quorate start` as one function, which daemon/launch.ts calls. Fastify's compilers and `inject` are never loaded.
+esbuild daemon/start-main.ts \
   --bundle --format=cjs --platform=node --target=node20.19 --supported:dynamic-import=false \
   --external:level --external:msgpackr \
+  --external:@fastify/ajv-compiler --external:@fastify/fast-json-stringify-compiler --external:light-my-request \
   --minify-syntax --minify-whitespace --line-limit=200 \
   --legal-comments=external \
   --define:import.meta.url=bundleUrl --define:import.meta.resolve=resolveImport \

@@ -6,6 +6,7 @@ import { codeOf } from '../../src/core/errors.ts';
 import type { Context } from './context.ts';
 import { type ExitCode, exitCodes, interrupted } from './errors.ts';
 import { reportFailure } from './report.ts';
+import { inSources } from './stack-traces.ts';
 import { utf8Of } from './utf8.ts';
 
 // The only file that handles signals and ends the process.
@@ -147,6 +148,9 @@ const context: Context = {
 
 /** Runs the command that the arguments name, and ends the process with its exit code. */
 export async function runProgram(create: (context: Context) => Command | Promise<Command>): Promise<void> {
+  process.on('uncaughtExceptionMonitor', (error: unknown) => {
+    if (error instanceof Error) error.stack = inSources(error.stack ?? '');
+  });
   process.once('beforeExit', failUnfinished);
   const program = await create(context);
   try {
