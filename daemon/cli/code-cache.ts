@@ -1,10 +1,11 @@
 import { isAscii } from 'node:buffer';
 import { randomUUID } from 'node:crypto';
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { cachedDataVersionTag } from 'node:v8';
 import { Script } from 'node:vm';
 import { crc32 } from 'node:zlib';
+import { lendFile } from './lend-file.ts';
 
 export interface CachedScript {
   readonly script: Script;
@@ -14,8 +15,9 @@ export interface CachedScript {
   readonly save: () => void;
 }
 
-const checksumBytes = 4;
-const checksumOf = (code: Uint8Array, sourceSum: number): Buffer => Buffer.from(Uint32Array.of(crc32(code, sourceSum)).buffer);
+/** Half of them are zeros, because V8 copies code that doesn't begin at a multiple of 8 bytes. */
+const checksumBytes = 8;
+const checksumOf = (code: Uint8Array, sourceSum: number): Buffer => Buffer.from(Uint32Array.of(crc32(code, sourceSum), 0).buffer);
 
 /**
  * Compiles a script, with V8's code cache in a file beside it. Who can write that file can also change the script.
@@ -23,24 +25,24 @@ const checksumOf = (code: Uint8Array, sourceSum: number): Buffer => Buffer.from(
  * which the code has in its stack traces.
  */
 export function cachedScript(url: URL): CachedScript {
-  const source = readFileSync(url);
   const path = `${fileURLToPath(url)}.${cachedDataVersionTag()}.cache`;
-  const sourceSum = crc32(source, crc32(url.href));
-  const cachedData = readCache(path, sourceSum);
-  // Node.js keeps a large Latin-1 text outside of the heap.
-  const script = new Script(source.toString(isAscii(source) ? 'latin1' : 'utf8'), {
-    filename: url.href,
-    ...(cachedData && { cachedData }),
-  });
+  const { text, sourceSum } = lendFile(url, (source) => ({
+    // Node.js keeps a large Latin-1 text outside of the heap.
+    text: source.toString(isAscii(source) ? 'latin1' : 'utf8'),
+    sourceSum: crc32(source, crc32(url.href)),
+  }));
+  const script = fromCache(text, url, path, sourceSum) ?? new Script(text, { filename: url.href });
   const isCached = script.cachedDataRejected === false;
   return { script, isCached, save: isCached ? () => {} : () => writeCache(path, sourceSum, script) };
 }
 
-function readCache(path: string, sourceSum: number): Buffer | undefined {
+function fromCache(text: string, url: URL, path: string, sourceSum: number): Script | undefined {
   try {
-    const file = readFileSync(path);
-    const code = file.subarray(checksumBytes);
-    return checksumOf(code, sourceSum).equals(file.subarray(0, checksumBytes)) ? code : undefined;
+    return lendFile(path, (file) => {
+      const cachedData = file.subarray(checksumBytes);
+      const isIntact = checksumOf(cachedData, sourceSum).equals(file.subarray(0, checksumBytes));
+      return isIntact ? new Script(text, { filename: url.href, cachedData }) : undefined;
+    });
   } catch {
     return undefined;
   }
