@@ -218,6 +218,11 @@ export class LeaderDuties {
     this.#workToDo = true;
   }
 
+  /** False if `schedule` would do nothing, as in most turns. */
+  needsSchedule(state: ClusterState): boolean {
+    return this.#workToDo || this.#asked.length > 0 || (!this.#tickInFlight && state.tasks.graph.due !== undefined);
+  }
+
   /** Matches claims with tasks. `propose` returns the command's index, or undefined if Raft accepts nothing now. */
   schedule(state: ClusterState, ts: number, nowMs: number, propose: (command: Command) => LogIndex | undefined): void {
     // The end of a task may have thousands of successors to reach.

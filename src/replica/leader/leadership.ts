@@ -256,7 +256,7 @@ export class Leader {
   /** Matches tasks with free agents. Each assignment has to name a node from state version 2 on. */
   schedule(nowMs: number): void {
     const { leader, applier, room } = this.#context;
-    if (!leader.isServing || this.#upgrade.isRaising) return;
+    if (!leader.isServing || this.#upgrade.isRaising || !this.#duties.needsSchedule(applier.state)) return;
     // Without room for results, attempts would only lengthen the histories of their tasks.
     const propose = (command: Command) => (command.op === 'AssignTasks' && room.ofCluster === 2 ? undefined : this.#propose(command));
     this.#duties.schedule(applier.state, this.#parts.pipeline.now(), nowMs, propose);
@@ -279,14 +279,15 @@ export class Leader {
     this.autopilot.patrol(nowMs);
     if (!leader.isServing) return;
     const { state } = applier;
-    this.#duties.patrol(state, pipeline.now(), nowMs, this.#propose);
+    const ts = pipeline.now();
+    this.#duties.patrol(state, ts, nowMs, this.#propose);
     this.#keyTimers.patrol(nowMs, this.#propose);
     // Like a client's tasks, those of schedules have to wait while there is no room.
-    if (this.#context.room.ofCluster === 0) this.#timetable.patrol(state.schedules.values(), pipeline.now(), this.#propose);
+    if (this.#context.room.ofCluster === 0) this.#timetable.patrol(state.schedules.values(), ts, this.#propose);
     this.#membership.patrol(state.members, nowMs);
     this.#upgrade.patrol(nowMs);
     this.#makeHandleKey();
-    if (divergence.audit.takeDue(pipeline.now())) this.audit();
+    if (divergence.audit.takeDue(ts)) this.audit();
   }
 
   /** Proposes the key once in a term, if the cluster has none. A daemon's random source is that of the system. */

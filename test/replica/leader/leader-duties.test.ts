@@ -147,6 +147,32 @@ describe('node: what the leader proposes of agents', () => {
   });
 });
 
+describe("node: the leader's need to schedule", () => {
+  it('begins with a claim or a new task, and ends with the next schedule', () => {
+    const log = new Log();
+    log.must(registration());
+    const duties = new LeaderDuties(dutiesParts());
+    duties.begin(log.state, 0);
+    const claim = { kind: 'claim', agent: a1, generation: 1, slots: 1, types: undefined, waitMs: 1000, applied: log.index } as const;
+    const needsAround = (): readonly boolean[] => {
+      const before = duties.needsSchedule(log.state);
+      duties.schedule(log.state, log.ts, 0, () => log.index + 1);
+      return [before, duties.needsSchedule(log.state)];
+    };
+    needsAround();
+
+    duties.answer(claim, nodeId('n2'), 1, log.state, 0, () => {});
+    const afterClaim = needsAround();
+    log.must(submission());
+    duties.onApplied(log.events.splice(0), log.state, 0);
+
+    expect([afterClaim, needsAround()]).to.deep.equal([
+      [true, false],
+      [true, false],
+    ]);
+  });
+});
+
 describe('node: what the leader forgets of agents', () => {
   it('forgets its last assignment to an agent that is down', () => {
     const log = new Log();
