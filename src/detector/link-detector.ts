@@ -1,3 +1,4 @@
+import { empty } from '../core/empty.ts';
 import type { NodeId } from '../core/ids.ts';
 import { type Random, sample } from '../core/random.ts';
 import type { Detector, DetectorReady, LinkChange, Loss } from './detector.ts';
@@ -95,7 +96,7 @@ export class LinkDetector implements Detector {
     this.#missAnswers(listenedMs);
     if (!mayJudge) return;
     for (const peer of this.#unreached) this.#change(peer, (watch) => watch.giveUp(listenedMs, this.#judge()));
-    this.#unreached.clear();
+    empty(this.#unreached);
     for (const peer of this.#watches.keys()) {
       if (this.#change(peer, (watch) => watch.judge(listenedMs, this.#judge(peer, missedBy))) === 'down')
         this.#probeIndirectly(peer, listenedMs);

@@ -1,4 +1,5 @@
 import { directMembers } from '../core/direct-members.ts';
+import { empty } from '../core/empty.ts';
 import type { NodeId } from '../core/ids.ts';
 import type { RaftMessage } from '../raft/messages.ts';
 import { type Election, encodeFrame, type Frame } from '../wire/frames.ts';
@@ -77,7 +78,7 @@ export class FrameOutbox {
   flushReplies(): void {
     for (const [to, all] of this.#replies)
       for (const replies of inFrames(all, ({ reply }) => bytesOf(reply))) this.frame(to, { kind: 'reply', replies });
-    this.#replies.clear();
+    empty(this.#replies);
   }
 
   /** Sends the messages of Raft at once: the peers can work on them while this node saves and applies entries. */

@@ -1,3 +1,4 @@
+import { empty } from '../core/empty.ts';
 import type { AgentId, NodeId, TaskId } from '../core/ids.ts';
 import { prices } from '../intake/budgets.ts';
 import { members } from '../raft/configuration.ts';
@@ -62,7 +63,7 @@ export class Pulse {
       for (const agents of inFrames(all, ({ agent }) => agentBytes + agent.length))
         for (const peer of receivers) if (peer !== id && peer !== node) outbox.frame(peer, { kind: 'alive', node, agents });
     }
-    this.#heard.clear();
+    empty(this.#heard);
   }
 
   /** A node, or the leader on its behalf, reports agents. Unknown ones would fill the memory of all nodes. */

@@ -1,3 +1,4 @@
+import { empty } from '../../core/empty.ts';
 import type { NodeId } from '../../core/ids.ts';
 import { merged } from '../../core/merged.ts';
 import { permitOf } from '../../core/permit.ts';
@@ -97,7 +98,7 @@ export class Autopilot {
     this.#report = report;
     this.#tell(report);
     for (const respond of [...this.#asking.values()].flat()) respond({ kind: 'autopilot', ...report });
-    this.#asking.clear();
+    empty(this.#asking);
   }
 
   #decide(passedMs: number, nowMs: number): AutopilotReport {

@@ -1,3 +1,4 @@
+import { empty } from '../../core/empty.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { nonceOf } from '../../core/random.ts';
@@ -334,7 +335,7 @@ export class Pipeline {
   /** Another leader gets the commands from their nodes again, and takes no decisions of this one. */
   #forget(): void {
     this.#unapplied.clear();
-    this.#added.clear();
+    empty(this.#added);
     this.#refused = [];
     while (this.#queue.take() !== undefined) continue;
   }
