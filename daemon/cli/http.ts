@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { anySignal } from '../../src/core/any-signal.ts';
 import { isOperatorToken } from '../../src/state/tokens.ts';
 import { Http as ClientHttp, HttpError, type Method, type RequestOptions, type ServerEvent } from '../../src/client/http.ts';
 import { type HttpsOptions, secureFetch } from '../../src/client/secure-fetch.ts';
@@ -100,7 +101,7 @@ export class Http {
     if (cell >= endpoints.length) throw usageError(`there is no cell ${cell}`, `choose 0 to ${endpoints.length - 1}`);
     const isSecure = this.#settings.endpoints.every((url) => url.startsWith('https:'));
     const own = (endpoints[cell] ?? []).filter((url) => !isSecure || url.startsWith('https:'));
-    const settings = { ...this.#settings, cell: undefined, signal: AbortSignal.any([this.#settings.signal, signal]) };
+    const settings = { ...this.#settings, cell: undefined, signal: anySignal(this.#settings.signal, signal) };
     if (!isOperatorToken(settings.token)) return new Http({ ...settings, endpoints: own });
     return new Http(cell === number ? settings : { ...settings, endpoints: own, token: undefined });
   }
@@ -110,7 +111,7 @@ export class Http {
     const { signal, cell } = this.#settings;
     if (cell !== undefined) return await (await this.inCell(cell)).download(path, withinMs);
     const late = withinMs === undefined ? new AbortController().signal : AbortSignal.timeout(withinMs);
-    const client = clientOf({ ...this.#settings, signal: AbortSignal.any([signal, late]) });
+    const client = clientOf({ ...this.#settings, signal: anySignal(signal, late) });
     const failed = (error: unknown): never => {
       if (late.aborted) throw new ApiError('timeout', `the answer took longer than ${withinMs} ms`, 0, { cause: error });
       return signal.aborted ? fail(interrupted()) : fail(error);

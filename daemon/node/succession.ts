@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import type { RequestListener } from 'node:http';
 import { join } from 'node:path';
 import type * as z from 'zod';
+import { anySignal } from '../../src/core/any-signal.ts';
 import { backlog, clientServer, closeServer } from '../../src/api/client-port.ts';
 import { untilFirstFlaw } from '../../src/api/first-flaw.ts';
 import { pathOf, problem } from '../../src/api/problem.ts';
@@ -171,7 +172,7 @@ export async function runSignpost(
   );
   const stdinEnd = new AbortController();
   if (stopOnStdinEnd) context.onStdinEnd(() => stdinEnd.abort());
-  const signal = AbortSignal.any([context.interrupt, stdinEnd.signal]);
+  const signal = anySignal(context.interrupt, stdinEnd.signal);
   await Promise.all([show([promotion], reachOf(dataDir, settings, signal), signal), keepSuperseded(dataDir, promotion, signal)]);
   await closeServer(server, 1000);
 }

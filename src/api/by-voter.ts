@@ -1,3 +1,4 @@
+import { anySignal } from '../core/any-signal.ts';
 import { isDistrust, isUnconnected } from '../core/connect-errors.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { upgradeKeys } from '../core/permit.ts';
@@ -79,7 +80,7 @@ async function askVoters(node: NodeService, { header, reply, target, signal }: P
       const answer = await fetch(`${http}${url}`, {
         method,
         headers,
-        signal: AbortSignal.any([abort.signal, lost.signal]),
+        signal: anySignal(abort.signal, lost.signal),
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       });
       const kept = Object.fromEntries([...answer.headers].filter(([key]) => ['quorate-index', 'retry-after', 'location'].includes(key)));

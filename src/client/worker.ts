@@ -1,3 +1,4 @@
+import { anySignal } from '../core/any-signal.ts';
 import { cellOf, cellsFrom } from '../core/cell.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { defaultTtlMs, maxAhead, maxTags } from '../state/bounds.ts';
@@ -173,7 +174,7 @@ export class Worker {
     // A second registration would take the tasks of the first one away.
     if (this.#isStarted) throw new QuorateError(failure('wrong_state', 'this worker has started already'));
     this.#isStarted = true;
-    await this.#register(signal === undefined ? stopping : AbortSignal.any([signal, stopping])).catch((error: unknown) => {
+    await this.#register(signal === undefined ? stopping : anySignal(signal, stopping)).catch((error: unknown) => {
       this.#isStarted = false;
       const { home } = this.#client;
       const isFree = this.#all.length === 1 && this.#agent.group === undefined && !isJudge(this.#agent);

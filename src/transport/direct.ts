@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { connect, createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
 import { peerIdFromString } from '@libp2p/peer-id';
 import { generateCertificate, verifyPeerCertificate } from '@libp2p/tls/utils';
+import { anySignal } from '../core/any-signal.ts';
 import type { NodeId } from '../core/ids.ts';
 import type { Ed25519PrivateKey, HostPort } from './libp2p-settings.ts';
 
@@ -81,7 +82,7 @@ export class DirectConnections {
 
   /** Opens the connection that the peer has offered. */
   async connect(peer: NodeId, { host, port }: HostPort, secret: Uint8Array): Promise<TLSSocket> {
-    const signal = AbortSignal.any([this.#closed.signal, AbortSignal.timeout(this.#limits.openTimeoutMs)]);
+    const signal = anySignal(this.#closed.signal, AbortSignal.timeout(this.#limits.openTimeoutMs));
     const socket = connect({ host, port, secureContext: this.#context, rejectUnauthorized: false });
     // 'close' always follows.
     socket.on('error', () => {});

@@ -4,6 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { createLibp2p } from 'libp2p';
 import type { Libp2p } from 'libp2p';
 import { peerIdFromString } from '@libp2p/peer-id';
+import { anySignal } from '../core/any-signal.ts';
 import { assert } from '../core/assert.ts';
 import type { NodeId } from '../core/ids.ts';
 import { nodeId } from '../core/ids.ts';
@@ -342,7 +343,7 @@ export class PeerTransport {
    */
   async #open(peer: NodeId, stopped: AbortSignal): Promise<Stream> {
     this.#checkUnimpaired(peer);
-    const signal = AbortSignal.any([stopped, AbortSignal.timeout(openTimeoutMs)]);
+    const signal = anySignal(stopped, AbortSignal.timeout(openTimeoutMs));
     const connection = this.#newest(peer) ?? (await this.#nextConnection(peer, signal));
     try {
       const stream = await connection.newStream(this.#protocols, { signal });

@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import * as z from 'zod';
+import { anySignal } from '../../../src/core/any-signal.ts';
 import {
   createClient,
   createWorker,
@@ -79,7 +80,7 @@ export async function runCommands(options: CommandWorkerOptions, stop: AbortSign
   try {
     if (!(await hasStarted(worker, stop, log))) return;
     log(`agent ${agent.id} registered, generation ${worker.generation}`);
-    const end = AbortSignal.any([stop, refused.signal]);
+    const end = anySignal(stop, refused.signal);
     if (!end.aborted) await new Promise((resolve) => end.addEventListener('abort', resolve, { once: true }));
     setTimeout(() => client.close(), leaveMs).unref();
     await worker.drain({ deadlineMs: drainMs });

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { anySignal } from '../../../src/core/any-signal.ts';
 import { secureFetch } from '../../../src/client/secure-fetch.ts';
 import type { Status } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
@@ -112,7 +113,7 @@ async function clocks(views: readonly MemberView[], session: Session): Promise<C
 async function skewOf(endpoint: string, { settings, context }: Session): Promise<number> {
   try {
     const beganMs = Date.now();
-    const signal = AbortSignal.any([context.interrupt, AbortSignal.timeout(1_000)]);
+    const signal = anySignal(context.interrupt, AbortSignal.timeout(1_000));
     const response = await secureFetch(settings.tls)(new URL('/livez', endpoint).href, { method: 'GET', headers: {}, signal });
     await response.text();
     const theirsMs = Date.parse(String(response.rawHeaders?.['date']));

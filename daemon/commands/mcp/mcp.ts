@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { Argument, type Command } from 'commander';
+import { anySignal } from '../../../src/core/any-signal.ts';
 import { Http } from '../../../src/client/http.ts';
 import { secureFetch } from '../../../src/client/secure-fetch.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
@@ -110,7 +111,7 @@ async function wake(command: Command, context: Context): Promise<void> {
   if (name === undefined) return context.err('No agent has joined from this folder, so there is nothing to wait for.\n');
   const timer = new AbortController();
   const cancel = systemTimers.after(settings.givenTimeoutMs ?? wakeMs, () => timer.abort());
-  const signal = AbortSignal.any([context.interrupt, timer.signal]);
+  const signal = anySignal(context.interrupt, timer.signal);
   const hasNews = await awaitNews(clusterOf(settings), name, signal, (line) => context.err(`${line}\n`)).finally(cancel);
   // Claude Code wakes the session at this exit code, and shows it stderr.
   if (hasNews) throw new CliError(exitCodes.usage, `there is news for ${name}`, 'act on it with the tools of quorate');

@@ -1,4 +1,5 @@
 import { createReadStream } from 'node:fs';
+import { anySignal } from '../../../src/core/any-signal.ts';
 import { type HttpAnswer, secureFetch } from '../../../src/client/secure-fetch.ts';
 import * as z from 'zod';
 import { CliError, exitCodes, interrupted, messageOf, usageError } from '../../cli/errors.ts';
@@ -131,7 +132,7 @@ async function query({ settings, context }: Session, base: URL, fields: Readonly
   const url = new URL(base);
   url.pathname = `${url.pathname.replace(/\/$/, '')}/api/v1/query_range`;
   url.search = new URLSearchParams(fields).toString();
-  const signal = AbortSignal.any([context.interrupt, AbortSignal.timeout(settings.givenTimeoutMs ?? 120_000)]);
+  const signal = anySignal(context.interrupt, AbortSignal.timeout(settings.givenTimeoutMs ?? 120_000));
   const bodyOf = async ({ status, body }: HttpAnswer) => ({ status, text: body === null ? '' : await textOf(body) });
   const { status, text } = await secureFetch({ ...settings.tls, keepAlive: false })(url.href, { method: 'GET', headers: {}, signal })
     .then(bodyOf)
