@@ -120,4 +120,42 @@ describe('client: a worker whose handlers are quicker than its link', () => {
 
     expect(runs).to.equal(101);
   });
+
+  it('begins a task with a longer lease amid a flood of results, once those before it have left', async () => {
+    link.travelMs = 10;
+    await submit(300);
+    await link.outcome(client.tasks.submit({ id: 'long', type: 't', leaseMs: 60_000 }));
+    await submit(900);
+    const { complete } = client.tasks;
+    let sent = 0;
+    client.tasks.complete = (...given) => (sent++, complete(...given));
+    let atBegin = { runs: Infinity, sent };
+    const worker = createWorker({ client, agent: { id: 'w', capabilities: [], concurrency: 4 } });
+    worker.onTask('t', async ({ id }) => {
+      if (id === 'long') atBegin = { runs, sent };
+      runs++;
+      return 'x'.repeat(20_000);
+    });
+
+    await link.outcome(worker.start());
+    await link.run(5000);
+
+    expect(succeeded()).to.equal(1201);
+    expect(atBegin.runs).to.be.below(400).and.equal(atBegin.sent);
+  });
+
+  it('fills its slots soon with long tasks after a result has waited for an election, if the link is fast', async () => {
+    await started('w', 100, () => wait(runs === 1 ? 500 : 120_000).then(() => 'x'.repeat(20_000)));
+    await submit(1);
+    await link.run(400);
+    for (const node of link.nodes) node.refusal = 'no_leader';
+    await link.run(1000);
+    for (const node of link.nodes) node.refusal = undefined;
+    await link.run(5000);
+
+    await submit(100);
+    await link.run(3000);
+
+    expect(runs).to.equal(101);
+  });
 });
