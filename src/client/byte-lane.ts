@@ -15,6 +15,10 @@ export class ByteLane {
     return this.#bytes === 0;
   }
 
+  get hasWaiting(): boolean {
+    return this.#waiting.size > 0;
+  }
+
   get freeBytes(): number {
     return Math.max(0, this.#maxBytes(0) - this.#bytes);
   }

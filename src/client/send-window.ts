@@ -54,9 +54,12 @@ export class SendWindow {
     return (this.#confirmedBytes * windowMs) / Math.max(1, this.#busyMs);
   }
 
-  /** How long a running handler counts in the backlog. Only briefly on a fast link, where long tasks must not queue. */
-  get expectMs(): number {
-    return Math.min(windowMs, 2 * this.#longestGapMs);
+  /** A running handler counts in the backlog at first. Only briefly on a fast link, where long tasks must not queue. */
+  onRunning(upload: Upload, ranMs: number): void {
+    const isIdle = this.#sent.isEmpty && this.#clock.now() > this.#countedMs + windowMs;
+    // Tasks queue behind a new handler that sends nothing. The gap may be from an outage, and no answer corrects it.
+    if (isIdle && this.backlog.hasWaiting && ranMs > windowMs && ranMs < 2 * windowMs) this.#longestGapMs = 0;
+    if (ranMs > Math.min(windowMs, 2 * this.#longestGapMs)) this.backlog.leave(upload);
   }
 
   /** Undefined if it may be sent at once. */

@@ -5,6 +5,7 @@ import { isTemporary, messageOf } from './answers.ts';
 import type { QuorateClient } from './client.ts';
 import { isFatal, type TaskHandler } from './handler.ts';
 import { taskContext, copyOf, extend, type Held, newlyHeld, renewalMs, reportError, workerTask } from './held-task.ts';
+import { LeavingResults } from './leaving-results.ts';
 import { repeatReport, waitForCell } from './repeat-report.ts';
 import { sendOutput } from './send-output.ts';
 import { commandBytes, type SendWindow, sendWindowOf } from './send-window.ts';
@@ -70,6 +71,7 @@ export class TaskRunner {
   readonly #parts: TaskRunnerParts;
   readonly #surroundings: Surroundings;
   readonly #window: SendWindow;
+  readonly #results: LeavingResults;
   /** By fence: the same task may be assigned to this worker again while the old attempt is still ending. */
   readonly #held = new TransientMap<number | string, Held>();
   /** Those without a handler, in order of arrival. */
@@ -85,11 +87,7 @@ export class TaskRunner {
   #credit = maxAhead;
   /** Moving average of the bytes of a result or error, with the last output. */
   #reportBytes: number | undefined;
-  /** Number of its results that wait for their turn to leave. */
-  #waitingResults = 0;
   #lastLeaseMs = Infinity;
-  /** The newest call that a result waits for. */
-  #lastOutput: Promise<unknown> | undefined;
   /** When `#watch` is due; Infinity while it has nothing to check. */
   #watchDueMs = Infinity;
   /** True from a `#watch` that came late until its renewals have left. */
@@ -101,6 +99,7 @@ export class TaskRunner {
     this.#parts = parts;
     this.#surroundings = parts.client.surroundings;
     this.#window = sendWindowOf(parts.client);
+    this.#results = new LeavingResults(this.#surroundings);
   }
 
   /** Number of tasks that it holds. */
@@ -286,11 +285,9 @@ export class TaskRunner {
         // This begins the attempt. Not earlier: a task that waits for a handler may still go to another worker.
         isRenewed = await this.#renew(held);
         if (!isRenewed) await pause(this.#surroundings, retryMs, held.abort.signal);
-      } else if (held.task.leaseMs > this.#lastLeaseMs && !hasLetOut) {
+      } else if ((held.task.leaseMs > this.#lastLeaseMs || this.#results.areAwaited) && !hasLetOut) {
         // This handler may block for longer than the leases of those before it, whose results have yet to leave.
-        await afterSending(this.#surroundings);
-        while (this.#waitingResults > 0 && held.givenUp === undefined) await pause(this.#surroundings, watchMs);
-        await this.#lastOutput?.then(() => afterSending(this.#surroundings));
+        await this.#results.letOut(held);
         hasLetOut = true;
       } else break;
     }
@@ -371,18 +368,14 @@ export class TaskRunner {
     last?.onTaken();
     const turn = this.#window.enter(held);
     // A task that was stopped doesn't wait for the sake of its output: its lease isn't renewed.
-    if (turn !== undefined && givenUp === undefined) {
-      this.#waitingResults++;
-      await turn;
-      this.#waitingResults--;
-    }
+    if (turn !== undefined && givenUp === undefined) await this.#results.waitFor(turn);
     if (this.#parts.client.isCutOffFrom(taskId)) await waitForCell(this.#parts.client, held);
     if (last !== undefined && (turn === undefined || givenUp === undefined)) {
       const { progress, note, output } = last;
       // As long as for a renewal: if the stream moves to another node, it repeats only the calls that still wait.
       const timeoutMs = givenUp === undefined ? Math.max(progressMs, this.#thirdOf(held.task.leaseMs)) : progressMs;
-      this.#lastOutput = tasks.heartbeat(taskId, fence, progress, { note, output, timeoutMs }).catch(() => {});
-      await this.#lastOutput;
+      this.#results.lastOutput = tasks.heartbeat(taskId, fence, progress, { note, output, timeoutMs }).catch(() => {});
+      await this.#results.lastOutput;
     }
     // The cluster may still hold a lost task for this worker. If no handler has begun, the attempt must not count.
     if (givenUp === 'lost' || givenUp === 'released') return await tell(() => tasks.release(taskId, fence, { usage, begun: !isUntouched }));
@@ -409,7 +402,7 @@ export class TaskRunner {
       for (const held of this.#held.values()) {
         this.#expire(held, nowMs);
         if (this.#parts.client.isCutOffFrom(held.task.taskId)) this.#setAside(held);
-        if (held.isBegun && this.#busy.has(held) && nowMs > held.sinceMs + this.#window.expectMs) this.#window.backlog.leave(held);
+        if (held.isBegun && this.#busy.has(held)) this.#window.onRunning(held, nowMs - held.sinceMs);
         if (held.news.isFresh && held.renewMs < Infinity) held.renewMs = Math.min(held.renewMs, nowMs + progressMs);
         if (nowMs >= held.renewMs && this.#isRenewed(held)) void this.#renew(held);
       }
