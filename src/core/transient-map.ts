@@ -1,9 +1,16 @@
 import { AgingMap } from './aging-map.ts';
 
-/** Deletions after which the entries move to a new map, or more if there are many entries. */
-const minDeletions = 1024;
+/** Deletions after which the entries move to a new list or table, or more if there are many entries. */
+const minDeletions = 256;
+/** Limit of the numbers between two keys of the list. Each takes a place in it. */
+const maxSkipped = 3;
 /** Of the whole numbers within this distance of one, at most some 1,500 share a chain in a table that holds them. */
 const maxDistance = 2 ** 20;
+
+interface Listed<K, V> {
+  readonly key: K;
+  value: V;
+}
 
 /** Stands for a number in the table. Its hash is random. */
 class Alias<K> {
@@ -22,18 +29,26 @@ const baseOf = (key: unknown): number | undefined => (typeof key === 'number' ? 
 /**
  * A map for entries that come and go quickly, such as open requests. V8 rebuilds a plain map again and again, and each
  * table points to the next one. Once the first table is old, all later ones and their entries survive the cheap
- * collections: a third of a busy client's time went into that. So this map starts with a new table now and then.
+ * collections: a third of a busy client's time went into that. So this map starts anew now and then.
+ *
+ * Most keys come from a counter. While they rise in small steps, their entries are in a list and need no table.
  *
  * Clients choose some of the keys. V8 hashes numbers without a secret, so a client could put 65,000 into one chain.
- * Therefore only numbers that are close together are keys of the table themselves, as those of a counter are.
+ * Therefore only numbers that are close together are keys of the table themselves.
  */
 export class TransientMap<K, V> {
+  /** The entry at position `at` has the key `#firstKey + at`. All are older than those of the table. */
+  #list: (Listed<K, V> | undefined)[] = [];
+  #firstKey = 0;
+  /** The list has no entry before this position. */
+  #start = 0;
+  #listed = 0;
   #map = new AgingMap<K | Alias<K>, V>();
   /** The number near which numbers need no alias. It is the one with which the table began. */
   #base: number | undefined;
   #aliases: Map<string, Alias<K>> | undefined;
   #deletions = 0;
-  /** Iterations in progress. They would not notice changes of a new map. */
+  /** Iterations in progress. They would not notice changes of a new list or table. */
   #readers = 0;
 
   constructor(entries: Iterable<readonly [K, V]> = []) {
@@ -41,62 +56,88 @@ export class TransientMap<K, V> {
   }
 
   get size(): number {
-    return this.#map.size;
+    return this.#listed + this.#map.size;
   }
 
   /** The key that was added first. */
   get oldest(): K | undefined {
-    return keyOf<K | undefined>(this.#map.oldest);
+    if (this.#listed === 0) return keyOf<K | undefined>(this.#map.oldest);
+    while (this.#list[this.#start] === undefined) this.#start++;
+    return this.#list[this.#start]?.key;
   }
 
   get(key: K): V | undefined {
-    return this.#map.get(this.#slotOf(key));
+    const listed = this.#inList(key);
+    return listed !== undefined || this.#map.size === 0 ? listed?.value : this.#map.get(this.#slotOf(key));
   }
 
   has(key: K): boolean {
-    return this.#map.has(this.#slotOf(key));
+    return this.#inList(key) !== undefined || (this.#map.size > 0 && this.#map.has(this.#slotOf(key)));
   }
 
   set(key: K, value: V): void {
-    if (this.#deletions > minDeletions + 8 * this.#map.size && this.#readers === 0) {
-      const before = this.#map;
-      this.#deletions = 0;
-      this.#map = new AgingMap();
-      this.#aliases = undefined;
-      this.#base = baseOf(key);
-      for (const [slot, each] of before) this.#map.set(this.#slotFor(keyOf(slot)), each);
-    }
-    this.#map.set(this.#slotFor(key), value);
+    const listed = this.#inList(key);
+    if (listed !== undefined) listed.value = value;
+    else if (!this.#append(key, value)) this.#map.set(this.#slotFor(key), value);
   }
 
   delete(key: K): boolean {
-    if (!this.#map.delete(this.#slotOf(key))) return false;
-    if (this.#isFar(key)) this.#aliases?.delete(nameOf(key));
-    this.#deletions++;
+    if (this.#inList(key) !== undefined) {
+      this.#list[Number(key) - this.#firstKey] = undefined;
+      this.#listed--;
+    } else if (!this.#map.delete(this.#slotOf(key))) return false;
+    else if (this.#isFar(key)) this.#aliases?.delete(nameOf(key));
+    if (++this.#deletions > minDeletions + 8 * this.size && this.#readers === 0) this.#startAnew();
     return true;
   }
 
   clear(): void {
+    this.#list = [];
+    this.#start = this.#listed = 0;
     this.#map.clear();
     this.#aliases = undefined;
   }
 
   keys(): Generator<K, void, undefined> {
-    return this.#read((map) => map.keys(), keyOf);
+    return this.#read((key) => key);
   }
 
   values(): Generator<V, void, undefined> {
-    return this.#read(
-      (map) => map.values(),
-      (value) => value,
-    );
+    return this.#read((_, value) => value);
   }
 
   [Symbol.iterator](): Generator<[K, V], void, undefined> {
-    return this.#read(
-      (map) => map.entries(),
-      ([slot, value]): [K, V] => [keyOf(slot), value],
-    );
+    return this.#read((key, value) => [key, value]);
+  }
+
+  #inList(key: K): Listed<K, V> | undefined {
+    const at = typeof key === 'number' && Number.isInteger(key) ? key - this.#firstKey : -1;
+    return at >= 0 && at < this.#list.length ? this.#list[at] : undefined;
+  }
+
+  /** Adds a new entry to the list, if it belongs at its end. */
+  #append(key: K, value: V): boolean {
+    if (typeof key !== 'number' || !Number.isSafeInteger(key) || this.#map.size > 0 || this.#readers > 0) return false;
+    if (this.#listed === 0) {
+      this.#list = [];
+      this.#firstKey = key;
+      this.#start = 0;
+    }
+    const skipped = key - this.#firstKey - this.#list.length;
+    if (skipped < 0 || skipped > maxSkipped) return false;
+    for (let i = 0; i < skipped; i++) this.#list.push(undefined);
+    this.#list.push({ key, value });
+    this.#listed++;
+    return true;
+  }
+
+  #startAnew(): void {
+    const entries = [...this];
+    this.clear();
+    this.#deletions = 0;
+    this.#map = new AgingMap();
+    this.#base = undefined;
+    for (const [key, value] of entries) this.set(key, value);
   }
 
   #isFar(key: K): key is K & number {
@@ -117,10 +158,14 @@ export class TransientMap<K, V> {
     return alias;
   }
 
-  *#read<S, T>(itemsOf: (map: Map<K | Alias<K>, V>) => Iterable<S>, shown: (item: S) => T): Generator<T, void, undefined> {
+  *#read<T>(shown: (key: K, value: V) => T): Generator<T, void, undefined> {
     this.#readers++;
     try {
-      for (const item of itemsOf(this.#map)) yield shown(item);
+      for (let at = this.#start; at < this.#list.length; at++) {
+        const listed = this.#list[at];
+        if (listed !== undefined) yield shown(listed.key, listed.value);
+      }
+      for (const [slot, value] of this.#map) yield shown(keyOf(slot), value);
     } finally {
       this.#readers--;
     }

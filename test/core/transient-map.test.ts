@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import fc from 'fast-check';
 import { TransientMap } from '../../src/core/transient-map.ts';
 
 describe('core: a map for entries that come and go', () => {
@@ -50,6 +51,37 @@ describe('core: a map for entries that come and go', () => {
     expect([...map.keys()]).to.deep.equal(keys.slice(1));
     expect(keys.map((key) => map.get(key))).to.deep.equal([undefined, 'second', 'first', 'first', 'first']);
     expect([map.delete(2 ** 40), map.delete(2 ** 40), map.has(2), map.oldest, map.size]).to.deep.equal([true, false, true, 0.5, 3]);
+  });
+
+  it('does what a plain map does, whether its keys rise or not', () => {
+    const step = fc.record({
+      op: fc.constantFrom('next', 'next', 'set', 'delete', 'oldest', 'pass', 'clear'),
+      by: fc.integer({ min: 0, max: 5 }),
+    });
+
+    fc.assert(
+      fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
+        const [map, plain] = [new TransientMap<number, number>(), new Map<number, number>()];
+        let counter = 0;
+        for (const [at, { op, by }] of steps.entries()) {
+          const [oldest] = plain.keys();
+          if (op === 'next') counter += by;
+          for (const each of [map, plain]) {
+            if (op === 'next' || op === 'set') each.set(op === 'next' ? counter : counter - by, at);
+            else if (op === 'delete' || op === 'oldest') each.delete(op === 'delete' ? counter - by : (oldest ?? 0));
+            else if (op === 'clear') each.clear();
+            else
+              for (let key = counter + 1; key <= counter + 100 * by; key++) {
+                each.set(key, at);
+                each.delete(key);
+              }
+          }
+          if (op === 'pass') counter += 100 * by;
+          const seen = (each: typeof map | typeof plain) => [[...each], each.size, each.get(counter - by), each.has(counter - by)];
+          expect([map.oldest, seen(map)]).to.deep.equal([[...plain.keys()][0], seen(plain)]);
+        }
+      }),
+    );
   });
 
   it('stays quick with numbers that V8 would put into one chain', () => {
