@@ -14,14 +14,14 @@ const wholeEscapes = /\\(?:[^u]|u(?![dD][89a-fA-F])|u[dD][89abAB][\da-fA-F]{2}\\
 
 /** @throws SyntaxError for JSON that could be parsed, but not serialized again */
 export function checkJsonDepth(text: string): void {
-  if (depthOf(text) > maxDepth) throw new SyntaxError(`it is nested deeper than ${maxDepth} levels`);
+  if (text.length > maxDepth && depthOf(text) > maxDepth) throw new SyntaxError(`it is nested deeper than ${maxDepth} levels`);
 }
 
 /** @throws SyntaxError for JSON that not every node and client would read as the same value */
 export function checkJsonText(text: string): void {
   checkJsonDepth(text);
   // Search the text, because checking each parsed value takes ten times as long.
-  if (escapedSurrogate.test(text) && text.replaceAll(wholeEscapes, ' ').includes('\\'))
+  if (text.includes('\\') && escapedSurrogate.test(text) && text.replaceAll(wholeEscapes, ' ').includes('\\'))
     throw new SyntaxError('a string in it has half of a surrogate pair');
 }
 

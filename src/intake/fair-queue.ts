@@ -1,15 +1,18 @@
 import { defined } from '../core/assert.ts';
-import { AgingMap } from '../core/aging-map.ts';
+import { Chain, type ChainLink } from '../core/chain.ts';
 import { Room } from './room.ts';
 
-interface Waiting<Sender> {
+/** An item of a fair queue. It waits in one queue at a time. */
+export interface Waiting<Sender> {
   /** The sender whose share it takes. */
   readonly from: Sender;
   readonly bytes: { readonly length: number };
+  /** Its place while it waits. Only the queue sets it. */
+  link?: ChainLink<this> | undefined;
 }
 
 interface Line<Item> {
-  readonly items: AgingMap<Item, true>;
+  readonly items: Chain<Item>;
   /** Bytes that may still be taken before the next line has its turn. */
   credit: number;
 }
@@ -47,11 +50,11 @@ export class FairQueue<Sender, Item extends Waiting<Sender>> {
   add(item: Item): void {
     const { from, bytes } = item;
     this.#room.add(from, bytes.length);
-    (this.#lines.get(from) ?? this.#openLine(from)).items.set(item, true);
+    item.link = (this.#lines.get(from) ?? this.#openLine(from)).items.add(item);
   }
 
   #openLine(from: Sender): Line<Item> {
-    const line = { items: new AgingMap<Item, true>(), credit: bytesPerTurn - (this.#debts.get(from) ?? 0) };
+    const line = { items: new Chain<Item>(), credit: bytesPerTurn - (this.#debts.get(from) ?? 0) };
     this.#debts.delete(from);
     this.#lines.set(from, line);
     return line;
@@ -59,11 +62,13 @@ export class FairQueue<Sender, Item extends Waiting<Sender>> {
 
   /** Removes an item, if it waits here. */
   delete(item: Item): void {
-    const { from, bytes } = item;
-    const line = this.#lines.get(from);
-    if (line?.items.delete(item) !== true) return;
+    const { from, bytes, link } = item;
+    if (link === undefined) return;
+    const line = defined(this.#lines.get(from), 'an item that waits has a line');
+    line.items.delete(link);
+    item.link = undefined;
     this.#room.free(from, bytes.length);
-    if (line.items.size > 0) return;
+    if (line.items.first !== undefined) return;
     this.#lines.delete(from);
     if (line.credit < 0) this.#debts.set(from, -line.credit);
   }
@@ -74,7 +79,7 @@ export class FairQueue<Sender, Item extends Waiting<Sender>> {
    */
   take(isWanted: (item: Item) => boolean | 'later' = () => true, weigh?: (item: Item) => number): Item | undefined {
     for (const [from, line] of this.#lines) {
-      const item = defined(line.items.oldest, 'each line has an item');
+      const { item } = defined(line.items.first, 'each line has an item');
       const price = bytesPerItem + item.bytes.length;
       if (line.credit >= price) {
         const wanted = isWanted(item);

@@ -58,8 +58,7 @@ export class Links {
   }
 
   isReachable(peer: NodeId, nowMs: number): boolean {
-    const heardMs = this.#heardMs.get(peer);
-    return peer === this.#self || (heardMs !== undefined && this.#listened(nowMs) - heardMs < this.#silenceMs);
+    return peer === this.#self || this.#listened(nowMs) - (this.#heardMs.get(peer) ?? -Infinity) < this.#silenceMs;
   }
 
   /** True if the peer came back around that time. If it was frozen, it took old requests for new ones then. */
@@ -72,7 +71,9 @@ export class Links {
   isMinority(voters: readonly NodeId[], nowMs: number): boolean {
     if (this.#isUnheard) return true;
     if (this.#listened(nowMs) < 2 * this.#silenceMs) return false;
-    return voters.filter((voter) => this.isReachable(voter, nowMs)).length < majority(voters.length);
+    let missing = majority(voters.length);
+    for (const voter of voters) if (this.isReachable(voter, nowMs) && --missing === 0) return false;
+    return true;
   }
 
   #listened(nowMs: number): number {

@@ -66,11 +66,13 @@ export class LogTime {
   /** @param stateTs time of the newest applied entry. @returns Unix milliseconds, whole. */
   now(stateTs: number, voters: readonly NodeId[]): number {
     const atMs = this.#clock.monotonicMs();
-    const clocks = this.#clocks(voters);
-    const unixMs = Math.max(this.#clock.unixMs(), reachedBy(majority(voters.length), clocks) - toleranceMs);
+    const clocks = this.#sortedClocks(voters);
+    // The latest time that a majority of the clocks has reached.
+    const reachedMs = clocks.at(-majority(voters.length)) ?? 0;
+    const unixMs = Math.max(this.#clock.unixMs(), reachedMs - toleranceMs);
     const passedMs = Math.max(0, atMs - this.#atMs);
     const before = this.#ts ?? unixMs;
-    const most = clocks.size > 1 ? medianOf(clocks) + toleranceMs : before + passedMs * catchingUp;
+    const most = clocks.length > 1 ? medianOf(clocks) + toleranceMs : before + passedMs * catchingUp;
     this.#ts = Math.max(stateTs, this.#ts === undefined ? 0 : before + passedMs * (1 - slewing), Math.min(unixMs, most));
     this.#atMs = atMs;
     return Math.floor(this.#ts);
@@ -88,7 +90,7 @@ export class LogTime {
   estimate(stateTs: number, voters: readonly NodeId[]): number {
     this.note(stateTs);
     const least = stateTs + (this.#clock.monotonicMs() - this.#applied.atMs) * (1 - slewing);
-    return Math.floor(Math.max(least, Math.min(this.#clock.unixMs(), medianOf(this.#clocks(voters)) + toleranceMs)));
+    return Math.floor(Math.max(least, Math.min(this.#clock.unixMs(), medianOf(this.#sortedClocks(voters)) + toleranceMs)));
   }
 
   /**
@@ -104,7 +106,7 @@ export class LogTime {
   /** Warns about a clock that differs from the others or the log. Called once per heartbeat interval on the leader. */
   patrol(voters: readonly NodeId[]): void {
     const clocks = this.#clocks(voters);
-    const median = medianOf(clocks);
+    const median = medianOf(this.#sortedClocks(voters));
     const logAheadMs = Math.round((this.#ts ?? 0) - Math.max(...clocks.values()));
     if (logAheadMs > farAheadMs && !this.#wasFarAhead)
       this.#logger.warn({ aheadMs: logAheadMs }, "the log's time is ahead of all clocks: one was wrong before, or all are wrong now");
@@ -127,12 +129,18 @@ export class LogTime {
     }
     return clocks;
   }
+
+  /** The same times, the earliest first. */
+  #sortedClocks(voters: readonly NodeId[]): readonly number[] {
+    const atMs = this.#clock.monotonicMs();
+    const clocks = [this.#clock.unixMs()];
+    for (const voter of voters) {
+      const offset = this.#offsets.get(voter);
+      if (offset !== undefined) clocks.push(atMs + offset);
+    }
+    return clocks.toSorted((a, b) => a - b);
+  }
 }
 
 /** Of an even number, the lower middle one: of two clocks that differ, the one behind is trusted. */
-const medianOf = (clocks: ReadonlyMap<NodeId, number>): number =>
-  [...clocks.values()].toSorted((a, b) => a - b)[Math.floor((clocks.size - 1) / 2)] ?? 0;
-
-/** The latest time that so many clocks have reached; 0 if there are fewer. */
-const reachedBy = (count: number, clocks: ReadonlyMap<NodeId, number>): number =>
-  [...clocks.values()].toSorted((a, b) => b - a)[count - 1] ?? 0;
+const medianOf = (sorted: readonly number[]): number => sorted[Math.floor((sorted.length - 1) / 2)] ?? 0;

@@ -67,7 +67,7 @@ import { takeTask } from './commands/take-task.ts';
 import { tick } from './commands/tick.ts';
 import { transactKeys } from './commands/transact-keys.ts';
 import { described, Flaw } from './field.ts';
-import { upgradeNeeded } from './versions.ts';
+import { newestVersion, upgradeNeeded } from './versions.ts';
 
 /** All that the log can hold. A new command is a file and a line here. */
 const types = [
@@ -212,6 +212,7 @@ export function refusalOf(command: Command, version: number): Failure | undefine
  * another program has encoded it.
  */
 export function notYetKnown(command: Command, version: number, size?: number): Failure | undefined {
+  if (version >= newestVersion) return undefined;
   const type = typeOf(command);
   const needed = Math.max(type.versionOf(command), size === undefined ? 1 : type.versionOfSize(size));
   return needed > version ? upgradeNeeded(command.op, needed, version) : undefined;

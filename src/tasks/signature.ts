@@ -10,7 +10,8 @@ const maxNeedsLength = 2048;
 
 /** Equal for tasks of one queue that the same agents can take at any moment. */
 export function signatureOf(task: Pick<Task, 'queue' | 'type' | 'requires' | 'swarm' | 'extras'>): string {
-  const whole = JSON.stringify([task.type, task.swarm ?? null, ...[...new Set(task.requires)].toSorted()]);
+  const requires = task.requires.length < 2 ? task.requires : [...new Set(task.requires)].toSorted();
+  const whole = JSON.stringify([task.type, task.swarm ?? null, ...requires]);
   return prefixOf(task) + (whole.length > maxNeedsLength ? digested(whole, task.type) : whole);
 }
 

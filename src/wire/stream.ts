@@ -98,30 +98,31 @@ function joined(items: readonly Uint8Array[]): Uint8Array {
   return Buffer.concat([head, ...items]);
 }
 
-function* inMessages<T>(items: readonly T[], bytesOf: (item: T) => number, fullBytes: number): Generator<readonly T[]> {
-  let from = 0;
-  let size = 0;
-  for (const [i, item] of items.entries()) {
+function inMessages<T>(items: readonly T[], bytesOf: (item: T) => number, fullBytes: number): readonly (readonly T[])[] {
+  const messages: T[][] = [];
+  let message: T[] = [];
+  let size = Infinity;
+  for (const item of items) {
+    if (size >= fullBytes || message.length === maxItems) {
+      messages.push((message = []));
+      size = 0;
+    }
+    message.push(item);
     size += bytesOf(item);
-    if (size < fullBytes && i + 1 < Math.min(items.length, from + maxItems)) continue;
-    yield items.slice(from, i + 1);
-    from = i + 1;
-    size = 0;
   }
+  return messages;
 }
 
 /** Approximate size in bytes. No recursion: a client can nest values so deeply that it would overflow the stack. */
 export function sizeOf(value: unknown): number {
   let size = 0;
-  const parts = [value];
-  for (const part of parts) {
-    if (typeof part === 'string' || part instanceof Uint8Array) size += part.length;
-    else {
-      size += 8;
-      if (typeof part === 'object' && part !== null)
-        for (const inner of Array.isArray(part) ? part : Object.values(part)) parts.push(inner);
+  const rest: (readonly unknown[])[] = [];
+  for (let parts: readonly unknown[] | undefined = [value]; parts !== undefined; parts = rest.pop())
+    for (const part of parts) {
+      const isFlat = typeof part === 'string' || part instanceof Uint8Array;
+      size += isFlat ? part.length : 8;
+      if (!isFlat && typeof part === 'object' && part !== null) rest.push(Array.isArray(part) ? part : Object.values(part));
     }
-  }
   return size;
 }
 

@@ -34,8 +34,8 @@ export const genesisChain = (hashes: Pick<Hashes, 'sha256'>, clusterId: string):
 
 /** The chain up to and including the entry: SHA-256 over the previous chain, index, term, kind, count and data. */
 export function nextChain(hashes: Pick<Hashes, 'sha256'>, previous: Uint8Array, { index, term, kind, count, data }: Entry): Uint8Array {
-  const bytes = new Uint8Array(headerBytes + data.length);
-  const view = new DataView(bytes.buffer);
+  const bytes = Buffer.allocUnsafe(headerBytes + data.length);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, headerBytes);
   bytes.set(previous);
   view.setUint32(32, index % two32, true);
   view.setUint32(36, Math.floor(index / two32), true);

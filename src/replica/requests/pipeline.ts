@@ -154,6 +154,7 @@ export class Pipeline {
       resendMs: Infinity,
       pauseMs: 0,
       isDoubtful: false,
+      link: undefined,
     };
     const ofSession = this.#pending.get(session);
     if (ofSession === undefined) this.#pending.set(session, new TransientMap([[key, pending]]));
@@ -297,7 +298,7 @@ export class Pipeline {
     });
     const batch = taken.filter((pending) => !this.#answerExpired(pending) && !this.#refuseGrowth(pending));
     if (leader === id) {
-      for (const pending of batch) this.#queue.add({ from: id, sent: pending.sent, bytes: pending.bytes, pending });
+      for (const pending of batch) this.#queue.add({ from: id, sent: pending.sent, bytes: pending.bytes, pending, link: undefined });
     } else if (batch.length > 0) {
       for (const pending of batch) pending.sentMs ??= nowMs;
       outbox.frame(leader, { kind: 'forward', commands: batch.map(({ bytes }) => bytes) });

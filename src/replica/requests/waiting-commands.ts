@@ -1,5 +1,6 @@
 import type { Answer } from '../../core/errors.ts';
 import type { NodeId } from '../../core/ids.ts';
+import type { Waiting } from '../../intake/fair-queue.ts';
 import type { Command, SessionCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 
@@ -9,9 +10,7 @@ export type OnAnswer = (answer: Answer<CommandResult>) => void;
 export type Sender = string | number;
 
 /** A command that waits at the leader. */
-export interface Queued {
-  /** The node that sent it. */
-  readonly from: NodeId;
+export interface Queued extends Waiting<NodeId> {
   readonly sent: SessionCommand;
   /** As the log will hold it. */
   readonly bytes: Uint8Array;
@@ -23,8 +22,9 @@ export interface Queued {
  * A command that a client of this node waits for. Its session and number identify it, so the state machine carries it
  * out once, however often it is sent.
  */
-export interface Pending extends Pick<Queued, 'sent' | 'bytes'> {
-  readonly from: Sender;
+export interface Pending extends Waiting<Sender> {
+  readonly sent: SessionCommand;
+  readonly bytes: Uint8Array;
   readonly session: number;
   readonly key: number | string;
   readonly beganMs: number;
