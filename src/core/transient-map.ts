@@ -29,7 +29,7 @@ const baseOf = (key: unknown): number | undefined => (typeof key === 'number' ? 
 /**
  * A map for entries that come and go quickly, such as open requests. V8 rebuilds a plain map again and again, and each
  * table points to the next one. Once the first table is old, all later ones and their entries survive the cheap
- * collections: a third of a busy client's time went into that. So this map starts anew now and then.
+ * collections: a third of a busy client's time went into that. So this map starts from scratch now and then.
  *
  * Most keys come from a counter. While they rise in small steps, their entries are in a list and need no table.
  *
@@ -87,7 +87,7 @@ export class TransientMap<K, V> {
       this.#listed--;
     } else if (!this.#map.delete(this.#slotOf(key))) return false;
     else if (this.#isFar(key)) this.#aliases?.delete(nameOf(key));
-    if (++this.#deletions > minDeletions + 8 * this.size && this.#readers === 0) this.#startAnew();
+    if (++this.#deletions > minDeletions + 8 * this.size && this.#readers === 0) this.#rebuild();
     return true;
   }
 
@@ -131,7 +131,7 @@ export class TransientMap<K, V> {
     return true;
   }
 
-  #startAnew(): void {
+  #rebuild(): void {
     const entries = [...this];
     this.clear();
     this.#deletions = 0;

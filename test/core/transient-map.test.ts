@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { TransientMap } from '../../src/core/transient-map.ts';
 
 describe('core: a map for entries that come and go', () => {

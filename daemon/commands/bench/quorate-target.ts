@@ -21,23 +21,27 @@ export async function quorateTarget(endpoints: readonly string[]): Promise<Targe
   let from = status.appliedIndex;
   const http = new HttpCalls(leader?.http ?? endpoints[0] ?? '');
   const generations: number[] = [];
-  const request = (kind: string, args: readonly unknown[], done: (isOk: boolean) => void): void =>
-    void stream.request(kind, args, limits).then(
-      () => done(true),
-      () => done(false),
-    );
+  const request = async (kind: string, args: readonly unknown[], done: (isOk: boolean) => void): Promise<void> => {
+    let isOk = true;
+    try {
+      await stream.request(kind, args, limits);
+    } catch {
+      isOk = false;
+    }
+    done(isOk);
+  };
   return {
     put: (key, value, done) =>
       stream.write({ op: 'PutKey', key, value, ifVersion: undefined }, undefined, limits, (result) => {
         if (result.ok) from = result.index;
         done(result.ok);
       }),
-    get: (key, done) => request('get', [key, 'linearizable'], done),
+    get: (key, done) => void request('get', [key, 'linearizable'], done),
     putOverHttp: (key, value, done) => http.call('PUT', `/v1/kv/${key}`, { value }, done),
     register: async (i) => {
       ({ generation: generations[i] } = await client.agents.register({ id: `bench-${i}`, capabilities: [], ttlMs: 300_000 }));
     },
-    heartbeat: (i, done) => request('beat', [`bench-${i}`, generations[i], {}], done),
+    heartbeat: (i, done) => void request('beat', [`bench-${i}`, generations[i], {}], done),
     watch: (key, onChange) => {
       const watcher = createClient({ endpoints });
       watchers.push(watcher);

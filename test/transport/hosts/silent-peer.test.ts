@@ -27,7 +27,11 @@ describe('transport: a peer that falls silent while a link is opened', () => {
 
     await cluster.start(seat, [seat.member, silent.member]);
 
-    await eventually(() => connections > 1, 'a second connection').finally(() => host.stop());
+    try {
+      await eventually(() => connections > 1, 'a second connection');
+    } finally {
+      await host.stop();
+    }
   });
 
   it('fails a direct connection in time, although garbage was collected meanwhile', async () => {
