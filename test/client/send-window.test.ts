@@ -144,6 +144,27 @@ describe('client: a worker whose handlers are quicker than its link', () => {
     expect(atBegin.runs).to.be.below(400).and.equal(atBegin.sent);
   });
 
+  it('sends the results of quick tasks before each of two tasks with a longer lease begins', async () => {
+    let isTurnOver = true;
+    const wereSent: boolean[] = [];
+    const worker = createWorker({ client, agent: { id: 'w', capabilities: [], concurrency: 2 } });
+    worker.onTask('long', async () => void wereSent.push(isTurnOver));
+    worker.onTask('t', async () => {
+      isTurnOver = false;
+      link.defer(() => (isTurnOver = true));
+    });
+    await link.outcome(worker.start());
+    await submit(20);
+    await link.run(500);
+    const quick = Array.from({ length: 4 }, () => ({ type: 't' }));
+    const long = { type: 'long', leaseMs: 120_000 };
+
+    await link.outcome(client.tasks.submitAll([...quick, long, long, ...quick]));
+    await link.run(500);
+
+    expect(wereSent).to.deep.equal([true, true]);
+  });
+
   it('fills its slots soon with long tasks after a result has waited for an election, if the link is fast', async () => {
     await started('w', 100, () => wait(runs === 1 ? 500 : 120_000).then(() => 'x'.repeat(20_000)));
     await submit(1);
