@@ -1,44 +1,57 @@
 import type { Held } from './held-task.ts';
 import type { Surroundings } from './surroundings.ts';
-import { afterSending, pause } from './timers.ts';
+import { afterSending, limit } from './timers.ts';
 
 /** The results of a worker that have yet to leave. A handler that may block beyond their leases waits for them. */
 export class LeavingResults {
   /** The newest call that a result waits for. */
   lastOutput: Promise<unknown> | undefined;
+  /** The lease of the task that began last; Infinity if the results have left since. */
+  lastLeaseMs = Infinity;
   readonly #surroundings: Surroundings;
   /** Number of results that wait for their turn. */
   #waiting = 0;
-  /** Aborts when they have left; undefined unless a task waits for that. */
-  #left: AbortController | undefined;
+  #onNoneWaiting = (): void => {};
+  /** The tasks that wait until the results have left. */
+  readonly #behind: { readonly leaseMs: number; readonly resume: () => void }[] = [];
 
   constructor(surroundings: Surroundings) {
     this.#surroundings = surroundings;
   }
 
-  /** True while a task waits for them. No other may begin, because new results would starve that task. */
-  get areAwaited(): boolean {
-    return this.#left !== undefined;
+  /** While one task waits, all do. Otherwise new results would starve that task, or be held up by its handler. */
+  mustLeaveBefore({ task }: Held): boolean {
+    return task.leaseMs > this.lastLeaseMs || this.#behind.length > 0;
   }
 
   async waitFor(turn: Promise<void>): Promise<void> {
     this.#waiting++;
     await turn;
-    if (--this.#waiting === 0 && this.#left !== undefined) void this.#endWaits();
+    if (--this.#waiting === 0) this.#onNoneWaiting();
   }
 
-  /** Resolves when all have left. A task that was stopped doesn't wait for their turns. */
-  async letOut(held: Held): Promise<void> {
+  /** Resolves when all have left, or the task is stopped. */
+  letOut({ task: { leaseMs }, abort: { signal } }: Held): Promise<void> {
+    if (this.#behind.length === 0) void this.#resumeAll();
+    return new Promise((resolve) => {
+      const cancel = limit(this.#surroundings, { signal, timeoutMs: Infinity }, () => resolve());
+      const resume = (): void => {
+        cancel();
+        resolve();
+      };
+      this.#behind.push({ leaseMs, resume });
+    });
+  }
+
+  async #resumeAll(): Promise<void> {
     await afterSending(this.#surroundings);
-    if (this.#waiting > 0) this.#left ??= new AbortController();
-    if (this.#left !== undefined) await pause(this.#surroundings, Infinity, this.#left.signal, held.abort.signal);
+    while (this.#waiting > 0) {
+      await new Promise<void>((resolve) => (this.#onNoneWaiting = resolve));
+      await afterSending(this.#surroundings);
+    }
     await this.lastOutput?.then(() => afterSending(this.#surroundings));
-  }
-
-  async #endWaits(): Promise<void> {
-    await afterSending(this.#surroundings);
-    if (this.#waiting > 0) return;
-    this.#left?.abort();
-    this.#left = undefined;
+    this.lastLeaseMs = Infinity;
+    // The longest lease first, so that none has to wait again.
+    for (const { resume } of this.#behind.splice(0).sort((a, b) => b.leaseMs - a.leaseMs)) resume();
   }
 }

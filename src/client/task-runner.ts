@@ -87,7 +87,6 @@ export class TaskRunner {
   #credit = maxAhead;
   /** Moving average of the bytes of a result or error, with the last output. */
   #reportBytes: number | undefined;
-  #lastLeaseMs = Infinity;
   /** When `#watch` is due; Infinity while it has nothing to check. */
   #watchDueMs = Infinity;
   /** True from a `#watch` that came late until its renewals have left. */
@@ -276,7 +275,7 @@ export class TaskRunner {
       this.#occupy(held);
     }
     // After each wait all is checked again, because another handler may have blocked the process meanwhile.
-    for (let isRenewed = false, hasLetOut = false; held.givenUp === undefined; ) {
+    for (let isRenewed = false; held.givenUp === undefined; ) {
       const nowMs = this.#surroundings.now();
       held.renewsFirst ||= nowMs > beginByMs;
       // Handlers that only compute would follow each other without a pause: no result, heartbeat or task would leave.
@@ -285,10 +284,9 @@ export class TaskRunner {
         // This begins the attempt. Not earlier: a task that waits for a handler may still go to another worker.
         isRenewed = await this.#renew(held);
         if (!isRenewed) await pause(this.#surroundings, retryMs, held.abort.signal);
-      } else if ((held.task.leaseMs > this.#lastLeaseMs || this.#results.areAwaited) && !hasLetOut) {
+      } else if (this.#results.mustLeaveBefore(held)) {
         // This handler may block for longer than the leases of those before it, whose results have yet to leave.
         await this.#results.letOut(held);
-        hasLetOut = true;
       } else break;
     }
     // Handlers may have blocked this process, or it slept, so that `#watch` came too late.
@@ -336,7 +334,7 @@ export class TaskRunner {
     held.isBegun = true;
     this.#hasCalled = true;
     if (this.#waiting.size === 0) this.#parts.onChange();
-    this.#lastLeaseMs = task.leaseMs;
+    this.#results.lastLeaseMs = task.leaseMs;
     try {
       const handler = this.#parts.handlerOf(task.type);
       if (handler === undefined) throw new Error(`this worker has no handler for tasks of type ${task.type}`);
