@@ -98,7 +98,7 @@ export class TaskRunner {
     this.#parts = parts;
     this.#surroundings = parts.client.surroundings;
     this.#window = sendWindowOf(parts.client);
-    this.#results = new LeavingResults(this.#surroundings);
+    this.#results = new LeavingResults(this.#surroundings, this.#window);
   }
 
   /** Number of tasks that it holds. */
@@ -132,7 +132,8 @@ export class TaskRunner {
     // Slow handlers that have just begun are not free soon. A task would be returned each time, and be dead in the end.
     const soonFree = this.#handlerMs > maxWaitMs ? 0 : ((concurrency - stuck) * aheadMs) / Math.max(this.#handlerMs, 0.01);
     const ahead = Math.floor(Math.min(this.#credit, soonFree, this.#window.backlog.freeBytes / (commandBytes + (this.#reportBytes ?? 0))));
-    return concurrency + ahead - this.#busy.size - this.#waiting.size;
+    const { size: refused } = this.#results.refused;
+    return concurrency + (refused > 0 ? -refused : ahead) - this.#busy.size - this.#waiting.size;
   }
 
   take(tasks: readonly ClaimedTask[]): void {
@@ -254,6 +255,7 @@ export class TaskRunner {
       if (outcome !== nothing) this.#parts.onError(reportError(held, error));
     } finally {
       this.#window.leave(held);
+      this.#results.refused.delete(held);
       this.#held.delete(this.#keyOf(held.task));
       this.#parts.onChange();
     }
@@ -380,7 +382,8 @@ export class TaskRunner {
     if (givenUp === 'cancelled') return await fail('cancelled', false);
     if (!outcome.ok) return await fail(outcome.error, outcome.isRetryable);
     try {
-      await repeatReport(this.#parts, () => tasks.complete(taskId, fence, outcome.result, { usage }), held, true);
+      const complete = () => tasks.complete(taskId, fence, outcome.result, { usage });
+      await repeatReport(this.#parts, () => this.#results.send(held, complete), held, true);
     } catch (error) {
       // The result itself is invalid, so it would be rejected every time.
       if (error instanceof QuorateError && error.code !== 'too_large' && error.code !== 'invalid_argument') throw error;

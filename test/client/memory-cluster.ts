@@ -323,11 +323,12 @@ export class MemoryCluster implements Surroundings {
     while (this.now() <= endMs) {
       if (signal?.aborted === true) throw new QuorateError(failure(node.refusal ?? 'aborted', 'the request was aborted'));
       const registered = this.#registered(agent, generation);
-      const { items } = this.state.tasks.list({ state: 'pending', type: undefined, agent: undefined }, 0, max);
+      const { items } = this.state.tasks.list({ state: 'pending', type: undefined, agent: undefined }, 0, Infinity);
       const pending: Task[] = [];
       let text = 0;
       for (const task of items) {
-        if (text >= maxText || types?.includes(task.type) === false) continue;
+        if (text >= maxText || pending.length === max) break;
+        if (types?.includes(task.type) === false) continue;
         pending.push(task);
         text += handedLength(textsOf(task, this.state.tasks));
       }
