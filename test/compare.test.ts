@@ -1,5 +1,10 @@
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
-import { compared } from '../tools/compare.ts';
+import { isInterruption } from '../daemon/cli/errors.ts';
+import { compared, linesOf } from '../tools/compare.ts';
 
 describe('bench:compare', () => {
   const row = (load: string, opsPerSecond: number, failed = 0) => ({ load, outstanding: 256, opsPerSecond, p99Ms: 1, failed });
@@ -19,5 +24,30 @@ describe('bench:compare', () => {
   it('fails if there is nothing to compare, or calls have failed', () => {
     expect(() => compared([[[], []]])).to.throw('prints no rate');
     expect(() => compared([[[row('reads', 1)], [row('reads', 9, 3)]]])).to.throw('3 calls have failed');
+  });
+
+  it('lets an interrupted benchmark stop its daemons before its program is removed', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'quorate-compare-'));
+    const program = join(directory, 'bench.cjs');
+    writeFileSync(
+      program,
+      `const note = (what) => require('node:fs').writeFileSync(__filename + what, '');
+      const work = setTimeout(() => {}, 30000);
+      process.on('SIGTERM', () => setTimeout(() => { note('.stopped'); clearTimeout(work); }, 300));
+      note('.started');`,
+    );
+    const interrupt = new AbortController();
+    try {
+      const failure = linesOf(program, 'kv', interrupt.signal).catch((error: unknown) => error);
+      while (!existsSync(`${program}.started`)) await pause(10);
+
+      interrupt.abort();
+      const error = await failure;
+
+      expect(existsSync(`${program}.stopped`)).to.equal(true);
+      expect(isInterruption(error)).to.equal(true);
+    } finally {
+      rmSync(directory, { recursive: true, force: true });
+    }
   });
 });

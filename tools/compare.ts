@@ -3,6 +3,7 @@ import { promisify } from 'node:util';
 import * as z from 'zod';
 import type { Context } from '../daemon/cli/context.ts';
 import { CliError, exitCodes, interrupted, usageError } from '../daemon/cli/errors.ts';
+import { exitOf } from '../daemon/commands/bench/loops.ts';
 import { median } from '../daemon/commands/bench/measuring.ts';
 import { withCommit } from './built-commit.ts';
 
@@ -48,14 +49,7 @@ export async function compareWith(
   report: (figures: CompareFigures) => void,
 ): Promise<void> {
   await withCommit(commit, interrupt, async (old) => {
-    const measure = async (program: string): Promise<readonly Line[]> => {
-      const args = [program, 'bench', ...bench.split(' '), '--output', 'json'];
-      const { stdout: lines } = await execute(process.execPath, args, { signal: interrupt, maxBuffer: 2 ** 26 });
-      return lines
-        .trim()
-        .split('\n')
-        .flatMap((line) => lineSchema.safeParse(JSON.parse(line)).data ?? []);
-    };
+    const measure = (program: string): Promise<readonly Line[]> => linesOf(program, bench, interrupt);
     const pairs: (readonly [readonly Line[], readonly Line[]])[] = [];
     for (let round = 0; round < rounds; round++) {
       const first = await measure(round % 2 === 0 ? old : executable);
@@ -65,6 +59,21 @@ export async function compareWith(
     if (interrupt.aborted) throw interrupted();
     for (const figures of compared(pairs)) report(figures);
   });
+}
+
+/** Runs a benchmark. After an interruption it still waits for its end: it needs its program to stop its daemons. */
+export async function linesOf(program: string, bench: string, interrupt: AbortSignal): Promise<readonly Line[]> {
+  const args = [program, 'bench', ...bench.split(' '), '--output', 'json'];
+  const running = execute(process.execPath, args, { signal: interrupt, maxBuffer: 2 ** 26 });
+  const { stdout } = await running.catch(async (error: unknown) => {
+    if (!interrupt.aborted) throw error;
+    await exitOf(running.child);
+    throw interrupted();
+  });
+  return stdout
+    .trim()
+    .split('\n')
+    .flatMap((line) => lineSchema.safeParse(JSON.parse(line)).data ?? []);
 }
 
 /** Pairs the rows of each round by what they measure. @throws CliError if calls have failed, or no rows match. */
