@@ -1,4 +1,5 @@
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { build } from 'hdr-histogram-js';
@@ -42,7 +43,7 @@ export async function withOwnCluster<T>(
   settings: Readonly<Record<string, string>> = {},
 ): Promise<T> {
   const env = { ...process.env, ...settings };
-  // In a process group of its own, which a second hangup doesn't reach.
+  // In a process group of its own, which Ctrl-C and a second hangup don't reach.
   const apart = { env, stdio: 'ignore', detached: true } as const;
   const { directory, remove } = benchFolder(() => void spawnSync(process.execPath, devArgs('down'), apart));
   const devArgs = (...args: string[]): string[] => [executable, 'dev', ...args, '--dir', directory];
@@ -60,7 +61,7 @@ export async function withOwnCluster<T>(
       { directory, dev },
     );
   } finally {
-    await dev('down').catch(() => {});
+    await once(spawn(process.execPath, devArgs('down'), apart), 'exit').catch(() => {});
     await remove();
   }
 }

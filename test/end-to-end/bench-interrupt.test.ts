@@ -1,0 +1,27 @@
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import { executable } from './dev-cluster.ts';
+
+describe('end to end: an interrupted benchmark', () => {
+  it('leaves no daemon if Ctrl-C comes while it stops a cluster', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'quorate-interrupt-'));
+    // Like a terminal, it signals the benchmark's whole process group.
+    const ctrlC = join(directory, 'ctrl-c.cjs');
+    writeFileSync(ctrlC, "if (process.argv[3] === 'down') process.kill(-process.ppid, 'SIGINT');");
+    const env = { ...process.env, TMPDIR: directory, NODE_OPTIONS: `--require "${ctrlC}"` };
+    const args = [executable, 'bench', 'kv', '--nodes', '1', '--seconds', '1', '--warm-up', '0', '--outstanding', '1'];
+
+    const [code] = await once(spawn(process.execPath, args, { env, stdio: 'ignore', detached: true }), 'exit');
+
+    const { stdout } = spawnSync('ps', ['-Aww', '-o', 'pid=,args='], { encoding: 'utf8' });
+    const left = stdout.split('\n').filter((line) => line.includes(directory));
+    for (const line of left) process.kill(Number.parseInt(line, 10), 'SIGKILL');
+    rmSync(directory, { recursive: true, force: true });
+    expect(code).to.be.oneOf([0, 130]);
+    expect(left).to.deep.equal([]);
+  });
+});
