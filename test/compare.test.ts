@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { isInterruption } from '../daemon/cli/errors.ts';
-import { compared, linesOf } from '../tools/compare.ts';
+import { compared, linesOf, withWarmUp } from '../tools/compare.ts';
 
 describe('bench:compare', () => {
   const row = (load: string, opsPerSecond: number, failed = 0) => ({ load, outstanding: 256, opsPerSecond, p99Ms: 1, failed });
@@ -24,6 +24,13 @@ describe('bench:compare', () => {
   it('fails if there is nothing to compare, or calls have failed', () => {
     expect(() => compared([[[], []]])).to.throw('prints no rate');
     expect(() => compared([[[row('reads', 1)], [row('reads', 9, 3)]]])).to.throw('3 calls have failed');
+  });
+
+  it('warms up a commit that has no warm-up of its own, with a row that is not compared', () => {
+    expect(withWarmUp('kv --seconds 3', '--seconds')).to.equal('kv --seconds 3 --outstanding 65,1,64,256,1024');
+    expect(withWarmUp('kv --outstanding 1', '--seconds')).to.equal('kv --outstanding 1 --outstanding 64,1');
+    expect(withWarmUp('kv', '--warm-up <n>')).to.equal('kv');
+    expect(withWarmUp('vote', '--seconds')).to.equal('vote');
   });
 
   it('lets an interrupted benchmark stop its daemons before its program is removed', async () => {

@@ -3,8 +3,9 @@ import { promisify } from 'node:util';
 import * as z from 'zod';
 import type { Context } from '../daemon/cli/context.ts';
 import { CliError, exitCodes, interrupted, usageError } from '../daemon/cli/errors.ts';
+import { loadNames, loads } from '../daemon/commands/bench/loads.ts';
 import { exitOf } from '../daemon/commands/bench/loops.ts';
-import { median } from '../daemon/commands/bench/measuring.ts';
+import { median, warmUpCalls } from '../daemon/commands/bench/measuring.ts';
 import { withCommit } from './built-commit.ts';
 
 export interface CompareFlags {
@@ -49,7 +50,9 @@ export async function compareWith(
   report: (figures: CompareFigures) => void,
 ): Promise<void> {
   await withCommit(commit, interrupt, async (old) => {
-    const measure = (program: string): Promise<readonly Line[]> => linesOf(program, bench, interrupt);
+    const { stdout: help } = await execute(process.execPath, [old, 'bench', 'kv', '--help']).catch(() => ({ stdout: '' }));
+    const oldBench = withWarmUp(bench, help);
+    const measure = (program: string): Promise<readonly Line[]> => linesOf(program, program === old ? oldBench : bench, interrupt);
     const pairs: (readonly [readonly Line[], readonly Line[]])[] = [];
     for (let round = 0; round < rounds; round++) {
       const first = await measure(round % 2 === 0 ? old : executable);
@@ -59,6 +62,20 @@ export async function compareWith(
     if (interrupt.aborted) throw interrupted();
     for (const figures of compared(pairs)) report(figures);
   });
+}
+
+/**
+ * The benchmark for a commit with this help of `bench kv`. Without `--warm-up` its first row would be that of a cold
+ * cluster. So it first measures a row that the working tree doesn't have, and that isn't compared.
+ */
+export function withWarmUp(bench: string, help: string): string {
+  if (bench.split(' ')[0] !== 'kv' || help.includes('--warm-up')) return bench;
+  const listOf = (flag: string): readonly string[] | undefined => new RegExp(`--${flag}[ =](\\S+)`).exec(bench)?.[1]?.split(',');
+  const names = loadNames.filter((name) => (listOf('load') ?? ['writes']).includes(name));
+  const rows = new Set(listOf('outstanding')?.map(Number) ?? names.flatMap((name) => loads[name].outstanding));
+  let spare = warmUpCalls;
+  while (rows.has(spare)) spare++;
+  return `${bench} --outstanding ${[spare, ...rows].join(',')}`;
 }
 
 /** Runs a benchmark. After an interruption it still waits for its end: it needs its program to stop its daemons. */
