@@ -2,6 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import { duration, someOf, wholeNumber, wholeNumbers } from '../daemon/cli/arguments.ts';
 import type { Context } from '../daemon/cli/context.ts';
+import { warnOfMemoryFolder } from '../daemon/commands/bench/bench-folder.ts';
 import { loadNames } from '../daemon/commands/bench/loads.ts';
 import { runProgram } from '../daemon/cli/run-program.ts';
 import { addPartitionBench } from './partition-command.ts';
@@ -30,6 +31,7 @@ interface MembersFlags {
 function createTools(main: Context): Command {
   const context = { ...main, executable };
   const bench = new Command('npm run bench --').description('benchmark daemons on loopback').exitOverride();
+  bench.hook('preAction', () => warnOfMemoryFolder(context));
   bench.option('-o, --output <format>', 'table or json', 'table');
   const isJson = (): boolean => bench.opts<{ readonly output: string }>().output === 'json';
   const print = (line: string): void => context.out(`${line}\n`);

@@ -1,7 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Context } from '../../cli/context.ts';
 import { exitCodes } from '../../cli/errors.ts';
 
 export interface BenchFolder {
@@ -24,4 +25,14 @@ export function benchFolder(endServers: () => void): BenchFolder {
   const onHangup = (): void => process.exit(exitCodes.interrupted);
   process.on('exit', onExit).on('SIGHUP', onHangup);
   return { directory, remove: () => rm(directory, wholly).finally(() => process.off('exit', onExit).off('SIGHUP', onHangup)) };
+}
+
+/** Linux's number for the file system tmpfs. */
+const tmpfs = 0x01_02_19_94;
+
+/** Many distributions keep `/tmp` in memory. A sync costs nothing there, so the figures aren't those of a disk. */
+export function warnOfMemoryFolder({ err }: Pick<Context, 'err'>): void {
+  const folder = tmpdir();
+  if (existsSync(folder) && statfsSync(folder).type === tmpfs)
+    err(`quorate: ${folder} is in memory, so no write of this benchmark reaches a disk; set TMPDIR to a folder on a disk\n`);
 }

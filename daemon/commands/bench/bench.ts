@@ -4,6 +4,7 @@ import { duration, durationFrom, formerly, seedNumber, someOf, wholeNumber, whol
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { wantsJson } from '../../cli/session.ts';
+import { warnOfMemoryFolder } from './bench-folder.ts';
 import { addCellsBench } from './cells-command.ts';
 import type { GossipBenchFlags } from './gossip.ts';
 import type { RoundFigures } from './chaos.ts';
@@ -42,6 +43,7 @@ interface ChaosFlags {
 /** `quorate bench`: measures a new cluster of real daemons on loopback. They share the machine with the load. */
 export function addBenchCommands(program: Command, context: Context): void {
   const bench = program.command('bench').description('benchmark a new cluster on loopback');
+  bench.hook('preAction', () => warnOfMemoryFolder(context));
   withLoad(bench.command('kv'))
     .description('writes per second, each on the disks of a majority, or other calls; also beside etcd')
     .option('--load <list>', `comma-separated kinds of calls: ${loadNames.join(', ')}`, someOf(loadNames), ['writes'])

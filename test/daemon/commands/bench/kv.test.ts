@@ -9,6 +9,20 @@ describe('bench kv', () => {
     expect(err).to.contain('no etcd on the PATH').and.contain('etcd-server');
   });
 
+  it('warns if the temporary folder is in memory', async function () {
+    if (process.platform !== 'linux') this.skip();
+    const before = process.env['TMPDIR'];
+    process.env['TMPDIR'] = '/dev/shm';
+    try {
+      const { err } = await runWith({ env: { PATH: '/nowhere' } }, 'bench', 'kv', '--beside', 'etcd');
+
+      expect(err).to.contain('/dev/shm is in memory').and.contain('TMPDIR');
+    } finally {
+      if (before === undefined) delete process.env['TMPDIR'];
+      else process.env['TMPDIR'] = before;
+    }
+  });
+
   it('names the loads that there are', async () => {
     const { code, err } = await run('bench', 'kv', '--load', 'writes,deletes');
 
