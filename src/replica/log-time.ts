@@ -66,7 +66,7 @@ export class LogTime {
   /** @param stateTs time of the newest applied entry. @returns Unix milliseconds, whole. */
   now(stateTs: number, voters: readonly NodeId[]): number {
     const atMs = this.#clock.monotonicMs();
-    const clocks = this.#sortedClocks(voters);
+    const clocks = inOrder(this.#clocks(voters));
     // The latest time that a majority of the clocks has reached.
     const reachedMs = clocks.at(-majority(voters.length)) ?? 0;
     const unixMs = Math.max(this.#clock.unixMs(), reachedMs - toleranceMs);
@@ -90,7 +90,7 @@ export class LogTime {
   estimate(stateTs: number, voters: readonly NodeId[]): number {
     this.note(stateTs);
     const least = stateTs + (this.#clock.monotonicMs() - this.#applied.atMs) * (1 - slewing);
-    return Math.floor(Math.max(least, Math.min(this.#clock.unixMs(), medianOf(this.#sortedClocks(voters)) + toleranceMs)));
+    return Math.floor(Math.max(least, Math.min(this.#clock.unixMs(), medianOf(inOrder(this.#clocks(voters))) + toleranceMs)));
   }
 
   /**
@@ -106,7 +106,7 @@ export class LogTime {
   /** Warns about a clock that differs from the others or the log. Called once per heartbeat interval on the leader. */
   patrol(voters: readonly NodeId[]): void {
     const clocks = this.#clocks(voters);
-    const median = medianOf(this.#sortedClocks(voters));
+    const median = medianOf(inOrder(clocks));
     const logAheadMs = Math.round((this.#ts ?? 0) - Math.max(...clocks.values()));
     if (logAheadMs > farAheadMs && !this.#wasFarAhead)
       this.#logger.warn({ aheadMs: logAheadMs }, "the log's time is ahead of all clocks: one was wrong before, or all are wrong now");
@@ -129,18 +129,9 @@ export class LogTime {
     }
     return clocks;
   }
-
-  /** The same times, the earliest first. */
-  #sortedClocks(voters: readonly NodeId[]): readonly number[] {
-    const atMs = this.#clock.monotonicMs();
-    const clocks = [this.#clock.unixMs()];
-    for (const voter of voters) {
-      const offset = this.#offsets.get(voter);
-      if (offset !== undefined) clocks.push(atMs + offset);
-    }
-    return clocks.toSorted((a, b) => a - b);
-  }
 }
+
+const inOrder = (clocks: ReadonlyMap<NodeId, number>): readonly number[] => [...clocks.values()].toSorted((a, b) => a - b);
 
 /** Of an even number, the lower middle one: of two clocks that differ, the one behind is trusted. */
 const medianOf = (sorted: readonly number[]): number => sorted[Math.floor((sorted.length - 1) / 2)] ?? 0;
