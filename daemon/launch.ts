@@ -2,7 +2,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createRequire } from 'node:module';
 import { cachedScript } from './cli/code-cache.ts';
-import { optimiseWhenBusy } from './node/optimiser.ts';
+import { tuneV8 } from './node/optimiser.ts';
 import { startedChannel } from './node/started.ts';
 
 const url = new URL('./daemon.js', import.meta.url);
@@ -12,6 +12,6 @@ subscribe(startedChannel, function onStarted() {
   unsubscribe(startedChannel, onStarted);
   save();
   // After the cache is written, because V8 takes it only with the same flags.
-  optimiseWhenBusy();
+  tuneV8();
 });
 script.runInThisContext()(createRequire(url), url.href, (name: string) => import.meta.resolve(name));

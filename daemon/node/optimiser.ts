@@ -6,12 +6,19 @@ const busyShare = 0.2;
 /** The first links and the election may keep a node busy for two. */
 const busySeconds = 3;
 
+/** Sets flags of the V8 in Node.js 20. Later releases have other flags. */
+export function tuneV8(): void {
+  if (!process.versions.v8.startsWith('11.')) return;
+  // A request lives for a commit. V8 takes that for long, and would put all later ones where it rarely collects.
+  setFlagsFromString('--no-allocation-site-pretenuring');
+  optimiseWhenBusy();
+}
+
 /**
  * Lets V8 optimise code early, once the node is busy. Node.js 20 would otherwise take a minute of 300 writes a second
- * for the code of a turn. An idle node gains less than the compiler costs. Later releases of V8 have other flags.
+ * for the code of a turn. An idle node gains less than the compiler costs.
  */
-export function optimiseWhenBusy(): void {
-  if (!process.versions.v8.startsWith('11.')) return;
+function optimiseWhenBusy(): void {
   let before = performance.eventLoopUtilization();
   let seconds = 0;
   const timer = setInterval(() => {
