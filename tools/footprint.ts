@@ -50,7 +50,8 @@ const quorate: Prepare = async (directory, port, { executable, interrupt }) => {
       const client = createClient({ endpoints });
       let next = 0;
       const write = async (): Promise<boolean> => next < writes && (await client.kv.put(...writeOf(next++)).then(() => true));
-      await lanes(inFlight, write, interrupt).finally(() => client.close());
+      const { failed } = await lanes(inFlight, write, interrupt).finally(() => client.close());
+      if (failed > 0) throw new CliError(exitCodes.error, `${failed} of ${writes} writes have failed`);
     },
   };
 };

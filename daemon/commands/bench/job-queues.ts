@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { createClient, createWorker } from '../../../src/index.ts';
+import { createClient, createWorker } from '../../../src/client/index.ts';
 
 export type QueueAddress =
   | { readonly kind: 'quorate'; readonly endpoints: readonly string[] }
