@@ -184,6 +184,7 @@ export class Assembly {
         memoryShortage: () => disk.memoryShortage,
         refusalOf: (command) => disk.refusalOf(command),
         isHeapFull: () => disk.isHeapFull,
+        hasWatchers: () => this.service.hasWatchers,
         onMembers: () => {
           this.peers.follow();
           this.gossip.followMembers();

@@ -102,7 +102,6 @@ export class LocalService implements NodeService {
   readonly #waits: Waits;
   readonly #roomWaits: RoomWaits;
   readonly #deletions: Deletions;
-  readonly #listeners = new Set<(events: readonly ToldEvent[]) => void>();
   readonly cells: CellBook | undefined;
 
   constructor(parts: ServiceParts) {
@@ -133,11 +132,6 @@ export class LocalService implements NodeService {
     this.outputs = new TaskOutputs({ clusterTag: clusterTag(parts.clusterId), heard: () => this.#heard(), send, clock, timers });
     this.#waits = new Waits(events, parts.timers);
     this.#roomWaits = new RoomWaits({ state: () => this.state(), clock: parts.clock, timers: parts.timers });
-    events.subscribe((batch) => {
-      // Converted once, however many listeners there are.
-      const told = this.#listeners.size === 0 ? [] : toldOf(batch);
-      for (const listener of this.#listeners) listener(told);
-    });
   }
 
   // This node's own knowledge.
@@ -244,8 +238,12 @@ export class LocalService implements NodeService {
   }
 
   subscribe(listener: (events: readonly ToldEvent[]) => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.#waits.subscribe(listener);
+  }
+
+  /** True if clients wait here for what others write. */
+  get hasWatchers(): boolean {
+    return !this.#waits.isEmpty;
   }
 
   // Requests.

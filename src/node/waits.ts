@@ -2,7 +2,7 @@ import { AgingMap } from '../core/aging-map.ts';
 import type { Timers } from '../core/clock.ts';
 import { type Answer, failure, QuorateError } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
-import type { EventGap, EventLog, NodeEvent } from '../replica/event-log.ts';
+import { type EventGap, type EventLog, type NodeEvent, type ToldEvent, toldOf } from '../replica/event-log.ts';
 import type { Freshness } from '../replica/requests/reads.ts';
 import type { Interruption } from './service.ts';
 
@@ -13,18 +13,32 @@ type Look = (isCutOff: boolean) => void;
 type Subject = `task ${string}` | `key ${string}`;
 
 /**
- * Requests that wait for a task to end or a key to change, grouped by task or key, so that an event costs one look-up.
+ * Clients that wait for events: for all, or for a task to end or a key to change. The latter are grouped by task or
+ * key, so that an event costs one look-up.
  */
 export class Waits {
   readonly #timers: Pick<Timers, 'after'>;
   readonly #bySubject = new Map<Subject, Set<Look>>();
   #size = 0;
+  readonly #listeners = new Set<(events: readonly ToldEvent[]) => void>();
 
   constructor(events: EventLog, timers: Pick<Timers, 'after'>) {
     this.#timers = timers;
     events.subscribe((batch) => {
       if (this.#size > 0) for (const event of batch) this.#onEvent(event);
+      // Converted once, however many listeners there are.
+      const told = this.#listeners.size === 0 ? [] : toldOf(batch);
+      for (const listener of this.#listeners) listener(told);
     });
+  }
+
+  get isEmpty(): boolean {
+    return this.#size === 0 && this.#listeners.size === 0;
+  }
+
+  subscribe(listener: (events: readonly ToldEvent[]) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
   }
 
   /**

@@ -125,6 +125,8 @@ export interface ReplicaPorts {
   refusalOf?(command: Command): Failure | undefined;
   /** True if the heap, as it is measured, is nearly full. */
   isHeapFull?(): boolean;
+  /** True if clients wait at this node for what others write. */
+  hasWatchers?(): boolean;
   /** Returns false if the candidate reports that it can't reach a majority. Its pre-vote requests are then ignored. */
   mayLead?(candidate: NodeId): boolean;
   /** Returns true if the voters say that this node is one, although this log, which may be behind, doesn't. */

@@ -61,6 +61,8 @@ export class Requests {
   #suspended: string | undefined;
   /** When to report the newest state version that this node knows to the leader again. */
   #tellVersionMs = 0;
+  /** When to tell the leader again that clients wait here. */
+  #tellWaitingMs = 0;
 
   constructor(context: Context, queues: RequestQueues) {
     this.#context = context;
@@ -227,9 +229,22 @@ export class Requests {
     if (leader.id === undefined) return;
     const { claims, reads } = this.#queues;
     if (claims.isBehind) reads.add(this.#deadline(undefined), (answer) => this.#onCompared(answer));
+    this.#tellWaiting(leader.id, nowMs);
     if (nowMs < this.#tellVersionMs) return;
     this.#tellVersionMs = nowMs + tellVersionEveryMs;
     this.#queues.questions.ask(this.#aboutUpgrade(undefined), () => {});
+  }
+
+  /**
+   * The leader sends each commit at once only to followers that pass on requests (`Links.hasClients`). Watchers and
+   * open claims cause none, so an empty batch stands for them.
+   */
+  #tellWaiting(leader: NodeId, nowMs: number): void {
+    const { id, outbox, electionTimeoutMs } = this.#context;
+    if (leader === id || nowMs < this.#tellWaitingMs) return;
+    if (this.#queues.claims.size === 0 && this.#context.hasWatchers?.() !== true) return;
+    this.#tellWaitingMs = nowMs + electionTimeoutMs / 2;
+    outbox.frame(leader, { kind: 'forward', commands: [] });
   }
 
   /** True after a start, and after this node was cut off, until it has caught up with the log. */
