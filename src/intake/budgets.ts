@@ -18,6 +18,10 @@ export const prices = {
   answeredKibibyte: 40,
   /** One of many things in a frame: a message of Raft, a question, an unknown agent. */
   item: 10,
+  /** To decode a record of a vote. */
+  record: 3,
+  /** One whose vote is unknown: to measure and keep it. */
+  earlyRecord: 20,
   /** An agent that was heard: to note it and tell the others. */
   agent: 1,
   /** Each task that an agent holds, to find the cancelled ones for its heartbeat. */

@@ -10,7 +10,7 @@ import { defined } from '../core/assert.ts';
 const maxEarlyBytes = 16 * 1024 * 1024;
 /** A record's objects in memory, beside what it has on the wire. */
 const recordBytes = 2048;
-/** How long records wait for their proposal, and how often it is requested. */
+/** How long records wait for their proposal, and how often it is requested at first. */
 const earlyMs = 5000;
 const askEveryMs = 200;
 /** The pause after a proposal that there was no room for. */
@@ -77,14 +77,14 @@ export class EarlyRecords {
 
   /**
    * Asks the senders of early records for the proposal, and drops records that have waited too long. It asks one sender
-   * at a time, because a proposal may be large.
+   * at a time, because a proposal may be large. The pause doubles once all were asked: the vote may be made up.
    */
   tick(nowMs: number, ask: (member: MemberIndex, id: ProposalId) => void): void {
     for (const [id, early] of this.#votes) {
       if (nowMs - early.sinceMs > earlyMs) this.take(id);
       if (nowMs < early.dueMs) continue;
-      early.dueMs = nowMs + askEveryMs;
       const senders = [...new Set(early.records.map(({ from }) => from))];
+      early.dueMs = nowMs + askEveryMs * 2 ** Math.floor(early.timesAsked / senders.length);
       ask(defined(senders[early.timesAsked++ % senders.length], 'early records have a sender'), id);
     }
   }

@@ -37,7 +37,8 @@ export class Intake {
     const { budgets, configuration } = this.#parts;
     // Early records are taken again when another member sends the proposal.
     const sender = configuration.members[from]?.nodeId;
-    const price = record.type === 'proposal' || record.type === 'certificate' ? priceOf(record.bytes, prices.listedKibibyte) : 0;
+    const price =
+      record.type === 'proposal' || record.type === 'certificate' ? priceOf(record.bytes, prices.listedKibibyte) : prices.record;
     if (sender !== undefined) budgets.serve(sender, price, () => this.#take(from, record));
   }
 
@@ -177,9 +178,12 @@ export class Intake {
 
   /** Handles a record of a vote that is decided here or whose proposal hasn't arrived. */
   #onStranger(from: MemberIndex, id: ProposalId, record: VoteWord): void {
-    const { certificates, early, links, clock } = this.#parts;
+    const { certificates, early, links, budgets, clock } = this.#parts;
     const bytes = certificates.bytesOf(id);
-    if (bytes === undefined) return early.add(from, id, record, clock.monotonicMs());
+    if (bytes === undefined) {
+      budgets.charge(prices.earlyRecord);
+      return early.add(from, id, record, clock.monotonicMs());
+    }
     // For a member that is slightly behind, everything it needs is in flight; one that asks again has missed it. A
     // member that decided because of others' statements asks only for a witness.
     if (record.type === 'want' || (record.type === 'statement' && record.asks)) links.answer(from, { type: 'certificate', bytes });

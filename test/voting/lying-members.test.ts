@@ -137,6 +137,20 @@ describe('node: members that lie', () => {
     expect(liar.heard.filter(({ type }) => type === 'get').length).to.be.within(1, 256);
   });
 
+  it('pay for each record about a vote that does not exist, and are asked for it only a few times', () => {
+    const network = new VoteNetwork(4);
+    const liar = network.corrupt(3);
+    const want = (i: number) => ({ type: 'want', proposal: digest(String(i).padStart(64, '0')), value: digest('0'.repeat(64)) }) as const;
+    network.pass(1000);
+    const before = network.votes(0).counters.framesRefused;
+
+    for (let frame = 0; frame < 40; frame++) liar.say(0, ...Array.from({ length: 512 }, (_, i) => want(512 * frame + i)));
+    network.pass(6000);
+
+    expect(network.votes(0).counters.framesRefused - before).to.be.within(25, 35);
+    expect(liar.heard.filter((record) => record.type === 'get' && record.digest === want(0).proposal)).to.have.length(5);
+  });
+
   it('open no vote in the name of another', () => {
     const network = new VoteNetwork(4);
     const liar = network.corrupt(3);
