@@ -132,6 +132,9 @@ export class Membership {
   begin(nowMs: number): void {
     this.#beganMs = nowMs;
     this.#strangers.clear();
+    this.#noteStrangers(this.#context.applier.state.members, nowMs);
+    // Before any `JoinMember`: a removed node that still has its record could repeat its join.
+    this.#forgetDeparted();
   }
 
   /** Leadership is over. Clients retry with the next leader. */

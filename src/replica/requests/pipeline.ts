@@ -227,6 +227,8 @@ export class Pipeline {
     const { sessions, version } = applier.state;
     const { session, command: sent, by } = command;
     if (isTooEarly(sent, bytes, version)) return false;
+    // A new leader first forgets the nodes that were removed (`Membership.begin`).
+    if (sent.op === 'JoinMember' && !leader.isServing) return false;
     // Honest nodes refuse these themselves, and the first half of the reserve is for those on their way.
     if (this.#context.room.ofCluster === 2 && this.#context.refusalOf?.(sent) !== undefined) return false;
     const isOpening = sent.op === 'OpenSession' && !sessions.knows(sent.nonce, by);

@@ -261,12 +261,14 @@ describe('node: changes of the members', () => {
     expect(leader.state.members.get(n4)).to.equal(undefined);
   });
 
-  it('forgets them also if the leader is lost before it can', () => {
+  /** A cluster whose leader has just crashed, with the removal of the learner n4 in the log. */
+  function lostAtRemoval() {
     const cluster = new Cluster(4, 3);
     const { world } = cluster;
     const leader = cluster.leader();
     const member = { nodeId: n4, name: 'node-4', http: 'http://h:1', peer: 'h:2', promote: false };
-    cluster.replica(leader).requests.submit({ op: 'PutMember', member }, undefined, undefined, () => {});
+    // At each node, so that each has a session for its next command.
+    for (const node of [0, 1, 2]) cluster.replica(node).requests.submit({ op: 'PutMember', member }, undefined, undefined, () => {});
     cluster.change(leader, change({ type: 'add-learner', node: n4 }));
     const { lastIndex } = cluster.replica(leader).raft.status();
     cluster.replica(leader).requests.ask({ kind: 'members', change: change({ type: 'remove', node: n4 }) }, 5000, () => {});
@@ -275,10 +277,29 @@ describe('node: changes of the members', () => {
 
     world.trouble(Infinity);
     world.machine(leader).crash();
+    return { cluster, member, survivors: [0, 1, 2].filter((node) => node !== leader) };
+  }
+
+  it('forgets them also if the leader is lost before it can', () => {
+    const { cluster } = lostAtRemoval();
+
     cluster.pass(6);
 
     expect(cluster.replica(cluster.leader()).raft.configuration.learners).to.deep.equal([]);
     expect(cluster.replica(cluster.leader()).state.members.get(n4)).to.equal(undefined);
+  });
+
+  it('lets the removed node not repeat its join at the next leader', () => {
+    const { cluster, member, survivors } = lostAtRemoval();
+    const codes: unknown[] = [];
+
+    for (const node of survivors)
+      cluster.replica(node).requests.submit({ op: 'JoinMember', tokenHash: 'used', member }, undefined, 10_000, (answer) => {
+        codes.push(codeOf(answer.ok ? answer.value : answer));
+      });
+    cluster.pass(10);
+
+    expect(codes).to.deep.equal(['token_refused', 'token_refused']);
   });
 
   it('keeps the addresses of a node that is added again at once, however slow the disks are', () => {
