@@ -178,6 +178,7 @@ export class Assembly {
         rankOf: (voter) => this.#placement.rankOf(voter),
         logger,
         defer: (job) => timers.defer(job),
+        after: (ms, job) => timers.after(ms, job),
         onFatal: (error) => ports.onFatal(error),
         onDamage: (error) => this.storeCheck.onDamage(error),
         diskShortage: () => disk.shortage,

@@ -110,6 +110,8 @@ export interface ReplicaPorts {
   readonly logger: Logger;
   /** Runs the job soon, after the frames that have already arrived, so that one turn handles them all. */
   defer(job: () => void): void;
+  /** Runs the job in `ms` milliseconds, if a tick would be too late. The returned function cancels it. */
+  after(ms: number, job: () => void): () => void;
   /** Stops the node: the disk failed or an invariant broke. */
   onFatal(error: Error): void;
   /** The disk has lost a part of the log. The replica goes on with what it has in memory. */

@@ -1,8 +1,9 @@
 import { AgingMap } from '../core/aging-map.ts';
 import type { AgentId, TaskId } from '../core/ids.ts';
 import type { Agent } from '../registry/agent.ts';
+import { burstOf, refillMs, tokensIn } from './bucket.ts';
 import type { StateEvent } from './events.ts';
-import type { Queues } from './queues.ts';
+import type { Queue, Queues } from './queues.ts';
 import { strategies } from './strategies/all.ts';
 import { type Costs, LearningGuard } from './strategies/learning-guard.ts';
 import { Learning } from './strategies/learning.ts';
@@ -48,6 +49,7 @@ export class SchedulerMemory {
   /** The share of the agent that `weighted` chose last, by the signature of the task. */
   readonly #levels = new Map<string, number>();
   readonly #compared = new Map<TaskId, Costs>();
+  #refillTs = Infinity;
 
   constructor(reportOf: SchedulerMemory['reportOf'] = () => undefined) {
     this.reportOf = reportOf;
@@ -70,6 +72,22 @@ export class SchedulerMemory {
     const level = Math.max(share, this.#levels.get(signature) ?? 0);
     if (this.#levels.set(signature, level).size > maxRemembered) this.#levels.clear();
     return level;
+  }
+
+  /**
+   * Notes that a queue with ready tasks may start none. If its bucket is empty, the next round is due when that is half
+   * full: a full one loses tokens, and a round for each token would cost a commit for each.
+   */
+  onClosed({ settings: { rate }, rateUs }: Queue, ts: number): void {
+    if (rate === undefined || tokensIn(rate, rateUs, ts) >= 1) return;
+    this.#refillTs = Math.min(this.#refillTs, ts + refillMs(rate, rateUs, ts, Math.ceil(burstOf(rate) / 2)));
+  }
+
+  /** The earliest such time since the last call; Infinity if there is none. */
+  takeRefillTs(): number {
+    const ts = this.#refillTs;
+    this.#refillTs = Infinity;
+    return ts;
   }
 
   /** Notes that the last choice was a trial of this type. */

@@ -152,6 +152,7 @@ class Round {
     const { work, ts, memory } = this.#facts;
     const queue = work.queues.of({ queue: name });
     const room = roomIn(work, queue, ts);
+    if (room < 1) memory.onClosed(queue, ts);
     const turns = memory.ofQueue(name);
     if (turns.trials.size > 0 && !hasOutage(queue)) turns.trials.clear();
     const line = { queue, turns, heads: new Heap(hasTurnBefore), groups: [], room: room < Infinity ? room - this.#comingIn(name) : room };

@@ -72,6 +72,7 @@ export function surroundingsOf({ id = nodeId('n1'), ...given }: Partial<ReplicaO
     keys: simulatedKeys(id),
     logger: silentLogger,
     defer() {},
+    after: () => () => {},
     onFatal(error) {
       throw error;
     },

@@ -218,6 +218,11 @@ export class LeaderDuties {
     this.#workToDo = true;
   }
 
+  /** A queue's rate allows further starts. */
+  onRefilled(): void {
+    this.#workToDo = true;
+  }
+
   /** False if `schedule` would do nothing, as in most turns. */
   needsSchedule(state: ClusterState): boolean {
     return this.#workToDo || this.#asked.length > 0 || (!this.#tickInFlight && state.tasks.graph.due !== undefined);

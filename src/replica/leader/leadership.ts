@@ -16,6 +16,7 @@ import { isChanging, type Questions } from '../requests/questions.ts';
 import type { Reads } from '../requests/reads.ts';
 import type { SnapshotKeeper } from '../snapshots/snapshots.ts';
 import type { TaskProgress } from '../task-progress.ts';
+import { Alarm } from './alarm.ts';
 import { Autopilot } from './autopilot.ts';
 import { isInForce } from './changes.ts';
 import { Enactments } from './enactments.ts';
@@ -63,6 +64,8 @@ export class Leader {
   readonly #context: Context;
   readonly #parts: LeaderParts;
   readonly #duties: LeaderDuties;
+  /** Without it, a queue with a rate would start at most one burst in each patrol. */
+  readonly #refill: Alarm;
   readonly #keyTimers: KeyTimers;
   readonly #membership: Membership;
   readonly #enactments: Enactments;
@@ -86,6 +89,10 @@ export class Leader {
       (nowMs < sinceMs + lagMs || (context.raft.status().progress.get(node)?.match ?? Infinity) >= indexOfFence(fence));
     this.memory = new SchedulerMemory((agent) => context.liveness.sign(agent)?.said?.report);
     this.#duties = new LeaderDuties({ ...context, links: { isReachable, mayDeliver }, pipeline, progress, memory: this.memory });
+    this.#refill = new Alarm(context, () => {
+      this.#duties.onRefilled();
+      context.turns.ask();
+    });
     this.#upgrade = new Upgrade(context, divergence, pipeline);
     this.#keyTimers = new KeyTimers(context, parts.reads);
     this.#enactments = new Enactments(context, divergence, pipeline);
@@ -259,7 +266,11 @@ export class Leader {
     if (!leader.isServing || this.#upgrade.isRaising || !this.#duties.needsSchedule(applier.state)) return;
     // Without room for results, attempts would only lengthen the histories of their tasks.
     const propose = (command: Command) => (command.op === 'AssignTasks' && room.ofCluster === 2 ? undefined : this.#propose(command));
-    this.#duties.schedule(applier.state, this.#parts.pipeline.now(), nowMs, propose);
+    const ts = this.#parts.pipeline.now();
+    this.#duties.schedule(applier.state, ts, nowMs, propose);
+    const refillMs = this.memory.takeRefillTs() - ts;
+    // The round after the next patrol finds a later one again.
+    if (refillMs <= this.#context.heartbeatMs) this.#refill.set(Math.max(1, refillMs));
   }
 
   /** Follows up on commands in the same write as the commands themselves. */
