@@ -34,6 +34,34 @@ export function eventsText(events: readonly ToldEvent[], from: EventPlace, fits:
   return { bytes: Buffer.concat(pieces, whole.length), count: whole.count, place: whole.place };
 }
 
+interface SharedText {
+  readonly wanted: readonly ToldEvent[];
+  /** The place after the first event, from which all ids follow. */
+  readonly start: EventPlace;
+  readonly text: EventsText;
+}
+
+const shared = new WeakMap<readonly ToldEvent[], readonly SharedText[]>();
+/** Limit on the texts of the same events: each of thousands of readers may want others. */
+const maxShared = 8;
+
+/** The text of the wanted ones of new events. It is made once for all readers that get the same. */
+export function newEventsText(events: readonly ToldEvent[], wanted: readonly ToldEvent[], from: EventPlace): EventsText {
+  const start = wanted[0] === undefined ? from : placeAfter(from, wanted[0]);
+  const known = shared.get(events) ?? [];
+  const same = known.find(
+    (each) =>
+      each.start.index === start.index &&
+      each.start.ts === start.ts &&
+      each.wanted.length === wanted.length &&
+      each.wanted.every((event, at) => event === wanted[at]),
+  );
+  if (same !== undefined) return same.text;
+  const text = eventsText(wanted, from, () => true);
+  if (known.length < maxShared) shared.set(events, [...known, { wanted, start, text }]);
+  return text;
+}
+
 /** Each event is serialized once for all readers. */
 const texts = new WeakMap<ToldEvent, Buffer>();
 

@@ -4,7 +4,7 @@ import { isNewAfter, type ToldEvent } from '../../replica/event-log.ts';
 import { Room, Share } from '../../intake/room.ts';
 import type { NodeService } from '../../node/service.ts';
 import { maySee } from '../callers.ts';
-import { type EventsText, eventsText, idLine, unpooled } from '../event-texts.ts';
+import { type EventsText, eventsText, idLine, newEventsText, unpooled } from '../event-texts.ts';
 import { followInTurns, priceOfTelling } from '../new-events.ts';
 import { RowEvents } from '../row-events.ts';
 import { removedNode } from '../problem.ts';
@@ -102,9 +102,9 @@ export function eventRoutes(node: NodeService): Route[] {
         const unsubscribe = followInTurns(node, turns.of(client), (events) => {
           const wanted = raw.destroyed ? [] : wantedOf(events);
           if (wanted.length === 0) return 0;
-          const text = eventsText(wanted, place, fits);
+          const text = newEventsText(events, wanted, place);
           if (refusal() !== undefined) end();
-          else if (text.count === wanted.length) send(text);
+          else if (fits(text.bytes.length)) send(text);
           else raw.destroy();
           return priceOfTelling(wanted.length, text.bytes.length);
         });
