@@ -80,6 +80,14 @@ describe('package', () => {
       expect(loadedBy(join(root, 'dist/daemon', file)).packages, file).to.deep.equal(small);
   });
 
+  it('the help, which has all commands, loads no server', () => {
+    const commands = readFileSync(join(root, 'daemon/program.ts'), 'utf8').match(/commands\/[^']+(?=\.ts')/g) ?? [];
+    const loadsServer = (file: string): boolean => loadedBy(join(root, 'dist/daemon', `${file}.js`)).packages.includes('fastify');
+
+    expect(commands).to.include('commands/kv');
+    expect(commands.filter(loadsServer)).to.deep.equal([]);
+  });
+
   it('quorate/linearizability: the checker, for values and for any model', async () => {
     expect(await namesOf('quorate/linearizability')).to.deep.equal(['checkHistory', 'checkLinearizable']);
   });

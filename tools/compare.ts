@@ -5,7 +5,8 @@ import type { Context } from '../daemon/cli/context.ts';
 import { CliError, exitCodes, interrupted, usageError } from '../daemon/cli/errors.ts';
 import { loadNames, loads } from '../daemon/commands/bench/loads.ts';
 import { exitOf } from '../daemon/commands/bench/loops.ts';
-import { median, warmUpCalls } from '../daemon/commands/bench/measuring.ts';
+import { median } from '../daemon/cli/median.ts';
+import { warmUpCalls } from '../daemon/commands/bench/measuring.ts';
 import { withCommit } from './built-commit.ts';
 
 export interface CompareFlags {

@@ -2,7 +2,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { Context } from '../daemon/cli/context.ts';
 import { measureJobs, systemAt, warmUp } from '../daemon/commands/bench/jobs.ts';
-import { median, withOwnCluster } from '../daemon/commands/bench/measuring.ts';
+import { median } from '../daemon/cli/median.ts';
+import { withOwnCluster } from '../daemon/commands/bench/measuring.ts';
 import { freeRange } from '../daemon/node/addresses.ts';
 
 export interface TracesFlags {

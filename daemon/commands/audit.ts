@@ -3,7 +3,8 @@ import type { Command } from 'commander';
 import * as z from 'zod';
 import { AgingMap } from '../../src/core/aging-map.ts';
 import { codeOf } from '../../src/core/errors.ts';
-import { type Deed, deedsOf, honestPart, nodeId, startLogCheck } from '../../src/index.ts';
+import { nodeId } from '../../src/core/ids.ts';
+import type { Deed } from '../../src/index.ts';
 import { latestMembers } from '../../src/verify/index.ts';
 import { wholeNumber } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
@@ -12,7 +13,9 @@ import { alreadyExists } from '../cli/files.ts';
 import { type Http, pause } from '../cli/http.ts';
 import { fieldText } from '../cli/output.ts';
 import { openSession, printerOf } from '../cli/session.ts';
-import { readGenesis } from '../node/genesis.ts';
+
+// Loaded on demand, because `quorate --help` loads this file.
+const server = () => import('../../src/index.ts');
 
 const whole = z.int().min(0);
 const bytes = z.string().transform((text) => new Uint8Array(Buffer.from(text, 'base64')));
@@ -55,7 +58,7 @@ export function addAuditCommands(program: Command, context: Context): void {
     .option('--all', 'also what the leader does by itself, such as assigning tasks')
     .action(async (flags: { readonly from?: number; readonly follow?: boolean; readonly all?: boolean }, command: Command) => {
       const { http, printer } = openSession(command, context);
-      const withTokens = tokenNamer();
+      const withTokens = await tokenNamer();
       let isFirst = flags.from === undefined;
       for await (const answer of partsOf(http, flags.from ?? 0, flags.follow === true, context.interrupt)) {
         const part = partSchema.parse(answer);
@@ -113,7 +116,8 @@ async function* partsOf(http: Http, from: number, follows: boolean, interrupt: A
  * Returns a function that gives the deeds of a part. It names the token instead of a session, if the session is still
  * open or it has seen the token open it.
  */
-function tokenNamer(): (part: z.infer<typeof partSchema>) => readonly Deed[] {
+async function tokenNamer(): Promise<(part: z.infer<typeof partSchema>) => readonly Deed[]> {
+  const { deedsOf } = await server();
   const tokens = new AgingMap<string, string>();
   return ({ entries, sessions }) => {
     const owners = new Map(sessions.map(({ id, by }) => [`session ${id}`, by]));
@@ -175,6 +179,7 @@ interface Trusted {
 async function trustedBy({ genesis, chain, allowUncertified = false }: TrustFlags): Promise<Trusted | undefined> {
   if (genesis === undefined && chain !== undefined) throw new CliError(exitCodes.usage, '--chain needs --genesis');
   if (genesis === undefined) return undefined;
+  const { readGenesis } = await import('../node/genesis.ts');
   const { clusterId, members } = await readGenesis(genesis);
   const founders = new Map<string, string>(members.map(({ nodeId: id, name }) => [id, name]));
   const voters = new Map(members.filter(({ voter }) => voter !== false).map(({ nodeId: id, name }) => [id, name]));
@@ -206,6 +211,7 @@ function verifiedText({ from, index, to, signers }: Verified, { genesis }: Trust
 /** @throws CliError that names the first entry that doesn't fit, or says that too few members signed. */
 async function verify(path: string, trusted: Trusted | undefined): Promise<Verified> {
   const wrong = (detail: string): CliError => new CliError(exitCodes.unhealthy, `${path}: ${detail}`);
+  const { honestPart, startLogCheck } = await server();
   const file = await open(path);
   let check: ReturnType<typeof startLogCheck> | undefined;
   let [line, from] = [0, 0];

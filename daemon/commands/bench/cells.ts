@@ -11,7 +11,8 @@ import { pause } from '../../cli/http.ts';
 import type { Figure } from './figure.ts';
 import { measure } from './kv.ts';
 import type { Target } from './loads.ts';
-import { type ClusterBench, median, type OwnCluster, withOwnCluster } from './measuring.ts';
+import { median } from '../../cli/median.ts';
+import { type ClusterBench, type OwnCluster, withOwnCluster } from './measuring.ts';
 import { quorateTarget } from './quorate-target.ts';
 
 export interface CellsBench extends Omit<ClusterBench, 'nodes'> {

@@ -3,7 +3,8 @@ import { interrupted } from '../../cli/errors.ts';
 import type { Context } from '../../cli/context.ts';
 import { checkEtcd, withEtcd } from './etcd.ts';
 import { type Call, type LoadName, loads, type Target } from './loads.ts';
-import { type ClusterBench, type ClusterFigures, Latencies, median, warmUpCalls, withOwnCluster } from './measuring.ts';
+import { median } from '../../cli/median.ts';
+import { type ClusterBench, type ClusterFigures, Latencies, warmUpCalls, withOwnCluster } from './measuring.ts';
 import { quorateTarget } from './quorate-target.ts';
 
 export interface KvBench extends ClusterBench {

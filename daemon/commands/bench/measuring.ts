@@ -83,12 +83,6 @@ export interface ClusterFigures extends LatencyFigures {
   readonly durability: 'sync';
 }
 
-export function median(values: readonly number[]): number {
-  const sorted = values.toSorted((a, b) => a - b);
-  const middle = (sorted.length - 1) / 2;
-  return ((sorted[Math.floor(middle)] ?? 0) + (sorted[Math.ceil(middle)] ?? 0)) / 2;
-}
-
 /** Histogram of durations from a microsecond to a minute. */
 export class Latencies {
   readonly #histogram = build({ numberOfSignificantValueDigits: 3, highestTrackableValue: 60_000_000 });

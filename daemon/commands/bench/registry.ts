@@ -1,7 +1,8 @@
 import { createClient } from '../../../src/index.ts';
 import { pause } from '../../cli/http.ts';
 import type { IdleOrder } from './idle-agents.ts';
-import { type ClusterBench, type ClusterFigures, type LaneFigures, lanes, median, withOwnCluster } from './measuring.ts';
+import { median } from '../../cli/median.ts';
+import { type ClusterBench, type ClusterFigures, type LaneFigures, lanes, withOwnCluster } from './measuring.ts';
 import { OrderProcess } from './order-process.ts';
 
 export interface RegistryBench extends ClusterBench {

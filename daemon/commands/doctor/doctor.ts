@@ -10,8 +10,12 @@ import { isUnguarded, secretsSchema, unguarded } from '../secret.ts';
 import { type Check, chaosChecks, failOn, healthChecks, missedRemoval, setupChecks, showChecks } from './cluster-checks.ts';
 import { cellChecks } from './cell-checks.ts';
 import { layoutChecks } from './layout-checks.ts';
+import { runtimeCheck } from './runtime-check.ts';
 import { openPorts, securityChecks, tokenChecks } from './security-checks.ts';
 import { askStatus, isStarting, type MemberView, refusalOf, viewsOf } from './member-view.ts';
+
+// Loads a whole node, which only --data-dir needs.
+const machine = () => import('./machine-checks.ts');
 
 /** `doctor`: checks a cluster and a local node, and says how to repair what fails. */
 export function addDoctorCommand(program: Command, context: Context): void {
@@ -21,11 +25,9 @@ export function addDoctorCommand(program: Command, context: Context): void {
     .option('--data-dir <dir>', "a node's data directory (env QUORATE_DATA_DIR)")
     .action(async ({ dataDir = context.env['QUORATE_DATA_DIR'] }: { readonly dataDir?: string }, command: Command) => {
       const session = openSession(command, context);
-      // Imported here because it loads a whole node, which other commands don't need.
-      const { nodeChecks, runtimeCheck } = await import('./machine-checks.ts');
       const checks = [
         runtimeCheck(),
-        ...(dataDir === undefined ? [] : await nodeChecks(dataDir, context.env, session)),
+        ...(dataDir === undefined ? [] : await (await machine()).nodeChecks(dataDir, context.env, session)),
         ...(await clusterChecks(session)),
       ];
       // A check that gets no answer is left out or passes.

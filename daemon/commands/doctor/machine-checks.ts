@@ -14,15 +14,6 @@ import type { Check } from './cluster-checks.ts';
 import type { Session } from '../../cli/session.ts';
 import { askStatus, isStarting, refusalOf } from './member-view.ts';
 
-/** Minimum version in package.json. */
-const oldestNode = [20, 19] as const;
-
-export function runtimeCheck(version: string = process.versions.node): Check {
-  const [major = 0, minor = 0] = version.split('.').map(Number);
-  const ok = major > oldestNode[0] || (major === oldestNode[0] && minor >= oldestNode[1]);
-  return { name: 'runtime', ok, detail: `Node.js ${version}`, next: `install Node.js ${oldestNode.join('.')} or newer` };
-}
-
 /** Minimum free disk space, which is enough for a snapshot of a large state. */
 const leastFreeBytes = 2 * 1024 ** 3;
 

@@ -1,4 +1,4 @@
-import { median } from '../bench/measuring.ts';
+import { median } from '../../cli/median.ts';
 import type { Span } from './scrapes.ts';
 
 /** Observations at a similar load. */
