@@ -66,6 +66,7 @@ export async function programOf(groups: Groups, context: Context, args: readonly
 function commandIn(args: readonly string[], options: readonly Option[]): string {
   const takesValue = (arg = ''): boolean => options.some(({ required, short, long }) => required && (arg === short || arg === long));
   const name = args.find((arg, at) => !arg.startsWith('-') && !takesValue(args[at - 1])) ?? '';
+  if (name === '' && args.includes('--version')) return 'version';
   return name === 'completion' ? '' : name;
 }
 
