@@ -71,7 +71,7 @@ import { groupCalls, type HttpCalls, queueCalls, routeCalls, scheduleCalls } fro
  * noticed.
  */
 const waitMs = 10_000;
-/** The same while more reads want to wait than may at once. */
+/** The same while many reads wait. Long ones must not take all connections. */
 const crowdedWaitMs = 1000;
 /** Timeout of such a read, if it is repeated until it succeeds: the client's own may be `Infinity`. */
 const answerMs = 10_000;

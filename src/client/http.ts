@@ -114,7 +114,7 @@ export class Http {
     this.#watch = new NodeWatch(options.surroundings, this.#look);
   }
 
-  /** True while requests with a `waitMs` wait for others to end. */
+  /** True if further requests should have a short `waitMs`, so that others get their turn soon. */
   get isCrowded(): boolean {
     return this.#waits.isCrowded;
   }

@@ -13,8 +13,9 @@ export class Lane {
     this.#max = max;
   }
 
+  /** True once half of its places are taken. */
   get isCrowded(): boolean {
-    return this.#queue.size > 0;
+    return 2 * this.#running >= this.#max;
   }
 
   /** Waits for a turn, which `leave` ends. False if the signal aborted before. */

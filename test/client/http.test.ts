@@ -507,6 +507,19 @@ describe('client: HTTP', () => {
       expect(await cluster.outcome(client.tasks.get('t', { waitMs: 300_000 }))).to.include({ state: 'succeeded' });
     });
 
+    it('gets the result of a quick task soon, although it waits for hundreds of slow ones', async () => {
+      serve(async ({ pathname, searchParams }) => {
+        if (!pathname.includes('slow')) return answer({ state: 'succeeded' });
+        await new Promise<void>((resolve) => cluster.after(Number.parseInt(searchParams.get('wait') ?? '', 10), resolve));
+        return answer({ state: 'running' });
+      });
+      for (let i = 0; i < 300; i++) client.tasks.result(`slow-${i}`).catch(() => {});
+
+      await cluster.outcome(client.tasks.result('quick'));
+
+      expect(cluster.now()).to.be.below(1500);
+    });
+
     it('ends its waits at once when it is closed, also while no node answers', async () => {
       serve(absent, absent, absent);
       const { signal } = new AbortController();
