@@ -437,7 +437,7 @@ export class QuorateClient {
     for (let isFirst = true; !isOver(); isFirst = false) {
       const query = isFirst ? {} : { index: last?.version ?? 0 };
       const read = () =>
-        this.#get<T | undefined>(path, { signal, timeoutMs: answerMs }, query, isFirst ? undefined : this.#waitMs).catch(orNone);
+        this.#get<T | undefined>(path, { signal, timeoutMs: answerMs }, query, isFirst ? undefined : this.#waitMsFor(path)).catch(orNone);
       const found = await this.#patiently(signal, read).catch((error: unknown) => {
         if (!isOver()) throw error;
         return undefined;
@@ -448,23 +448,26 @@ export class QuorateClient {
     }
   }
 
-  get #waitMs(): number {
-    return this.#http.isCrowded ? crowdedWaitMs : waitMs;
+  /** Each cell has its own connections. */
+  #waitMsFor(path: string): number {
+    return this.#cells.httpFor(path).isCrowded ? crowdedWaitMs : waitMs;
   }
 
   /** Asks again and again, because a node waits for a minute at most. */
   async #task(id: string, { waitMs: wholeMs, ...options }: ReadOptions & { readonly waitMs?: number | undefined }): Promise<TaskRecord> {
+    const path = `/v1/tasks/${inPath(id)}`;
     const endMs = this.surroundings.now() + (wholeMs ?? 0);
     for (;;) {
-      const partMs = wholeMs === undefined ? undefined : Math.min(endMs - this.surroundings.now(), this.#waitMs);
-      const task = await this.#get<TaskRecord>(`/v1/tasks/${inPath(id)}`, options, {}, partMs);
+      const partMs = wholeMs === undefined ? undefined : Math.min(endMs - this.surroundings.now(), this.#waitMsFor(path));
+      const task = await this.#get<TaskRecord>(path, options, {}, partMs);
       if (isTerminal(task.state) || this.surroundings.now() >= endMs) return task;
     }
   }
 
   async #result(id: string, signal: AbortSignal | undefined): Promise<TaskRecord> {
+    const path = `/v1/tasks/${inPath(id)}`;
     for (;;) {
-      const task = await this.#patiently(signal, () => this.tasks.get(id, { signal, timeoutMs: answerMs, waitMs: this.#waitMs }));
+      const task = await this.#patiently(signal, () => this.tasks.get(id, { signal, timeoutMs: answerMs, waitMs: this.#waitMsFor(path) }));
       if (isTerminal(task.state)) return task;
     }
   }

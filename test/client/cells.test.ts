@@ -46,6 +46,24 @@ describe('client: cells', () => {
     expect(told).to.deep.equal(['n2 {"authorization":"Bearer qo_1"}', 'n3 {}']);
   });
 
+  it('gets the result of a quick task soon, although it waits for hundreds of slow ones in that cell', async () => {
+    const idOf = (name: string): string => drawnId(name, { number: 1, of: 2 });
+    const id = idOf('quick');
+    await cluster.outcome(client.tasks.submit({ id, type: 't' }));
+    cluster.fetch = async (url) => {
+      const { pathname, searchParams } = new URL(url);
+      const isQuick = pathname.endsWith(id);
+      if (!isQuick) await new Promise<void>((resolve) => cluster.after(Number.parseInt(searchParams.get('wait') ?? '0', 10), resolve));
+      const text = JSON.stringify({ state: isQuick ? 'succeeded' : 'running' });
+      return { ok: true, status: 200, body: null, text: () => Promise.resolve(text) };
+    };
+    for (let i = 0; i < 300; i++) client.tasks.result(idOf(`slow-${i}`)).catch(nothing);
+
+    await cluster.outcome(client.tasks.result(id));
+
+    expect(cluster.now()).to.be.below(1500);
+  });
+
   it('frees the slot of a task whose cell is lost before it has begun', async () => {
     const runner = await runnerWith(1, () => Promise.resolve());
 
