@@ -46,14 +46,15 @@ type Rights = Pick<Token, 'id' | 'scopes'> & Partial<Token>;
 
 /** Knows the senders of requests by their bearer tokens, from the state that this node has applied. */
 export class Access {
-  readonly #node: Pick<NodeService, 'state' | 'readPoint'>;
+  readonly #node: Pick<NodeService, 'state' | 'status' | 'readPoint'>;
   readonly #clock: Pick<Clock, 'unixMs'>;
   readonly #requests: Budgets<string>;
   readonly #asksTokens: boolean;
   readonly #operator: Buffer | undefined;
+  #hasCaughtUp = false;
 
   constructor(
-    node: Pick<NodeService, 'state' | 'readPoint'>,
+    node: Pick<NodeService, 'state' | 'status' | 'readPoint'>,
     { asksTokens, operatorToken }: Omit<AccessRules, 'hasOpenMetrics'>,
     clock: Clock = systemClock,
   ) {
@@ -80,10 +81,20 @@ export class Access {
     }
     if (hash === undefined) throw new QuorateError(tokenNeeded(need));
     const caller = isOperator ? this.#callerWith(operatorId, () => this.#operatorRights) : await this.#bearerOf(bearer ?? '', hash);
+    // Broadcasts and votes bypass the log, which would refuse a token that was revoked.
+    if (need === 'submit' && this.#isReplaying()) await this.#node.readPoint('linearizable');
     const refused = caller.refusalOf(need);
     if (refused !== undefined) throw new QuorateError(refused);
     if (!this.#requests.serve(caller.id ?? '', 1, () => {})) throw new QuorateError(tooMany);
     return caller;
+  }
+
+  /** True while a new or repaired node passes through old states, with tokens that were revoked long ago. */
+  #isReplaying(): boolean {
+    if (this.#hasCaughtUp) return false;
+    const { isCatchingUp = false, leader, appliedIndex, lost } = this.#node.status();
+    this.#hasCaughtUp = !isCatchingUp;
+    return isCatchingUp && (leader !== null || appliedIndex === 0 || lost === 'store');
   }
 
   async #bearerOf(bearer: string, hash: Buffer): Promise<Caller> {
