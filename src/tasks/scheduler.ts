@@ -42,6 +42,8 @@ const maxLookups = 2 ** 17;
 const maxSkipped = 2 ** 14;
 /** A skip takes as long as so many lookups. */
 const lookupsPerSkip = 32;
+/** With more lanes for each agent that asks, it is cheaper to find out first which types the agents accept. */
+const lanesPerAgent = 4;
 
 /** Assigns a task to an agent. */
 export interface Assignment {
@@ -119,10 +121,13 @@ class Round {
   constructor(facts: RoundFacts, groups: readonly PendingGroup[]) {
     this.#facts = facts;
     this.#workers = new Workers(facts, new Set(groups.map(({ type }) => type)));
+    const hasManyLanes = groups.reduce((sum, { lanes }) => sum + lanes.size, 0) > lanesPerAgent * facts.demand.size;
     for (const pending of groups) {
       const line = this.#lineOf(pending.queue);
       if (line.room < 1) continue;
       line.groups.push(pending);
+      // A backlog of other types would slow down every round. One head is enough for the queue to count in `closeGaps`.
+      if (hasManyLanes && line.heads.first !== undefined && !this.#workers.accept(pending.type)) continue;
       const group = { pending };
       for (const tasks of pending.lanes.values())
         this.#advance(line, { rest: hasOutage(line.queue) ? leastTriedFirst(tasks) : tasks[Symbol.iterator](), group, passedOver: 0 });

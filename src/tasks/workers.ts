@@ -77,7 +77,7 @@ export class Workers {
   readonly #forTakers = { lookups: maxTakerLookups };
   /** None is dropped during the round: `schedule` allows for making each once. */
   readonly #crowds = new Map<string, Crowd>();
-  /** All free agents, by type. Tells which types none of them takes, once there are many different requirements. */
+  /** All free agents, by type. Tells which types none of them takes, once there are many requirements or lanes. */
   #asked: Members | undefined;
   /** Total of free slots of the known workers. */
   #free = 0;
@@ -96,6 +96,12 @@ export class Workers {
   /** True once so many pools were made that the other tasks should wait for the next round. */
   get areSpent(): boolean {
     return this.#pooled > Math.max(maxPooled, (maxTypes + 1) * this.#known.size);
+  }
+
+  /** False if no free agent takes this type. The first call examines all agents that ask. */
+  accept(type: string): boolean {
+    this.#asked ??= this.#membersOf([], undefined, () => true);
+    return this.#asked.has(type) || this.#asked.has(undefined);
   }
 
   /** The task has taken one of the worker's free slots. */
@@ -137,8 +143,7 @@ export class Workers {
       if (worker?.types.some((each) => (each ?? type) === type) === true && isAble(this.#facts.work, group, worker.agent)) pool.add(worker);
       return [pool];
     }
-    if (this.#crowds.size >= manyCrowds) this.#asked ??= this.#membersOf([], undefined, () => true);
-    if (this.#asked !== undefined && !this.#asked.has(type) && !this.#asked.has(undefined)) return [];
+    if ((this.#asked !== undefined || this.#crowds.size >= manyCrowds) && !this.accept(type)) return [];
     const name = `${isSuspect(task)} ${needsOf(group)}`;
     const admit = (worker: Asking): boolean => mayWorkIn(this.#facts.work, swarm, worker.agent) && stays?.(worker) !== false;
     const crowd = this.#crowds.get(name) ?? { members: this.#membersOf(requires, swarm, admit), pools: new Map() };

@@ -27,6 +27,23 @@ describe('tasks: scheduler', () => {
     expect(choose(log, demand([a1, 9]), nothing, 1)).to.deep.equal(['t2→a1']);
   });
 
+  it('passes over a backlog of types that no claim accepts, without a look at each lane', () => {
+    const log = new Log();
+    log.must(registration());
+    for (let i = 0; i < 1000; i++) log.must(submission({ task: taskId(`b${i}`), type: `other${Math.floor(i / 10)}`, priority: i % 10 }));
+    log.must(submission({ task: t1, type: 'mine' }));
+    let examined = 0;
+    const has = (): boolean => {
+      examined++;
+      return false;
+    };
+
+    const chosen = choose(log, demand([a1, 9, 'mine']), Object.assign(new Map<TaskId, AgentId>(), { has }));
+
+    expect(chosen).to.deep.equal(['t1→a1']);
+    expect(examined).to.be.within(1, 11);
+  });
+
   it('counts the results of predecessors towards the text of a claim, and gives the rest to others', () => {
     const log = new Log();
     for (const agent of [a1, a2]) log.must(registration({ agent, concurrency: 9 }));
