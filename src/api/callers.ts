@@ -81,8 +81,8 @@ export class Access {
     }
     if (hash === undefined) throw new QuorateError(tokenNeeded(need));
     const caller = isOperator ? this.#callerWith(operatorId, () => this.#operatorRights) : await this.#bearerOf(bearer ?? '', hash);
-    // Broadcasts and votes bypass the log, which would refuse a token that was revoked.
-    if (need === 'submit' && this.#isReplaying()) await this.#node.readPoint('linearizable');
+    // Broadcasts, votes and the state of groups bypass the log, which would refuse a token that was revoked.
+    if ((need === 'submit' || need === 'work') && this.#isReplaying()) await this.#node.readPoint('linearizable');
     const refused = caller.refusalOf(need);
     if (refused !== undefined) throw new QuorateError(refused);
     if (!this.#requests.serve(caller.id ?? '', 1, () => {})) throw new QuorateError(tooMany);

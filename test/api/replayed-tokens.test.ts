@@ -34,6 +34,7 @@ describe('api: a token whose revocation the node has yet to apply', () => {
   }
 
   it('sends no broadcast and opens no vote while the node replays the log', async () => {
+    expect(await answerTo('work', { isCatchingUp: true })).to.equal('unauthorized');
     expect(await answerTo('submit', { isCatchingUp: true })).to.equal('unauthorized');
     expect(await answerTo('submit', { isCatchingUp: true, leader: null, appliedIndex: 0 })).to.equal('unauthorized');
     expect(await answerTo('submit', { isCatchingUp: true, leader: null, lost: 'store' })).to.equal('unauthorized');
