@@ -5,6 +5,7 @@ import { upgradeKeys } from '../core/permit.ts';
 import { tokenIdIn } from '../node/client-token.ts';
 import type { NodeService } from '../node/service.ts';
 import { bearerOf } from './callers.ts';
+import { pathOf } from './problem.ts';
 import type { Route, RouteAnswer } from './route.ts';
 
 /** Longest answer of another voter to pass on: more than any honest one gives. */
@@ -44,11 +45,24 @@ export const byVoter = (node: NodeService, given: Route, votes = () => !isLearne
 export function upgradeKeysByVoter(node: NodeService, given: Route): Route {
   if (given.method === 'GET') return given;
   const passing = byVoter(node, given);
-  return { ...given, handle: (parts, rest) => (namesUpgradeKey(parts.params) ? passing : given).handle(parts, rest) };
+  return {
+    ...given,
+    handle(parts, rest) {
+      const key = keyIn(parts.params);
+      if (!key.startsWith(upgradeKeys)) return given.handle(parts, rest);
+      // The voter may ask for no tokens.
+      rest.check({ keys: [key], isWrite: true });
+      return passing.handle(parts, rest);
+    },
+  };
 }
 
-const namesUpgradeKey = (params: unknown): boolean =>
-  typeof params === 'object' && params !== null && '*' in params && typeof params['*'] === 'string' && params['*'].startsWith(upgradeKeys);
+const keyIn = (params: unknown): string =>
+  typeof params === 'object' && params !== null && '*' in params && typeof params['*'] === 'string' ? params['*'] : '';
+
+/** `fetch` resolves dots and backslashes, and would reach another route than the one that admitted the token. */
+const keepsPath = (url: string): boolean => url.startsWith('/') && new URL(`http://voter${url}`).pathname === pathOf(url);
+const changedPath = failure('invalid_argument', 'this path would change on its way to a voter; percent-encode the key or id in it');
 
 function isLearner(node: NodeService): boolean {
   const { members, nodeId } = node.status();
@@ -57,6 +71,7 @@ function isLearner(node: NodeService): boolean {
 
 async function askVoters(node: NodeService, { header, reply, target, signal }: Parameters<Route['handle']>[1]): Promise<RouteAnswer> {
   const { method, url, body } = target?.() ?? reply().request;
+  if (!keepsPath(url)) throw new QuorateError(changedPath);
   const { members, leader } = node.status();
   const isHeard = (name: string): boolean => node.status().partition.reachable.includes(name);
   const voters = members
