@@ -332,7 +332,8 @@ function nodesOf(r: FieldReader): NodeId[] {
   const nodes: NodeId[] = [];
   while (r.peek() !== undefined && nodes.length < 1024) {
     const node = r.name(nodeId);
-    if (node !== undefined) nodes.push(node);
+    if (node === undefined) break;
+    nodes.push(node);
   }
   return nodes;
 }

@@ -5,7 +5,8 @@ import { maxNameLength } from '../state/bounds.ts';
 
 /**
  * Reads an untrusted array of fields in order, and remembers whether all were valid. Callers read all fields first and
- * then check `ok`. An invalid field returns a harmless value.
+ * then check `ok`. An invalid field returns a harmless value. Lists end at the first invalid item, because each may
+ * cost an exception, and a frame of those takes seconds.
  */
 export class FieldReader {
   #fields: readonly unknown[];
@@ -114,12 +115,15 @@ export class FieldReader {
       this.#ok = false;
       return [];
     }
-    return value.map((fields) => {
+    const items: T[] = [];
+    for (const fields of value) {
       const reader = new FieldReader(fields);
-      const item = read(reader);
-      if (!reader.ok) this.#ok = false;
-      return item;
-    });
+      items.push(read(reader));
+      if (reader.ok) continue;
+      this.#ok = false;
+      break;
+    }
+    return items;
   }
 
   texts(max: number, maxLength: number): string[] {
@@ -133,7 +137,7 @@ export class FieldReader {
   /** At most `max` names, each with the brand of its checked constructor. */
   names<T extends string>(max: number, make: (text: string) => T): T[] {
     return this.texts(max, maxNameLength).flatMap((text) => {
-      const name = new FieldReader([text]).name(make);
+      const name = this.#ok ? new FieldReader([text]).name(make) : undefined;
       if (name !== undefined) return [name];
       this.#ok = false;
       return [];
