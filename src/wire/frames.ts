@@ -6,7 +6,7 @@ import type { RaftMessage } from '../raft/messages.ts';
 import { maxProgress, maxProgressNoteLength } from '../state/bounds.ts';
 import type { EpochRecord } from '../state/members.ts';
 import { maxCommandBytes, maxCommandsPerEntry, maxEntryBytes, maxFrameBytes, maxFrameMembers } from './limits.ts';
-import { pack, unpackFrame } from './pack.ts';
+import { maxFrameValues, pack, unpackFrame } from './pack.ts';
 import { type Question, questionFields, readQuestion, readReply, type Reply, replyFields } from './questions.ts';
 import { messageFields, readMessage } from './raft-messages.ts';
 import { agentNameIn, FieldReader, nodeNameIn, taskNameIn } from './reader.ts';
@@ -105,7 +105,7 @@ export function encodeFrame(clusterTag: number, frame: Frame, link = linkVersion
 
 /**
  * Decodes an untrusted frame, or returns why it was rejected. Bytes that outlive the frame's buffer are copied.
- * `onValues` hears how many values it has before they are decoded.
+ * `onValues` hears how many values it has before they are decoded, and then those of each change of the members.
  */
 export function decodeFrame(
   clusterTag: number,
@@ -113,11 +113,17 @@ export function decodeFrame(
   onValues?: (values: number) => void,
 ): Frame | 'too_large' | 'malformed' | 'version' | 'cluster' {
   if (bytes.length > maxFrameBytes) return 'too_large';
-  const reader = new FieldReader(unpackFrame(bytes, onValues));
+  let left = maxFrameValues;
+  const admits = (values: number): boolean => {
+    onValues?.(values);
+    left -= values;
+    return left >= 0;
+  };
+  const reader = new FieldReader(unpackFrame(bytes, admits));
   const link = reader.int();
   if (!linkVersions.includes(link)) return link === 0 ? 'malformed' : 'version';
   if (reader.int() !== clusterTag) return 'cluster';
-  const frame = readFrame(kinds[reader.int(0, kinds.length)], reader);
+  const frame = readFrame(kinds[reader.int(0, kinds.length)], reader, admits);
   return frame !== undefined && reader.ok ? frame : 'malformed';
 }
 
@@ -162,7 +168,7 @@ const readProgress = (r: FieldReader): ToldProgress => ({
   ...r.optional(() => ({ note: r.text(maxProgressNoteLength) })),
 });
 
-function readFrame(kind: Frame['kind'] | undefined, r: FieldReader): Frame | undefined {
+function readFrame(kind: Frame['kind'] | undefined, r: FieldReader, admits: (values: number) => boolean): Frame | undefined {
   switch (kind) {
     case 'raft':
       return {
@@ -177,7 +183,7 @@ function readFrame(kind: Frame['kind'] | undefined, r: FieldReader): Frame | und
     case 'forward':
       return { kind, commands: readCommands(r) };
     case 'ask':
-      return { kind, questions: r.list(maxQuestions, (i) => ({ id: i.int(), question: readQuestion(i) })) };
+      return { kind, questions: r.list(maxQuestions, (i) => ({ id: i.int(), question: readQuestion(i, admits) })) };
     case 'reply':
       return { kind, replies: r.list(maxQuestions, (i) => ({ id: i.int(), reply: readReply(i) })) };
     case 'heads':

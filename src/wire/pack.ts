@@ -40,7 +40,7 @@ export function unpackToKeep(bytes: Uint8Array, start: number, end: number, most
  * Limit of values in a frame between nodes. The largest honest frame has 250,000 of them, in the smallest entries of a
  * log. Each takes up to 0.2 µs to decode, and a frame has room for 8 million.
  */
-const maxFrameValues = 2 ** 19;
+export const maxFrameValues = 2 ** 19;
 
 /** Like `unpack`, for a frame. `onValues` hears how many values it has before they are decoded. */
 export function unpackFrame(bytes: Uint8Array, onValues?: (values: number) => void): unknown {

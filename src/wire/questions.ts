@@ -22,6 +22,7 @@ import {
 } from '../state/bounds.ts';
 import { Flaw } from '../state/field.ts';
 import { usageField } from '../state/work-fields.ts';
+import { maxUnits } from '../tasks/limits.ts';
 import type { UsageReport } from '../tasks/usage.ts';
 import type { TypedSlots } from '../tasks/typed-slots.ts';
 import { autopilotFields, type AutopilotReport, readAutopilot } from './autopilot.ts';
@@ -166,6 +167,13 @@ export function readReport(r: FieldReader): Report {
 
 /** Reads the totals of an attempt, which travel as JSON text. */
 export function readUsage(r: FieldReader): UsageReport | undefined {
+  const text = r.peek();
+  // A repeated name may hide hundreds of values, in each of thousands of questions.
+  if (typeof text === 'string' && text.split(/[,[{]/, maxUnits + 2).length > maxUnits + 1) {
+    r.any();
+    r.reject();
+    return undefined;
+  }
   const usage = r.optional(() => usageField.read([r.any()], 0));
   if (usage instanceof Flaw) r.reject();
   return usage instanceof Flaw ? undefined : usage;
@@ -205,7 +213,8 @@ export function questionFields(question: Question): readonly unknown[] {
   }
 }
 
-export function readQuestion(r: FieldReader): Question {
+/** `admits` may refuse the values of a change before they are parsed. */
+export function readQuestion(r: FieldReader, admits: (values: number) => boolean): Question {
   const kind = r.oneOf(['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enact', 'upgrade', 'autopilot', 'state', 'ttl']) ?? 'beat';
   switch (kind) {
     case 'beat':
@@ -232,7 +241,7 @@ export function readQuestion(r: FieldReader): Question {
         ...r.optional(() => ({ maxText: r.int(1) })),
       };
     case 'members':
-      return { kind, change: readChange(r) };
+      return { kind, change: readChange(r, admits) };
     case 'transfer':
       return { kind, from: nodeNameIn(r), to: r.optional(() => nodeNameIn(r)) };
     case 'ttl':
@@ -257,23 +266,27 @@ function readEnact(r: FieldReader): Question {
   return { kind: 'enact', action, certificate };
 }
 
-function readChange(r: FieldReader): ConfigurationChange {
+function readChange(r: FieldReader, admits: (values: number) => boolean): ConfigurationChange {
   const bytes = r.bytes(maxEntryBytes);
-  const change = isCheap(bytes) ? decodeConfigurationChange(bytes) : undefined;
+  const values = valuesIn(bytes);
+  // A frame has room for millions of values, which take most of a second to parse.
+  const change = values <= 8 * maxMemberChanges && admits(weightOf(bytes, values)) ? decodeConfigurationChange(bytes) : undefined;
   if (change === undefined) r.reject();
   return change ?? leaveJoint;
 }
 
-/**
- * False for JSON with more values than the largest change has. A frame has room for millions, which take most of a
- * second to parse.
- */
-function isCheap(json: Uint8Array): boolean {
+function valuesIn(json: Uint8Array): number {
   let values = 0;
   // Commas, and what begins a list or an object.
-  for (const byte of json) if (byte === 0x2c || byte === 0x5b || byte === 0x7b) values++;
-  return values <= 8 * maxMemberChanges;
+  for (const byte of [0x2c, 0x5b, 0x7b]) for (let at = json.indexOf(byte); at >= 0; at = json.indexOf(byte, at + 1)) values++;
+  return values;
 }
+
+/** A value of JSON may take a shape of its own, and each byte is looked at. */
+const weightOf = (json: Uint8Array, values = valuesIn(json)): number => 16 * values + Math.ceil(json.length / 32);
+
+/** Number of msgpack values that take as long to read as this change. */
+export const weightOfChange = (change: ConfigurationChange): number => weightOf(encodeConfigurationChange(change));
 
 /** A field that nodes before state version 3 reject. */
 const ifGiven = (value: unknown): readonly unknown[] => (value === undefined ? [] : [value]);
