@@ -105,7 +105,7 @@ export function encodeFrame(clusterTag: number, frame: Frame, link = linkVersion
 
 /**
  * Decodes an untrusted frame, or returns why it was rejected. Bytes that outlive the frame's buffer are copied.
- * `onValues` hears how many values it has before they are decoded, and then those of each change of the members.
+ * `onValues` hears how many values it has before they are decoded, and then the weight of each question.
  */
 export function decodeFrame(
   clusterTag: number,

@@ -213,8 +213,22 @@ export function questionFields(question: Question): readonly unknown[] {
   }
 }
 
-/** `admits` may refuse the values of a change before they are parsed. */
+/** `admits` may refuse its weight. */
 export function readQuestion(r: FieldReader, admits: (values: number) => boolean): Question {
+  const question = readFields(r, admits);
+  // A change was weighed before it was parsed.
+  if (question.kind !== 'members' && !admits(weightOfQuestion(question))) r.reject();
+  return question;
+}
+
+/** Number of msgpack values that take as long to read as the JSON and the lists of names in a question. */
+export function weightOfQuestion(question: Question): number {
+  if (question.kind === 'members') return weightOf(encodeConfigurationChange(question.change));
+  if (question.kind === 'upgrade') return 8 * question.without.length;
+  return question.kind === 'taskBeat' && question.usage !== undefined ? 96 : 0;
+}
+
+function readFields(r: FieldReader, admits: (values: number) => boolean): Question {
   const kind = r.oneOf(['beat', 'taskBeat', 'claim', 'members', 'transfer', 'enact', 'upgrade', 'autopilot', 'state', 'ttl']) ?? 'beat';
   switch (kind) {
     case 'beat':
@@ -284,9 +298,6 @@ function valuesIn(json: Uint8Array): number {
 
 /** A value of JSON may take a shape of its own, and each byte is looked at. */
 const weightOf = (json: Uint8Array, values = valuesIn(json)): number => 16 * values + Math.ceil(json.length / 32);
-
-/** Number of msgpack values that take as long to read as this change. */
-export const weightOfChange = (change: ConfigurationChange): number => weightOf(encodeConfigurationChange(change));
 
 /** A field that nodes before state version 3 reject. */
 const ifGiven = (value: unknown): readonly unknown[] => (value === undefined ? [] : [value]);

@@ -5,7 +5,7 @@ import type { Random } from '../../core/random.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { ClusterState } from '../../state/state.ts';
-import { type Question, type Reply, weightOfChange } from '../../wire/questions.ts';
+import { type Question, type Reply, weightOfQuestion } from '../../wire/questions.ts';
 import type { Context } from '../context.ts';
 import { heartbeatSign } from '../liveness.ts';
 import { inFrames } from '../outbox.ts';
@@ -205,12 +205,11 @@ export class Questions {
 /** Estimated size: 100 bytes, plus the fields that can be large. */
 export function bytesOf(question: Question): number {
   if (question.kind === 'enact') return 100 + question.certificate.length + question.action.payload.length;
-  // More than its size, because the leader charges for its values.
-  if (question.kind === 'members') return 100 + Math.ceil(bytesPerPrice * prices.value * weightOfChange(question.change));
-  if (question.kind === 'upgrade') return 100 + question.without.join('').length;
+  // More than their size, because the leader charges for their weight.
+  const weighed = 100 + Math.ceil(bytesPerPrice * prices.value * weightOfQuestion(question));
   if (question.kind === 'ttl') return 100 + 3 * question.key.length;
-  if (question.kind === 'taskBeat') return 100 + (question.note?.length ?? 0);
-  if (question.kind !== 'claim') return 100;
+  if (question.kind === 'taskBeat') return weighed + (question.note?.length ?? 0);
+  if (question.kind !== 'claim') return weighed;
   let bytes = 100 + (question.types ?? []).join('').length;
   // A frame also has a limit of values, and each type takes three.
   for (const type of question.byType?.keys() ?? []) bytes += 8 + (type?.length ?? 0);
