@@ -1,6 +1,6 @@
 import { priceOf, prices } from '../intake/budgets.ts';
 import { gossipHeadBytes, isGossipFrame } from './gossip.ts';
-import { countValues } from './pack.ts';
+import { weighFrame } from './pack.ts';
 import { isPartitionFrame } from './partition.ts';
 
 /**
@@ -9,5 +9,5 @@ import { isPartitionFrame } from './partition.ts';
  */
 export function priceOfUrgent(frame: Uint8Array): number {
   const price = isPartitionFrame(frame) ? prices.watched + priceOf(frame, prices.listedKibibyte) : priceOf(frame);
-  return price + prices.value * countValues(frame, isGossipFrame(frame) ? gossipHeadBytes : 1);
+  return price + prices.value * weighFrame(frame, isGossipFrame(frame) ? gossipHeadBytes : 1);
 }

@@ -13,12 +13,16 @@ export const pack = (value: unknown): Uint8Array => packr.pack(value);
 
 /**
  * Decodes untrusted bytes, from `start` to `end`. Returns `undefined` if they are not exactly one value of plain data,
- * or if `admits` refuses the number of values in it: they may take 50 times as much memory as the bytes. Values above
- * `most` aren't counted. Never throws.
+ * or if `admits` refuses the number of values in it: they may take 50 times as much memory as the bytes. Never throws.
  */
-export function unpack(bytes: Uint8Array, start = 0, end = bytes.length, admits?: (values: number) => boolean, most?: number): unknown {
-  const values = valuesIn(bytes, start, end, most);
+export function unpack(bytes: Uint8Array, start = 0, end = bytes.length, admits?: (values: number) => boolean): unknown {
+  const values = valuesIn(bytes, start, end);
   if (values === 0 || admits?.(values) === false) return undefined;
+  return decodeCounted(bytes, start, end);
+}
+
+/** Decodes the bytes that `valuesIn` has just accepted. */
+function decodeCounted(bytes: Uint8Array, start: number, end: number): unknown {
   try {
     return isNativeAccelerationEnabled && !mayHaveNumberKey ? packr.unpack(bytes, { start, end }) : readPlain(bytes, start);
   } catch {
@@ -44,12 +48,18 @@ export const maxFrameValues = 2 ** 19;
 
 /** Like `unpack`, for a frame. `onValues` hears how many values it has before they are decoded. */
 export function unpackFrame(bytes: Uint8Array, onValues?: (values: number) => void): unknown {
-  const admits = (values: number): boolean => {
-    onValues?.(values);
-    return values <= maxFrameValues;
-  };
-  return unpack(bytes, 0, bytes.length, admits, maxFrameValues);
+  const values = weighFrame(bytes, 0);
+  if (values === 0) return undefined;
+  onValues?.(values);
+  return values <= maxFrameValues ? decodeCounted(bytes, 0, bytes.length) : undefined;
 }
+
+/** In a frame, a key of a map counts as this many further values, because a new one takes up to 3 µs. */
+const frameKeyValues = 12;
+
+/** Like `countValues`, with the weight of keys. Commands have none, because all releases must read a log alike. */
+export const weighFrame = (bytes: Uint8Array, start: number): number =>
+  valuesIn(bytes, start, bytes.length, maxFrameValues, frameKeyValues);
 
 /** Number of values in a frame from `start` on, as far as it may have so many; 0 if it is malformed. */
 export const countValues = (bytes: Uint8Array, start: number): number => valuesIn(bytes, start, bytes.length, maxFrameValues);
@@ -78,7 +88,7 @@ const sizes = [0, -1, 0, 0, 1, 2, 4, -1, -1, -1, 4, 8, 1, 2, 4, 8, 1, 2, 4, 8, -
  * to refuse those. With them, a few bytes become a value that contains itself, or gigabytes of text, or code to
  * compile. Stops once there are more than `most`.
  */
-function valuesIn(bytes: Uint8Array, start: number, end: number, most = Infinity): number {
+function valuesIn(bytes: Uint8Array, start: number, end: number, most = Infinity, keyValues = 0): number {
   let at = start;
   let depth = 0;
   let values = 0;
@@ -93,7 +103,10 @@ function valuesIn(bytes: Uint8Array, start: number, end: number, most = Infinity
     expected[depth] = left - 1;
     if (at >= end) return 0;
     if (++values > most) return values;
-    if (isInMap[depth] === 1 && left % 2 === 0 && !isWord(bytes, at)) mayHaveNumberKey = true;
+    if (isInMap[depth] === 1 && left % 2 === 0) {
+      values += keyValues;
+      if (!isWord(bytes, at)) mayHaveNumberKey = true;
+    }
     const first = bytes[at++] ?? 0;
     let inner = 0;
     if (first < 0x80 || first >= 0xe0) continue;

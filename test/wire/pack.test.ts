@@ -38,6 +38,13 @@ describe('wire: plain msgpack', () => {
     expect(decodeSessionCommand(list)).to.have.property('detail', 'the command is not a msgpack array');
   });
 
+  it('decodes no frame whose many keys would block a node', () => {
+    const map = pack(Object.fromEntries(Array.from({ length: 60_000 }, (_, i) => [`k${i}`, 0])));
+
+    expect(typeof unpackFrame(map)).to.equal('undefined');
+    expect(typeof unpack(map)).to.equal('object');
+  });
+
   it('decodes the same without the native part of msgpackr, also a byte order mark', () => {
     const text = fc.oneof(fc.string({ unit: 'binary', maxLength: 80 }), fc.constantFrom('\ufeff', `\ufeff${'a'.repeat(100)}`, '__proto__'));
     const plain = fc.letrec((tie) => ({
