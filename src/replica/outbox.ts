@@ -33,6 +33,8 @@ export class FrameOutbox {
   #ticks = 0;
   /** The tick of the last frame to each peer. */
   readonly #spokeAt = new Map<NodeId, number>();
+  /** The peers that were asked for their votes in this tick, and the epoch that was named. */
+  readonly #asked = new Map<NodeId, number>();
 
   constructor(clusterTag: number, ports: OutboxPorts) {
     this.#clusterTag = clusterTag;
@@ -55,6 +57,11 @@ export class FrameOutbox {
   }
 
   frame(to: NodeId, frame: Frame): void {
+    if (frame.kind === 'unproven') {
+      // One frame may have thousands of messages without proof, and each answer through a relay costs a signature.
+      if (this.#asked.get(to) === frame.epoch) return;
+      this.#asked.set(to, frame.epoch);
+    }
     this.spoke(to);
     this.#ports.send(to, encodeFrame(this.#clusterTag, frame, this.#ports.linkVersion?.(to)));
   }
@@ -66,6 +73,7 @@ export class FrameOutbox {
 
   tick(): void {
     this.#ticks++;
+    empty(this.#asked);
   }
 
   /** Pings the peers that got no frame from this node for so many ticks. */

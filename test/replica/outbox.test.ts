@@ -7,6 +7,18 @@ import { maxFrameBytes } from '../../src/wire/limits.ts';
 const [n1, n2] = ['n1', 'n2'].map(nodeId) as [NodeId, NodeId];
 
 describe('node: what a node sends', () => {
+  it('asks a node for its votes once in a tick, however many of its messages lack them', () => {
+    const sent: NodeId[] = [];
+    const outbox = new FrameOutbox(1, { clock: { monotonicMs: () => 0, unixMs: () => 0 }, send: (to) => void sent.push(to) });
+
+    for (const to of [n1, n1, n2, n1]) outbox.frame(to, { kind: 'unproven', epoch: 0 });
+    outbox.frame(n2, { kind: 'unproven', epoch: 1 });
+    outbox.tick();
+    outbox.frame(n1, { kind: 'unproven', epoch: 0 });
+
+    expect(sent).to.deep.equal([n1, n2, n2, n1]);
+  });
+
   it('pings only peers to which it has sent nothing for a heartbeat, because every frame is a sign of life', () => {
     const sent: NodeId[] = [];
     const outbox = new FrameOutbox(1, { clock: { monotonicMs: () => 0, unixMs: () => 0 }, send: (to) => void sent.push(to) });
