@@ -20,7 +20,9 @@ export const prices = {
   item: 10,
   /** To decode a record of a vote. */
   record: 3,
-  /** One whose vote is unknown: to measure and keep it. */
+  /** A KiB of records of votes, one of which is malformed. */
+  malformedKibibyte: 60,
+  /** A record whose vote is unknown: to measure and keep it. */
   earlyRecord: 20,
   /** An agent that was heard: to note it and tell the others. */
   agent: 1,

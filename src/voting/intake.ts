@@ -37,9 +37,7 @@ export class Intake {
     const { budgets, configuration } = this.#parts;
     // Early records are taken again when another member sends the proposal.
     const sender = configuration.members[from]?.nodeId;
-    const price =
-      record.type === 'proposal' || record.type === 'certificate' ? priceOf(record.bytes, prices.listedKibibyte) : prices.record;
-    if (sender !== undefined) budgets.serve(sender, price, () => this.#take(from, record));
+    if (sender !== undefined) budgets.serve(sender, priceOfRecord(record), () => this.#take(from, record));
   }
 
   #take(from: MemberIndex, record: FrameRecord): void {
@@ -188,6 +186,12 @@ export class Intake {
     // member that decided because of others' statements asks only for a witness.
     if (record.type === 'want' || (record.type === 'statement' && record.asks)) links.answer(from, { type: 'certificate', bytes });
   }
+}
+
+function priceOfRecord(record: FrameRecord): number {
+  if (record.type === 'proposal' || record.type === 'certificate') return priceOf(record.bytes, prices.listedKibibyte);
+  if (record.type === 'witness') return prices.record * (1 + record.witness.ballots.length + record.witness.expiries.length);
+  return prices.record + (record.type === 'policy' ? prices.value * record.kinds.length : 0);
 }
 
 function idOf(word: VoteWord): ProposalId {

@@ -6,7 +6,7 @@ import type { ByzantineMessage } from '../byzantine/messages.ts';
 import type { ProposalId } from '../byzantine/proposal.ts';
 import { encodeMessage, encodeRecord, type FrameRecord, packRecords, unpackRecords } from '../byzantine/channel/records.ts';
 import type { NodeId } from '../core/ids.ts';
-import { prices } from '../intake/budgets.ts';
+import { priceOf, prices } from '../intake/budgets.ts';
 import type { VoteContext } from './context.ts';
 
 /**
@@ -149,8 +149,11 @@ export class VoteLinks {
       return undefined;
     }
     const records = unpackRecords(opened.payload);
-    if (records === undefined) this.refused++;
-    return records && { from: opened.from, records };
+    if (records !== undefined) return { from: opened.from, records };
+    this.refused++;
+    // All records but the last may have been decoded, and none is paid for later.
+    this.#context.budgets.charge(priceOf(bytes, prices.malformedKibibyte));
+    return undefined;
   }
 
   #sendTo(member: MemberIndex, frame: Uint8Array): void {

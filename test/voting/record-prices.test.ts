@@ -1,0 +1,38 @@
+import { expect } from 'chai';
+import type { FrameRecord } from '../../src/byzantine/channel/records.ts';
+import { digest } from '../../src/byzantine/digest.ts';
+import { VoteNetwork } from './vote-network.ts';
+
+const times = <T>(length: number, item: T): T[] => Array.from({ length }, () => item);
+const proposal = digest('1'.repeat(64));
+const ballot = {
+  ballot: { proposal, voter: 0, choices: Uint8Array.of(0) },
+  signature: { signature: new Uint8Array(64), index: 0, path: [] },
+};
+const witness = { proposal, value: proposal, outcome: Uint8Array.of(0), ballots: times(128, ballot), expiries: [] };
+const policies = times<FrameRecord>(511, { type: 'policy', kinds: times(256, 'a'), asks: false });
+const frames: Record<string, readonly FrameRecord[]> = {
+  'the kinds in policies': policies,
+  'the ballots in witnesses': times(70, { type: 'witness', witness }),
+  'the records before a malformed one': [...policies, { type: 'policy', kinds: [''], asks: false }],
+};
+
+describe('node: prices of the records of votes', () => {
+  for (const [name, records] of Object.entries(frames))
+    it(`make a member pay for ${name}`, () => {
+      const network = new VoteNetwork(4);
+      const liar = network.corrupt(3);
+      const isAnswered = (): boolean => {
+        liar.heard.length = 0;
+        liar.say(0, { type: 'policy', kinds: [], asks: true });
+        network.settle();
+        return liar.heard.length > 0;
+      };
+      const before = isAnswered();
+
+      for (let i = 0; i < 10; i++) liar.say(0, ...records);
+      network.settle();
+
+      expect([before, isAnswered()]).to.deep.equal([true, false]);
+    });
+});
