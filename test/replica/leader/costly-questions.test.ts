@@ -6,8 +6,8 @@ import type { Question } from '../../../src/wire/questions.ts';
 import { registration } from '../../state/support.ts';
 import { learner, Pair, voter } from '../snapshots/pair.ts';
 
-/** Number of replies to one frame with 1,000 copies of a question. */
-function repliesTo(prepare: (leader: Replica, pair: Pair) => Question): number {
+/** Number of replies to one frame with so many copies of a question. */
+function repliesTo(prepare: (leader: Replica, pair: Pair) => Question, copies = 1000): number {
   const pair = new Pair({ snapshotBytes: 1e9 });
   const leader = pair.start(voter, pair.disk);
   pair.pass(3000);
@@ -17,7 +17,7 @@ function repliesTo(prepare: (leader: Replica, pair: Pair) => Question): number {
     const frame = decodeFrame(7, bytes);
     if (typeof frame !== 'string' && frame.kind === 'reply') replies += frame.replies.length;
   };
-  leader.onFrame(learner, encodeFrame(7, { kind: 'ask', questions: Array.from({ length: 1000 }, (_, id) => ({ id, question })) }));
+  leader.onFrame(learner, encodeFrame(7, { kind: 'ask', questions: Array.from({ length: copies }, (_, id) => ({ id, question })) }));
   pair.pass(100);
   return replies;
 }
@@ -75,8 +75,11 @@ describe('replica: questions that cost a leader much', () => {
 
   it('judges few changes that name many voters', () => {
     const changes = Array.from({ length: 100 }, () => ({ type: 'add-voter', node: learner }) as const);
+    const question = { kind: 'members', change: { transition: 'auto', changes, context: '' } } as const;
 
-    expect(repliesTo(() => ({ kind: 'members', change: { transition: 'auto', changes, context: '' } }))).to.be.within(5, 40);
+    expect(repliesTo(() => question, 80)).to.be.within(5, 40);
+    // That frame has more values than any may have.
+    expect(repliesTo(() => question)).to.equal(0);
   });
 
   it('writes one command for many heartbeats of an agent that drains', () => {
