@@ -26,6 +26,9 @@ export const prices = {
   earlyRecord: 20,
   /** An agent that was heard: to note it and tell the others. */
   agent: 1,
+  /** A broadcast: each agent of its swarm, and each KiB that its message takes once it is parsed. */
+  recipient: 0.1,
+  parsedKibibyte: 4,
   /** Each task that an agent holds, to find the cancelled ones for its heartbeat. */
   heldTask: 0.03,
   /** A command that can have no effect, but is written to all disks. */

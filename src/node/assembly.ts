@@ -336,6 +336,7 @@ export class Assembly {
     const { id, links, liveness } = replica;
     return new Broadcasts({
       clusterTag: this.#options.replica.clusterTag,
+      clock: this.#ports.clock,
       heard: () => {
         const others = this.peers.members().flatMap(({ nodeId }) => (nodeId === id ? [] : nodeId));
         return others.filter((node) => links.isReachable(node, this.#ports.clock.monotonicMs()));

@@ -1,13 +1,16 @@
 import { AgingMap } from '../core/aging-map.ts';
+import type { Clock } from '../core/clock.ts';
 import { type Answer, failure } from '../core/errors.ts';
 import type { AgentId, NodeId } from '../core/ids.ts';
 import { checkJsonDepth } from '../core/json-text.ts';
+import { Budgets, prices } from '../intake/budgets.ts';
 import { Room } from '../intake/room.ts';
 import type { ClusterState } from '../state/state.ts';
 import { type Broadcast, decodeBroadcast, type Delivery, encodeBroadcast, groupAt } from '../wire/broadcast.ts';
 
 interface BroadcastPorts {
   readonly clusterTag: number;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
   /** The other members that this node hears. */
   readonly heard: () => readonly NodeId[];
   /** Members of a swarm. */
@@ -65,6 +68,10 @@ const maxOpen = 2048;
 const patienceMs = 1000;
 /** Limit of broadcasts whose keys are remembered. */
 const maxKeys = 10_000;
+/** Price of the broadcasts that a node sends in a second. It is below the budget that it has for them at the others. */
+const sentPerSecond = 100_000;
+/** Pause between two searches for mailboxes that no agent will empty. */
+const sweepMs = 100;
 
 /**
  * Messages to all agents of a swarm. They go in one hop from the receiving node to every other, and from there to the
@@ -86,26 +93,36 @@ export class Broadcasts {
   readonly #openRoom = new Room<string | undefined>(maxOpen, Infinity);
   /** The results of broadcasts at this node, by their keys. */
   readonly #first = new AgingMap<string, Delivery>();
+  /** Apart from the budgets for frames: the clients of an honest node must not cost it its link. */
+  readonly #taken: Budgets<NodeId>;
+  readonly #sent: Budgets<'all'>;
+  readonly #sentByToken: Budgets<string | undefined>;
+  #sweptMs = -Infinity;
   #last = 0;
 
   constructor(ports: BroadcastPorts) {
     this.#ports = ports;
+    this.#taken = new Budgets(ports.clock);
+    this.#sent = new Budgets(ports.clock, sentPerSecond);
+    this.#sentByToken = new Budgets(ports.clock, sentPerSecond / 2);
   }
 
   /** `message` is JSON, and `by` the token that sends it. Calls back when all nodes have answered or the time is up. */
   broadcast(swarm: string, message: string, done: (answer: Answer<Delivery>) => void, by?: string, key?: string): void {
     const { clusterTag, heard, send, defer } = this.#ports;
-    if (!this.#openRoom.take(by, 0)) {
+    if (!this.#sentByToken.admits(by) || !this.#sent.admits('all') || !this.#openRoom.take(by, 0)) {
       done({ ok: false, failure: failure('overloaded', 'too many broadcasts are in progress at this node; try again later') });
       return;
     }
     const id = ++this.#last;
     const nodes = heard();
-    this.#open.set(id, { by, unanswered: new Set(nodes), delivery: this.#deliverOnce({ swarm, message, key }), done });
+    const { delivery, price } = this.#deliverOnce({ swarm, message, key });
+    this.#open.set(id, { by, unanswered: new Set(nodes), delivery, done });
+    if (nodes.length === 0) return this.#end(id);
+    this.#sentByToken.serve(by, price, () => this.#sent.serve('all', price, () => {}));
     const frame = encodeBroadcast(clusterTag, { kind: 'broadcast', id, swarm, message, key });
     for (const node of nodes) send(node, frame);
-    if (nodes.length === 0) this.#end(id);
-    else defer(() => this.#end(id), patienceMs);
+    defer(() => this.#end(id), patienceMs);
   }
 
   onFrame(from: NodeId, bytes: Uint8Array): void {
@@ -113,7 +130,11 @@ export class Broadcasts {
     const frame = decodeBroadcast(clusterTag, bytes);
     if (frame === undefined) return;
     if (frame.kind === 'broadcast') {
-      send(from, encodeBroadcast(clusterTag, { kind: 'delivery', id: frame.id, ...this.#deliverOnce(frame) }));
+      this.#taken.serve(from, 0, () => {
+        const { delivery, price } = this.#deliverOnce(frame);
+        this.#taken.charge(price);
+        send(from, encodeBroadcast(clusterTag, { kind: 'delivery', id: frame.id, ...delivery }));
+      });
       return;
     }
     const open = this.#open.get(frame.id);
@@ -194,23 +215,25 @@ export class Broadcasts {
     open.done({ ok: true, value: open.delivery });
   }
 
-  /** A client may repeat its request at another node. */
-  #deliverOnce({ swarm, message, key }: Broadcast): Delivery {
-    if (key === undefined) return this.#deliver(swarm, message);
-    const delivery = this.#first.get(key) ?? this.#deliver(swarm, message);
-    this.#first.set(key, delivery);
-    if (this.#first.size > maxKeys) this.#first.delete(this.#first.oldest ?? key);
-    return delivery;
+  /** A client may repeat its request at another node. The price is the same at all nodes. */
+  #deliverOnce({ swarm, message: text, key }: Broadcast): { readonly delivery: Delivery; readonly price: number } {
+    const [agents, cost] = [[...this.#ports.agentsOf(swarm)], costOf(text)];
+    const delivery = (key === undefined ? undefined : this.#first.get(key)) ?? this.#deliver(agents, { swarm, text, cost });
+    if (key !== undefined) this.#first.set(key, delivery);
+    if (this.#first.size > maxKeys) this.#first.delete(this.#first.oldest ?? '');
+    return { delivery, price: prices.item + prices.recipient * agents.length + (prices.parsedKibibyte * cost) / 1024 };
   }
 
-  /** Delivers a message to the agents attached to this node. */
-  #deliver(swarm: string, text: string): Delivery {
-    const { agentsOf, isHere } = this.#ports;
-    // Agents that are down or attached to another node no longer fetch their messages here.
-    for (const agent of this.#mailboxes.keys()) if (!isHere(agent)) this.#drop(agent);
-    const here = [...agentsOf(swarm)].filter(isHere);
-    const message = { swarm, text, cost: costOf(text) };
-    const delivered = isJson(text) ? here.filter((agent) => this.#put(agent, message)) : [];
+  /** Delivers a message to those of the agents that are attached to this node. */
+  #deliver(agents: readonly AgentId[], message: Mailbox['messages'][number]): Delivery {
+    const { clock, isHere } = this.#ports;
+    if (clock.monotonicMs() >= this.#sweptMs + sweepMs) {
+      this.#sweptMs = clock.monotonicMs();
+      // Agents that are down or attached to another node no longer fetch their messages here.
+      for (const agent of this.#mailboxes.keys()) if (!isHere(agent)) this.#drop(agent);
+    }
+    const here = agents.filter(isHere);
+    const delivered = isJson(message.text) ? here.filter((agent) => this.#put(agent, message)) : [];
     return { delivered: delivered.length, reachable: here.length };
   }
 

@@ -2,10 +2,12 @@ import { expect } from 'chai';
 import { agentId, nodeId, type AgentId, type NodeId } from '../../src/core/ids.ts';
 import { Broadcasts } from '../../src/node/broadcasts.ts';
 import type { Answer } from '../../src/core/errors.ts';
-import type { Delivery } from '../../src/wire/broadcast.ts';
+import { type Delivery, encodeBroadcast } from '../../src/wire/broadcast.ts';
 
 const [n1, n2, n3] = ['n1', 'n2', 'n3'].map(nodeId) as [NodeId, NodeId, NodeId];
 const [a1, a2, a3] = ['a1', 'a2', 'a3'].map(agentId) as [AgentId, AgentId, AgentId];
+let nowMs = 0;
+const clock = { monotonicMs: () => nowMs };
 
 /** Nodes whose frames arrive at once, unless the receiver is deaf. The test runs their timers. */
 function cluster(homes: ReadonlyMap<AgentId, NodeId>, deaf: readonly NodeId[] = []) {
@@ -16,6 +18,7 @@ function cluster(homes: ReadonlyMap<AgentId, NodeId>, deaf: readonly NodeId[] = 
       self,
       new Broadcasts({
         clusterTag: 7,
+        clock,
         heard: () => [n1, n2, n3].filter((node) => node !== self),
         agentsOf: (swarm) => (swarm === 's' ? homes.keys() : []),
         isHere: (agent) => homes.get(agent) === self,
@@ -52,6 +55,35 @@ describe('node: broadcasts to a swarm', () => {
     expect(at(n1).take(a2)).to.deep.equal([]);
   });
 
+  const slowToParse = JSON.stringify(Array.from({ length: 2000 }, () => ({})));
+
+  it('take only a share of the time of a node, however many another one sends', () => {
+    const { at } = cluster(homes);
+    const frame = encodeBroadcast(7, { kind: 'broadcast', id: 1, swarm: 's', message: slowToParse });
+    const isDelivered = (from: NodeId): boolean => {
+      at(n2).onFrame(from, frame);
+      return at(n2).take(a2).length > 0;
+    };
+
+    expect(Array.from({ length: 1000 }, () => isDelivered(n3)).filter(Boolean).length).to.be.within(100, 300);
+    expect(isDelivered(n1)).to.equal(true);
+  });
+
+  it('are refused at their first node before another one would drop them, and one token leaves room for others', () => {
+    const { at, send } = cluster(homes);
+    const accepted = (by: string): number =>
+      Array.from({ length: 300 }, () => {
+        const isAccepted = send(slowToParse, by)[0]?.ok;
+        expect(at(n2).take(a2).length > 0).to.equal(isAccepted);
+        return isAccepted;
+      }).filter(Boolean).length;
+
+    for (const by of ['a', 'b']) expect(accepted(by)).to.be.within(50, 150);
+    expect(accepted('c')).to.equal(0);
+    nowMs += 1000;
+    expect(accepted('c')).to.be.within(50, 150);
+  });
+
   it('reach no agent twice if they are repeated with their key at another node', () => {
     const { at } = cluster(homes);
     const answers: Answer<Delivery>[] = [];
@@ -71,6 +103,7 @@ describe('node: broadcasts to a swarm', () => {
     const agents = Array.from({ length: 16 }, (_, i) => agentId(`a${i}`));
     const broadcasts = new Broadcasts({
       clusterTag: 7,
+      clock,
       heard: () => [],
       agentsOf: (swarm) => agents.filter((agent) => agent === swarm),
       isHere: () => true,
@@ -91,6 +124,7 @@ describe('node: broadcasts to a swarm', () => {
     const deaf = Array.from({ length: 256 }, (_, i) => agentId(`deaf${i}`));
     const broadcasts = new Broadcasts({
       clusterTag: 7,
+      clock,
       heard: () => [],
       agentsOf: (swarm) => (swarm === 'deaf' ? deaf : [a1]),
       isHere: () => true,
@@ -233,6 +267,7 @@ describe('node: broadcasts to a swarm', () => {
     send('1');
 
     moving.set(a1, n2);
+    nowMs += 100;
     send('2');
 
     expect(at(n1).take(a1)).to.deep.equal([]);
