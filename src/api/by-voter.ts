@@ -95,6 +95,8 @@ async function askVoters(node: NodeService, { header, reply, target, signal }: P
       const answer = await fetch(`${http}${url}`, {
         method,
         headers,
+        // A dishonest voter could name an address that only this node reaches.
+        redirect: 'error',
         signal: anySignal(abort.signal, lost.signal),
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       });

@@ -23,6 +23,8 @@ describe('api: a node that has no part in votes', () => {
     bearer = request.headers.authorization;
     if (request.headers['idempotency-key'] === 'breaks') return void response.destroy();
     if (request.headers['idempotency-key'] === 'hangs') return;
+    if (request.headers['idempotency-key'] === 'redirects' && request.url !== '/private')
+      return void response.writeHead(307, { location: '/private' }).end();
     if (isEndless) {
       const send = (): unknown => response.destroyed || response.write(Buffer.alloc(2 ** 20), send);
       send();
@@ -99,6 +101,13 @@ describe('api: a node that has no part in votes', () => {
 
     expect(await answer).to.include({ code: 'unavailable' });
     isEndless = false;
+  });
+
+  it('follows no redirect of a voter', async () => {
+    const answer = Promise.resolve(ask('POST', [http], { 'idempotency-key': 'redirects' })).catch((error: unknown) => error);
+
+    expect(await answer).to.include({ code: 'outcome_unknown' });
+    expect(asked).not.to.include('POST /private');
   });
 
   it('passes nothing on that was passed on', async () => {
