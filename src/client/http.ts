@@ -19,8 +19,9 @@ interface HttpOptions {
   /** Aborts every request. */
   readonly signal?: AbortSignal | undefined;
   readonly surroundings: Pick<Surroundings, 'fetch' | 'after' | 'defer' | 'now'>;
-  /** Replaces both limits of the requests in flight. */
+  /** Replace the limits of the requests in flight, and of those that wait at a node. */
   readonly maxCalls?: number;
+  readonly maxWaits?: number;
 }
 
 export interface RequestOptions {
@@ -110,7 +111,7 @@ export class Http {
   constructor(options: HttpOptions) {
     this.#options = options;
     this.#calls = new Lane(options.surroundings, options.maxCalls ?? maxCalls);
-    this.#waits = new Lane(options.surroundings, options.maxCalls ?? maxWaits);
+    this.#waits = new Lane(options.surroundings, options.maxWaits ?? maxWaits);
     this.#watch = new NodeWatch(options.surroundings, this.#look);
   }
 

@@ -1,6 +1,8 @@
 import { expect } from 'chai';
 import { type CellPorts, Forwarder } from '../../src/api/cells/forward.ts';
+import { routingOf } from '../../src/api/cells/ways.ts';
 import type { RouteContext } from '../../src/api/route.ts';
+import { codeOf, failure, QuorateError } from '../../src/core/errors.ts';
 import type { CellBook } from '../../src/node/cell-book.ts';
 import { MemoryCluster } from '../client/memory-cluster.ts';
 
@@ -19,5 +21,37 @@ describe('api: a read that goes to another cell', () => {
     const { status } = await time.outcome(new Forwarder(book, ports).send(1, sending, context));
 
     expect([status, time.now() < 3000]).to.deep.equal([200, true]);
+  });
+});
+
+describe('api: requests that wait at another cell', () => {
+  it('leave room for those of other tokens, and free their own when they end', async () => {
+    const time = new MemoryCluster();
+    const book = { endpointsOf: () => ['http://n1'] } as unknown as CellBook;
+    const fetch: CellPorts['fetch'] = async (url) => {
+      if (url.includes('absent')) await new Promise<void>((resolve) => time.after(1000, resolve));
+      return { ok: true, status: 200, body: null, text: () => Promise.resolve('{}') };
+    };
+    const ports: CellPorts = { fetch, now: () => time.now(), after: (ms, job) => time.after(ms, job), defer: (job) => time.defer(job) };
+    const forwarder = new Forwarder(book, ports);
+    const wait = (by: string, key: string): Promise<unknown> => {
+      const context = { by, signal: new AbortController().signal, header: () => undefined } as unknown as RouteContext;
+      const sending = { method: 'GET', path: `/v1/kv/${key}`, query: {}, body: undefined, waitMs: 60_000 } as const;
+      return forwarder.send(1, sending, context).then(({ status }) => status, codeOf);
+    };
+
+    const many = Promise.all(Array.from({ length: 2049 }, () => wait('greedy', 'absent')));
+
+    expect([await time.outcome(wait('other', 'there')), time.now() < 1000]).to.deep.equal([200, true]);
+    expect((await time.outcome(many)).slice(-2)).to.deep.equal([200, 'overloaded']);
+    expect(await time.outcome(wait('greedy', 'there'))).to.equal(200);
+  });
+
+  it('do not tell an agent that it is unknown when there is no room for its claim', async () => {
+    const codes = ['unknown_agent', 'overloaded', 'stale_generation'] as const;
+    const at = (cell: number) => Promise.reject(new QuorateError(failure(codes[cell] ?? 'unknown_agent', '')));
+    const { way } = routingOf('POST', '/v1/agents/:id/claims');
+
+    expect(await way?.({ own: { number: 0, of: 4 }, at } as never).catch(codeOf)).to.equal('overloaded');
   });
 });

@@ -2,6 +2,7 @@ import { Http, HttpError } from '../../client/http.ts';
 import type { HttpAnswer } from '../../client/secure-fetch.ts';
 import type { Surroundings } from '../../client/surroundings.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
+import { Room } from '../../intake/room.ts';
 import type { CellBook } from '../../node/cell-book.ts';
 import { tokenIdIn } from '../../node/client-token.ts';
 import { bearerOf } from '../callers.ts';
@@ -48,14 +49,17 @@ const answerMs = 8000;
 const minMs = 3000;
 /** Longest answer of another cell: more than any honest one gives. */
 const maxAnswerBytes = 32 * 1024 * 1024;
-/** Requests to one cell that are in flight, and as many that wait there. Others wait here. */
+/** Requests to one cell that are in flight. Others wait here. */
 const maxCalls = 2048;
+/** Requests that wait at one cell. One token, or all clients without one, may have half. */
+const maxWaits = 4096;
 
 /** Sends requests to the voters of other cells, in the name of the client and with no rights but its token. */
 export class Forwarder {
   readonly #book: CellBook;
   readonly #ports: CellPorts;
   readonly #ways = new Map<number, { readonly endpoints: readonly string[]; readonly http: Http }>();
+  readonly #waits = new Map<number, Room<string | undefined>>();
 
   constructor(book: CellBook, ports: CellPorts) {
     this.#book = book;
@@ -65,7 +69,12 @@ export class Forwarder {
   /** A write whose answer is lost is not sent again: only the client knows whether that is safe. @throws CellError */
   async send(cell: number, sending: Sending, context: RouteContext): Promise<RouteAnswer> {
     const { method, path, query, body, waitMs = 0, withinMs, eachMs = answerMs } = sending;
-    const { signal } = context;
+    const { signal, by } = context;
+    const room = waitMs > 0 ? this.#waitsAt(cell) : undefined;
+    if (room?.take(by, 0) === false) {
+      const detail = `this client has too many requests that wait at cell ${cell}; retry later, or ask a node of that cell`;
+      throw new CellError(failure('overloaded', detail, { cell }), { 'retry-after': '1' });
+    }
     const abort = new AbortController();
     const end = (): void => abort.abort();
     if (signal.aborted) end();
@@ -96,6 +105,7 @@ export class Forwarder {
         : failure(isUnsure ? 'outcome_unknown' : 'unavailable', said, { cell });
       throw new CellError(why, isAnswer ? { ...headers, 'quorate-cell': String(cell) } : {});
     } finally {
+      room?.free(by, 0);
       cancel();
       signal.removeEventListener('abort', end);
     }
@@ -109,12 +119,18 @@ export class Forwarder {
     });
   }
 
+  #waitsAt(cell: number): Room<string | undefined> {
+    const room = this.#waits.get(cell) ?? new Room(maxWaits, Infinity);
+    this.#waits.set(cell, room);
+    return room;
+  }
+
   #httpOf(cell: number): Http {
     const endpoints = this.#book.endpointsOf(cell);
     const known = this.#ways.get(cell);
     if (known?.endpoints.join() === endpoints.join()) return known.http;
     // A look at a node takes a second at most, so that a frozen one doesn't use up the client's time.
-    const http = new Http({ endpoints, timeoutMs: 1000 * endpoints.length, surroundings: this.#ports, maxCalls });
+    const http = new Http({ endpoints, timeoutMs: 1000 * endpoints.length, surroundings: this.#ports, maxCalls, maxWaits });
     this.#ways.set(cell, { endpoints, http });
     return http;
   }

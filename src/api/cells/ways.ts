@@ -49,6 +49,7 @@ const seeking =
   (unknown: readonly FailureCode[], firstOf: (call: CellCall) => number, { passes = false } = {}): Way =>
   async (call) => {
     let first: unknown;
+    let busy: unknown;
     for (const cell of cellsFrom(firstOf(call), call.own.of))
       try {
         return await call.at(cell);
@@ -56,8 +57,10 @@ const seeking =
         const mayPass = passes && cell !== call.own.number && error instanceof QuorateError && isOutage(error.failure);
         if (!mayPass && !(error instanceof QuorateError && unknown.includes(error.code))) throw error;
         if (first === undefined || (error instanceof QuorateError && error.code === 'stale_generation')) first = error;
+        // That cell may know the subject, so the client should retry.
+        if (error instanceof QuorateError && error.code === 'overloaded') busy = error;
       }
-    throw first;
+    throw busy ?? first;
   };
 
 /** An agent over plain HTTP belongs to one cell, and may ask a node of any, even of one that it has left. */
