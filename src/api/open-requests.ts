@@ -18,7 +18,7 @@ const maxOpenBytes = 256 * 1024 * 1024;
  */
 export const smallBodyBytes = 8 * 1024;
 /** Responses up to this size, including `/metrics`, are always sent: the system's socket buffer takes them at once. */
-const smallAnswerBytes = 64 * 1024;
+export const smallAnswerBytes = 64 * 1024;
 /** Memory per chunk of a body or message in addition to its bytes: it may arrive in a million chunks. */
 export const pieceBytes = 200;
 /** The memory of a small body that comes in packets of a usual size. */
@@ -74,6 +74,7 @@ export class OpenRequests {
   #turnEndsMs: number | undefined;
   /** Requests that wait for a turn, in queues that are served in rotation. */
   readonly #queues = new Map<string, Set<{ readonly socket: IncomingMessage['socket']; readonly go: () => void }>>();
+  #hasAccepted = false;
   #isStopping = false;
 
   constructor(maxBytes = maxOpenBytes, clock: Pick<Clock, 'monotonicMs'> = systemClock) {
@@ -145,13 +146,30 @@ export class OpenRequests {
     const nowMs = this.#clock.monotonicMs();
     if (this.#turnEndsMs === undefined) {
       this.#turnEndsMs = nowMs + turnMs;
-      setImmediate(() => {
-        this.#turnEndsMs = undefined;
-        this.#forgetLost();
-        this.#goOn();
-      });
+      setImmediate(() => this.#endTurn(this.#clock.monotonicMs() + turnMs));
     }
     return nowMs < this.#turnEndsMs;
+  }
+
+  /** Notes a new connection, behind which others may wait. */
+  onConnection(): void {
+    this.#hasAccepted = true;
+  }
+
+  /**
+   * Begins the next turn once no connection waits, or at `latestMs`. Node accepts only one in each round of the event
+   * loop. If each round had a turn, a probe behind 1,000 connections would wait for 1,000 turns.
+   */
+  #endTurn(latestMs: number): void {
+    const isAccepting = this.#hasAccepted && this.#clock.monotonicMs() < latestMs;
+    this.#hasAccepted = false;
+    if (isAccepting) {
+      setImmediate(() => this.#endTurn(latestMs));
+      return;
+    }
+    this.#turnEndsMs = undefined;
+    this.#forgetLost();
+    this.#goOn();
   }
 
   /** The body of a client that has left takes no room, so it must not stay in memory. */

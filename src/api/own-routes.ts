@@ -38,8 +38,21 @@ export class OwnRoutes {
   /** The cluster as the sender of this request may use it. */
   clusterFor(outer: RouteContext): McpCluster {
     const kept = new WeakMap<object, number>();
+    let [held, most] = [0, 0];
     return {
-      request: (method, path, request) => this.#request(outer, method, path, request),
+      // A call may ask other cells again and again. It keeps room for the most that its requests have held together.
+      request: (method, path, request) => {
+        let own = 0;
+        const keep = (bytes: number): void => {
+          if (held + bytes - most > smallBodyBytes) {
+            outer.keep(held + bytes - most);
+            most = held + bytes;
+          }
+          held += bytes;
+          own += bytes;
+        };
+        return this.#request({ ...outer, keep }, method, path, request).finally(() => (held -= own));
+      },
       follow: (from, kinds, signal, tell) => this.#follow(outer, from, new Set([...kinds, 'gap']), signal, tell),
       // A call holds what it has read while it waits, be it only for its next turn. Each has a copy of its own.
       keep(kind, value) {

@@ -206,6 +206,7 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
   serveDashboard(app, rules, turn);
   answerStrays(app, node, routes, logger);
   const { server } = app;
+  server.on('connection', () => open.onConnection());
   const closeStreams = attachStream(server, node, { guard, access, drain }, logger);
   await app.ready();
   await listen(server, { host, port }, starting);

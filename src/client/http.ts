@@ -33,6 +33,8 @@ export interface RequestOptions {
   readonly patienceMs?: number | undefined;
   /** Called with each response before its body is read. */
   readonly onAnswer?: (answer: HttpAnswer) => void;
+  /** Reads the body of a response in place of its `text`. An `HttpError` that it throws counts as the node's. */
+  readonly read?: (answer: HttpAnswer) => Promise<string>;
   /** Overrides the client's timeout. */
   readonly timeoutMs?: number | undefined;
   /** True if sending it twice has the same effect as sending it once. Reads are always repeatable. */
@@ -294,7 +296,7 @@ export class Http {
       });
       this.#answered.add(endpoint);
       init.onAnswer?.(response);
-      const text = await response.text();
+      const text = await (init.read?.(response) ?? response.text());
       const answer = parseJson(text);
       if (!response.ok || (answer === undefined && text !== '')) throw problemOf(endpoint, response.status, answer, method === 'GET');
       return answer;

@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import { expect } from 'chai';
 import { type CellPorts, Forwarder } from '../../src/api/cells/forward.ts';
 import { routingOf } from '../../src/api/cells/ways.ts';
@@ -21,6 +22,39 @@ describe('api: a read that goes to another cell', () => {
     const { status } = await time.outcome(new Forwarder(book, ports).send(1, sending, context));
 
     expect([status, time.now() < 3000]).to.deep.equal([200, true]);
+  });
+});
+
+describe('api: an answer of another cell', () => {
+  async function forward(method: 'GET' | 'POST', bytes: number, room: number) {
+    const seen = { asked: 0, kept: 0, turns: 0 };
+    const book = { endpointsOf: () => ['http://n1', 'http://n2'] } as unknown as CellBook;
+    const fetch: CellPorts['fetch'] = (url) => {
+      if (!url.includes('livez')) seen.asked++;
+      const text = '{}'.padEnd(bytes);
+      return Promise.resolve({ ok: true, status: 200, body: Readable.from([Buffer.from(text)]), text: () => Promise.resolve(text) });
+    };
+    const keep = (more: number): void => {
+      if (seen.kept + more > room) throw new QuorateError(failure('overloaded', ''));
+      seen.kept += more;
+    };
+    const turn = () => Promise.resolve(seen.turns++);
+    const context = { signal: new AbortController().signal, header: () => undefined, keep, turn } as unknown as RouteContext;
+    const forwarder = new Forwarder(book, { fetch, now: () => 0, after: () => () => {}, defer: (job) => job() });
+    const end = await forwarder
+      .send(1, { method, path: '/v1/tasks', query: {}, body: undefined }, context)
+      .then(({ status }) => status, codeOf);
+    return { end, ...seen };
+  }
+
+  it('takes a turn and room only if it is large', async () => {
+    expect(await forward('GET', 1000, 0)).to.deep.equal({ end: 200, asked: 1, kept: 0, turns: 0 });
+    expect(await forward('GET', 1e6, 2e6)).to.deep.equal({ end: 200, asked: 1, kept: 1e6, turns: 1 });
+  });
+
+  it('is refused without room, and no other node is asked', async () => {
+    expect(await forward('GET', 1e6, 0)).to.include({ end: 'overloaded', asked: 1 });
+    expect(await forward('POST', 1e6, 0)).to.include({ end: 'outcome_unknown', asked: 1 });
   });
 });
 

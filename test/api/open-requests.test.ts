@@ -93,6 +93,24 @@ describe('api: open requests', () => {
       expect(new Set(turns).size).to.equal(10);
     });
 
+    for (const [connections, accepted] of [
+      [5, 5],
+      [100, 21],
+    ] as const)
+      it(`wait until ${accepted} of ${connections} new connections are accepted`, async () => {
+        let nowMs = 0;
+        const open = new OpenRequests(0, { monotonicMs: () => nowMs });
+        const served = open.turn('a', request()).then(() => nowMs);
+
+        while (nowMs < connections) {
+          nowMs++;
+          open.onConnection();
+          await new Promise(setImmediate);
+        }
+
+        expect(await served).to.equal(accepted);
+      });
+
     it('share a turn if they are quick', async () => {
       const open = new OpenRequests(0, { monotonicMs: () => 0 });
 

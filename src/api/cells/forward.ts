@@ -2,10 +2,12 @@ import { Http, HttpError } from '../../client/http.ts';
 import type { HttpAnswer } from '../../client/secure-fetch.ts';
 import type { Surroundings } from '../../client/surroundings.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
+import { parsedBytesOf } from '../../core/json-text.ts';
 import { Room } from '../../intake/room.ts';
 import type { CellBook } from '../../node/cell-book.ts';
 import { tokenIdIn } from '../../node/client-token.ts';
 import { bearerOf } from '../callers.ts';
+import { smallAnswerBytes, smallBodyBytes } from '../open-requests.ts';
 import type { Route, RouteAnswer, RouteContext } from '../route.ts';
 
 /** All that a node needs to reach other cells. A simulator has its own. */
@@ -89,7 +91,8 @@ export class Forwarder {
     // A read is repeated at the next node, and each gets its share of the time.
     const nodes = isRead ? this.#book.endpointsOf(cell).length : 1;
     const timeoutMs = withinMs === undefined ? Math.max(minMs, eachMs * nodes) : Math.max(withinMs, (withinMs * nodes) / 2);
-    const init = { query: { ...query, cell }, body, headers: headersOf(context), signal: abort.signal, onAnswer };
+    const read = (answer: HttpAnswer): Promise<string> => textWithin(context, answer, isRead);
+    const init = { query: { ...query, cell }, body, headers: headersOf(context), signal: abort.signal, onAnswer, read };
     try {
       const answer = await this.#httpOf(cell).request(method, path, { ...init, timeoutMs, patienceMs: waitMs });
       // The node that has answered remembers that for repeats, and knows when it no longer holds.
@@ -103,7 +106,8 @@ export class Forwarder {
       const why = isAnswer
         ? failure(code, detail, { ...data, cell })
         : failure(isUnsure ? 'outcome_unknown' : 'unavailable', said, { cell });
-      throw new CellError(why, isAnswer ? { ...headers, 'quorate-cell': String(cell) } : {});
+      const retry = code === 'overloaded' && { 'retry-after': '1' };
+      throw new CellError(why, isAnswer ? { ...retry, ...headers, 'quorate-cell': String(cell) } : {});
     } finally {
       room?.free(by, 0);
       cancel();
@@ -147,19 +151,51 @@ function headersOf({ header, by }: RouteContext): Record<string, string> {
   return headers;
 }
 
-/** A dishonest node may send without end. */
-function bounded(answer: HttpAnswer): HttpAnswer {
+/** A dishonest node may send without end, also in answer to a look at it. */
+const bounded = (answer: HttpAnswer): HttpAnswer => {
   const { body } = answer;
-  if (body === null) return answer;
-  const text = async (): Promise<string> => {
-    const chunks: Uint8Array[] = [];
-    let bytes = 0;
-    for await (const chunk of body) {
-      bytes += chunk.length;
-      if (bytes > maxAnswerBytes) throw new Error(`the answer is longer than ${maxAnswerBytes} bytes`);
-      chunks.push(chunk);
-    }
-    return Buffer.concat(chunks).toString();
-  };
-  return { ...answer, text };
+  return body === null ? answer : { ...answer, text: async () => Buffer.concat(await chunksOf(body)).toString() };
+};
+
+/** Reads a body, and reports its length so far. An error closes its connection. */
+async function chunksOf(body: AsyncIterable<Uint8Array>, onLength?: (bytes: number) => void): Promise<Uint8Array[]> {
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of body) {
+    bytes += chunk.length;
+    if (bytes > maxAnswerBytes) throw new Error(`the answer is longer than ${maxAnswerBytes} bytes`);
+    onLength?.(bytes);
+    chunks.push(chunk);
+  }
+  return chunks;
 }
+
+/** The text of an answer. A large one takes its client's room, and is parsed in a turn: hundreds may come together. */
+async function textWithin({ keep, turn }: RouteContext, answer: HttpAnswer, isRead: boolean): Promise<string> {
+  if (answer.body === null) return await answer.text();
+  // Taken at once, or many answers would fill the room with their beginnings.
+  const announced = Math.min(maxAnswerBytes, Number(answer.rawHeaders?.['content-length']) || 0);
+  let [arrived, kept] = [0, 0];
+  const count = (bytes: number): void => {
+    if (bytes - kept <= smallAnswerBytes) return;
+    keep(bytes - kept);
+    kept = bytes;
+  };
+  try {
+    const chunks = await chunksOf(answer.body, (bytes) => {
+      arrived = bytes;
+      count(Math.max(announced, bytes));
+    });
+    if (arrived > smallBodyBytes) await turn();
+    const text = Buffer.concat(chunks).toString();
+    if (kept > 0) count(arrived + parsedBytesOf(text));
+    return text;
+  } catch (error) {
+    if (!(error instanceof QuorateError)) throw error;
+    // None of these makes the request go to the next node.
+    if (error.code !== 'overloaded') throw new HttpError(error.failure, 0);
+    throw isRead ? new HttpError(error.failure, 429) : new HttpError(dropped, 504);
+  }
+}
+
+const dropped = failure('outcome_unknown', 'this node has no room for the answer; repeat the request with its Idempotency-Key');

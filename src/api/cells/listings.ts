@@ -31,6 +31,8 @@ export async function fromAll<T>(
   const isRefused = own !== undefined && !isOutage(own.why) && own.why.code !== 'not_found' && own.why.code !== 'unknown_agent';
   const worst = isRefused ? own : failed.length === call.own.of ? (failed.find(({ why }) => isOutage(why)) ?? own) : undefined;
   if (worst !== undefined) throw new QuorateError(worst.why);
+  // Hundreds of listings may get their last answer together, and then merge their pages.
+  await call.context.turn();
   return outcomes;
 }
 
