@@ -1,8 +1,13 @@
+import { failedWith } from './answers.ts';
 import type { Surroundings } from './surroundings.ts';
+import { pause } from './timers.ts';
 import type { AgentCommand, SeatState } from './types.ts';
 
 /** A change of a group's state, from the holder of its seat. */
 export type StateChange = Extract<AgentCommand, { readonly type: 'state' }>;
+
+/** Pauses before a refused change is retried. They double, and add up to 5 s: a node's budget is back within one. */
+const [minPauseMs, maxPauseMs] = [20, 2560];
 
 /**
  * A group's seat as a worker knows it. It stops being the holder when 90 % of its time to live have passed since it
@@ -69,6 +74,20 @@ export class WorkerSeat {
     if (seat?.isHolder !== true) return undefined;
     this.seq = (this.seq ?? 0) + 1;
     return { fence: seat.fence, seq: this.seq };
+  }
+
+  /** Retries a numbered change while the node is overloaded, because a gap would stop the `seq` of all members. */
+  async sendPaced(send: () => Promise<unknown>): Promise<void> {
+    for (let pauseMs = minPauseMs; ; pauseMs *= 2) {
+      try {
+        await send();
+        return;
+      } catch (error) {
+        if (!failedWith(error, 'overloaded') || pauseMs > maxPauseMs) throw error;
+        await pause(this.#surroundings, pauseMs);
+        if (this.current?.isHolder !== true) throw error;
+      }
+    }
   }
 
   #set(seat: SeatState): void {

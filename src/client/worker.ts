@@ -153,7 +153,7 @@ export class Worker {
   async sendState(data: unknown): Promise<void> {
     const [{ id, group }, change] = [this.#agent, this.#seat.nextChange()];
     if (group === undefined || change === undefined) throw new QuorateError(failure('stale_fence', `agent ${id} holds no seat`));
-    await this.#client.groups.sendState(group, change.fence, change.seq, data);
+    await this.#seat.sendPaced(() => this.#client.groups.sendState(group, change.fence, change.seq, data));
   }
 
   get generation(): number {

@@ -1,9 +1,10 @@
+import { mock } from 'node:test';
 import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../src/client/client.ts';
 import type { WorkerTask } from '../../src/client/handler.ts';
 import type { AgentRegistration, SeatState } from '../../src/client/types.ts';
 import { createWorker, type Worker } from '../../src/client/worker.ts';
-import type { QuorateError } from '../../src/core/errors.ts';
+import { failure, QuorateError } from '../../src/core/errors.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { served, until } from '../end-to-end/dev-cluster.ts';
 import { eventually } from '../transport/support.ts';
@@ -231,6 +232,8 @@ describe('api: queues, gates and groups', () => {
     const fence = first.seat?.fence ?? 0;
     expect([first.seat?.isHolder, second.seat?.holder]).to.deep.equal([true, 'db-1']);
 
+    const refuse = () => Promise.reject(new QuorateError(failure('overloaded', 'too many broadcasts')));
+    mock.method(client.groups, 'sendState', refuse, { times: 1 });
     await first.sendState({ row: 7 });
     await client.groups.checkpoint('db', fence, { seq: 1, digest: 'd', ref: 's3://db/1' });
     await until('the change to arrive', () => changes[0]);
