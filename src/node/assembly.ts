@@ -349,6 +349,7 @@ export class Assembly {
         const by = liveness.sign(known)?.heartbeat?.by;
         return by === undefined ? known.node === this.#options.name : by === id;
       },
+      onDropped: () => replica.counters.framesDropped++,
       tokenOf: (agent) => replica.state.registry.get(agent)?.by,
       send: (to, frame) => this.#transmit(to, frame),
       defer: this.#later,

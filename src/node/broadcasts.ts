@@ -20,6 +20,8 @@ interface BroadcastPorts {
   /** Id of the token that has registered the agent, if any. */
   readonly tokenOf: (agent: AgentId) => string | undefined;
   readonly send: (to: NodeId, frame: Uint8Array) => void;
+  /** Called for each broadcast of a node that has spent its budget. */
+  readonly onDropped?: () => void;
   readonly defer: (job: () => void, ms: number) => void;
 }
 
@@ -102,7 +104,7 @@ export class Broadcasts {
 
   constructor(ports: BroadcastPorts) {
     this.#ports = ports;
-    this.#taken = new Budgets(ports.clock);
+    this.#taken = new Budgets(ports.clock, undefined, ports.onDropped);
     this.#sent = new Budgets(ports.clock, sentPerSecond);
     this.#sentByToken = new Budgets(ports.clock, sentPerSecond / 2);
   }

@@ -12,6 +12,7 @@ const clock = { monotonicMs: () => nowMs };
 /** Nodes whose frames arrive at once, unless the receiver is deaf. The test runs their timers. */
 function cluster(homes: ReadonlyMap<AgentId, NodeId>, deaf: readonly NodeId[] = []) {
   const timers: (() => void)[] = [];
+  const counts = { dropped: 0 };
   const nodes = new Map<NodeId, Broadcasts>();
   for (const self of [n1, n2, n3]) {
     nodes.set(
@@ -23,6 +24,7 @@ function cluster(homes: ReadonlyMap<AgentId, NodeId>, deaf: readonly NodeId[] = 
         agentsOf: (swarm) => (swarm === 's' ? homes.keys() : []),
         isHere: (agent) => homes.get(agent) === self,
         tokenOf: () => undefined,
+        onDropped: () => counts.dropped++,
         send: (to, frame) => (deaf.includes(to) ? undefined : nodes.get(to)?.onFrame(self, frame)),
         defer: (job) => void timers.push(job),
       }),
@@ -34,7 +36,7 @@ function cluster(homes: ReadonlyMap<AgentId, NodeId>, deaf: readonly NodeId[] = 
     at(n1).broadcast('s', text, (answer) => answers.push(answer), by);
     return answers;
   };
-  return { at, send, timers };
+  return { at, send, timers, counts };
 }
 
 const homes = new Map([
@@ -58,7 +60,7 @@ describe('node: broadcasts to a swarm', () => {
   const slowToParse = JSON.stringify(Array.from({ length: 2000 }, () => ({})));
 
   it('take only a share of the time of a node, however many another one sends', () => {
-    const { at } = cluster(homes);
+    const { at, counts } = cluster(homes);
     const frame = encodeBroadcast(7, { kind: 'broadcast', id: 1, swarm: 's', message: slowToParse });
     const isDelivered = (from: NodeId): boolean => {
       at(n2).onFrame(from, frame);
@@ -66,6 +68,7 @@ describe('node: broadcasts to a swarm', () => {
     };
 
     expect(Array.from({ length: 1000 }, () => isDelivered(n3)).filter(Boolean).length).to.be.within(100, 300);
+    expect(counts.dropped).to.be.within(700, 900);
     expect(isDelivered(n1)).to.equal(true);
   });
 
