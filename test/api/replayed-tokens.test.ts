@@ -26,7 +26,8 @@ describe('api: a token whose revocation the node has yet to apply', () => {
       state = new ClusterState();
       return service.readPoint(consistency);
     };
-    const node = { state: () => state, status: () => ({ ...service.status(), ...status }), readPoint };
+    const { isCatchingUp: _, ...caughtUp } = service.status();
+    const node = { state: () => state, status: () => ({ ...caughtUp, ...status }), readPoint };
     return new Access(node, { asksTokens: true, operatorToken: undefined }).admit(need, token).then(
       () => 'ok',
       (error: unknown) => failureOf(error).code,
