@@ -56,10 +56,11 @@ export function unpackFrame(bytes: Uint8Array, onValues?: (values: number) => vo
 
 /** In a frame, a key of a map counts as this many further values, because a new one takes up to 3 µs. */
 const frameKeyValues = 12;
+/** In a frame, so many bytes of a text count as a value. A KiB takes 2 µs in ASCII, 6 in UTF-8, and 18 if invalid. */
+const frameTextBytes = 32;
 
-/** Like `countValues`, with the weight of keys. Commands have none, because all releases must read a log alike. */
-export const weighFrame = (bytes: Uint8Array, start: number): number =>
-  valuesIn(bytes, start, bytes.length, maxFrameValues, frameKeyValues);
+/** Like `countValues`, with the weights of keys and texts. Commands have none: all releases must read a log alike. */
+export const weighFrame = (bytes: Uint8Array, start: number): number => valuesIn(bytes, start, bytes.length, maxFrameValues, true);
 
 /** Number of values in a frame from `start` on, as far as it may have so many; 0 if it is malformed. */
 export const countValues = (bytes: Uint8Array, start: number): number => valuesIn(bytes, start, bytes.length, maxFrameValues);
@@ -88,7 +89,7 @@ const sizes = [0, -1, 0, 0, 1, 2, 4, -1, -1, -1, 4, 8, 1, 2, 4, 8, 1, 2, 4, 8, -
  * to refuse those. With them, a few bytes become a value that contains itself, or gigabytes of text, or code to
  * compile. Stops once there are more than `most`.
  */
-function valuesIn(bytes: Uint8Array, start: number, end: number, most = Infinity, keyValues = 0): number {
+function valuesIn(bytes: Uint8Array, start: number, end: number, most = Infinity, isFrame = false): number {
   let at = start;
   let depth = 0;
   let values = 0;
@@ -104,7 +105,7 @@ function valuesIn(bytes: Uint8Array, start: number, end: number, most = Infinity
     if (at >= end) return 0;
     if (++values > most) return values;
     if (isInMap[depth] === 1 && left % 2 === 0) {
-      values += keyValues;
+      if (isFrame) values += frameKeyValues;
       if (!isWord(bytes, at)) mayHaveNumberKey = true;
     }
     const first = bytes[at++] ?? 0;
@@ -123,6 +124,7 @@ function valuesIn(bytes: Uint8Array, start: number, end: number, most = Infinity
       let length = 0;
       if (hasLength) for (let i = 0; i < size; i++) length = 256 * length + (bytes[at + i] ?? 0);
       at += size;
+      if (isFrame && first >= 0xd9 && first < 0xdc) values += Math.floor(length / frameTextBytes);
       if (first < 0xdc) at += length;
       else inner = first < 0xde ? length : 2 * length;
     }

@@ -38,6 +38,14 @@ describe('wire: plain msgpack', () => {
     expect(decodeSessionCommand(list)).to.have.property('detail', 'the command is not a msgpack array');
   });
 
+  it('weighs the texts of a frame by their length, because they are decoded, and not its bytes', () => {
+    const seen: number[] = [];
+
+    for (const value of ['é'.repeat(16_000), new Uint8Array(32_000)]) unpackFrame(pack(value), (values) => seen.push(values));
+
+    expect(seen).to.deep.equal([1001, 1]);
+  });
+
   it('decodes no frame whose many keys would block a node', () => {
     const map = pack(Object.fromEntries(Array.from({ length: 60_000 }, (_, i) => [`k${i}`, 0])));
 
