@@ -1,7 +1,7 @@
 import type { NodeId } from '../core/ids.ts';
 import type { Random } from '../core/random.ts';
 import { type Budgets, prices } from '../intake/budgets.ts';
-import { type BucketHashes, bucketOf, differing } from './buckets.ts';
+import { type BucketHashes, bucketCount, bucketOf, differing } from './buckets.ts';
 import { bootOf, counterOf } from './dot.ts';
 import type { GossipEntry } from './entry.ts';
 import { gossipLimits } from './limits.ts';
@@ -166,12 +166,29 @@ export class AntiEntropy {
     if (nowMs - comparedMs < pauseMs) return undefined;
     this.#comparisons.set(peer, { comparedMs: nowMs, pauseMs: Math.min(maxCompareMs, 2 * pauseMs) });
     this.#budgets.charge(prices.key * this.#store.size);
-    const entries = this.#store.inBuckets(bits);
-    const dots = entries.reduce((sum, [, { vector }]) => sum + vector.length, 0);
-    if (entries.length > gossipLimits.bucketEntries || dots > gossipLimits.deltaDots) return undefined;
+    const { entries, whole } = this.#fitting(bits);
+    if (whole === 0) return undefined;
     this.#budgets.charge(prices.update * entries.length);
     const ranges = own.map(({ node, counter }) => ({ node, after: counter, upTo: counter }));
-    return { type: 'delta', ranges, entries, whole: this.#store.hasRefused ? 0 : bits, isPart: false };
+    return { type: 'delta', ranges, entries, whole: this.#store.hasRefused ? 0 : whole, isPart: false };
+  }
+
+  /** As many of these buckets as fit into one answer. It begins at a random one, because some may differ for good. */
+  #fitting(bits: number): Pick<DeltaMessage, 'entries' | 'whole'> {
+    const all = this.#store.inBuckets(bits);
+    if (fits(all)) return { entries: all, whole: bits };
+    const buckets = Array.from({ length: bucketCount }, (): typeof all => []);
+    for (const one of all) buckets[bucketOf(one[0])]?.push(one);
+    const first = this.#random.below(bucketCount);
+    let entries: typeof all = [];
+    let whole = 0;
+    for (let i = first; i < first + bucketCount; i++) {
+      const more = entries.concat(buckets[i % bucketCount] ?? []);
+      if (!fits(more)) continue;
+      entries = more;
+      whole |= bits & (1 << (i % bucketCount));
+    }
+    return { entries, whole };
   }
 
   /** Varies the interval by up to 20%, so that nodes that started together don't ask at the same time. */
@@ -180,6 +197,9 @@ export class AntiEntropy {
     return mean * 0.8 + (mean * 0.4 * this.#random.below(1000)) / 1000;
   }
 }
+
+const fits = (entries: DeltaMessage['entries']): boolean =>
+  entries.length <= gossipLimits.bucketEntries && entries.reduce((sum, [, { vector }]) => sum + vector.length, 0) <= gossipLimits.deltaDots;
 
 /**
  * The keys in complete buckets that the sender lacks although it has seen all their writes: they were removed. Only the

@@ -24,8 +24,8 @@ export const gossipLimits = {
   pendingBytes: 32 * 1024 * 1024,
   /** Entries in one answer of anti-entropy; the next answer continues. */
   deltaEntries: 2048,
-  /** Entries in the buckets that are sent if the cross-check finds a difference. */
-  bucketEntries: 16_384,
+  /** Entries in the buckets that are sent if the cross-check finds a difference. They are merged in one turn. */
+  bucketEntries: 4096,
   /** Dots in the version vectors of one answer. Each costs the receiver time. */
   deltaDots: 65_536,
   /**

@@ -322,6 +322,26 @@ describe('gossip: tombstones', () => {
     expect(circle.node(n2).size).to.equal(0);
   });
 
+  it('compares a large store in parts, so that no answer holds up a node', () => {
+    const circle = new Circle([n1, n2]);
+    for (let i = 0; i < 6000; i++) circle.write(n1, `k${i}`, 'v');
+    circle.give(n2, n1, circle.batches(n1));
+    for (let i = 0; i < 200; i++) circle.node(n1).drop(`k${i}`);
+    const sizes: number[] = [];
+
+    for (let round = 0; round < 2; round++) {
+      circle.nowMs += 60_000;
+      circle.node(n2).linkUp(n1, circle.now);
+      circle.step(n1, n2, circle.message(n2).message);
+      const { message } = circle.message(n1);
+      if (message.type === 'delta') sizes.push(message.entries.length);
+      circle.step(n2, n1, message);
+    }
+
+    expect(Math.max(...sizes)).to.be.within(1, 4096);
+    expect(circle.node(n2).size).to.equal(5800);
+  });
+
   it('keeps a value that a member claims to be removed, unless that has written it', () => {
     const circle = new Circle([n1, n2, n3]);
     circle.write(n2, 'a', 'one');
