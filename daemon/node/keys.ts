@@ -177,7 +177,7 @@ export const keyHelp: Readonly<Record<NodeKey, readonly [value: string, help: st
   'gossip-flush': ['duration', 'minimum interval between two batches of gossip, 5ms to 50ms'],
   'votes-auto-approve': [
     'kinds',
-    'comma-separated kinds of votes to approve automatically; * for all but guarded ones; autopilot for its exchanges',
+    'comma-separated kinds of votes to approve automatically; * for all but guarded ones; autopilot for its exchanges; voter:ID to add it',
   ],
   'hold-upgrade': ['boolean', 'true keeps the cluster from finishing an upgrade, so that a downgrade stays possible'],
   'trace-sample': ['shares', 'share of the traces of each class that is sent to OTEL_EXPORTER_OTLP_ENDPOINT; the same on all nodes'],

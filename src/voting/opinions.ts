@@ -41,7 +41,7 @@ export class Opinions {
     const approve = proposal.options.indexOf(approval);
     if (!this.#isIntroduced || !instance.isComplete || instance.choice !== undefined || approve < 0) return;
     const isWanted = isSuccession(proposal.kind) && changeKey(proposal) === this.#renewal ? this.#wantsRenewal() : this.approves(proposal);
-    if (!isWanted && !this.#wantsExchange(instance)) return;
+    if (!isWanted && !this.#wantsNewcomers(instance)) return;
     if (!this.#isBarred(instance, approve) && this.#obstacleTo(instance, approve) === undefined) this.#cast(instance, approve);
   }
 
@@ -265,12 +265,18 @@ export class Opinions {
     return payload && others.length === 0 ? turnoverBy(this.#parts.trust, { kind, subject: item.subject }, payload) : undefined;
   }
 
-  /** The policy `autopilot` approves nothing but an exchange of one voter that this node itself finds due. */
-  #wantsExchange(instance: Instance): boolean {
+  /**
+   * The policy `voter:ID` approves the addition of that node. `autopilot` approves an exchange of one voter that this
+   * node itself finds due.
+   */
+  #wantsNewcomers(instance: Instance): boolean {
     const { autoApprove, approvesExchange } = this.#parts;
-    if (instance.proposal.proposal.kind !== 'membership' || !autoApprove.includes('autopilot')) return false;
-    const { added: [spare, ...more] = [], removed: [old] = [] } = this.#turnoverOf(instance) ?? {};
-    return old !== undefined && spare !== undefined && more.length === 0 && approvesExchange?.({ old, new: spare }) === true;
+    const mayWant = (entry: string): boolean => entry === 'autopilot' || entry.startsWith('voter:');
+    if (instance.proposal.proposal.kind !== 'membership' || !autoApprove.some(mayWant)) return false;
+    const { added: [newcomer, ...more] = [], removed: [old] = [] } = this.#turnoverOf(instance) ?? {};
+    if (newcomer === undefined || more.length > 0) return false;
+    if (old === undefined) return autoApprove.includes(`voter:${newcomer}`);
+    return autoApprove.includes('autopilot') && approvesExchange?.({ old, new: newcomer }) === true;
   }
 
   #flawOf(instance: Instance): Failure | undefined {
