@@ -4,24 +4,13 @@ import { failure, QuorateError } from '../core/errors.ts';
 import { upgradeKeys } from '../core/permit.ts';
 import { tokenIdIn } from '../node/client-token.ts';
 import type { NodeService } from '../node/service.ts';
+import { chunksOf } from './answer-chunks.ts';
 import { bearerOf } from './callers.ts';
 import { pathOf } from './problem.ts';
 import type { Route, RouteAnswer } from './route.ts';
 
 /** Longest answer of another voter to pass on: more than any honest one gives. */
 const maxPassedBytes = 64 * 1024 * 1024;
-
-/** The text of a voter's answer. A dishonest one may send without end. */
-async function textOf({ body }: Response): Promise<string> {
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of body ?? []) {
-    bytes += chunk.length;
-    if (bytes > maxPassedBytes) throw new Error(`the answer is longer than ${maxPassedBytes} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks).toString();
-}
 
 /** How often to check that a voter is still heard. The connection to one that is frozen or cut off stays open. */
 const lookMs = 2000;
@@ -101,7 +90,8 @@ async function askVoters(node: NodeService, { header, reply, target, signal }: P
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       });
       const kept = Object.fromEntries([...answer.headers].filter(([key]) => ['quorate-index', 'retry-after', 'location'].includes(key)));
-      return { status: answer.status, headers: kept, contentType: answer.headers.get('content-type') ?? '', body: await textOf(answer) };
+      const text = Buffer.concat(await chunksOf(answer.body, maxPassedBytes)).toString();
+      return { status: answer.status, headers: kept, contentType: answer.headers.get('content-type') ?? '', body: text };
     } catch (error) {
       // The request may have been executed. Only the client knows whether it is safe to repeat.
       if (method !== 'GET' && !isUnconnected(error) && !isDistrust(error))
