@@ -70,8 +70,8 @@ export class Access {
     return need === 'operator' ? this.#operator !== undefined : this.#asksTokens && need !== 'nothing';
   }
 
-  /** The sender of a request to the route with this `path`. @throws QuorateError if its token does not permit this. */
-  async admit(need: Need, bearer: string | undefined, path = ''): Promise<Caller> {
+  /** The sender of a request. @throws QuorateError if its token does not permit this. */
+  async admit(need: Need, bearer: string | undefined, awaitsReplay = need === 'submit' || need === 'work'): Promise<Caller> {
     if (need === 'nothing' || !this.asksFor(need)) return anyone;
     const hash = bearer === undefined ? undefined : hashOf(bearer);
     const isOperator = hash !== undefined && this.#operator !== undefined && timingSafeEqual(hash, this.#operator);
@@ -82,9 +82,7 @@ export class Access {
     if (hash === undefined) throw new QuorateError(tokenNeeded(need));
     const caller = isOperator ? this.#callerWith(operatorId, () => this.#operatorRights) : await this.#bearerOf(bearer ?? '', hash);
     // Broadcasts, votes and the state of groups bypass the log, which would refuse a token that was revoked.
-    // Heartbeats can't wait until this node has caught up: their agents would lose their tasks.
-    const mayWait = need === 'submit' || (need === 'work' && !path.endsWith('/heartbeat'));
-    if (mayWait && this.#isReplaying()) await this.#node.readPoint('linearizable');
+    if (awaitsReplay && this.#isReplaying()) await this.#node.readPoint('linearizable');
     const refused = caller.refusalOf(need);
     if (refused !== undefined) throw new QuorateError(refused);
     if (!this.#requests.serve(caller.id ?? '', 1, () => {})) throw new QuorateError(tooMany);

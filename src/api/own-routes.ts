@@ -80,7 +80,7 @@ export class OwnRoutes {
     if (place === undefined) throw new QuorateError(failure('not_found', `unknown path ${path}`));
     const { route, pattern, name } = place;
     const authorization = outer.header('authorization');
-    const caller = await this.#access.admit(route.needs, bearerOf(authorization), route.path);
+    const caller = await this.#access.admit(route.needs, bearerOf(authorization), route.awaitsReplay);
     const { idempotencyKey, check, submit } = rightsOf(route, caller, key, node, signal);
     const [, param] = pattern.exec(path) ?? [];
     const params = param === undefined ? {} : { [name]: decodeURIComponent(param) };

@@ -72,6 +72,8 @@ export interface Route {
   /** In fastify's syntax: `/v1/agents/:id`. */
   readonly path: string;
   readonly needs: Need;
+  /** Whether a node that replays its log catches up before it trusts a token. Default: for `submit` and `work`. */
+  readonly awaitsReplay?: boolean | undefined;
   readonly summary: string;
   /** True for a POST that may block. A stopping node aborts it at once, like every GET. */
   readonly isWait: boolean;
@@ -90,6 +92,7 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
   readonly method: Route['method'];
   readonly path: string;
   readonly needs: Need;
+  readonly awaitsReplay?: boolean;
   readonly summary: string;
   readonly isWait?: boolean;
   readonly isStream?: boolean;
@@ -99,20 +102,14 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
   readonly answers: Route['answers'];
   handle(request: Request<z.infer<P>, z.infer<Q>, z.infer<B>>): Promise<RouteAnswer> | RouteAnswer;
 }): Route {
-  const { method, path, needs, summary, isWait, isStream, params, query, body, answers } = definition;
+  const { method, isWait, params, query, body } = definition;
   /** An empty query, which most requests have, with its defaults. */
   let emptyQuery: z.infer<Q> | undefined;
   return {
-    method,
-    path,
-    needs,
-    summary,
+    ...definition,
     isWait: method === 'GET' || isWait === true,
-    isStream,
     params,
-    query,
     body,
-    answers,
     // A literal, because a spread of so many fields takes microseconds.
     handle(parts, { header, idempotencyKey, by, submit, check, refusal, read, turn, reserve, keep, signal, reply, target }) {
       // A condition in the body of a DELETE would be ignored otherwise, and the request carried out without it.

@@ -193,7 +193,7 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
       ...(access.asksFor(each.needs)
         ? {
             onRequest: async (request: FastifyRequest) =>
-              void callers.set(request, await access.admit(each.needs, bearerOf(request.headers.authorization), each.path)),
+              void callers.set(request, await access.admit(each.needs, bearerOf(request.headers.authorization), each.awaitsReplay)),
           }
         : {}),
       handler: (request, reply) => {

@@ -148,6 +148,8 @@ export const agentRoutes = (node: NodeService): Route[] => [
     method: 'POST',
     path: '/v1/agents/:id/heartbeat',
     needs: 'work',
+    // The agent would lose its tasks meanwhile.
+    awaitsReplay: false,
     summary: 'Report that the agent is alive, with its status and load',
     params: idParams,
     query: noQuery,

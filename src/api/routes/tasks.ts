@@ -166,6 +166,8 @@ export const taskRoutes = (node: NodeService): Route[] => [
     method: 'POST',
     path: '/v1/tasks/:id/heartbeat',
     needs: 'work',
+    // The lease would expire meanwhile.
+    awaitsReplay: false,
     summary: 'Renew the lease of a task, as its holder',
     params: taskParams,
     query: noQuery,
