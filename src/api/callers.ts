@@ -81,8 +81,8 @@ export class Access {
     }
     if (hash === undefined) throw new QuorateError(tokenNeeded(need));
     const caller = isOperator ? this.#callerWith(operatorId, () => this.#operatorRights) : await this.#bearerOf(bearer ?? '', hash);
-    // Broadcasts, votes and the state of groups bypass the log, which would refuse a token that was revoked.
-    if (awaitsReplay && this.#isReplaying()) await this.#node.readPoint('linearizable');
+    // Broadcasts, votes, faults and the state of groups bypass the log, which would refuse a token that was revoked.
+    if (awaitsReplay && this.#isReplaying() && (need !== 'admin' || this.#canCatchUp())) await this.#node.readPoint('linearizable');
     const refused = caller.refusalOf(need);
     if (refused !== undefined) throw new QuorateError(refused);
     if (!this.#requests.serve(caller.id ?? '', 1, () => {})) throw new QuorateError(tooMany);
@@ -95,6 +95,12 @@ export class Access {
     const { isCatchingUp = false, leader, appliedIndex, lost } = this.#node.status();
     this.#hasCaughtUp = !isCatchingUp;
     return isCatchingUp && (leader !== null || appliedIndex === 0 || lost === 'store');
+  }
+
+  /** False without a majority or a working disk. An administrator must be able to examine such a node. */
+  #canCatchUp(): boolean {
+    const { leader, partition, disk } = this.#node.status();
+    return leader !== null && partition.state !== 'minority' && partition.state !== 'no_quorum' && disk.isHung !== true;
   }
 
   async #bearerOf(bearer: string, hash: Buffer): Promise<Caller> {

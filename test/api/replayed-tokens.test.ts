@@ -1,8 +1,10 @@
+import { mock } from 'node:test';
 import { expect } from 'chai';
 import * as z from 'zod';
 import { Access } from '../../src/api/callers.ts';
 import type { Need } from '../../src/api/needs.ts';
 import { failureOf } from '../../src/api/stream-requests.ts';
+import { failure, QuorateError } from '../../src/core/errors.ts';
 import type { NodeService, NodeStatus } from '../../src/node/service.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { type LocalNode, localNode } from './local-node.ts';
@@ -45,5 +47,47 @@ describe('api: a token whose revocation the node has yet to apply', () => {
     expect(await answerTo('read', { isCatchingUp: true })).to.equal('ok');
     expect(await answerTo('submit', {})).to.equal('ok');
     expect(await answerTo('submit', { isCatchingUp: true, leader: null })).to.equal('ok');
+  });
+});
+
+describe('api: the routes of a node that cannot finish the replay of its log', () => {
+  let local: LocalNode;
+  let token = 'qo_right';
+  const send = (method: string, path: string, body: string | null = null) =>
+    fetch(`${local.base}${path}`, { method, headers: { authorization: `Bearer ${token}` }, body });
+  before(async () => {
+    local = await localNode({ asksTokens: true, operatorToken: token });
+    token = z.object({ token: z.string() }).parse(await (await send('POST', '/v1/tokens', '{"scopes":["admin"]}')).json()).token;
+  });
+  after(() => local.stop());
+
+  /** The requests that wait for the replay. The others are served, or refused for their empty bodies. */
+  async function waiting(changes: Partial<NodeStatus>): Promise<string[]> {
+    const { service } = local.node;
+    const status = { ...service.status(), isCatchingUp: true, ...changes };
+    mock.method(service, 'status', () => status);
+    mock.method(service, 'readPoint', () => Promise.reject(new QuorateError(failure('timeout', 'still replaying'))));
+    const found: string[] = [];
+    for (const [method, path] of [
+      ['GET', '/v1/debug'],
+      ['POST', '/v1/chaos'],
+      ['DELETE', '/v1/chaos'],
+      ['POST', '/v1/upgrade/back'],
+      ['POST', '/v1/agents/a/heartbeat'],
+      ['POST', '/v1/tasks/t/heartbeat'],
+    ] as const)
+      if ((await (await send(method, path)).text()).includes('still replaying')) found.push(`${method} ${path}`);
+    mock.reset();
+    return found;
+  }
+
+  it('give no diagnostics and begin no fault', async () => {
+    expect(await waiting({})).to.deep.equal(['GET /v1/debug', 'POST /v1/chaos']);
+  });
+
+  it('serve an administrator without a working disk, a leader or a majority', async () => {
+    expect(await waiting({ disk: { ...local.node.service.status().disk, isHung: true } })).to.deep.equal([]);
+    expect(await waiting({ leader: null, lost: 'store' })).to.deep.equal([]);
+    expect(await waiting({ partition: { state: 'minority', reachable: [] } })).to.deep.equal([]);
   });
 });

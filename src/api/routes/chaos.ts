@@ -47,6 +47,7 @@ export const chaosRoutes = (chaos: Chaos | undefined): Route[] => [
     method: 'POST',
     path: '/v1/chaos',
     needs: 'admin',
+    awaitsReplay: true,
     summary: 'Put a fault on this node, which needs allow-chaos. It lasts while the response is open, and at most forMs',
     isWait: true,
     isStream: true,
