@@ -58,6 +58,30 @@ describe('api: an answer of another cell', () => {
   });
 });
 
+describe('api: answers of another cell that wait for their turn', () => {
+  it('do not hold up the requests of other tokens, and none is refused', async () => {
+    const time = new MemoryCluster();
+    const book = { endpointsOf: () => ['http://n1'] } as unknown as CellBook;
+    async function* page() {
+      yield await Promise.resolve(Buffer.from('{}'.padEnd(9000)));
+    }
+    const fetch: CellPorts['fetch'] = () => Promise.resolve({ ok: true, status: 200, body: page(), text: () => Promise.resolve('') });
+    const ports: CellPorts = { fetch, now: () => time.now(), after: (ms, job) => time.after(ms, job), defer: (job) => time.defer(job) };
+    const forwarder = new Forwarder(book, ports);
+    const list = (by: string, turnMs: number): Promise<unknown> => {
+      const turn = () => new Promise<void>((resolve) => time.after(turnMs, resolve));
+      const context = { by, signal: new AbortController().signal, header: () => undefined, turn } as unknown as RouteContext;
+      const sending = { method: 'GET', path: '/v1/tasks', query: {}, body: undefined } as const;
+      return forwarder.send(1, sending, context).then(({ status }) => status, codeOf);
+    };
+
+    const many = Promise.all(Array.from({ length: 2048 }, () => list('greedy', 1000)));
+
+    expect([await time.outcome(list('other', 0)), time.now() < 1000]).to.deep.equal([200, true]);
+    expect([...new Set(await time.outcome(many))]).to.deep.equal([200]);
+  });
+});
+
 describe('api: requests that wait at another cell', () => {
   it('leave room for those of other tokens, and free their own when they end', async () => {
     const time = new MemoryCluster();

@@ -1,4 +1,5 @@
 import { Http, HttpError } from '../../client/http.ts';
+import { Lane } from '../../client/lane.ts';
 import type { HttpAnswer } from '../../client/secure-fetch.ts';
 import type { Surroundings } from '../../client/surroundings.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
@@ -52,7 +53,7 @@ const answerMs = 8000;
 const minMs = 3000;
 /** Longest answer of another cell: more than any honest one gives. */
 const maxAnswerBytes = 32 * 1024 * 1024;
-/** Requests to one cell that are in flight. Others wait here. */
+/** Requests to one cell that are in flight. One token may have half. Others wait here. */
 const maxCalls = 2048;
 /** Requests that wait at one cell. One token, or all clients without one, may have half. */
 const maxWaits = 4096;
@@ -63,6 +64,8 @@ export class Forwarder {
   readonly #ports: CellPorts;
   readonly #ways = new Map<number, { readonly endpoints: readonly string[]; readonly http: Http }>();
   readonly #waits = new Map<number, Room<string | undefined>>();
+  /** By cell and token, while that has open requests. */
+  readonly #lanes = new Map<string, { readonly lane: Lane; open: number }>();
 
   constructor(book: CellBook, ports: CellPorts) {
     this.#book = book;
@@ -95,7 +98,8 @@ export class Forwarder {
     const read = (answer: HttpAnswer): Promise<string> => textWithin(context, answer, isRead);
     const init = { query: { ...query, cell }, body, headers: headersOf(context), signal: abort.signal, onAnswer, read };
     try {
-      const answer = await this.#httpOf(cell).request(method, path, { ...init, timeoutMs, patienceMs: waitMs });
+      const ask = () => this.#httpOf(cell).request(method, path, { ...init, timeoutMs, patienceMs: waitMs });
+      const answer = await (by === undefined || waitMs > 0 ? ask() : this.#inLane(`${cell} ${by}`, abort.signal, ask));
       // The node that has answered remembers that for repeats, and knows when it no longer holds.
       return { status, headers: { ...headers, 'quorate-cell': String(cell) }, body: answer, isPartial: true };
     } catch (error) {
@@ -122,6 +126,21 @@ export class Forwarder {
       const cancel = this.#ports.after(ms, () => resolve(undefined));
       void work.then(resolve, reject).finally(cancel);
     });
+  }
+
+  /** A request keeps its place while it waits for its token's turns, at both nodes. Others must not wait for it. */
+  async #inLane(name: string, signal: AbortSignal, ask: () => Promise<unknown>): Promise<unknown> {
+    const own = this.#lanes.get(name) ?? { lane: new Lane(this.#ports, maxCalls / 2), open: 0 };
+    this.#lanes.set(name, own);
+    own.open++;
+    const hasEntered = await own.lane.enter(signal);
+    try {
+      // Fails at once if the signal has aborted.
+      return await ask();
+    } finally {
+      if (hasEntered) own.lane.leave();
+      if (--own.open === 0) this.#lanes.delete(name);
+    }
   }
 
   #waitsAt(cell: number): Room<string | undefined> {
