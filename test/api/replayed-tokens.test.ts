@@ -81,8 +81,8 @@ describe('api: the routes of a node that cannot finish the replay of its log', (
     return found;
   }
 
-  it('give no diagnostics and begin no fault', async () => {
-    expect(await waiting({})).to.deep.equal(['GET /v1/debug', 'POST /v1/chaos']);
+  it('begin no fault, but give the diagnostics that tell why', async () => {
+    expect(await waiting({})).to.deep.equal(['POST /v1/chaos']);
   });
 
   it('serve an administrator without a working disk, a leader or a majority', async () => {

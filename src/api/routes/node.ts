@@ -55,7 +55,6 @@ export const nodeRoutes = (
     method: 'GET',
     path: '/v1/debug',
     needs: 'admin',
-    awaitsReplay: true,
     summary: 'Facts about this process for a bug report: its settings and its last log lines, without secrets',
     query: noQuery,
     answers: { 200: anyAnswer },
