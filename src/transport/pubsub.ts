@@ -20,7 +20,10 @@ export interface PubsubOptions {
   readonly topic: string;
   /** The expected number of nodes in the topic. It determines how messages are spread. */
   readonly members: number;
-  /** Returns a message's id, without reading the whole message. */
+  /**
+   * Returns a message's id, which must depend on all its bytes. gossipsub drops later messages with the id of a forged
+   * one, and lowers the score of the peers that send them.
+   */
   readonly idOf: (message: Uint8Array) => Uint8Array;
   /**
    * Handles a message that is new here. The bytes must be copied if they are kept. @param from the peer that sent it,

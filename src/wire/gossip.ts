@@ -7,7 +7,7 @@ import type { GossipEntry, Sibling } from '../gossip/entry.ts';
 import { gossipLimits } from '../gossip/limits.ts';
 import type { BatchMessage, DeltaMessage, DigestMessage, GossipMessage, NeedMessage, Range } from '../gossip/messages.ts';
 import { readReport, type Report, reportFields } from './questions.ts';
-import { batchIdOf, decodeBatch, readKey, readValue } from './gossip-batch.ts';
+import { decodeBatch, readKey, readValue } from './gossip-batch.ts';
 import { gossipMark, pack, unpack, unpackFrame } from './pack.ts';
 import { FieldReader } from './reader.ts';
 
@@ -40,14 +40,6 @@ const head = (clusterTag: number, kind: GossipMessage['type']): Uint8Array =>
 /** @param hops number of links that the batch will have crossed on arrival, up to 255. */
 export const encodeBatchFrame = (clusterTag: number, { bytes, signature }: SealedBatch, hops: number): Uint8Array =>
   concatBytes([head(clusterTag, 'batch'), Uint8Array.of(hops), signature, bytes]);
-
-/**
- * Identifies a batch frame by its origin and last counter only. So a member that forges a frame can delay the genuine
- * one, until anti-entropy delivers it.
- */
-export function batchFrameId(frame: Uint8Array): Uint8Array {
-  return batchIdOf(frame.subarray(gossipHeadBytes + 1 + signatureBytes));
-}
 
 export function encodeGossip(clusterTag: number, message: Exclude<GossipMessage, BatchMessage>): Uint8Array {
   return concatBytes([head(clusterTag, message.type), pack(fieldsOf(message))]);

@@ -1,10 +1,11 @@
 import type { NodeId } from '../../core/ids.ts';
 import type { Random } from '../../core/random.ts';
+import { nodeHashes } from '../../crypto/node.ts';
 import type { SealedBatch } from '../../gossip/batch.ts';
 import type { GossipVerdict } from '../../gossip/ready.ts';
 import { type ChosenSpread, Mesh } from '../../gossip/spread.ts';
 import type { Pubsub, PubsubChanges, PubsubOptions, PubsubVerdict } from '../../transport/pubsub.ts';
-import { batchFrameId, decodeGossip, encodeBatchFrame } from '../../wire/gossip.ts';
+import { decodeGossip, encodeBatchFrame } from '../../wire/gossip.ts';
 
 /**
  * Handles a batch from a carrier. The verdict decides whether it is forwarded.
@@ -83,7 +84,7 @@ export async function startPubsubCarrier(parts: PubsubCarrierParts): Promise<Pub
     const message = decodeGossip(clusterTag, bytes)?.message;
     return verdictOf(message?.type === 'batch' ? parts.take(from, message.batch) : parts.unread(from, bytes));
   };
-  const pubsub = await join({ topic, members, idOf: batchFrameId, take });
+  const pubsub = await join({ topic, members, idOf: (bytes) => nodeHashes.sha256(bytes), take });
   return {
     publish: (batch: SealedBatch) => pubsub.publish(encodeBatchFrame(clusterTag, batch, 0)),
     setActive: (active) => pubsub.setActive(active),
