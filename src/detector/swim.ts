@@ -129,7 +129,7 @@ export class Swim implements Detector {
       case 'Ack': {
         const errand = this.#errands.take(message.nonce);
         if (errand !== undefined) this.#send(errand.asker, { type: 'Ack', nonce: errand.nonce });
-        this.#onAck(message.nonce, listenedMs);
+        this.#onAck(from, message.nonce, listenedMs);
         return;
       }
       case 'Nack':
@@ -198,9 +198,11 @@ export class Swim implements Detector {
     }
   }
 
-  #onAck(nonce: number, listenedMs: number): void {
+  #onAck(from: NodeId, nonce: number, listenedMs: number): void {
     const probe = this.#probe;
     if (probe === undefined || (nonce !== probe.nonce && nonce !== probe.indirectNonce)) return;
+    // A liar can guess nonces, and would keep a dead node alive.
+    if (nonce === probe.nonce && from !== probe.target) return;
     this.#probe = undefined;
     this.health.onAck();
     const wasDirect = nonce === probe.nonce || this.#list.heardMs(probe.target) >= probe.sentMs;
