@@ -396,10 +396,10 @@ export class Partition {
     const ready = this.#detector.takeReady();
     if (ready === undefined) return;
     for (const { to, message } of ready.messages) this.#send(to, { kind: 'probe', message });
-    for (const { peer, to, evidence } of ready.changes) {
+    for (const { peer, from, to, evidence } of ready.changes) {
       if (!this.#met.has(peer)) continue;
-      // The row is sent at once, which saves the others a quarter of a second.
-      this.#rowDueMs = Math.min(this.#rowDueMs, nowMs);
+      // The row is sent at once, which saves the others time. In SWIM a suspicion changes no row, and may be a lie.
+      if (!this.#isLarge || from === 'down' || to === 'down') this.#rowDueMs = Math.min(this.#rowDueMs, nowMs);
       this.#unsettledMs = nowMs;
       this.#ports.logger.info({ peer, state: to, ...evidence }, 'link');
       if (to === 'down') {
@@ -434,6 +434,8 @@ export class Partition {
   }
 
   #onReport(report: HealReport): void {
+    // This leader saw no split. It has only answered a member, which may have made one up.
+    if (this.#notes === undefined && this.history.open === undefined) return;
     const nowMs = this.#ports.clock.unixMs();
     this.#ports.logger.info({ report: loggedReport(report) }, 'healed');
     this.#ports.onStanding?.(this.#watch.standing, report.sides, report);
@@ -461,7 +463,6 @@ export class Partition {
   #facts(): HealFacts {
     const view = this.#ports.view();
     const { leader, term, commitIndex, termAt, matchIndex, voters } = view;
-    const seen = this.#view;
     return {
       leader,
       term,
@@ -471,7 +472,7 @@ export class Partition {
       matchIndex,
       voters,
       summary: () => summaryOf(view, this.#ports.gossip.digest, this.#notes?.heldBefore ?? view.leases()),
-      rowsComplete: seen?.class === 'none',
+      rowsComplete: this.#view?.class === 'none',
       isHealing: (peer) => this.#matrix.row(peer)?.healing === true,
       isGossipMerged: (peer) => this.#ports.gossip.isMerged(peer),
       pendingLeases: this.#notes?.returned.pending(view.appliedIndex) ?? 0,

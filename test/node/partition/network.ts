@@ -44,6 +44,8 @@ export class PartitionNetwork {
   readonly resigned: NodeId[] = [];
   /** Nodes that found out that their files are older than what they have signed. */
   readonly olderCopies: NodeId[] = [];
+  /** One node for each report of a heal that it has recorded. */
+  readonly reporters: NodeId[] = [];
   readonly hastened: NodeId[] = [];
   readonly unheard = new Set<NodeId>();
   readonly transfers: NodeId[] = [];
@@ -92,6 +94,7 @@ export class PartitionNetwork {
           onRelayed: (from, frame) => this.relayed.push({ from, to: id, frame }),
           publish: (row) => void this.published.set(id, row),
           onUnheard: (isUnheard) => void (isUnheard ? this.unheard.add(id) : this.unheard.delete(id)),
+          onStanding: (_standing, _sides, report) => void (report && this.reporters.push(id)),
           campaignSoon: () => this.hastened.push(id),
           onOlderCopy: () => this.olderCopies.push(id),
           resign: () => this.resigned.push(id),

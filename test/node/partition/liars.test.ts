@@ -1,0 +1,49 @@
+import { expect } from 'chai';
+import { defined } from '../../../src/core/assert.ts';
+import type { NodeId } from '../../../src/core/ids.ts';
+import { emptyPart } from '../../../src/partition/heal/heal-report.ts';
+import { encodePartitionFrame, type PartitionFrame } from '../../../src/wire/partition.ts';
+import { placesOf } from '../../../src/wire/rows.ts';
+import { groups } from '../../partition/support.ts';
+import { PartitionNetwork } from './network.ts';
+
+function scene(count: number): { network: PartitionNetwork; leader: NodeId; lie: (frame: PartitionFrame) => void } {
+  const network = new PartitionNetwork(count);
+  const [leader, liar] = [defined(network.ids[0], 'a leader'), defined(network.ids[1], 'a liar')];
+  return { network, leader, lie: (frame) => network.of(leader).onFrame(liar, encodePartitionFrame(1, placesOf(network.ids), frame)) };
+}
+
+describe('partition: a lying member', () => {
+  it('makes the leader record no heal without a split', () => {
+    const { network, lie } = scene(5);
+    network.run(3000);
+
+    for (let heal = 1; heal <= 10; heal++) {
+      lie({ kind: 'heal', message: { type: 'Mended', heal, forMs: 0, part: emptyPart } });
+      network.run(200);
+    }
+
+    expect(network.reporters).to.deep.equal([]);
+    network.hears = groups('1,2,3/4,5');
+    network.run(3000);
+    network.hears = () => true;
+    network.run(3000);
+    expect(network.reporters, 'after a split').to.have.members(network.ids);
+  });
+
+  it('makes no node of a large cluster gossip more rows by suspicions', () => {
+    const { network, leader, lie } = scene(65);
+    const rows = new Set<Uint8Array | undefined>();
+    network.of(leader).tick();
+
+    for (const node of network.ids.slice(2, 42)) {
+      network.of(leader).heard(node);
+      lie({ kind: 'probe', message: { type: 'Nack', nonce: 0, updates: [{ node, status: 'suspect', incarnation: 0, by: node }] } });
+      network.nowMs += 20;
+      network.of(leader).tick();
+      rows.add(network.published.get(leader));
+    }
+
+    expect(rows.size).to.equal(1);
+  });
+});
