@@ -48,14 +48,14 @@ export const isGuardedByDefault = ({ members }: EpochConfiguration): boolean => 
 
 /**
  * The next epoch's configuration with these voters. It is `undefined` if there are too many voters or epochs, or if a
- * voter's id contains no key.
+ * voter's id contains no key or occurs twice. With several seats, one member could be a quorum.
  */
 export function nextConfiguration(
   { hashes, keyOf }: Pick<EpochRules, 'hashes' | 'keyOf'>,
   current: EpochConfiguration,
   voters: readonly NodeId[],
 ): EpochConfiguration | undefined {
-  if (current.epoch >= maxEpochs) return undefined;
+  if (current.epoch >= maxEpochs || new Set(voters).size < voters.length) return undefined;
   const members: Member[] = [];
   for (const nodeId of voters.toSorted()) {
     const ed25519PublicKey = keyOf(nodeId);

@@ -8,6 +8,7 @@ import {
   isGuardedByDefault,
   nextConfiguration,
   successionAction,
+  successorBy,
 } from '../../../src/byzantine/certificates/epoch-chain.ts';
 import type { EpochConfiguration } from '../../../src/byzantine/epoch.ts';
 import { publicKeyOf } from '../../../src/byzantine/encoding/peer-id.ts';
@@ -120,5 +121,17 @@ describe('byzantine: epochs', () => {
     expect(good.ok && good.configurations.map(({ members }) => members.length)).to.deep.equal([4, 5, 6]);
     expect(bad).to.include({ ok: false, epoch: 2 });
     expect(followChain(rules, four, [six])).to.include({ ok: false, epoch: 1 });
+  });
+
+  it('gives no member a second seat, neither by a vote nor by a certificate', () => {
+    const four = founders(4);
+    const five = next(four, [...idsOf(four), stranger(four)]);
+    const liar = defined(four.members[0], 'a member').nodeId;
+    const configuration = { ...five, members: five.members.flatMap((member) => (member.nodeId === liar ? [member, member] : [member])) };
+    const action = successionAction(four, configuration);
+    const certificate = new Electorate(4, { seeds, configuration: four }).approval(action);
+
+    expect(successorBy(rules, four, action)).to.equal(undefined);
+    expect(codeOf(four, { configuration, certificate })).to.equal('not_the_next');
   });
 });
