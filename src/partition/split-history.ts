@@ -38,6 +38,7 @@ export class SplitHistory {
   readonly #boot: number;
   readonly #splits: Split[] = [];
   #count = 0;
+  #unreported: Split | undefined;
 
   constructor(boot: number) {
     this.#boot = boot;
@@ -51,6 +52,11 @@ export class SplitHistory {
   get open(): Split | undefined {
     const last = this.#splits.at(-1);
     return last?.endMs === undefined ? last : undefined;
+  }
+
+  /** The last split, until its report. A leader that has only watched it may close it before the others finish. */
+  get unreported(): Split | undefined {
+    return this.#unreported;
   }
 
   /** A link was lost while the cluster was healthy. */
@@ -67,6 +73,7 @@ export class SplitHistory {
       omitted: 0,
     };
     this.#splits.push(split);
+    this.#unreported = split;
     if (this.#splits.length > maxSplits) this.#splits.shift();
     return split;
   }
@@ -97,6 +104,7 @@ export class SplitHistory {
   }
 
   end(endMs: number, report: HealReport | undefined): void {
+    if (report !== undefined) this.#unreported = undefined;
     const split = this.open;
     if (split === undefined) return;
     split.endMs = endMs;

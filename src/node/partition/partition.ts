@@ -435,7 +435,7 @@ export class Partition {
 
   #onReport(report: HealReport): void {
     // This leader saw no split. It has only answered a member, which may have made one up.
-    if (this.#notes === undefined && this.history.open === undefined) return;
+    if (this.#notes === undefined && this.history.unreported === undefined) return;
     const nowMs = this.#ports.clock.unixMs();
     this.#ports.logger.info({ report: loggedReport(report) }, 'healed');
     this.#ports.onStanding?.(this.#watch.standing, report.sides, report);
@@ -477,9 +477,9 @@ export class Partition {
       isGossipMerged: (peer) => this.#ports.gossip.isMerged(peer),
       pendingLeases: this.#notes?.returned.pending(view.appliedIndex) ?? 0,
       part: () => this.#part(view),
-      class: this.history.open?.class ?? 'none',
-      sides: this.history.open?.sides ?? [],
-      detectedMs: this.history.open?.detectedMs ?? 0,
+      class: this.history.unreported?.class ?? 'none',
+      sides: this.history.unreported?.sides ?? [],
+      detectedMs: this.history.unreported?.detectedMs ?? 0,
       unixMs: this.#ports.clock.unixMs(),
     };
   }

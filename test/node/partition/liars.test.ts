@@ -31,6 +31,21 @@ describe('partition: a lying member', () => {
     expect(network.reporters, 'after a split').to.have.members(network.ids);
   });
 
+  it('is not mistaken for distant followers, which finish their heal after the leader sees all links again', () => {
+    const { network, leader } = scene(5);
+    const pair = network.ids.slice(1, 3);
+    network.delayMs = 80;
+    network.run(3000);
+
+    network.hears = (a, b) => !pair.includes(a) || !pair.includes(b);
+    network.run(3000);
+    network.hears = () => true;
+    network.run(3000);
+
+    expect(network.reporters).to.have.members([leader, ...pair]);
+    expect(pair.map((id) => network.of(id).history.splits.at(-1)?.report?.class)).to.deep.equal(['partial', 'partial']);
+  });
+
   it('makes no node of a large cluster gossip more rows by suspicions', () => {
     const { network, leader, lie } = scene(65);
     const rows = new Set<Uint8Array | undefined>();
