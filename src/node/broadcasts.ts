@@ -7,6 +7,7 @@ import { Budgets, prices } from '../intake/budgets.ts';
 import { Room } from '../intake/room.ts';
 import type { ClusterState } from '../state/state.ts';
 import { type Broadcast, decodeBroadcast, type Delivery, encodeBroadcast, groupAt } from '../wire/broadcast.ts';
+import { priceOfUrgent } from '../wire/frame-price.ts';
 
 interface BroadcastPorts {
   readonly clusterTag: number;
@@ -72,6 +73,8 @@ const patienceMs = 1000;
 const maxKeys = 10_000;
 /** Price of the broadcasts that a node sends in a second. It is below the budget that it has for them at the others. */
 const sentPerSecond = 100_000;
+/** Keeps long texts to half of this node's budget for frames at the others, which votes and gossip need too. */
+const linkFactor = 1.6;
 /** Pause between two searches for mailboxes that no agent will empty. */
 const sweepMs = 100;
 
@@ -121,8 +124,9 @@ export class Broadcasts {
     const { delivery, price } = this.#deliverOnce({ swarm, message, key });
     this.#open.set(id, { by, unanswered: new Set(nodes), delivery, done });
     if (nodes.length === 0) return this.#end(id);
-    this.#sentByToken.serve(by, price, () => this.#sent.serve('all', price, () => {}));
     const frame = encodeBroadcast(clusterTag, { kind: 'broadcast', id, swarm, message, key });
+    const paced = Math.max(price, linkFactor * (priceOfUrgent(frame) - prices.frame));
+    this.#sentByToken.serve(by, paced, () => this.#sent.serve('all', paced, () => {}));
     for (const node of nodes) send(node, frame);
     defer(() => this.#end(id), patienceMs);
   }

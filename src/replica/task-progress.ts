@@ -7,12 +7,13 @@ import { inFrames } from './outbox.ts';
 
 /** Limit of the characters of all notes. Beyond it, a report is kept without its note. */
 const maxKnownText = 8 * 1024 * 1024;
-/** The same for the notes that the leader sends in one tick. A report beyond it has to come again. */
+/** Limit of the bytes of notes in one tick, for which members charge the leader. A further report has to come again. */
 const maxUntoldText = 256 * 1024;
 /** Upper bound of a report without its note. */
 const reportBytes = 200;
 
 const textIn = (told: ToldProgress | undefined): number => told?.note?.length ?? 0;
+const bytesIn = (told: ToldProgress | undefined): number => Buffer.byteLength(told?.note ?? '');
 
 /**
  * Progress of running tasks, as their agents report it. It is lost on a restart. The leader receives it with lease
@@ -39,7 +40,7 @@ export class TaskProgress {
 
   /** For the leader: records an agent's report. */
   hear(told: ToldProgress): void {
-    const text = this.#untoldText + textIn(told) - textIn(this.#untold.get(told.task));
+    const text = this.#untoldText + bytesIn(told) - bytesIn(this.#untold.get(told.task));
     if (text > maxUntoldText) return;
     this.#untoldText = text;
     this.#untold.set(told.task, told);

@@ -1,8 +1,10 @@
 import { expect } from 'chai';
 import { agentId, nodeId, type AgentId, type NodeId } from '../../src/core/ids.ts';
+import { Budgets } from '../../src/intake/budgets.ts';
 import { Broadcasts } from '../../src/node/broadcasts.ts';
 import type { Answer } from '../../src/core/errors.ts';
 import { type Delivery, encodeBroadcast } from '../../src/wire/broadcast.ts';
+import { priceOfUrgent } from '../../src/wire/frame-price.ts';
 
 const [n1, n2, n3] = ['n1', 'n2', 'n3'].map(nodeId) as [NodeId, NodeId, NodeId];
 const [a1, a2, a3] = ['a1', 'a2', 'a3'].map(agentId) as [AgentId, AgentId, AgentId];
@@ -86,6 +88,18 @@ describe('node: broadcasts to a swarm', () => {
     nowMs += 1000;
     expect(accepted('c')).to.be.within(50, 150);
   });
+
+  for (const letter of ['x', '語'])
+    it(`don't spend the budget of their node's link with long texts of ${letter}`, () => {
+      const { send } = cluster(homes);
+      const message = JSON.stringify(letter.repeat(20_000));
+      const price = priceOfUrgent(encodeBroadcast(7, { kind: 'broadcast', id: 1, swarm: 's', message }));
+      const link = new Budgets<NodeId>(clock);
+
+      for (const by of ['a', 'b']) while (send(message, by)[0]?.ok === true) link.serve(n1, price, () => {});
+
+      expect(link.admits(n1)).to.equal(true);
+    });
 
   it('reach no agent twice if they are repeated with their key at another node', () => {
     const { at } = cluster(homes);

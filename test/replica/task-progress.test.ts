@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { calmPlan } from '../../sim/plan/plan.ts';
 import { World } from '../../sim/world/world.ts';
+import { taskId } from '../../src/core/ids.ts';
 import type { Command } from '../../src/state/commands.ts';
 import type { ResultValue } from '../../src/state/results.ts';
 import type { Replica } from '../../src/replica/replica.ts';
@@ -83,6 +84,29 @@ describe('replica: progress of tasks', () => {
     expect(half).to.deep.equal([0.5, 0.5, 0.5]);
     expect(told).to.deep.equal([0.25, 0.5]);
     expect(known()).to.deep.equal([undefined, undefined, undefined]);
+  });
+
+  const longNote = { fence: 1, progress: 0.5, note: '語'.repeat(4096) };
+
+  it('the leader drops no frame of a node that has many notes in wide characters', () => {
+    const cluster = new Cluster();
+
+    for (const { requests } of cluster.replicas)
+      for (let i = 0; i < 2500; i++) requests.ask({ kind: 'taskBeat', task: t1, ...longNote }, 5000, () => {});
+    cluster.pass(2000);
+
+    expect(cluster.replicas.map(({ counters }) => counters.framesDropped)).to.deep.equal([0, 0, 0]);
+  });
+
+  it('no node drops a frame of one that passes on many notes in wide characters', () => {
+    const cluster = new Cluster();
+
+    for (let tick = 0; tick < 100; tick++) {
+      for (let i = 0; i < 64; i++) cluster.replicas[0]?.progress.hear({ task: taskId(`t${i}`), ...longNote });
+      cluster.pass(20);
+    }
+
+    expect(cluster.replicas.map(({ counters }) => counters.framesDropped)).to.deep.equal([0, 0, 0]);
   });
 
   it('a note goes with it, and a new note is an event too', () => {

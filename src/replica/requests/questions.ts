@@ -208,7 +208,7 @@ export function bytesOf(question: Question): number {
   // More than their size, because the leader charges for their weight.
   const weighed = 100 + Math.ceil(bytesPerPrice * prices.value * weightOfQuestion(question));
   if (question.kind === 'ttl') return 100 + 3 * question.key.length;
-  if (question.kind === 'taskBeat') return weighed + (question.note?.length ?? 0);
+  if (question.kind === 'taskBeat') return weighed + Buffer.byteLength(question.note ?? '');
   if (question.kind !== 'claim') return weighed;
   let bytes = 100 + (question.types ?? []).join('').length;
   // A frame also has a limit of values, and each type takes three.
