@@ -226,8 +226,8 @@ export class MembershipList {
     // Refutes reports about an older incarnation too, because the reporter may not know this one.
     this.#incarnation = Math.min(maxIncarnation, Math.max(this.#incarnation, incarnation + 1));
     this.#tellOwn();
-    // The cause of the suspicion may be this node's slowness, or a lie. Only its own measurements slow it down further.
-    if (this.#health.score === 0) this.#health.onMissedAck();
+    // The cause of the suspicion may be this node's slowness.
+    this.#health.onMissedAck();
   }
 
   #tellOwn(): void {

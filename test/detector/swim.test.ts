@@ -117,14 +117,6 @@ describe('SWIM with Lifeguard', () => {
     expect([one.state(n1), one.state(n2)]).to.deep.equal(['suspect', 'up']);
   });
 
-  it('waits at most twice as long because of accusations, which a liar can repeat', () => {
-    const one = swim();
-
-    for (let i = 0; i < 16; i++) say(one, { node: self, status: 'suspect', incarnation: one.incarnation, by: n2 });
-
-    expect(one.health.patience).to.equal(2);
-  });
-
   it('gives a suspect more time to refute the slower it is itself', () => {
     const [well, slow] = [swim(), swim()];
     for (let i = 0; i < 3; i++) slow.health.onLoopDelay(1000);
