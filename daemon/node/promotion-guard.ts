@@ -89,6 +89,8 @@ export function refusalOf(candidate: Candidate, answers: readonly Answer[]): Cli
   return force ? undefined : doubtOf(candidate, answers);
 }
 
+const certificateAdvice = 'if it wants a certificate, set a valid http-tls-cert and http-tls-key in node.toml; otherwise ';
+
 function doubtOf({ genesis: { clusterId }, end, isListDamaged }: Candidate, answers: readonly Answer[]): CliError | undefined {
   const promotions = answers.flatMap(({ standing }) => (standing === 'unclear' ? [] : standing.promotions));
   const earlier = promotions.find(({ oldCluster }) => oldCluster === clusterId);
@@ -97,7 +99,7 @@ function doubtOf({ genesis: { clusterId }, end, isListDamaged }: Candidate, answ
   if (unclear !== undefined)
     return refusal(
       `${unclear.name} answers at ${unclear.http}, but doesn't say where its log ends`,
-      'wait until it has started, or stop it and compare the two with --dry-run, or add --force',
+      `${unclear.http.startsWith('https:') ? certificateAdvice : ''}wait until it has started, or stop it and compare the two with --dry-run, or add --force`,
     );
   if (isListDamaged === true && end?.damage !== undefined)
     return refusal(

@@ -3,6 +3,7 @@ import type { RequestListener } from 'node:http';
 import { join } from 'node:path';
 import type * as z from 'zod';
 import { anySignal } from '../../src/core/any-signal.ts';
+import { isTurnedAway } from '../../src/core/connect-errors.ts';
 import { backlog, clientServer, closeServer } from '../../src/api/client-port.ts';
 import { untilFirstFlaw } from '../../src/api/first-flaw.ts';
 import { pathOf, problem } from '../../src/api/problem.ts';
@@ -32,11 +33,15 @@ export const reachOf =
   async (url, maxAnswerBytes) =>
     memberAt(url, signal, await readTls(dataDir, settings).catch(() => undefined), maxAnswerBytes);
 
-/** Returns `unclear` if a node answers without a standing: it may be starting, or of an earlier release. */
+/**
+ * Returns `unclear` if a node answers without a standing: it may be starting, or of an earlier release.
+ * So does a node that refuses this one's certificate, because it runs.
+ */
 export async function askStanding(url: string, reach: Reach): Promise<Standing | 'unclear' | 'silent'> {
   try {
     return standingSchema.safeParse(await (await reach(url)).request('GET', '/v1/dr/standing'), untilFirstFlaw).data ?? 'unclear';
   } catch (error) {
+    if (url.startsWith('https:') && isTurnedAway(error)) return 'unclear';
     return error instanceof ApiError && error.status !== 0 ? 'unclear' : 'silent';
   }
 }

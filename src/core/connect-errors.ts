@@ -28,3 +28,7 @@ export const isUnconnected = (error: unknown): boolean =>
 
 /** Whether a request failed because this client refuses the node's certificate. */
 export const isDistrust = (error: unknown): boolean => error instanceof Error && (distrust.has(codeOf(error)) || isDistrust(error.cause));
+
+/** Whether a server of https wants another certificate of this client. Node.js then sends an alert, or hangs up. */
+export const isTurnedAway = (error: unknown): boolean =>
+  error instanceof Error && (/^ERR_SSL_.*ALERT/.test(codeOf(error)) || error.message === 'socket hang up' || isTurnedAway(error.cause));
