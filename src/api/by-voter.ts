@@ -4,13 +4,20 @@ import { failure, QuorateError } from '../core/errors.ts';
 import { upgradeKeys } from '../core/permit.ts';
 import { tokenIdIn } from '../node/client-token.ts';
 import type { NodeService } from '../node/service.ts';
-import { chunksOf } from './answer-chunks.ts';
 import { bearerOf } from './callers.ts';
+import type { Tls } from './client-port.ts';
+import { type Fetch, fetchAs } from './own-certificate.ts';
 import { pathOf } from './problem.ts';
 import type { Route, RouteAnswer } from './route.ts';
 
 /** Longest answer of another voter to pass on: more than any honest one gives. */
 const maxPassedBytes = 64 * 1024 * 1024;
+
+/** Time to connect to a voter, before the next one is asked. */
+const connectMs = 10_000;
+
+export const voterFetch = (tlsNow: () => Tls | undefined = () => undefined): Fetch =>
+  fetchAs(tlsNow, { maxTextBytes: maxPassedBytes, timeout: connectMs });
 
 /** How often to check that a voter is still heard. The connection to one that is frozen or cut off stays open. */
 const lookMs = 2000;
@@ -58,7 +65,10 @@ function isLearner(node: NodeService): boolean {
   return members.some((member) => member.nodeId === nodeId && !member.voter);
 }
 
-async function askVoters(node: NodeService, { header, reply, target, signal }: Parameters<Route['handle']>[1]): Promise<RouteAnswer> {
+async function askVoters(
+  node: NodeService,
+  { header, reply, target, signal, fetch = voterFetch() }: Parameters<Route['handle']>[1],
+): Promise<RouteAnswer> {
   const { method, url, body } = target?.() ?? reply().request;
   if (!keepsPath(url)) throw new QuorateError(changedPath);
   const { members, leader } = node.status();
@@ -84,14 +94,16 @@ async function askVoters(node: NodeService, { header, reply, target, signal }: P
       const answer = await fetch(`${http}${url}`, {
         method,
         headers,
-        // A dishonest voter could name an address that only this node reaches.
-        redirect: 'error',
         signal: anySignal(abort.signal, lost.signal),
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       });
-      const kept = Object.fromEntries([...answer.headers].filter(([key]) => ['quorate-index', 'retry-after', 'location'].includes(key)));
-      const text = Buffer.concat(await chunksOf(answer.body, maxPassedBytes)).toString();
-      return { status: answer.status, headers: kept, contentType: answer.headers.get('content-type') ?? '', body: text };
+      const { status, rawHeaders = {} } = answer;
+      const text = await answer.text();
+      // A dishonest voter could name an address that only this node or its client reaches.
+      if (status >= 300 && status < 400) throw new Error('the voter redirects');
+      const given = new Map(Object.entries(rawHeaders).map(([key, value]) => [key, String(value)]));
+      const kept = Object.fromEntries([...given].filter(([key]) => ['quorate-index', 'retry-after', 'location'].includes(key)));
+      return { status, headers: kept, contentType: given.get('content-type') ?? '', body: text };
     } catch (error) {
       // The request may have been executed. Only the client knows whether it is safe to repeat.
       if (method !== 'GET' && !isUnconnected(error) && !isDistrust(error))

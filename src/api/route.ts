@@ -9,6 +9,7 @@ import type { Subject } from '../state/rights.ts';
 import type { Scope } from '../state/tokens.ts';
 import { untilFirstFlaw } from './first-flaw.ts';
 import type { Need } from './needs.ts';
+import type { Fetch } from './own-certificate.ts';
 import { emptyBody, maxAgeQuery } from './schemas.ts';
 
 /** A request whose parts were validated by the route's schemas. */
@@ -42,6 +43,8 @@ interface Request<Params, Query, Body> {
   readonly signal: Interruption;
   /** The reply object, for handlers that write the response themselves. */
   readonly reply: () => FastifyReply;
+  /** Asks a voter, with this node's certificate. */
+  readonly fetch?: Fetch | undefined;
   /** Set if the request was made from within another one, to which the reply belongs. */
   readonly target?: (() => { readonly method: string; readonly url: string; readonly body: unknown }) | undefined;
 }
@@ -111,7 +114,7 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
     params,
     body,
     // A literal, because a spread of so many fields takes microseconds.
-    handle(parts, { header, idempotencyKey, by, submit, check, refusal, read, turn, reserve, keep, signal, reply, target }) {
+    handle(parts, { header, idempotencyKey, by, submit, check, refusal, read, turn, reserve, keep, signal, reply, target, fetch }) {
       // A condition in the body of a DELETE would be ignored otherwise, and the request carried out without it.
       if (body === undefined && parts.body !== undefined) parsePart(emptyBody, parts.body, 'body');
       const aged = hasMaxAge(parts.query) && isReadQuery(query) ? agedRead(parts.query) : undefined;
@@ -126,6 +129,7 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
         read: aged === undefined ? read : () => read(aged.freshness),
         turn,
         reserve,
+        fetch,
         keep,
         signal,
         reply,

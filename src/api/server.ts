@@ -11,7 +11,9 @@ import { A2aError } from './a2a/rpc-error.ts';
 import { anyAnswer } from './answers.ts';
 import { type BrowserGuard, browserGuard, mayBeEmbedded, notEmbedded, type BrowserRules } from './access.ts';
 import { Access, type AccessRules, anyone, bearerOf, type Caller, rightsOf } from './callers.ts';
-import { byVoter, upgradeKeysByVoter } from './by-voter.ts';
+import { byVoter, upgradeKeysByVoter, voterFetch } from './by-voter.ts';
+import { headerFlaw } from './header-flaw.ts';
+import type { Fetch } from './own-certificate.ts';
 import { backlog, clientServer, closeIfUnread, closeServer, refuseBroken, renewTls, type Tls } from './client-port.ts';
 import { serveDashboard } from './dashboard.ts';
 import { FirstAnswers } from './first-answers.ts';
@@ -85,7 +87,6 @@ interface Api {
 
 /** Longest path segment: a key of 1024 characters, percent-encoded. */
 const maxParamLength = 16_384;
-const maxIdempotencyKeyLength = 256;
 /** Time for writes in flight when the node stops, and then for sending the remaining responses. */
 const [writeGraceMs, closeGraceMs] = [2_000, 3_000];
 
@@ -106,8 +107,8 @@ async function routesOf(
     onLeft,
     onPromotion,
     hasOpenMetrics,
-    tls,
-  }: Pick<ApiOptions, 'host' | 'diagnostics' | 'crashes' | 'chaos' | 'onLeft' | 'onPromotion' | 'hasOpenMetrics' | 'tls'>,
+  }: Pick<ApiOptions, 'host' | 'diagnostics' | 'crashes' | 'chaos' | 'onLeft' | 'onPromotion' | 'hasOpenMetrics'>,
+  tls: () => Tls | undefined,
 ): Promise<readonly Route[]> {
   // The leader takes such changes from voters only.
   const administered = (each: Route): Route => (each.method === 'GET' || each.needs === 'operator' ? each : byVoter(node, each));
@@ -163,7 +164,9 @@ async function routesOf(
 export async function startApi(node: NodeService, { host, port, tls, starting, logger, ...rules }: ApiOptions): Promise<Api> {
   const drain = new NodeDrain(node);
   const access = new Access(node, rules);
-  const routes = await routesOf(node, drain, access, { ...rules, host, tls });
+  let tlsNow = tls;
+  const fetch = voterFetch(() => tlsNow);
+  const routes = await routesOf(node, drain, access, { ...rules, host }, () => tlsNow);
   const app = fastify({
     bodyLimit: maxBodyBytes,
     routerOptions: { maxParamLength },
@@ -199,7 +202,7 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
       handler: (request, reply) => {
         const [client, caller] = [clientOf(request), callers.get(request) ?? anyone];
         open.keep(client, reply, parsedBytes.get(request) ?? 0);
-        return serve(each, request, reply, { node, open, turn: () => turn(request), client, firstAnswers, caller });
+        return serve(each, request, reply, { node, open, turn: () => turn(request), client, firstAnswers, caller, fetch });
       },
     });
   }
@@ -213,7 +216,10 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
   const address = server.address();
   return {
     port: typeof address === 'object' && address !== null ? address.port : port,
-    renewTls: (renewed) => renewTls(server, renewed),
+    renewTls(renewed) {
+      renewTls(server, renewed);
+      tlsNow = renewed;
+    },
     async stop() {
       drain.stop();
       open.stop();
@@ -312,6 +318,7 @@ interface Served {
   readonly client: string;
   readonly firstAnswers: FirstAnswers;
   readonly caller: Caller;
+  readonly fetch: Fetch;
 }
 
 function describeRequests(app: FastifyInstance, node: NodeService): void {
@@ -340,21 +347,11 @@ function followDrain(app: FastifyInstance, drain: NodeDrain): void {
   });
 }
 
-function headerFlaw({ method }: Route, header: (name: string) => string | undefined): Problem | undefined {
-  const flaw = (path: string, what: string): Problem => problem(400, 'invalid_argument', `header ${path}: ${what}`, { path });
-  const key = header('idempotency-key');
-  if (key === '' || (key?.length ?? 0) > maxIdempotencyKeyLength)
-    return flaw('Idempotency-Key', `must have 1 to ${maxIdempotencyKeyLength} characters`);
-  // If they were ignored, a write would be carried out whatever its condition.
-  const condition = method === 'GET' ? undefined : ['If-Match', 'If-None-Match'].find((name) => header(name.toLowerCase()) !== undefined);
-  return condition === undefined ? undefined : flaw(condition, 'is not supported; use ifVersion to write a key on a condition');
-}
-
 async function serve(
   each: Route,
   request: FastifyRequest,
   reply: FastifyReply,
-  { node, open, turn, client, firstAnswers, caller }: Served,
+  { node, open, turn, client, firstAnswers, caller, fetch }: Served,
 ): Promise<unknown> {
   const signal = open.signalOf(reply.raw, each.isWait);
   if (each.path === '/v1/agents/:id/claims') closeIfUnread(reply.raw);
@@ -377,7 +374,7 @@ async function serve(
   const handle = (): Promise<RouteAnswer> | RouteAnswer =>
     each.handle(
       { params, query, body },
-      { header, idempotencyKey, by: caller.id, submit, check, refusal, read, turn, reserve, keep, signal, reply: () => reply },
+      { header, idempotencyKey, by: caller.id, submit, check, refusal, read, turn, reserve, keep, signal, fetch, reply: () => reply },
     );
   const asked = [request.url, key, header('authorization'), body];
   // Thousands of small requests may arrive together, too. Without its answer to a liveness probe, a node is restarted.

@@ -25,6 +25,8 @@ export interface HttpsOptions extends ClientTls {
   readonly checkServerIdentity?: () => undefined;
   /** False closes the connection after each answer. */
   readonly keepAlive?: false;
+  /** Milliseconds after which to give up connecting, and to close an unused connection. Answers may take longer. */
+  readonly timeout?: number;
   /** The text of a longer answer is an error, and is not read to its end. */
   readonly maxTextBytes?: number;
 }
@@ -57,6 +59,11 @@ export function secureFetch({ maxTextBytes, ...tls }: HttpsOptions = {}): (url: 
         resolve({ ok: status >= 200 && status < 300, status, rawHeaders: answer.headers, body: answer, text: read });
       });
       asked.once('error', reject);
+      asked.once('timeout', () => {
+        // The code is that of the built-in `fetch`.
+        if (asked.socket?.connecting === true)
+          asked.destroy(Object.assign(new Error('no connection in time'), { code: 'UND_ERR_CONNECT_TIMEOUT' }));
+      });
       // A change to another protocol, which no one asked for, closes the connection without an answer or an error.
       asked.once('close', () => reject(new Error('the connection was closed without an answer')));
       // Node.js sends the body of a DELETE without its length.

@@ -1,5 +1,5 @@
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
@@ -51,6 +51,8 @@ describe('end to end: TLS at the client port', function () {
     port = await freePorts(2);
     const ports = ['--http-port', String(port), '--peer-port', String(port + 1)];
     await inProcess('cluster', 'init', '--nodes', '1', '--dir', join(directory, 'cluster'), ...ports);
+    const genesis = join(directory, 'cluster', 'genesis.json');
+    writeFileSync(genesis, readFileSync(genesis, 'utf8').replace('http://', 'https://'));
     start();
     const args = ['kv', 'put', 'k', 'v', '--endpoints', `https://127.0.0.1:${port}`, '--ca', cert];
     await untilSlowly('a write over https', async () => ((await inProcess(...args)).code === 0 ? true : undefined));
@@ -144,5 +146,35 @@ describe('end to end: TLS at the client port', function () {
     await ended;
 
     expect(ready).to.equal('ready');
+  });
+
+  it('lets a learner show its latest certificate to the voter that it asks', async () => {
+    const url = `https://127.0.0.1:${port}`;
+    const own = { cert: fileOf('learner'), key: fileOf('learner-key') };
+    const certifyBy = (name: string): void => certify('learner', own, { cert: fileOf(name), key: fileOf(`${name}-key`) });
+    certifyBy('theirs');
+    writeFileSync(fileOf('all'), ['cert', 'ours', 'theirs'].map((name) => readFileSync(fileOf(name), 'utf8')).join(''));
+    const client = { QUORATE_CLIENT_CERT: fileOf('worker-of-ours'), QUORATE_CLIENT_KEY: fileOf('worker-of-ours-key') };
+    const env = { ...process.env, ...client, NODE_EXTRA_CA_CERTS: fileOf('all') };
+    const { stdout } = await promisify(execFile)(process.execPath, [executable, 'member', 'token', '--endpoints', url], { env });
+    const other = await freePorts(2);
+    const ports = ['--http-port', `${other}`, '--peer-port', `${other + 1}`, '--http-tls-cert', own.cert, '--http-tls-key', own.key];
+    const joining = ['--data-dir', join(directory, 'n3'), '--name', 'n3', '--join', url, '--token', stdout.trim(), '--role', 'learner'];
+    const learner = spawn(process.execPath, [executable, 'start', ...joining, ...ports], { env, stdio: 'ignore' });
+    const ended = new Promise((resolve) => learner.once('exit', resolve));
+    const succeeds = async (...words: string[]): Promise<true | undefined> =>
+      (await inProcess(...words, '--endpoints', `https://127.0.0.1:${other}`, '--ca', fileOf('all'))).code === 0 || undefined;
+
+    try {
+      await until('the learner to answer', () => succeeds('kv', 'get', 'k'));
+      expect(await succeeds('member', 'token')).to.equal(undefined);
+      certifyBy('ours');
+      learner.kill('SIGHUP');
+
+      await until('the voter to answer the learner', () => succeeds('member', 'token'));
+    } finally {
+      learner.kill('SIGTERM');
+      await ended;
+    }
   });
 });

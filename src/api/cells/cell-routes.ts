@@ -1,5 +1,4 @@
 import * as z from 'zod';
-import { secureFetch } from '../../client/secure-fetch.ts';
 import { backgroundTimers } from '../../core/system-time.ts';
 import type { Tls } from '../client-port.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
@@ -8,6 +7,7 @@ import type { NodeService } from '../../node/service.ts';
 import { wrongCell } from '../../state/cells.ts';
 import { indexAnswer } from '../answers.ts';
 import { byVoter } from '../by-voter.ts';
+import { fetchAs } from '../own-certificate.ts';
 import { problemOf } from '../problem.ts';
 import { indexHeader, parsePart, resultOf, route, type Route, type RouteAnswer } from '../route.ts';
 import { copiedTokenBody, noQuery, tokenParams } from '../schemas.ts';
@@ -17,13 +17,13 @@ import { routingOf } from './ways.ts';
 
 interface Reach {
   /** The node shows its own certificate to others that want one. */
-  readonly tls?: Tls | undefined;
+  readonly tls?: () => Tls | undefined;
   readonly ports?: CellPorts;
 }
 
-const portsWith = (tls: Tls | undefined): CellPorts => ({
+const portsWith = (tls: Reach['tls'] = () => undefined): CellPorts => ({
   ...backgroundTimers,
-  fetch: secureFetch({ cert: tls?.cert.toString(), key: tls?.key.toString() }),
+  fetch: fetchAs(tls),
   now: () => performance.now(),
 });
 

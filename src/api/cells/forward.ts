@@ -7,7 +7,6 @@ import { parsedBytesOf } from '../../core/json-text.ts';
 import { Room } from '../../intake/room.ts';
 import type { CellBook } from '../../node/cell-book.ts';
 import { tokenIdIn } from '../../node/client-token.ts';
-import { chunksOf } from '../answer-chunks.ts';
 import { bearerOf } from '../callers.ts';
 import { smallAnswerBytes, smallBodyBytes } from '../open-requests.ts';
 import type { Route, RouteAnswer, RouteContext } from '../route.ts';
@@ -174,8 +173,21 @@ function headersOf({ header, by }: RouteContext): Record<string, string> {
 /** A dishonest node may send without end, also in answer to a look at it. */
 const bounded = (answer: HttpAnswer): HttpAnswer => {
   const { body } = answer;
-  return body === null ? answer : { ...answer, text: async () => Buffer.concat(await chunksOf(body, maxAnswerBytes)).toString() };
+  return body === null ? answer : { ...answer, text: async () => Buffer.concat(await chunksOf(body)).toString() };
 };
+
+/** Reads a body, and reports its length so far. An error closes its connection. */
+async function chunksOf(body: AsyncIterable<Uint8Array>, onLength?: (bytes: number) => void): Promise<Uint8Array[]> {
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of body) {
+    bytes += chunk.length;
+    if (bytes > maxAnswerBytes) throw new Error(`the answer is longer than ${maxAnswerBytes} bytes`);
+    onLength?.(bytes);
+    chunks.push(chunk);
+  }
+  return chunks;
+}
 
 /** The text of an answer. A large one takes its client's room, and is parsed in a turn: hundreds may come together. */
 async function textWithin({ keep, turn }: RouteContext, answer: HttpAnswer, isRead: boolean): Promise<string> {
@@ -189,7 +201,7 @@ async function textWithin({ keep, turn }: RouteContext, answer: HttpAnswer, isRe
     kept = bytes;
   };
   try {
-    const chunks = await chunksOf(answer.body, maxAnswerBytes, (bytes) => {
+    const chunks = await chunksOf(answer.body, (bytes) => {
       arrived = bytes;
       count(Math.max(announced, bytes));
     });
