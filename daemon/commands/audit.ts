@@ -31,7 +31,12 @@ export const entrySchema = z.object({
 const headSchema = z.object({ node: z.string().transform(nodeId), index: whole, chain: hash, signature: bytes });
 export const firstLine = z.object({ clusterId: z.string(), after: z.object({ index: whole, chain: hash }) });
 const sessionsSchema = z.array(z.object({ id: z.int(), by: z.string() })).default([]);
-const partSchema = firstLine.extend({ entries: z.array(entrySchema), heads: z.array(headSchema), sessions: sessionsSchema });
+const partSchema = firstLine.extend({
+  entries: z.array(entrySchema),
+  heads: z.array(headSchema),
+  sessions: sessionsSchema,
+  renewals: z.array(whole).default([]),
+});
 /** The same as text, for a file. */
 const indexed = z.looseObject({ index: whole });
 const rawSchema = z.object({ clusterId: z.string(), after: indexed, entries: z.array(indexed), heads: z.array(indexed) });
@@ -119,9 +124,10 @@ async function* partsOf(http: Http, from: number, follows: boolean, interrupt: A
 async function tokenNamer(): Promise<(part: z.infer<typeof partSchema>) => readonly Deed[]> {
   const { deedsOf } = await server();
   const tokens = new AgingMap<string, string>();
-  return ({ entries, sessions }) => {
+  return ({ entries, sessions, renewals }) => {
     const owners = new Map(sessions.map(({ id, by }) => [`session ${id}`, by]));
     return entries.flatMap(deedsOf).map((deed) => {
+      if (renewals.includes(deed.index)) return { ...deed, about: { type: 'renewal' } };
       if (deed.what === 'OpenSession' && deed.by !== 'session 0') tokens.set(`session ${deed.index}`, deed.by);
       if (tokens.size > maxSessions) tokens.delete(tokens.oldest ?? '');
       return { ...deed, by: tokens.get(deed.by) ?? owners.get(deed.by) ?? deed.by };

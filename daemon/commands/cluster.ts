@@ -7,7 +7,7 @@ import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
 import { type RecoveryFlags, recoveryOf, withRecoveryOptions } from '../cli/recovery-keys.ts';
 import { type RegionFlags, type RegionPlan, regionPlanOf, textOfLayout, withRegionOptions } from '../cli/regions.ts';
-import { openSession } from '../cli/session.ts';
+import { printerOf } from '../cli/session.ts';
 import type { GlobalFlags } from '../cli/settings.ts';
 
 interface InitFlags extends RegionFlags, RecoveryFlags {
@@ -61,7 +61,7 @@ export function addClusterCommands(program: Command, context: Context): void {
       if (nodes === undefined) throw usageError('the number of nodes is not given', 'set --nodes or --regions');
       if (command.optsWithGlobals<GlobalFlags>().output === 'k8s-secret') return context.out(await secretOf(flags, nodes, regions));
       const { dir, release, ...plan } = { ...flags, nodes, regions, recovery: await recoveryOf(flags) };
-      const { printer } = openSession(command, context);
+      const printer = printerOf(command, context);
       if (dir === undefined) throw usageError('no directory is given', 'set --dir');
       if ((release ?? flags.domain) !== undefined)
         throw usageError(`--${release === undefined ? 'domain' : 'release'} needs -o k8s-secret`, 'add that, or leave it out');

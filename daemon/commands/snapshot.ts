@@ -6,7 +6,7 @@ import type { Context } from '../cli/context.ts';
 import { alreadyExists, isThere } from '../cli/files.ts';
 import { ApiError } from '../cli/http.ts';
 import { earlierRecoveriesOption, type RecoveryFlags, recoveryOf, withRecoveryOptions } from '../cli/recovery-keys.ts';
-import { openSession } from '../cli/session.ts';
+import { openSession, printerOf } from '../cli/session.ts';
 import type { RestorePlan } from '../node/new-cluster.ts';
 import { report } from './dr/reports.ts';
 
@@ -38,7 +38,7 @@ export function addSnapshotCommands(program: Command, context: Context): void {
     .description('check a snapshot file and show what it contains')
     .argument('<file>')
     .action(async (file: string, _flags: unknown, command: Command) => {
-      const { printer } = openSession(command, context);
+      const printer = printerOf(command, context);
       const { inspectFile } = await files();
       const description = await describe(file, await inspectFile(file));
       printer.value(description, () => textOf(description));
@@ -61,7 +61,7 @@ export function addSnapshotCommands(program: Command, context: Context): void {
     .option('--no-guard-membership', 'let voters change without a certificate')
     .addOption(earlierRecoveriesOption());
   withRecoveryOptions(restore).action(async (file: string, flags: Omit<RestorePlan, 'file'> & RecoveryFlags, command: Command) => {
-    const { printer } = openSession(command, context);
+    const printer = printerOf(command, context);
     const { restoreCluster } = await clusters();
     const { genesis, leftOut } = await restoreCluster({ ...flags, file, recovery: await recoveryOf(flags) });
     const answer = { clusterId: genesis.clusterId, dataDir: flags.dataDir, leftOut, guardMembership: isGuarded(genesis) };

@@ -348,6 +348,7 @@ export const epochAnswer = named(
 );
 const chain = text.describe('hash chain up to this index, hexadecimal');
 export const auditAnswer = z.object({
+  renewals: z.array(index).describe('the entries that began an epoch with the same members'),
   clusterId: text,
   after: z.object({ index, chain }),
   entries: z.array(z.object({ index, term: z.int(), kind: text, count: z.int(), data: text.describe('base64'), chain })),

@@ -54,6 +54,8 @@ const name = z.string().regex(namePattern, `must match ${namePattern.source}`);
 const taskName = z.string().regex(taskIdPattern, `must match ${taskIdPattern.source}`);
 /** A type, capability, swarm or group. */
 const tag = z.string().refine(isTag, { error: tagRule, abort: true }).describe(tagRule);
+/** A swarm or group, whose name is a segment of paths. */
+const pathTag = tag.refine(isReachableKey, 'no URL can name this swarm or group');
 const tags = z.array(tag).max(maxTags);
 const index = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
 
@@ -82,7 +84,7 @@ const limit = count(1000).pipe(z.number().min(1)).default(100).describe('1 to 10
 const cursor = z.string().max(2048).optional();
 
 /** For the schemas of other files. */
-export const schemaParts = { name, taskName, tag, tags, index, consistency, limit, cursor };
+export const schemaParts = { name, taskName, tag, pathTag, tags, index, consistency, limit, cursor };
 
 export const readQuery = z.strictObject({ consistency });
 /** For a node's own view, which clients also need when there is no quorum. */
@@ -137,14 +139,14 @@ export const taskParams = z.strictObject({ id: taskName });
 export const agentBody = z
   .strictObject({
     capabilities: tags,
-    swarms: tags.default([]),
+    swarms: z.array(pathTag).max(maxTags).default([]),
     concurrency: z.number().int().min(1).max(maxConcurrency).default(1),
     ahead: z.number().int().min(0).max(maxAhead).optional().describe('tasks that it may claim beyond its concurrency'),
     weight: z.number().int().min(1).max(maxWeight).default(1),
     labels: labels.default({}),
     ttlMs: z.number().int().min(ttlMs.min).max(maxSoftTtlMs).default(defaultTtlMs).describe(softTtlRule),
     role: z.enum(['primary', 'backup']).optional(),
-    group: tag.optional(),
+    group: pathTag.optional(),
     soft: z.boolean().optional().describe('it keeps a task beyond its lease for as long as nothing else could use it'),
     resumes: index.optional().describe('the last generation of this process: it then yields to a later process, and keeps its drain'),
   })
@@ -180,7 +182,7 @@ export const claimBody = z.strictObject({
 });
 
 export const swarmsQuery = z.strictObject({ consistency, limit, cursor });
-export const swarmParams = z.strictObject({ name: tag });
+export const swarmParams = z.strictObject({ name: pathTag });
 const message = z
   .unknown()
   .refine((given) => given !== undefined, 'is missing')

@@ -75,6 +75,8 @@ export function streamRefusal(command: Command, caller: Caller): Failure | undef
   if (forbidden !== undefined) return forbidden;
   const badTag = tagsOf(command).find((tag) => !isTag(tag));
   if (badTag !== undefined) return refuse(`${JSON.stringify(badTag.slice(0, maxNameLength))} ${tagRule}`);
+  if (command.op === 'RegisterAgent' && ![...command.swarms, command.group ?? ''].every(isReachableKey))
+    return refuse('no URL can name this swarm or group');
   const written = command.op === 'TransactKeys' ? command.changes : command.op === 'PutKey' ? [command] : [];
   const badKey = written.find(({ key }) => !isReachableKey(key));
   if (badKey !== undefined) return refuse(`${badKey.key} can't be a key: no URL can name it`);

@@ -18,7 +18,7 @@ import { inOrderRule } from './text.ts';
 
 // Requests about queues, rules, groups and schedules.
 
-const { name, tag, tags, index, consistency, limit, cursor } = schemaParts;
+const { name, tag, pathTag, tags, index, consistency, limit, cursor } = schemaParts;
 const whole = (min: number, max: number) => z.number().int().min(min).max(max);
 
 /** Some of these settings. Null gives one its default again. */
@@ -91,7 +91,7 @@ export const routeTestBody = taskBody
   .partial()
   .extend({ labels: taskLabelsBody.default({}) });
 
-export const groupParams = z.strictObject({ name: tag });
+export const groupParams = z.strictObject({ name: pathTag });
 export const moveBody = z.strictObject({ to: name, fence: index.optional().describe('moves the seat only if it still has this fence') });
 export const checkpointBody = z.strictObject({
   fence: index,

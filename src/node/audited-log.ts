@@ -1,3 +1,6 @@
+import { decodeCertificate } from '../byzantine/certificates/certificate.ts';
+import { decodeConfiguration } from '../byzantine/encoding/encoding.ts';
+import { nodeHashes } from '../crypto/node.ts';
 import { decodeConfigurationChange } from '../raft/configuration-change.ts';
 import type { Entry } from '../raft/messages.ts';
 import { nodeKeys } from '../replica/audit/log-head.ts';
@@ -5,6 +8,7 @@ import type { ChainHead } from '../replica/audit/log-chain.ts';
 import { TrailCheck } from '../replica/audit/trail.ts';
 import { type Command, isLeadersCommand, type SessionCommand } from '../state/commands.ts';
 import { Flaw } from '../state/field.ts';
+import type { ClusterState } from '../state/state.ts';
 import { newestVersion } from '../state/versions.ts';
 import { decodeEntry } from '../wire/commands.ts';
 import { decodeGuarded } from '../wire/guarded.ts';
@@ -69,6 +73,16 @@ export function deedsOf({ index, count, kind, data }: Entry): readonly Deed[] {
     );
     return { ...place, by: by ?? (isLeadersCommand(command, newestVersion) ? 'leader' : `session ${session}`), what: command.op, about };
   });
+}
+
+/** Whether an applied entry began an epoch with the same members. The log has that as the promotion of a voter. */
+export function isRenewal({ kind, data }: Entry, { epochs }: Pick<ClusterState, 'epochs'>): boolean {
+  const change = kind === 'configuration' ? decodeConfigurationChange(data) : undefined;
+  if (change === undefined || !change.changes.every(({ type }) => type === 'add-voter')) return false;
+  const certificate = decodeCertificate(nodeHashes, Buffer.from(change.context, 'base64'));
+  const next = certificate && epochs.all()[certificate.attestation.epoch];
+  if (certificate === undefined || next?.certificate !== change.context) return false;
+  return decodeConfiguration(Buffer.from(next.configuration, 'base64'))?.members.length === certificate.memberCount;
 }
 
 /** The fields of a command, with the names that stand in its parts. */

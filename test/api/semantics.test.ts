@@ -1,4 +1,5 @@
 import { Validator } from '@seriousme/openapi-schema-validator';
+import { get } from 'node:http';
 import { expect } from 'chai';
 import { failure, QuorateError } from '../../src/core/errors.ts';
 import { createClient } from '../../src/index.ts';
@@ -56,6 +57,22 @@ describe('api: the rules of HTTP for a server', () => {
     expect(refusal).to.include({ code: 'invalid_argument' });
     expect(await json('POST', '/v1/tasks', { type: 'a,b' })).to.include({ status: 400 });
   });
+
+  for (const name of ['.', '..'])
+    it(`refuses ${name} as a group or swarm, because no URL can name it`, async () => {
+      const status = await new Promise((resolve) => {
+        get(local.base, { path: `/v1/groups/${name}` }, (answer) => resolve(answer.resume().statusCode));
+      });
+
+      expect(status).to.equal(400);
+      for (const place of [{ group: name }, { swarms: [name] }]) {
+        const client = createClient({ endpoints: [local.base] });
+        const refusal = await client.agents.register({ id: 'dots', capabilities: ['c'], ...place }).catch((error: unknown) => error);
+        client.close();
+        expect(refusal).to.include({ code: 'invalid_argument' });
+        expect(await json('PUT', '/v1/agents/dots', { capabilities: ['c'], ...place })).to.include({ status: 400 });
+      }
+    });
 
   it('gives a claim again to a client that lost the answer', async () => {
     const { generation } = await json('PUT', '/v1/agents/forgetful', { capabilities: ['memory'] });

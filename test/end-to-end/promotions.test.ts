@@ -216,6 +216,8 @@ describe('end to end: nodes that join and leave a guarded cluster whose policies
     const evicted = await served(`${leading}/v1/members/node-${lost}`, { method: 'DELETE', body });
 
     expect(evicted['items']).to.have.length(3);
+    const { stdout } = await inProcess('audit', 'tail', '--endpoints', leading);
+    expect(stdout.match(/(?<=configuration {2}type=)(add-voter|renewal)/g)).to.deep.equal(['add-voter', 'renewal']);
   });
 });
 

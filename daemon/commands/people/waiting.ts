@@ -3,8 +3,9 @@ import * as z from 'zod';
 import { closedGateSchema } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { gateLines } from '../../cli/facts.ts';
+import { ApiError } from '../../cli/http.ts';
 import { visible } from '../../cli/output.ts';
-import { openSession } from '../../cli/session.ts';
+import { openSession, type Session } from '../../cli/session.ts';
 
 const itemSchema = closedGateSchema.extend({ queue: z.string(), task: z.string().optional(), title: z.string().optional() });
 const waitingSchema = z.object({ items: z.array(itemSchema), isCut: z.boolean() });
@@ -15,17 +16,43 @@ function itemText(item: z.infer<typeof itemSchema>): string {
   return [visible(heading), ...gateLines([item])].join('\n  ');
 }
 
+const voteSchema = z.object({ id: z.string(), state: z.string(), kind: z.string(), subject: z.string() });
+const votesSchema = z.object({ items: z.array(voteSchema), cursor: z.string().optional() });
+type Vote = z.infer<typeof voteSchema>;
+
+const voteText = ({ id, kind, subject }: Vote): string =>
+  `vote on ${visible(subject)} (${visible(kind)})\n  Next: quorate vote cast ${visible(id)} CHOICE --data-dir DIR`;
+
+/** The open votes on the first page, where they come first. A learner that reaches no voter still lists all else. */
+async function openVotes({ http, printer, settings: { consistency } }: Session): Promise<readonly Vote[]> {
+  try {
+    const { items, cursor } = votesSchema.parse(await http.request('GET', '/v1/votes', { query: { consistency } }));
+    if (cursor !== undefined && items.at(-1)?.state === 'open') printer.note('There may be more votes. Next: quorate vote list');
+    return items.filter(({ state }) => state === 'open');
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    if (error.code !== 'byzantine_unavailable') printer.note(`Votes are left out: ${error.message}`);
+    return [];
+  }
+}
+
 /** `waiting`. */
 export function addWaitingCommand(program: Command, context: Context): void {
   program
     .command('waiting')
     .description('list all that waits for a person, each with the command that helps')
     .action(async (_flags: unknown, command: Command) => {
-      const { http, printer, settings } = openSession(command, context);
+      const session = openSession(command, context);
+      const { http, printer, settings } = session;
       const answer = await http.request('GET', '/v1/waiting', { query: { consistency: settings.consistency } });
       const { items, isCut } = waitingSchema.parse(answer);
-      if (printer.format === 'ndjson') for (const item of items) printer.line(JSON.stringify(item));
-      else printer.value(answer, () => items.map(itemText).join('\n') || 'nothing waits for a person');
+      const votes = await openVotes(session);
+      if (printer.format === 'ndjson') for (const item of [...items, ...votes]) printer.line(JSON.stringify(item));
+      else
+        printer.value(
+          { ...z.looseObject({}).parse(answer), votes },
+          () => [...items.map(itemText), ...votes.map(voteText)].join('\n') || 'nothing waits for a person',
+        );
       if (isCut && printer.format !== 'json') printer.note('There may be more. Next: quorate task list --state blocked');
     });
 }

@@ -1,4 +1,5 @@
 import { toHex } from '../../byzantine/digest.ts';
+import { isRenewal } from '../../node/audited-log.ts';
 import type { NodeService } from '../../node/service.ts';
 import { auditAnswer } from '../answers.ts';
 import { route, type Route } from '../route.ts';
@@ -22,6 +23,7 @@ export const auditRoutes = (node: NodeService): Route[] => [
           after: { index: after.index, chain: toHex(after.chain) },
           entries: entries.map(({ data, chain, ...entry }) => ({ ...entry, data: base64(data), chain: toHex(chain) })),
           heads: heads.map((head) => ({ ...head, chain: toHex(head.chain), signature: base64(head.signature) })),
+          renewals: entries.filter((entry) => isRenewal(entry, node.state())).map(({ index }) => index),
           sessions: entries.length === 0 ? [] : [...node.state().sessions].flatMap(({ id, by }) => (by === undefined ? [] : { id, by })),
         },
       };

@@ -6,7 +6,7 @@ import { CliError } from '../../../daemon/cli/errors.ts';
 import { nodeSettings } from '../../../daemon/node/config.ts';
 import { initCluster, parseGenesis, readGenesis } from '../../../daemon/node/genesis.ts';
 import { loadIdentity } from '../../../src/index.ts';
-import { run } from '../run.ts';
+import { run, runWith } from '../run.ts';
 
 describe('daemon: cluster init', () => {
   let parent: string;
@@ -24,6 +24,12 @@ describe('daemon: cluster init', () => {
       expect(await refusal('--dir', parent, '--hosts', hosts)).to.contain('Expected different');
     expect(await refusal('-o', 'k8s-secret', '--dir', parent)).to.contain('writes no directory');
     expect(await refusal('-o', 'k8s-secret', '--release', 'A.b')).to.contain("can't name a StatefulSet");
+  });
+
+  it('reads no token, because QUORATE_TOKEN_FILE may name the one that it makes', async () => {
+    const env = { QUORATE_TOKEN_FILE: join(parent, 'admin.token') };
+
+    expect(await runWith({ env }, 'cluster', 'init', '--nodes', '1', '--dir', parent)).to.include({ code: 0 });
   });
 
   it('makes 2+2+2 voters and two spares of eight nodes in three regions', async () => {
