@@ -154,7 +154,10 @@ export class Divergence {
     const end = entries.at(-1)?.index ?? after.index;
     const isWithin = (head: SignedHead): boolean => head.index > after.index && head.index <= end;
     const own = this.#own !== undefined && isWithin(this.#own) ? [this.#own] : [];
-    return { after, entries, heads: [...own, ...this.#witness.newest(after.index, end)] };
+    // One head of another log makes a file invalid. So it is shown only if a majority contradicts this node.
+    const isShown = (head: SignedHead): boolean =>
+      this.#odd === 'self' || entries.some((entry) => entry.index === head.index && equalBytes(entry.chain, head.chain));
+    return { after, entries, heads: [...own, ...this.#witness.newest(after.index, end).filter(isShown)] };
   }
 
   status(): LogChainStatus {

@@ -99,7 +99,8 @@ export class HeadWitness {
     const { node, index, chain } = head;
     const heads = this.#headsOf(node);
     const other = heads.find((each) => each.index === index && !equalBytes(each.chain, chain));
-    heads.push(head);
+    // Sorted by index, because any member can repeat earlier heads, which must not displace the newest.
+    heads.splice(heads.findLastIndex((each) => each.index <= index) + 1, 0, head);
     if (heads.length > maxRemembered) heads.shift();
     if (other === undefined || this.#found.has(node) || this.#found.size >= maxNodes) return undefined;
     const found: HeadEquivocation = { node, index, heads: [other, head] };

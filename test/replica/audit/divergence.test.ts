@@ -6,6 +6,7 @@ import type { Budgets } from '../../../src/intake/budgets.ts';
 import { Divergence } from '../../../src/replica/audit/divergence.ts';
 import type { EventGap, NodeEvent } from '../../../src/replica/event-log.ts';
 import { nodeKeys, signHead } from '../../../src/replica/audit/log-head.ts';
+import { TrailCheck } from '../../../src/replica/audit/trail.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
 import type { Entry } from '../../../src/raft/messages.ts';
 import { decodeFrame, type SignedHead } from '../../../src/wire/frames.ts';
@@ -361,5 +362,39 @@ describe('node: a log that is not the cluster’s (RAFT_DIVERGENCE, protocols 1.
     cluster.pass(1000);
     cluster.node(0).onHeads(cluster.id(1), [good]);
     expect(cluster.verdicts[0]).to.equal('unclear, in doubt');
+  });
+
+  it('gives auditors no head of another log, unless a majority contradicts this node', () => {
+    const cluster = new Cluster(4);
+    for (const { divergence } of cluster.members) divergence.add(first);
+    cluster.pass(1000);
+    const node = cluster.node(0);
+    const flaws = (): string[] => {
+      const { after, entries, heads } = node.trail(0);
+      const check = new TrailCheck(nodeKeys(seedOf(0)), 'c1', after);
+      return [...entries.map((one) => check.entry(one)), ...heads.map((one) => check.signature(one))].flatMap((flaw) => flaw ?? []);
+    };
+
+    node.onHeads(cluster.id(3), [cluster.head(3, 1, 9)]);
+    expect(flaws()).to.deep.equal([]);
+    expect(node.trail(0).heads).to.have.length(3);
+
+    for (const peer of [1, 2]) node.onHeads(cluster.id(peer), [cluster.head(peer, 1, 9)]);
+    expect(flaws()).to.have.length(3);
+  });
+
+  it("gives auditors a member's newest head, although a liar repeats its earlier ones", () => {
+    const cluster = new Cluster(4);
+    const node = cluster.node(0);
+    const heads = upTo(70).map((one) => {
+      node.add(one);
+      return signHead(nodeKeys(seedOf(1)), 'c1', cluster.id(1), node.log.head);
+    });
+
+    node.onHeads(cluster.id(1), heads.slice(-1));
+    for (const head of heads.slice(0, -1)) node.onHeads(cluster.id(3), [head]);
+
+    expect(node.trail(69).heads).to.deep.equal(heads.slice(-1));
+    expect(node.trail(0).heads).to.deep.equal(heads.slice(-1));
   });
 });
