@@ -72,7 +72,7 @@ export class Guard {
   readonly founding: EpochConfiguration;
   /** By epoch. */
   #epochs: readonly EpochConfiguration[];
-  /** All epochs after the founding one, as the state has them. */
+  /** All epochs after the founding one, as a leader shows them. */
   #records: readonly EpochRecord[] = [];
   /**
    * The point that Raft has reached. Undefined while a snapshot is being read, because its epochs are not known yet.
@@ -171,7 +171,11 @@ export class Guard {
     const chain = this.#follow(records, configuration);
     if (!chain.ok) throw new Error(chain.detail);
     this.#epochs = chain.configurations;
-    this.#records = records;
+    // Encoded again, because a liar can pad them until no follower reads the frames that show them.
+    this.#records = records
+      .flatMap((record) => linkOf(record) ?? [])
+      .map((link, epoch) => (isGuarded(this.#rules, this.#epochs[epoch] ?? this.founding) ? link : { ...link, certificate: undefined }))
+      .map(recordOf);
     this.#from = 0;
     this.#links.clear();
     this.#place = { configuration, epoch: this.current };

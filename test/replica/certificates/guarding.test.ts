@@ -751,6 +751,20 @@ describe('node: certified epochs', () => {
     expect(guard.flawOfState(records([0, 1], [0, 1, 3]), joint(0, 1)), 'a finished change').to.contain('have left');
   });
 
+  it("shows epochs without the padding of a liar's snapshot, with which no follower could read the frame", () => {
+    const cluster = new Cluster(4, 3);
+    const voters = configurationOf([0, 1, 2, 3].map((node) => cluster.id(node)));
+    const next = defined(nextConfiguration(rules, cluster.founding, voters.voters), 'they have keys');
+    const configuration = Buffer.from(encodeConfiguration(next)).toString('base64');
+    const guard = new Guard({ rules, founding: cluster.founding });
+
+    guard.restore([{ configuration: configuration + ' '.repeat(2 ** 20), certificate: 'A'.repeat(2 ** 20 + 4) }], voters);
+
+    const election = { term: 1, leader: cluster.id(0), votes: [], epochs: guard.recordsAfter(0) };
+    expect(decodeFrame(clusterTag, encodeFrame(clusterTag, { kind: 'raft', unixMs: 0, messages: [], election }))).to.be.an('object');
+    expect(election.epochs).to.deep.equal([{ configuration, certificate: undefined }]);
+  });
+
   it('decodes no epoch that a leader shows after one that can not follow', () => {
     const { founding } = new Cluster(4, 4);
     const read: string[] = [];
