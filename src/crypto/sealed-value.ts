@@ -3,7 +3,7 @@ import type { NodeId } from '../core/ids.ts';
 import { nodeHashes } from './node.ts';
 import { commitOf, type HandedShare, type Holder, type SealedKey, type SealedValue, type SplitShare } from './sealed-records.ts';
 import { seal, type SealKey, unseal } from './sealing.ts';
-import { createKey, isShareOf, joinCommits, joinShares, splitKey } from './shared-key.ts';
+import { createKey, isShareOf, joinCommits, joinShares, placeOf, splitKey } from './shared-key.ts';
 import { labelledText } from './signed-text.ts';
 
 /** The place that a sealed value is for. It opens in no other one. */
@@ -153,6 +153,8 @@ export async function openValue(
   const right = new Map<NodeId, Uint8Array>();
   for (const { node, sealed } of handed) {
     if (right.size === commits.length) break;
+    // Two liars can find ids with one place, and then have the same share.
+    if ([...right.keys()].some((other) => placeOf(other) === placeOf(node))) continue;
     const share = await unseal(key, bytesOfText(sealed), handedContext(place, commitOf(value), node));
     if (share && isShareOf(commits, node, share)) right.set(node, share);
   }

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { nodeId } from '../../src/core/ids.ts';
+import { nodeHashes } from '../../src/crypto/node.ts';
 import type { HandedShare, Holder, SealedValue, SplitShare } from '../../src/crypto/sealed-records.ts';
 import { handShare, openValue, sealValue, splitShare, takeShare, textOfBytes } from '../../src/crypto/sealed-value.ts';
 import { createSealKey, seal, type SealKey, unseal } from '../../src/crypto/sealing.ts';
@@ -73,6 +74,20 @@ describe('crypto: sealed values', () => {
       expect(await openValue(value, place, reader, await handed(value, all.slice(0, liars + 1), reader))).to.equal('hüsh');
       expect(await openValue(value, place, reader, await handed(value, all.slice(-liars - 1), reader))).to.equal('hüsh');
     });
+
+  it('counts the shares of two liars as one, if their ids have the same place', async () => {
+    // Stands in for a search among 2^32 ids.
+    const { sha256 } = nodeHashes;
+    Object.assign(nodeHashes, { sha256: (bytes: Uint8Array) => sha256(Buffer.from('n1').equals(bytes) ? Buffer.from('n0') : bytes) });
+    try {
+      const all = await members(7);
+      const [value, reader] = [await dealTo(all, 3), await createSealKey()];
+
+      expect(await openValue(value, place, reader, await handed(value, all, reader))).to.equal('hush');
+    } finally {
+      Object.assign(nodeHashes, { sha256 });
+    }
+  });
 
   it('ignores wrong shares, repeated ones and those of others', async () => {
     const all = await members(4);
