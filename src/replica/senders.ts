@@ -35,8 +35,9 @@ export function mayForward(view: View, from: NodeId, { session, command }: Sessi
   const { op } = command;
   // Without a session, a follower may only open one. All other such commands are the leader's own.
   if (session === 0) return op === 'OpenSession';
-  // Its signature stays valid, and each repeat ends the new shares that members have made from it.
-  if (op === 'SplitShare') return command.node === from;
+  // Their signatures stay valid. A repeated split ends the new shares that members have made from it. A share that is
+  // repeated with `from` in another order uses up its node's tries.
+  if (op === 'SplitShare' || op === 'TakeShare') return command.node === from;
   return ofAdministrators.has(op) ? mayAdminister(view, from) : refusalOfWriter(view, from, command) === undefined;
 }
 

@@ -7,6 +7,7 @@ import { signingKey } from '../../src/crypto/node.ts';
 import { handShare, openValue, sealValue, textOfBytes } from '../../src/crypto/sealed-value.ts';
 import { createSealKey } from '../../src/crypto/sealing.ts';
 import { chosenIn, nextMove, type Recipients, type ShareOwner } from '../../src/node/moving-share.ts';
+import { configurationOf } from '../../src/raft/configuration.ts';
 import { mayForward } from '../../src/replica/senders.ts';
 import { maxTakes } from '../../src/state/bounds.ts';
 import type { Command } from '../../src/state/commands.ts';
@@ -15,7 +16,7 @@ import { Log } from '../state/support.ts';
 
 const place = { cluster: 'c', name: 's', after: 0 };
 
-/** Five nodes on one log. The first four hold a secret. */
+/** Nodes on one log, five by default. All but the last hold a secret. */
 class Movers {
   readonly log = new Log();
   readonly owners: readonly ShareOwner[];
@@ -24,10 +25,10 @@ class Movers {
     this.owners = owners;
   }
 
-  static async start(): Promise<Movers> {
+  static async start(holders = 4, threshold = 2): Promise<Movers> {
     const all = new Movers(
       await Promise.all(
-        [1, 2, 3, 4, 5].map(async (number) => {
+        Array.from({ length: holders + 1 }, (_, i) => i + 1).map(async (number) => {
           const { publicKey, sign } = signingKey(new Uint8Array(32).fill(number));
           return { node: nodeId(peerIdOf(publicKey)), cluster: 'c', key: await createSealKey(), sign };
         }),
@@ -37,7 +38,7 @@ class Movers {
       const record = { node, generation: 1, key: textOfBytes(key.publicKey) };
       all.log.must({ op: 'PutSealKey', ...record, signature: textOfBytes(sign(sealKeyText(record))) });
     }
-    const value = await sealValue('hush', place, all.members(all.owners.slice(0, 4)), 2);
+    const value = await sealValue('hush', place, all.members(all.owners.slice(0, holders)), threshold);
     all.log.must({ op: 'SealSecret', name: 's', after: 0, ...value });
     return all;
   }
@@ -121,6 +122,40 @@ describe('node: shares that follow the members', () => {
 
     expect(await all.open(rest.slice(0, 2))).to.equal('hush');
     expect(await all.open(rest.slice(1))).to.equal('hush');
+  });
+
+  it("shares follow although liars repeat a member's new shares, with the nodes in other orders", async () => {
+    const all = await Movers.start(7, 3);
+    const ring = all.owners.slice(0, 7).toSorted((a, b) => (a.node < b.node ? -1 : 1));
+    const liars = ring.slice(2, 4);
+    const honest = all.owners.filter((one) => !liars.includes(one));
+    const recipients = { holders: all.members(all.owners), threshold: 3 };
+    const view = { raft: { configuration: configurationOf(all.owners.map(({ node }) => node)) }, applier: all.log };
+    for (const liar of liars) {
+      const split = await nextMove(all.secret, recipients, liar, true);
+      if (split?.op !== 'SplitShare') throw new Error('a holder begins with a split');
+      const wrong = { ...split, shares: split.shares.map((one) => (one.node === honest[0]?.node ? one : { ...one, sealed: '' })) };
+      all.log.must({ ...wrong, signature: textOfBytes(liar.sign(splitText(all.secret.value, wrong))) });
+    }
+    const sender = defined(liars[0], 'a liar').node;
+
+    for (let step = 0; step <= maxTakes; step++)
+      for (const owner of honest) {
+        const command = await nextMove(all.secret, recipients, owner, true);
+        if (command !== undefined) all.log.must(command);
+        if (command?.op !== 'TakeShare') continue;
+        const [a = '', b = '', c = ''] = command.from;
+        for (const from of [
+          [b, c, a],
+          [c, a, b],
+          [c, b, a],
+        ]) {
+          const repeat = { ...command, from };
+          if (mayForward(view, sender, { session: 1, seq: 1, acked: 0, idempotencyKey: undefined, command: repeat })) all.log.must(repeat);
+        }
+      }
+
+    expect(haveSameHolders(all.secret.value.shares, recipients.holders)).to.equal(true);
   });
 
   it('one of the sets that members try is free of liars, whatever their ids and places', () => {
