@@ -161,7 +161,7 @@ export async function runningAt(
 ): Promise<string | undefined> {
   const known = new Set(members.map(({ http }) => http));
   const first = await answersOf(known, ask, signal);
-  const told = first.flatMap(({ answer }) => answer.roster.members.filter(({ nodeId }) => nodeId === node).map(({ http }) => http));
+  const told = first.flatMap(({ answer }) => answer.roster.members.find(({ nodeId }) => nodeId === node)?.http ?? []);
   const later = await answersOf(new Set(told.filter((url) => !known.has(url))), ask, signal);
   return [...first, ...later].find(({ answer }) => answer.by === node)?.url;
 }

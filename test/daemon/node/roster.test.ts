@@ -182,6 +182,20 @@ describe('daemon: the roster of members', () => {
     expect(await running()).to.equal(undefined);
   });
 
+  it('asks one address for each answer, although a liar names this node many times', async () => {
+    const members = Array.from({ length: 1024 }, (_, i) => ({ nodeId: by, name: 'n', http: `http://h:${i}`, peer: 'h:2', voter: true }));
+    const lie = signRoster(sign, nodeId('b'), 'c', 'n', { index: 9, members });
+    let asked = 0;
+    const answer = () => {
+      asked++;
+      return Promise.resolve(lie);
+    };
+
+    await runningAt(by, [{ nodeId: lie.by, name: 'b', http: 'http://liar:1', peer: 'h:3' }], answer, new AbortController().signal);
+
+    expect(asked).to.equal(2);
+  });
+
   const certificate = (): readonly [cert: Buffer, key: Buffer] => {
     const files = [join(directory, 'cert.pem'), join(directory, 'key.pem')] as const;
     const made = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-out', files[0], '-keyout', files[1]];
