@@ -3,6 +3,7 @@ import type { NodeService, VoteService } from '../../node/service.ts';
 import { certificateDocument, type CertificateDocument, type DecidedItem, evidenceDocument } from '../../verify/document.ts';
 import type { OpenedVote, VoteState, VoteView } from '../../voting/vote-views.ts';
 import { byVoter } from '../by-voter.ts';
+import { refuseMisled } from '../misleading-votes.ts';
 import { route, type Route, type RouteContext } from '../route.ts';
 import { ballotBody, noQuery, viewQuery, type VoteBody, voteParams, voteQuery, votesBody, votesQuery } from '../schemas.ts';
 import { fitting } from '../views.ts';
@@ -98,7 +99,8 @@ const ballotRoute = (node: NodeService): Route =>
     query: noQuery,
     body: ballotBody,
     answers: { 200: voteAnswer },
-    handle: async ({ params: { id }, body: { choice }, signal }) => {
+    handle: async ({ params: { id }, body: { choice }, read, signal }) => {
+      await refuseMisled(node, votesOf(node).view(id), choice, read);
       const votes = votesOf(node);
       await node.castBallot(id, choice, { signal });
       return { body: viewOf(votes, id) };
