@@ -68,7 +68,7 @@ export function voteText(vote: VoteAnswer, nameOf: (nodeId: string) => string): 
     ['payload', isLong ? `all that stands above; ${Buffer.byteLength(payload)} bytes` : payload],
     ['options', vote.options.join(', ')],
     ['from', nameOf(vote.proposer)],
-    ['act by', ['evict', 'membership'].includes(vote.kind) ? 'if approved, until the next epoch' : new Date(vote.notAfterMs).toISOString()],
+    ['act by', ['evict', 'membership'].includes(vote.kind) ? 'if approved, until the next epoch' : expiryText(vote.notAfterMs)],
     ['result', outcome],
     ['rule', `${vote.minSupport ?? vote.quorum} of ${vote.n} members; ${vote.f} may lie`],
     ...vote.ballots.map(({ node, choice }) => ['ballot', `${nameOf(node)}: ${choice ?? 'abstains'}`] as const),
@@ -76,6 +76,10 @@ export function voteText(vote: VoteAnswer, nameOf: (nodeId: string) => string): 
   const above = isLong ? [...payload.split('\n').map((line) => `| ${visible(line, '\t')}`), ''] : [];
   return [...above, ...lines.map(([name, text]) => `${name.padEnd(8)}${plainly(text)}`)].join('\n');
 }
+
+/** A proposer may name a time beyond the last date. */
+export const expiryText = (unixMs: number): string =>
+  Number.isNaN(new Date(unixMs).getTime()) ? 'no end' : new Date(unixMs).toISOString();
 
 /** The question before a ballot. It repeats what the vote is about. */
 export const ballotQuestion = ({ kind, subject }: VoteAnswer, choice: string): string =>

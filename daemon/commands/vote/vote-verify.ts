@@ -19,7 +19,7 @@ import { visible } from '../../cli/output.ts';
 import { bytesOf } from '../../cli/payload.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { aboutCertificate, certificateFile } from '../decision.ts';
-import { evidenceHead, evidenceRow, evidenceSchema } from './vote-text.ts';
+import { evidenceHead, evidenceRow, evidenceSchema, expiryText } from './vote-text.ts';
 
 /** `vote verify`: works offline. */
 export function addVerify(vote: Command, context: Context): void {
@@ -139,7 +139,7 @@ const describe = (document: CertificateDocument): readonly string[] => [
   `cluster   ${document.cluster}, epoch ${document.epoch}, ${document.n} members of whom ${document.f} may lie`,
   `kind      ${document.kind}`,
   `proposal  ${document.id}, by ${document.proposer}`,
-  `until     ${new Date(document.notAfterMs).toISOString()}`,
+  `until     ${expiryText(document.notAfterMs)}`,
   `signers   ${document.signers.length} (quorum ${document.quorum}): ${document.signers.join(', ')}`,
   ...document.ballots.map(({ node, choices }) => `ballot    ${node}: ${[...new Set(choices.map((one) => one ?? 'abstain'))].join(', ')}`),
 ];

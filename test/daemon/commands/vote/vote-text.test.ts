@@ -27,6 +27,10 @@ describe('daemon: the text that people see of a vote', () => {
     expect(shown({ kind: 'evict' })).to.include('act by  if approved, until the next epoch');
   });
 
+  it('shows a vote whose proposer names a time beyond the last date', () => {
+    expect(shown({ notAfterMs: Number.MAX_SAFE_INTEGER })).to.include('act by  no end');
+  });
+
   it('has all that a ballot is about: payload, options, proposer, deadline, and the validity of the outcome', () => {
     expect(shown({})).to.deep.equal([
       'vote    f00d',
