@@ -38,6 +38,8 @@ export function mayForward(view: View, from: NodeId, { session, command }: Sessi
   // Their signatures stay valid. A repeated split ends the new shares that members have made from it. A share that is
   // repeated with `from` in another order uses up its node's tries.
   if (op === 'SplitShare' || op === 'TakeShare') return command.node === from;
+  // Keys of made-up nodes would leave no room for those of members.
+  if (op === 'PutSealKey') return command.node === from;
   return ofAdministrators.has(op) ? mayAdminister(view, from) : refusalOfWriter(view, from, command) === undefined;
 }
 

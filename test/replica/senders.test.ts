@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { parsePlan } from '../../sim/plan/plan-text.ts';
 import { World } from '../../sim/world/world.ts';
 import { defined } from '../../src/core/assert.ts';
+import { nodeId } from '../../src/core/ids.ts';
 import { permitKey, roundKey } from '../../src/core/permit.ts';
 import type { Command } from '../../src/state/commands.ts';
 import { mayForward } from '../../src/replica/senders.ts';
@@ -32,6 +33,18 @@ describe('replica: what a leader takes from a learner', () => {
 
     expect(taken(learner.id)).to.deep.equal([]);
     expect(taken(leader.id)).to.deep.equal(commands);
+  });
+
+  it('its own seal key, and none that would take the room of others', () => {
+    const { leader, learner } = clusterWithSpare();
+    const view = { raft: leader.raft, applier: { state: leader.state } };
+
+    const taken = [learner.id, leader.id, nodeId('made-up')].filter((node) => {
+      const command: Command = { op: 'PutSealKey', node, generation: 1, key: 'k', signature: 's' };
+      return mayForward(view, learner.id, { session: 1, seq: 1, acked: 0, idempotencyKey: undefined, command });
+    });
+
+    expect(taken).to.deep.equal([learner.id]);
   });
 
   it('the end of its own permit, and of no other', () => {

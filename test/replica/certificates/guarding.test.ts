@@ -381,7 +381,7 @@ describe('node: certified epochs', () => {
     const signature = Buffer.from(sign(sealKeyText(record))).toString('base64url');
     let isTaken = false;
 
-    cluster.replica(0).requests.submit({ op: 'PutSealKey', ...record, signature }, undefined, 2000, (answer) => {
+    cluster.replica(cluster.leader).requests.submit({ op: 'PutSealKey', ...record, signature }, undefined, 2000, (answer) => {
       isTaken = answer.ok && answer.value.ok;
     });
     cluster.pass(3);
