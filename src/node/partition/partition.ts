@@ -66,7 +66,7 @@ export class Partition {
     this.#detector = this.#detectorFor([], undefined, nowMs);
     const { self, boot, lastBoot, clusterTag } = options;
     this.#rows = new Rows({ self, clusterTag, boot, lastBoot, unixMs: ports.clock.unixMs(), keys: ports.keys });
-    this.#relays = new Relays({ self, clusterTag, boot, keys: ports.keys });
+    this.#relays = new Relays({ self, clusterTag, boot, keys: ports.keys, rows: this.#rows });
     this.#heal = new Heal({ self, boot, random: ports.random });
   }
 

@@ -2,21 +2,28 @@ import type { NodeId } from '../../core/ids.ts';
 import { RelayBudget } from '../../partition/relay.ts';
 import { maxRelayedBytes, type Relayed, signedRelayed } from '../../wire/partition.ts';
 import type { NodeKeys } from '../../replica/audit/log-head.ts';
+import type { Rows } from './rows.ts';
 
 const oldLifeMs = 10_000;
 /** Added to the size of a relayed frame, because its receiver checks a signature at the expense of the relay. */
 const frameBytes = 3072;
+/** Numbers from here on name the sender's newest row. Release 0.1.0 counts from 1. */
+const firstDated = 2 ** 52;
+
+/** The lowest number of a frame that is signed after the row with this number. */
+const firstSeqAfter = (rowSeq: number): number => firstDated + rowSeq * 2 ** 20;
 
 /**
  * Frames relayed through a third node, because the two ends don't hear each other. There is one hop at most. The relay
- * needn't be trusted: the sender numbers and signs each frame, so the relay can only drop it. A relay forwards no more
- * than the sender's budget.
+ * needn't be trusted: the sender numbers and signs each frame, so the relay can only drop or delay it. A relay forwards
+ * no more than the sender's budget.
  */
 export class Relays {
   readonly #self: NodeId;
   readonly #clusterTag: number;
   readonly #boot: number;
   readonly #keys: Pick<NodeKeys, 'sign' | 'verify'>;
+  readonly #rows: Rows | undefined;
   /** For frames that this node relays, by sender. */
   readonly #passing = new Map<NodeId, RelayBudget>();
   /**
@@ -25,16 +32,19 @@ export class Relays {
   readonly #last = new Map<NodeId, { readonly boot: number; readonly seq: number; readonly atMs: number }>();
   #seq = 0;
 
-  constructor(init: { self: NodeId; clusterTag: number; boot: number; keys: Pick<NodeKeys, 'sign' | 'verify'> }) {
+  constructor(init: { self: NodeId; clusterTag: number; boot: number; keys: Pick<NodeKeys, 'sign' | 'verify'>; rows?: Rows }) {
     this.#self = init.self;
     this.#clusterTag = init.clusterTag;
     this.#boot = init.boot;
     this.#keys = init.keys;
+    this.#rows = init.rows;
   }
 
   /** Signs a frame for relaying; undefined if it is too large. */
   wrap(to: NodeId, frame: Uint8Array): Relayed | undefined {
     if (frame.length > maxRelayedBytes) return undefined;
+    const row = this.#rows?.matrix.row(this.#self);
+    if (row !== undefined) this.#seq = Math.max(this.#seq, firstSeqAfter(row.seq));
     const unsigned = { from: this.#self, to, boot: this.#boot, seq: ++this.#seq, frame };
     return { ...unsigned, signature: this.#keys.sign(signedRelayed(this.#clusterTag, unsigned)) };
   }
@@ -49,6 +59,10 @@ export class Relays {
   /** True if the frame is authentic and new. */
   isGenuine(relayed: Relayed, nowMs: number): boolean {
     const { from, boot, seq, signature } = relayed;
+    // The direct link has worked since. Otherwise a relay could keep a leader's heartbeats, and prevent an election
+    // with them when that leader is dead.
+    const row = this.#rows?.directOf(from);
+    if (row?.boot === boot && seq >= firstDated && seq < firstSeqAfter(row.seq)) return false;
     const last = this.#last.get(from);
     if (last !== undefined && boot === last.boot && seq <= last.seq) return false;
     // The sender's boot number may have been set back. Frames of an earlier start are in flight for no longer than

@@ -107,6 +107,11 @@ export class Rows {
     return 'news';
   }
 
+  /** The last row that the peer sent on its own link. */
+  directOf(peer: NodeId): Row | undefined {
+    return this.#direct.get(peer)?.row;
+  }
+
   /** True if no row of this start has come on its node's own link yet. Others may have told of the start before. */
   isNewOnLink({ node, boot }: Row): boolean {
     return this.#direct.get(node)?.row.boot !== boot;

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { defined } from '../../../src/core/assert.ts';
 import type { NodeId } from '../../../src/core/ids.ts';
 import { emptyPart } from '../../../src/partition/heal/heal-report.ts';
-import { encodePartitionFrame, type PartitionFrame } from '../../../src/wire/partition.ts';
+import { decodePartitionFrame, encodePartitionFrame, type PartitionFrame } from '../../../src/wire/partition.ts';
 import { placesOf } from '../../../src/wire/rows.ts';
 import { groups } from '../../partition/support.ts';
 import { PartitionNetwork } from './network.ts';
@@ -44,6 +44,30 @@ describe('partition: a lying member', () => {
 
     expect(network.reporters).to.have.members([leader, ...pair]);
     expect(pair.map((id) => network.of(id).history.splits.at(-1)?.report?.class)).to.deep.equal(['partial', 'partial']);
+  });
+
+  it('cannot speak for a dead node with frames that it has kept from an earlier split', () => {
+    const { network, leader, lie } = scene(3);
+    const [liar, sender] = [network.of(defined(network.ids[1], 'a liar')), defined(network.ids[2], 'a sender')];
+    const kept: PartitionFrame[] = [];
+    const onFrame = liar.onFrame.bind(liar);
+    liar.onFrame = (from, bytes) => {
+      const frame = decodePartitionFrame(1, placesOf(network.ids), bytes);
+      if (typeof frame !== 'string' && frame.kind === 'relay') kept.push(frame);
+      else onFrame(from, bytes);
+    };
+    network.run(3000);
+    network.hears = groups('1,2/2,3');
+    network.run(1500);
+    network.of(sender).relay(leader, new Uint8Array([1]));
+    network.hears = () => true;
+    network.run(1500);
+
+    network.down.add(sender);
+    network.run(1500);
+    lie(defined(kept[0], 'a frame to relay'));
+
+    expect(network.relayed).to.deep.equal([]);
   });
 
   it('makes no node of a large cluster gossip more rows by suspicions', () => {
