@@ -96,7 +96,7 @@ async function waitUntilHealthy(session: Session, endMs: number): Promise<void> 
   }
 }
 
-function healthOf({ status, misplaced, voter, isStarting, wantsToken }: MemberView): string {
+function healthOf({ status, misplaced, voter, isStarting, wantsToken, tlsRefusal }: MemberView): string {
   if (status?.disk.isHung === true) return "disk doesn't answer";
   if (status?.isDraining === true) return 'draining';
   // A node that has just joined can't tell yet that it had nothing to lose.
@@ -105,6 +105,7 @@ function healthOf({ status, misplaced, voter, isStarting, wantsToken }: MemberVi
   if (status?.disk.isShort === true && status.partition.state === 'healthy') return 'low disk space';
   if (status !== undefined) return status.partition.state;
   if (isStarting === true) return 'starting';
+  if (tlsRefusal !== undefined) return 'TLS fails';
   if (wantsToken === true) return 'runs; name it in --endpoints for more';
   return misplaced === undefined ? 'no answer' : 'no answer as member';
 }
@@ -134,10 +135,10 @@ const allChecks = async ({ status, views, cells }: Found, session: Session): Pro
 
 function showStatus({ printer }: Session, { answer, status, views, cells }: Found): void {
   const checks = healthChecks(status, views);
-  const rows = views.map(({ status: own, misplaced, isStarting, wantsToken, ...member }) => ({
+  const rows = views.map(({ status: own, misplaced, isStarting, wantsToken, tlsRefusal, ...member }) => ({
     ...member,
     role: !member.voter && member.spare === true ? 'spare' : (own?.role ?? (member.voter ? 'voter' : 'learner')),
-    health: healthOf({ status: own, misplaced, isStarting, wantsToken, ...member }),
+    health: healthOf({ status: own, misplaced, isStarting, wantsToken, tlsRefusal, ...member }),
     term: own?.term,
     commitIndex: own?.commitIndex,
     appliedIndex: own?.appliedIndex,

@@ -1,6 +1,6 @@
 import { anySignal } from '../core/any-signal.ts';
-import { isDistrust, isUnconnected } from '../core/connect-errors.ts';
-import { failure, QuorateError } from '../core/errors.ts';
+import { isDistrust, isTurnedAway, isUnconnected } from '../core/connect-errors.ts';
+import { codeOf, failure, QuorateError } from '../core/errors.ts';
 import { upgradeKeys } from '../core/permit.ts';
 import { tokenIdIn } from '../node/client-token.ts';
 import type { NodeService } from '../node/service.ts';
@@ -65,6 +65,12 @@ function isLearner(node: NodeService): boolean {
   return members.some((member) => member.nodeId === nodeId && !member.voter);
 }
 
+/** Text to append to an error if a certificate may be its cause. */
+function certificateHint(http: string, error: unknown): string | undefined {
+  if (isDistrust(error)) return ` (this node refuses the certificate of ${http}: ${codeOf(error)}; it trusts those in NODE_EXTRA_CA_CERTS)`;
+  return http.startsWith('https:') && isTurnedAway(error) ? ` (${http} may refuse this node's http-tls-cert)` : undefined;
+}
+
 async function askVoters(
   node: NodeService,
   { header, reply, target, signal, fetch = voterFetch() }: Parameters<Route['handle']>[1],
@@ -86,6 +92,7 @@ async function askVoters(
   const abort = new AbortController();
   signal.addEventListener('abort', () => abort.abort());
   const headers = { [passedOn]: '1', 'content-type': 'application/json', ...Object.fromEntries(own) };
+  let hint = '';
   for (const { name, http } of voters) {
     // No fixed time limit, because a request may wait for a vote.
     const lost = new AbortController();
@@ -105,12 +112,13 @@ async function askVoters(
       const kept = Object.fromEntries([...given].filter(([key]) => ['quorate-index', 'retry-after', 'location'].includes(key)));
       return { status, headers: kept, contentType: given.get('content-type') ?? '', body: text };
     } catch (error) {
+      hint = certificateHint(http, error) ?? hint;
       // The request may have been executed. Only the client knows whether it is safe to repeat.
       if (method !== 'GET' && !isUnconnected(error) && !isDistrust(error))
-        throw new QuorateError(failure('outcome_unknown', `the voter at ${http} did not answer`), { cause: error });
+        throw new QuorateError(failure('outcome_unknown', `the voter at ${http} did not answer${hint}`), { cause: error });
     } finally {
       clearInterval(watch);
     }
   }
-  throw new QuorateError(failure('unavailable', 'this node does not vote, and no voter answers; use another node'));
+  throw new QuorateError(failure('unavailable', `this node does not vote, and no voter answers${hint}; use another node`));
 }

@@ -100,6 +100,17 @@ describe('end to end: TLS at the client port', function () {
     expect((await cast('--ca', cert, '--endpoints', `https://127.0.0.2:${port}`)).code).to.equal(exitCodes.unavailable);
   });
 
+  it('is not taken by doctor for another process at an address that its certificate lacks', async () => {
+    const toml = join(dataDir, 'node.toml');
+    const before = readFileSync(toml, 'utf8');
+    writeFileSync(toml, before.replace('http-host = "127.0.0.1"', 'http-host = "127.0.0.2"'));
+
+    const { stdout } = await inProcess('doctor', '--data-dir', dataDir, '--ca', cert, '--endpoints', `https://127.0.0.2:${port}`);
+    writeFileSync(toml, before);
+
+    expect(stdout).to.match(/ok +ports +a node runs/);
+  });
+
   it('serves only clients whose certificate the authority in http-tls-client-ca has signed', async () => {
     const filesOf = (name: string) => ({ cert: fileOf(name), key: fileOf(`${name}-key`) });
     for (const authority of ['ours', 'theirs']) {
@@ -125,6 +136,13 @@ describe('end to end: TLS at the client port', function () {
     expect(await Promise.all([read('worker-of-theirs'), read()])).to.deep.equal([undefined, undefined]);
     const { stderr } = await inProcess('status', '--endpoints', `https://127.0.0.1:${port}`, '--ca', cert);
     expect(stderr).to.include('certificate of this client');
+  });
+
+  it('is not taken by doctor for a stopped node if one side refuses a certificate', async () => {
+    const doctor = async (...flags: string[]) => (await inProcess('doctor', '--endpoints', `https://127.0.0.1:${port}`, ...flags)).stderr;
+
+    expect(await doctor()).to.match(/is refused: self.signed.*--ca/);
+    expect(await doctor('--ca', cert)).to.include('QUORATE_CLIENT_CERT');
   });
 
   it('lets a node join that trusts its certificate and has one of its own', async () => {
@@ -168,6 +186,10 @@ describe('end to end: TLS at the client port', function () {
     try {
       await until('the learner to answer', () => succeeds('kv', 'get', 'k'));
       expect(await succeeds('member', 'token')).to.equal(undefined);
+      for (const words of ['member token', 'vote list']) {
+        const { stderr } = await inProcess(...words.split(' '), '--endpoints', `https://127.0.0.1:${other}`, '--ca', fileOf('all'));
+        expect(stderr).to.include('http-tls-cert');
+      }
       certifyBy('ours');
       learner.kill('SIGHUP');
 

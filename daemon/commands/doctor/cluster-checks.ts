@@ -194,6 +194,7 @@ function memberChecks(asked: Status, views: readonly MemberView[]): readonly Che
   const misplaced = views.flatMap((view) => view.misplaced ?? []);
   const silent = views.filter((view) => view.status === undefined && view.misplaced === undefined && view.wantsToken !== true);
   const heard = silent.filter(({ name }) => asked.partition.reachable.includes(name)).map(({ name }) => name);
+  const [refusal] = silent.flatMap((view) => view.tlsRefusal ?? []);
   const unsettled = views.filter(({ status }) => status !== undefined && status.partition.state !== 'healthy');
   const diverged = views.flatMap(({ status }) => status?.logChain.divergence?.detail ?? []);
   const unequal = views.flatMap((view) => stateDivergence(view, asked) ?? []);
@@ -210,12 +211,13 @@ function memberChecks(asked: Status, views: readonly MemberView[]): readonly Che
       detail:
         silent.length === 0
           ? `all ${misplaced.length === 0 ? views.length : 'others'} answer`
-          : `no answer from ${silent.map(({ name, http }) => `${name} (${http})`).join(', ')}`,
+          : `no answer from ${silent.map(({ name, http }) => `${name} (${http})`).join(', ')}${refusal === undefined ? '' : `: ${refusal.message}`}`,
       next: silent.some((view) => view.isStarting === true)
         ? `wait for ${silent.flatMap((view) => (view.isStarting === true ? view.name : [])).join(', ')}: starting, which takes long with a large store`
         : heard.length === 0
           ? `start them${canChangeMembers(asked) ? ', or remove them with `quorate member remove`' : ''}`
           : `the cluster hears ${heard.join(', ')}: check http-host and http-port there; see docs/operations.md, "Move a node"`,
+      ...(refusal?.next !== undefined && { next: refusal.next }),
     },
     {
       name: 'links',

@@ -1,7 +1,9 @@
 import { existsSync } from 'node:fs';
-import { stat, statfs } from 'node:fs/promises';
+import { readFile, stat, statfs } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { codeOf } from '../../../src/core/errors.ts';
 import { CliError, messageOf } from '../../cli/errors.ts';
+import { urlFile } from '../../cli/operator-token.ts';
 import type { Environment } from '../../cli/settings.ts';
 import { checkFree, hostPort } from '../../node/addresses.ts';
 import { type NodeSettings, nodeSettings } from '../../node/config.ts';
@@ -12,7 +14,7 @@ import { readKey } from '../../node/node-key.ts';
 import { readNodeToml } from '../../node/start-daemon.ts';
 import type { Check } from './cluster-checks.ts';
 import type { Session } from '../../cli/session.ts';
-import { askStatus, isStarting, refusalOf } from './member-view.ts';
+import { askStatus, isOfTls, isStarting, refusalOf } from './member-view.ts';
 
 /** Minimum free disk space, which is enough for a snapshot of a large state. */
 const leastFreeBytes = 2 * 1024 ** 3;
@@ -39,7 +41,7 @@ export async function nodeChecks(dataDir: string, env: Environment, session: Pic
     await modes(dataDir),
     await freeSpace(dataDir),
   ];
-  return settings === undefined ? checks : [...checks, await ports(settings, session)];
+  return settings === undefined ? checks : [...checks, await ports(dataDir, settings, session)];
 }
 
 /** Runs a check. It succeeds with the text that `found` returns and fails with the error that it throws. */
@@ -80,14 +82,21 @@ async function freeSpace(dataDir: string): Promise<Check> {
 }
 
 async function ports(
+  dataDir: string,
   { name, httpHost, httpPort, httpTls, peerHost, peerPort }: NodeSettings,
   session: Pick<Session, 'at'>,
 ): Promise<Check> {
   const http = hostPort(httpHost, httpPort);
-  const url = `${httpTls === undefined ? 'http' : 'https'}://${http}`;
+  // The node may have its certificate from a flag.
+  const noted = await readFile(join(dataDir, urlFile), 'utf8').catch(() => '');
+  const url = `${httpTls !== undefined || noted.startsWith('https:') ? 'https' : 'http'}://${http}`;
   const status = await askStatus(url, session);
   if (status?.name === name) return { name: 'ports', ok: true, detail: `${name} runs and answers at ${http}` };
   const refusal = status === undefined ? await refusalOf(url, session) : undefined;
+  // A certificate seldom names the address on which its node listens, such as 0.0.0.0.
+  if (codeOf(refusal?.cause) === 'ERR_TLS_CERT_ALTNAME_INVALID')
+    return { name: 'ports', ok: true, detail: `a node runs at ${http} and has a trusted certificate` };
+  if (isOfTls(refusal)) return { name: 'ports', ok: false, detail: refusal.message, next: refusal.next ?? '' };
   if (refusal !== undefined)
     return { name: 'ports', ok: true, detail: `a node runs at ${http} and ${isStarting(refusal) ? 'is starting' : 'asks for a token'}` };
   return look('ports', 'stop the process that uses it, or change the port in node.toml', async () => {

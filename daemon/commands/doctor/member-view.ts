@@ -1,3 +1,4 @@
+import { isDistrust, isTurnedAway } from '../../../src/core/connect-errors.ts';
 import { type Status, statusSchema } from '../../cli/answers.ts';
 import { exitCodes, isInterruption } from '../../cli/errors.ts';
 import { ApiError } from '../../cli/http.ts';
@@ -16,6 +17,8 @@ export interface MemberView {
   readonly isStarting?: boolean | undefined;
   /** It runs, and tells its status only for a token. A learner gets none, and no other node gets an operator's. */
   readonly wantsToken?: boolean | undefined;
+  /** Its port is open, but one side refuses the other's certificate. */
+  readonly tlsRefusal?: ApiError | undefined;
   /** The reason why it isn't found: another node answers at its address, or it answers elsewhere. */
   readonly misplaced?: string | undefined;
 }
@@ -33,16 +36,27 @@ export async function askStatus(endpoint: string, { at }: Pick<Session, 'at'>): 
   }
 }
 
-/** The refusal of a node that runs but is still starting, rejects the token, or wants one. */
+/** The refusal of a node that runs but is still starting, rejects the token, or wants one; or of a certificate. */
 export async function refusalOf(endpoint: string, { at }: Pick<Session, 'at'>): Promise<ApiError | undefined> {
   try {
     await at(endpoint, 1_000).request('GET', '/v1/status');
     return undefined;
   } catch (error) {
     if (isInterruption(error)) throw error;
-    return error instanceof ApiError && (error.exitCode === exitCodes.denied || isStarting(error)) ? error : undefined;
+    if (!(error instanceof ApiError)) return undefined;
+    if (error.exitCode === exitCodes.denied || isStarting(error)) return error;
+    const next = endpoint.startsWith('https:') ? certificateAdvice(error) : undefined;
+    return next === undefined ? undefined : new ApiError(error.code, error.message, 0, { next, cause: error.cause });
   }
 }
+
+function certificateAdvice(error: ApiError): string | undefined {
+  if (isDistrust(error)) return "name the certificates to trust with --ca, or renew the node's http-tls-cert";
+  return isTurnedAway(error) ? 'name a valid certificate in QUORATE_CLIENT_CERT and QUORATE_CLIENT_KEY' : undefined;
+}
+
+/** All other refusals are answers, and have a status. */
+export const isOfTls = (refusal: ApiError | undefined): refusal is ApiError & { readonly status: 0 } => refusal?.status === 0;
 
 /** A node that runs always tells its status, and one that starts never does. */
 export const isStarting = (refusal: ApiError | undefined): boolean => refusal?.status === 503;
@@ -78,6 +92,7 @@ export const viewsOf = (
       const elsewhere = answers?.find(({ status }) => isMember(status));
       const misplaced = elsewhere === undefined ? stranger : `${name} answers at ${elsewhere.url}, but the cluster looks for it at ${http}`;
       const refusal = misplaced === undefined ? await refusalOf(http, way) : undefined;
+      if (isOfTls(refusal)) return { nodeId, name, http, voter, spare, labels, status: undefined, tlsRefusal: refusal };
       const wantsToken = way.at === session.atLearner && refusal?.status === 401;
       return { nodeId, name, http, voter, spare, labels, status: undefined, misplaced, isStarting: isStarting(refusal), wantsToken };
     }),
