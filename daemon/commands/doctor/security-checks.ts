@@ -51,7 +51,7 @@ export async function tokenChecks(http: Http): Promise<readonly Check[]> {
 function tooFewForVotes(voters: readonly MemberView[]): Check | undefined {
   if (voters.length < 4 || !voters.some(({ status }) => status !== undefined && canChangeMembers(status))) return undefined;
   const heard = new Set(voters.flatMap(({ status }) => status?.partition.reachable ?? []));
-  const down = voters.filter(({ nodeId, status }) => status === undefined && !heard.has(nodeId)).map(({ name }) => name);
+  const down = voters.filter(({ name, status }) => status === undefined && !heard.has(name)).map(({ name }) => name);
   const barred = voters.filter(({ status }) => status?.mayVote === false).map(({ name }) => name);
   const [left, needed] = [voters.length - down.length - barred.length, certificateQuorum(voters.length)];
   if (left >= needed) return undefined;

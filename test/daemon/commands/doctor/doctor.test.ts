@@ -145,6 +145,13 @@ describe('daemon: security of a cluster', () => {
       expect(votes?.next).to.contain(advice).and.not.to.contain('approve');
     });
 
+  it('counts voters that tell no status if the others hear them', () => {
+    const partition = { ...statusOf('node-1').partition, reachable: ['node-4', 'node-5'] };
+    const others = partition.reachable.map((name) => ({ nodeId: `id-${name}`, name, http: '', voter: true, status: undefined }));
+
+    expect(securityChecks([...views({ 'node-1': { partition } }), ...others], []).at(-1)).to.include({ name: 'votes', ok: true });
+  });
+
   it('says how a voter gets its vote back in a small cluster, whose leader does not renew the members', () => {
     const next = securityChecks(views({ 'node-2': { mayVote: false } }), []).at(-1)?.next;
 
