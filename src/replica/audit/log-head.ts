@@ -69,12 +69,20 @@ const maxRemembered = 64;
 /** Limit of nodes with remembered heads, and of kept equivocations. Only the first of each node is kept. */
 const maxNodes = 128;
 
+/** The remembered heads of one node. Without liars, both lists mostly have the same ones. */
+interface Heads {
+  /** Sorted by index, for auditors. Any member can repeat earlier heads, which must not displace these. */
+  readonly highest: SignedHead[];
+  /** In the order of arrival, for evidence. A liar can sign heads far ahead, which must not displace these. */
+  readonly recent: SignedHead[];
+}
+
 /**
  * Remembers the heads that other nodes have signed, and detects a node that signs two different logs. The caller has
  * verified the signatures.
  */
 export class HeadWitness {
-  readonly #heads = new Map<NodeId, SignedHead[]>();
+  readonly #heads = new Map<NodeId, Heads>();
   readonly #found = new Map<NodeId, HeadEquivocation>();
 
   /** The first equivocation of each node. */
@@ -86,34 +94,35 @@ export class HeadWitness {
   knows({ node, index, chain, signature }: SignedHead): boolean {
     const isSame = (head: SignedHead): boolean =>
       head.index === index && equalBytes(head.chain, chain) && equalBytes(head.signature, signature);
-    return this.#heads.get(node)?.some(isSame) ?? false;
+    return this.#heads.get(node)?.recent.some(isSame) ?? false;
   }
 
   /** The newest head of each node that ends after `from` and no later than `to`. */
   newest(from: LogIndex, to: LogIndex): readonly SignedHead[] {
-    return [...this.#heads.values()].flatMap((heads) => heads.findLast(({ index }) => index > from && index <= to) ?? []);
+    return [...this.#heads.values()].flatMap(({ highest }) => highest.findLast(({ index }) => index > from && index <= to) ?? []);
   }
 
   /** Records a head. Returns the equivocation with an earlier head, if it is this node's first. */
   take(head: SignedHead): HeadEquivocation | undefined {
     const { node, index, chain } = head;
-    const heads = this.#headsOf(node);
-    const other = heads.find((each) => each.index === index && !equalBytes(each.chain, chain));
-    // Sorted by index, because any member can repeat earlier heads, which must not displace the newest.
-    heads.splice(heads.findLastIndex((each) => each.index <= index) + 1, 0, head);
-    if (heads.length > maxRemembered) heads.shift();
+    const { highest, recent } = this.#headsOf(node);
+    const other = [...recent, ...highest].find((each) => each.index === index && !equalBytes(each.chain, chain));
+    recent.push(head);
+    if (!highest.some((each) => each.index === index && equalBytes(each.chain, chain)))
+      highest.splice(highest.findLastIndex((each) => each.index <= index) + 1, 0, head);
+    for (const heads of [highest, recent]) if (heads.length > maxRemembered) heads.shift();
     if (other === undefined || this.#found.has(node) || this.#found.size >= maxNodes) return undefined;
     const found: HeadEquivocation = { node, index, heads: [other, head] };
     this.#found.set(node, found);
     return found;
   }
 
-  #headsOf(node: NodeId): SignedHead[] {
+  #headsOf(node: NodeId): Heads {
     const known = this.#heads.get(node);
     if (known !== undefined) return known;
     const [oldest] = this.#heads.keys();
     if (this.#heads.size >= maxNodes && oldest !== undefined) this.#heads.delete(oldest);
-    const heads: SignedHead[] = [];
+    const heads: Heads = { highest: [], recent: [] };
     this.#heads.set(node, heads);
     return heads;
   }

@@ -397,4 +397,16 @@ describe('node: a log that is not the cluster’s (RAFT_DIVERGENCE, protocols 1.
     expect(node.trail(69).heads).to.deep.equal(heads.slice(-1));
     expect(node.trail(0).heads).to.deep.equal(heads.slice(-1));
   });
+
+  it('keeps two heads of a liar for one index, although it has signed many later ones before', () => {
+    const cluster = new Cluster(4);
+    const node = cluster.node(0);
+    node.add(first);
+    for (const { index } of upTo(64)) node.onHeads(cluster.id(3), [cluster.head(3, 900_000 + index, 7)]);
+
+    node.onHeads(cluster.id(3), [cluster.head(3, 1, 8)]);
+    node.onHeads(cluster.id(1), [cluster.head(3, 1, 9)]);
+
+    expect(node.status().equivocations.map(({ index }) => index)).to.deep.equal([1]);
+  });
 });
