@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import * as z from 'zod';
+import { AgingMap } from '../../../src/core/aging-map.ts';
 import { anySignal } from '../../../src/core/any-signal.ts';
 import {
   createClient,
@@ -11,7 +12,7 @@ import {
   type WorkerTask,
 } from '../../../src/client/index.ts';
 import { messageOf } from '../../cli/errors.ts';
-import type { Http } from '../../cli/http.ts';
+import { ApiError, type Http } from '../../cli/http.ts';
 import type { ClientSettings, Environment } from '../../cli/settings.ts';
 import { type PresetChoice, PresetRun, reservesOf } from './preset-run.ts';
 import { type Job, maxOutputBytes, type ResultKind, resultOf, Subprocess } from './subprocess.ts';
@@ -198,6 +199,12 @@ type Question = z.infer<typeof questionSchema>;
 
 /** Maximum number of running commands. The next heartbeat asks for the remaining votes again. */
 const maxJudging = 4;
+/** Limit of remembered votes whose ballots were refused. A forgotten one is judged again. */
+const maxRefused = 10_000;
+
+/** True if the node refuses the vote's payload, for example because its task was retried. Waiting doesn't help then. */
+const isFinalRefusal = (kind: string, error: unknown): boolean =>
+  ['task-approve', 'secret-unlock'].includes(kind) && error instanceof ApiError && error.code === 'wrong_state';
 
 /**
  * Casts a node's ballots. Runs a command for each vote that a heartbeat asks about, with the vote as JSON on stdin and
@@ -207,6 +214,8 @@ const maxJudging = 4;
 export class Judge {
   readonly #options: JudgeOptions;
   readonly #judging = new Map<string, Subprocess | undefined>();
+  /** Heartbeats ask about these votes until they end, and each run of the command may cost money. */
+  readonly #refused = new AgingMap<string, true>();
 
   constructor(options: JudgeOptions) {
     this.#options = options;
@@ -216,7 +225,7 @@ export class Judge {
     for (const command of commands) {
       const question = questionSchema.safeParse(command);
       if (!question.success || this.#judging.has(question.data.id) || this.#judging.size >= maxJudging) continue;
-      void this.#judge(question.data);
+      if (!this.#refused.has(question.data.id)) void this.#judge(question.data);
     }
   }
 
@@ -241,6 +250,8 @@ export class Judge {
       await http.request('POST', `${path}/ballots`, { body: { choice: stdout }, isRepeatable: true });
       log(`voted ${stdout} on ${subject}`);
     } catch (error) {
+      if (isFinalRefusal(kind, error)) this.#refused.set(id, true);
+      if (this.#refused.size > maxRefused) this.#refused.delete(this.#refused.oldest ?? '');
       log(`no ballot on ${subject}: ${messageOf(error)}`);
     } finally {
       this.#judging.delete(id);
