@@ -78,6 +78,6 @@ function administers(from: NodeId, question: Question): boolean {
   if (question.kind === 'upgrade') return question.finish;
   if (question.kind !== 'members') return question.kind === 'transfer';
   const [first, ...others] = question.change.changes;
-  // Every member may leave.
-  return first?.type !== 'remove' || first.node !== from || others.length > 0;
+  // Every member may leave, but not through a joint configuration, which would block all later changes.
+  return first?.type !== 'remove' || first.node !== from || others.length > 0 || question.change.transition !== 'auto';
 }

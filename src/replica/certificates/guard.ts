@@ -18,7 +18,7 @@ import { equalBytes } from '../../core/bytes.ts';
 import { failure, type Failure } from '../../core/errors.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { changeConfiguration } from '../../raft/configuration.ts';
-import { type ConfigurationChange, decodeConfigurationChange } from '../../raft/configuration-change.ts';
+import { type ConfigurationChange, decodeConfigurationChange, leaveJoint } from '../../raft/configuration-change.ts';
 import type { AppendEntries, Configuration, Entry } from '../../raft/messages.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { GuardedCommand } from '../../state/enact.ts';
@@ -156,6 +156,11 @@ export class Guard {
     return isGuarded(this.#rules, this.current);
   }
 
+  /** True if the genesis asks for certificates, even if an eviction has left too few voters for them. */
+  get guardsMembership(): boolean {
+    return this.#rules.guardMembership;
+  }
+
   /** Suspends checks while a snapshot replaces the log, because its epochs are not known yet. */
   hold(): void {
     this.#place = undefined;
@@ -278,9 +283,12 @@ export class Guard {
     return this.#renewal.action;
   }
 
-  /** True if the members have approved the change, as they must. */
+  /** True if the members have approved the change, as they must. A joint configuration counts as left. */
   isCertified(change: ConfigurationChange): boolean {
-    return this.requirementOf({ ...change, context: '' }) !== undefined && this.refusalOf(change) === undefined;
+    const left = this.#place && this.#change(this.#place, leaveJoint);
+    if (left?.ok !== true) return false;
+    const bare = this.#change(left.place, { ...change, context: '' });
+    return !bare.ok && bare.flaw.code === 'certificate_required' && this.#change(left.place, change).ok;
   }
 
   /**

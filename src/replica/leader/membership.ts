@@ -211,8 +211,8 @@ export class Membership {
   #makeOwnChanges(table: MemberTable, nowMs: number): void {
     const { raft } = this.#context;
     if (isJoint(raft.configuration)) {
-      // No one can change the members until it is left, and a dishonest leader may have entered it for that.
-      if (!raft.configuration.autoLeave && this.#context.guard?.isGuarded === true) raft.proposeConfigChange(leaveJoint);
+      // No one can change the members until it is left, and a dishonest voter may have entered it for that.
+      if (!raft.configuration.autoLeave && this.#context.guard?.guardsMembership === true) raft.proposeConfigChange(leaveJoint);
       return;
     }
     for (const node of raft.configuration.voters) {
@@ -280,6 +280,7 @@ export class Membership {
       this.#change = { change: text, index: raft.appliedIndex, waiting: [respond] };
       return undefined;
     }
+    if (isJoint(configuration) && this.#isApproved(change)) return this.#postpone(asked);
     const wrong = flawOfExchange(configuration, change) ?? this.#refusal(change, nowMs, asked.probe?.index ?? Infinity);
     // The exchange of a leader comes to its successor, which doesn't know yet how far the spare is.
     const mayPass = wrong?.code === 'would_lose_quorum' || (wrong?.code === 'not_caught_up' && change.changes.length > 1);
