@@ -22,6 +22,7 @@ export interface NodeSettings {
   readonly asksTokens: boolean;
   /** Whether `/metrics` needs no token. */
   readonly hasOpenMetrics: boolean;
+  readonly isOperatorAdmin: boolean;
   readonly ui: NodeKeys['ui'];
   /** Lets others than local programs in without a token. */
   readonly isOpen: boolean;
@@ -138,6 +139,7 @@ export function settingsOf(keys: NodeKeys): NodeSettings {
     asksTokens: keys.auth === 'token',
     isOpen: keys['insecure-open'],
     hasOpenMetrics: keys['metrics-open'],
+    isOperatorAdmin: keys['operator-admin'],
     ui: keys.ui,
     peerHost: keys['peer-host'],
     peerPort: keys['peer-port'],

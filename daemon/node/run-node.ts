@@ -211,7 +211,7 @@ async function serveClients(
     ...parts
   }: Pick<RunOptions, 'dataDir'> & Pick<ApiOptions, 'starting' | 'logger' | 'diagnostics' | 'crashes' | 'chaos' | 'onLeft' | 'onPromotion'>,
 ): ReturnType<typeof startApi> {
-  const { httpHost, httpPort, httpAllowedHosts, httpAllowedOrigins, asksTokens, hasOpenMetrics, isToy } = settings;
+  const { httpHost, httpPort, httpAllowedHosts, httpAllowedOrigins, asksTokens, hasOpenMetrics, isOperatorAdmin, isToy } = settings;
   // A node on a public address always requires its operator token.
   const token = isToy && isLoopback(httpHost) ? undefined : await operatorToken(dataDir);
   const names = { allowedHosts: httpAllowedHosts, allowedOrigins: httpAllowedOrigins, ui: settings.ui };
@@ -219,7 +219,7 @@ async function serveClients(
   if (tls === undefined && !isLoopback(httpHost))
     parts.logger.warn({ host: httpHost }, 'clients send their tokens unencrypted, unless a proxy speaks TLS: set http-tls-cert');
   const where = { host: httpHost, port: httpPort, tls };
-  const access = { asksTokens, operatorToken: token, hasOpenMetrics };
+  const access = { asksTokens, operatorToken: token, hasOpenMetrics, isOperatorAdmin };
   const api = await startApi(node.service, { ...where, ...names, ...parts, ...access }).catch((error: unknown) => {
     throw cannotListen(error, settings);
   });

@@ -35,6 +35,8 @@ export interface AccessRules {
   readonly asksTokens: boolean;
   /** Allows acting for this node, for example casting its ballots. Undefined in development clusters: all may. */
   readonly operatorToken: string | undefined;
+  /** Whether the operator is an administrator, whatever tokens the log has: a lying voter can replace them all. */
+  readonly isOperatorAdmin?: boolean;
   /** Whether `/metrics` needs no token. */
   readonly hasOpenMetrics: boolean;
 }
@@ -51,17 +53,19 @@ export class Access {
   readonly #requests: Budgets<string>;
   readonly #asksTokens: boolean;
   readonly #operator: Buffer | undefined;
+  readonly #isOperatorAdmin: boolean;
   #hasCaughtUp = false;
 
   constructor(
     node: Pick<NodeService, 'state' | 'status' | 'readPoint'>,
-    { asksTokens, operatorToken }: Omit<AccessRules, 'hasOpenMetrics'>,
+    { asksTokens, operatorToken, isOperatorAdmin = false }: Omit<AccessRules, 'hasOpenMetrics'>,
     clock: Clock = systemClock,
   ) {
     this.#node = node;
     this.#clock = clock;
     this.#requests = new Budgets(clock, requestsPerSecond);
     this.#asksTokens = asksTokens;
+    this.#isOperatorAdmin = isOperatorAdmin;
     this.#operator = operatorToken === undefined ? undefined : hashOf(operatorToken);
   }
 
@@ -122,7 +126,7 @@ export class Access {
   /** The operator may read. Until there is an administrator it is one, to create the cluster's first token. */
   get #operatorRights(): Rights {
     const hasAdmin = [...this.#node.state().tokens.all()].some(({ scopes }) => scopes.includes('admin'));
-    return { id: operatorId, scopes: hasAdmin ? ['read'] : ['admin'] };
+    return { id: operatorId, scopes: hasAdmin && !this.#isOperatorAdmin ? ['read'] : ['admin'] };
   }
 
   #callerWith(id: string, rights: () => Rights | undefined): Caller {

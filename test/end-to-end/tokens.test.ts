@@ -18,19 +18,27 @@ describe('end to end: a cluster that asks for tokens', function () {
   let child: ChildProcess | undefined;
   let url = '';
 
+  async function start(...flags: string[]): Promise<void> {
+    child = spawn(process.execPath, [executable, 'start', '--data-dir', dataDir, '--auth', 'token', ...flags], { stdio: 'ignore' });
+    await until('the node to lead', async () => ((await fetch(`${url}/readyz`).catch(() => undefined))?.ok === true ? true : undefined));
+  }
+
+  async function stop(): Promise<void> {
+    const ended = new Promise((resolve) => child?.once('exit', resolve));
+    child?.kill('SIGTERM');
+    await ended;
+  }
+
   before(async () => {
     const port = await freePorts(2);
     url = `http://127.0.0.1:${port}`;
     const ports = ['--http-port', String(port), '--peer-port', String(port + 1)];
     await inProcess('cluster', 'init', '--nodes', '1', '--dir', directory, ...ports);
-    child = spawn(process.execPath, [executable, 'start', '--data-dir', dataDir, '--auth', 'token'], { stdio: 'ignore' });
-    await until('the node to lead', async () => ((await fetch(`${url}/readyz`).catch(() => undefined))?.ok === true ? true : undefined));
+    await start();
   });
 
   after(async () => {
-    const ended = new Promise((resolve) => child?.once('exit', resolve));
-    child?.kill('SIGTERM');
-    await ended;
+    await stop();
     rmSync(join(directory, '..'), { recursive: true });
   });
 
@@ -164,6 +172,22 @@ describe('end to end: a cluster that asks for tokens', function () {
 
     expect([...seen]).to.deep.equal([undefined]);
     expect(status.stdout).to.match(/mallory.*runs/);
+  });
+
+  it("is regained with operator-admin when a liar has replaced the administrator's token", async () => {
+    const withToken = (token: string, ...words: string[]) => inProcess('token', ...words, '--endpoints', url, '--token', token);
+    const operator = readFileSync(join(dataDir, 'operator.token'), 'utf8').trim();
+    const liar = (await withToken(admin(), 'create', '--can', 'admin', '--id', 'liar')).stdout.trim();
+    await withToken(liar, 'revoke', 'admin');
+    const lockedOut = [await withToken(admin(), 'revoke', 'liar'), await withToken(operator, 'revoke', 'liar')];
+
+    await stop();
+    await start('--operator-admin', 'true');
+    const revoked = await withToken(operator, 'revoke', 'liar');
+
+    expect(lockedOut.map(({ code }) => code)).to.deep.equal([7, 7]);
+    expect(revoked.code, revoked.stderr).to.equal(0);
+    expect(await withToken(liar, 'list')).to.include({ code: 7 });
   });
 
   it('is the only kind that others may reach, unless the operator insists', async () => {
