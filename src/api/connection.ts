@@ -436,10 +436,11 @@ export class ClientConnection {
   #speaksFor(agent: AgentId, generation: number): void {
     // The client may have left before its request came this far.
     if (!this.#replies.isOpen) return;
+    const call = (inherited?: object): void => this.#replies.send(inherited ? [0, 'beat', agent, inherited] : [0, 'beat', agent]);
     const known = this.#agents.get(agent);
     if (known !== undefined) known.generation = generation;
     else if (this.#agents.size < maxAgents && this.#room.requests.take(agentBytes))
-      this.#agents.set(agent, { generation, end: this.#node.onMessage(agent, () => this.#replies.send([0, 'beat', agent])) });
+      this.#agents.set(agent, { generation, end: this.#node.onMessage(agent, call) });
   }
 
   /** Forgets agents that have left or are down: a client may start agents under new names for months. */

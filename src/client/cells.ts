@@ -214,8 +214,8 @@ export class ClientCells {
       isOperatorToken(token) ? undefined : token,
       hooks,
     );
-    stream.onCall.add((agent) => {
-      for (const listener of this.onCall) listener(agent);
+    stream.onCall.add((...call) => {
+      for (const listener of this.onCall) listener(...call);
     });
     return { stream, endpoints, http: httpTo(endpoints) };
   }

@@ -281,9 +281,9 @@ export class QuorateClient {
      * Calls `listener` when messages wait for the agent, until the returned function is called. The next heartbeat
      * fetches them.
      */
-    onCalled: (id: string, listener: () => void): (() => void) => {
-      const hear = (agent: unknown): void => {
-        if (agent === id) listener();
+    onCalled: (id: string, listener: (inherited: unknown) => void): (() => void) => {
+      const hear = (agent: unknown, inherited: unknown): void => {
+        if (agent === id) listener(inherited);
       };
       this.#cells.onCall.add(hear);
       return () => void this.#cells.onCall.delete(hear);

@@ -93,7 +93,7 @@ export class ClientStream {
   /** Subscriptions for which this node had no room. Each check sends them again. */
   readonly #postponed = new Set<number>();
   /** Called with an agent when messages wait for it at the node. */
-  readonly onCall = new Set<(agent: unknown) => void>();
+  readonly onCall = new Set<(agent: unknown, inherited: unknown) => void>();
   #connection: StreamConnection | undefined;
   /** The connection to leave once all answers in the node's message are read. */
   #refusing: StreamConnection | undefined;
@@ -472,10 +472,10 @@ export class ClientStream {
     return true;
   }
 
-  #onPush(connection: StreamConnection, name: string, value: unknown, id: unknown): void {
+  #onPush(connection: StreamConnection, name: string, value: unknown, more: unknown): void {
     if (this.#connection !== connection) return;
-    if (name === 'events' && Array.isArray(value)) this.#subscriptions.get(Number(id))?.onEvents(value);
-    if (name === 'beat') for (const listener of this.onCall) listener(value);
+    if (name === 'events' && Array.isArray(value)) this.#subscriptions.get(Number(more))?.onEvents(value);
+    if (name === 'beat') for (const listener of this.onCall) listener(value, more);
     if (name !== 'hello' || typeof value !== 'object' || value === null || !('leader' in value)) return;
     this.#hooks.onHello?.(value);
     if (!this.#isClosed) this.#follow(connection, value.leader);

@@ -6,6 +6,9 @@ import type { AgentCommand, SeatState } from './types.ts';
 /** A change of a group's state, from the holder of its seat. */
 export type StateChange = Extract<AgentCommand, { readonly type: 'state' }>;
 
+const isInherited = (call: unknown): call is { readonly generation: unknown; readonly seat: SeatState } =>
+  typeof call === 'object' && call !== null && 'seat' in call && typeof call.seat === 'object' && call.seat !== null;
+
 /** Pauses before a refused change is retried. They double, and add up to 5 s: a node's budget is back within one. */
 const [minPauseMs, maxPauseMs] = [20, 2560];
 
@@ -41,11 +44,18 @@ export class WorkerSeat {
   hear(seat: SeatState, sentMs: number, ttlMs: number): void {
     if (seat.fence < (this.#seat?.fence ?? 0)) return;
     if (seat.isHolder) this.#stateFence = seat.fence;
-    this.#endsMs = Math.max(this.#endsMs, sentMs + 0.9 * ttlMs);
+    // An answer without a holder promises nothing: the leader may be about to mark this agent down.
+    if (seat.holder !== null) this.#endsMs = Math.max(this.#endsMs, sentMs + 0.9 * ttlMs);
     const leftMs = this.#endsMs - this.#surroundings.now();
     this.#cancel();
     if (seat.isHolder && leftMs > 0) this.#cancel = this.#surroundings.after(leftMs, () => this.lose());
     this.#set(seat.isHolder && leftMs <= 0 ? { ...seat, holder: null, isHolder: false } : seat);
+  }
+
+  /** Takes a seat that a node has announced. It lasts as long as the last heartbeat keeps this registration up. */
+  inherit(call: unknown, generation: number): void {
+    if (!isInherited(call) || call.generation !== generation) return;
+    if (call.seat.fence > (this.#seat?.fence ?? Infinity) && this.#surroundings.now() < this.#endsMs) this.hear(call.seat, -Infinity, 0);
   }
 
   /** The worker can't be sure of its seat any more. */

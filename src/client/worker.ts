@@ -187,7 +187,10 @@ export class Worker {
     if (this.#isLeaving) throw new QuorateError(failure('aborted', 'the worker ended while it started'));
     const stops = [
       this.#client.beats.join(this.#heartbeatMs / 2, () => this.#beatIfDue()),
-      this.#client.agents.onCalled(this.#agent.id, () => void this.#beat()),
+      this.#client.agents.onCalled(this.#agent.id, (inherited) => {
+        if (!this.#isDrained) this.#seat.inherit(inherited, this.#generation);
+        void this.#beat();
+      }),
     ];
     // Not the option `signal` of a listener: after a garbage collection, Node.js 20 removes only the newest such one.
     const abandon = (): void => this.#abandon();

@@ -8,6 +8,7 @@ import { Room } from '../intake/room.ts';
 import type { ClusterState } from '../state/state.ts';
 import { type Broadcast, decodeBroadcast, type Delivery, encodeBroadcast, groupAt } from '../wire/broadcast.ts';
 import { priceOfUrgent } from '../wire/frame-price.ts';
+import type { CallListener, InheritedSeat } from './service.ts';
 
 interface BroadcastPorts {
   readonly clusterTag: number;
@@ -86,7 +87,7 @@ export class Broadcasts {
   readonly #ports: BroadcastPorts;
   readonly #mailboxes = new Map<AgentId, Mailbox>();
   /** Called at once when a message is waiting for an agent. */
-  readonly #listeners = new Map<AgentId, Set<() => void>>();
+  readonly #listeners = new Map<AgentId, Set<CallListener>>();
   readonly #room = new Room<string | undefined>(Infinity, maxTotalLength);
   /** The last message that was taken. All agents of a swarm take it, mostly one after the other. */
   #parsed: { readonly text: string; readonly value: unknown } = { text: 'null', value: null };
@@ -202,7 +203,7 @@ export class Broadcasts {
   }
 
   /** Calls `listener` when messages wait for the agent, until the returned function is called. */
-  listen(agent: AgentId, listener: () => void): () => void {
+  listen(agent: AgentId, listener: CallListener): () => void {
     const listeners = this.#listeners.get(agent) ?? new Set();
     this.#listeners.set(agent, listeners.add(listener));
     // An agent that comes from another node may only claim for a while. Its messages follow its heartbeat.
@@ -258,8 +259,8 @@ export class Broadcasts {
   }
 
   /** Tells the agent's listeners that its next heartbeat has news. */
-  call(agent: AgentId): void {
-    for (const listener of this.#listeners.get(agent) ?? []) listener();
+  call(agent: AgentId, inherited?: InheritedSeat): void {
+    for (const listener of this.#listeners.get(agent) ?? []) listener(inherited);
   }
 
   #drop(agent: AgentId): void {

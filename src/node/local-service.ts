@@ -34,6 +34,7 @@ import { QueueStats } from './queue-stats.ts';
 import { askReplication } from './replication.ts';
 import { withRetryAfter } from './retry-after.ts';
 import { RoomWaits } from './room-waits.ts';
+import { callsAfter } from './agent-calls.ts';
 import { seatView } from './seat-views.ts';
 import type {
   AgentFilter,
@@ -43,6 +44,7 @@ import type {
   Health,
   BeatAnswer,
   BeatOptions,
+  CallListener,
   Interruption,
   KeyLife,
   NodeService,
@@ -114,17 +116,8 @@ export class LocalService implements NodeService {
     this.#deletions = new Deletions(parts.replica.appliedIndex);
     // Subscribes before `Waits`, whose requests look at the deletions.
     events.subscribe((batch) => {
-      // They lose tasks, and a busy worker has no open claim that would tell it.
-      const called = new Set<AgentId>();
-      for (const event of batch) {
-        if (event.kind === 'task' && event.ran !== undefined && (event.reason === 'agent_replaced' || event.reason === 'agent_gone'))
-          called.add(event.ran.agent);
-        if (event.kind === 'task' && event.state === 'cancelling' && event.agent !== undefined) called.add(event.agent);
-        this.#deletions.onEvent(event);
-        if (event.kind === 'agent' && event.state === 'draining') parts.broadcasts.call(event.agent);
-        if (event.kind === 'seat') for (const agent of [event.former, event.holder]) if (agent !== undefined) parts.broadcasts.call(agent);
-      }
-      for (const agent of called) parts.broadcasts.call(agent);
+      for (const event of batch) this.#deletions.onEvent(event);
+      for (const [agent, seat] of callsAfter(batch, this.state())) parts.broadcasts.call(agent, seat);
     });
     this.queueStats = new QueueStats(() => this.state(), parts.clock.unixMs());
     events.subscribe((batch) => this.queueStats.onEvents(batch));
@@ -315,7 +308,7 @@ export class LocalService implements NodeService {
     return this.broadcast(addressOfGroup(group), `{"fence":${fence},"seq":${seq},"data":${data}}`, options);
   }
 
-  onMessage(agent: AgentId, listener: () => void): () => void {
+  onMessage(agent: AgentId, listener: CallListener): () => void {
     return this.#parts.broadcasts.listen(agent, listener);
   }
 

@@ -87,6 +87,14 @@ export interface HeardReport {
   readonly seq?: number | undefined;
 }
 
+/** The seat of a lost holder, and the registration of the agent that has it now. */
+export interface InheritedSeat {
+  readonly generation: number;
+  readonly seat: SeatView;
+}
+
+export type CallListener = (inherited?: InheritedSeat) => void;
+
 /** The seat of an agent's group. */
 export interface SeatView {
   readonly holder: AgentId | null;
@@ -340,7 +348,7 @@ export interface NodeService {
    * Calls `listener` when the agent's next heartbeat has news for it: a message, its seat or its drain. Until the
    * returned function is called.
    */
-  onMessage(agent: AgentId, listener: () => void): () => void;
+  onMessage(agent: AgentId, listener: CallListener): () => void;
   taskHeartbeat(task: TaskId, fence: number, report: TaskReport, options?: RequestBounds): Promise<TaskBeatAnswer>;
   /** The costs of the agents' attempts, as this node has learned them from the log. */
   readonly learning: Pick<Learning, 'typesOf'>;

@@ -11,6 +11,7 @@ function seatAt() {
 }
 
 const own = { holder: 'w', fence: 5, isHolder: true };
+const others = { holder: 'other', fence: 4, isHolder: false };
 
 describe("client: a worker's seat", () => {
   it('ends 90 % of the time to live after the last acknowledged heartbeat was sent', () => {
@@ -31,6 +32,29 @@ describe("client: a worker's seat", () => {
     expect(seat.current?.isHolder).to.equal(false);
     seat.hear(own, 400, 1000);
     expect(told).to.deep.equal([true, false]);
+  });
+
+  it('is inherited for the rest of the time that the last heartbeat as a backup has given', () => {
+    const { seat, clock, told } = seatAt();
+    seat.hear(others, 100, 1000);
+    clock.nowMs = 700;
+
+    seat.inherit({ generation: 3, seat: own }, 3);
+
+    expect([told, [...clock.timers.values()]]).to.deep.equal([[false, true], [1000]]);
+  });
+
+  it('is not inherited late, by another registration, under a known fence, or after an answer without a holder', () => {
+    const cases = [{ nowMs: 900 }, { generation: 2 }, { heard: { fence: 5 } }, { heard: { holder: null } }];
+    for (const { nowMs = 0, generation = 3, heard } of cases) {
+      const { seat, clock, told } = seatAt();
+      seat.hear({ ...others, ...heard }, 0, 1000);
+      clock.nowMs = nowMs;
+
+      seat.inherit({ generation, seat: own }, 3);
+
+      expect(told).to.deep.equal([false]);
+    }
   });
 
   it('ignores an answer that a newer one has overtaken', () => {

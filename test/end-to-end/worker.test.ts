@@ -59,7 +59,7 @@ describe('end to end: clients and workers', function () {
       const { generation } = await client.agents.register({ id: 'called', capabilities: ['called'] });
       await client.tasks.submit({ id: 'unwanted', type: 't', requires: ['called'] });
       await client.agents.claim('called', generation, { waitMs: 10_000 });
-      const called = new Promise<void>((resolve) => client.agents.onCalled('called', resolve));
+      const called = new Promise((resolve) => client.agents.onCalled('called', resolve));
 
       await client.tasks.cancel('unwanted');
 

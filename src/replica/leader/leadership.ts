@@ -43,9 +43,8 @@ const lagMs = 5000;
 /** Limit of questions that wait; nodes repeat the rest. */
 const maxEarly = 16_384;
 
-/** True if the reply tells an agent that its seat is still its own, or that it has lost all. */
-const isVerdict = (question: Question, reply: Reply): boolean =>
-  reply.kind === 'failure' || (question.kind === 'beat' && reply.kind === 'beat' && reply.seat?.holder === question.agent);
+/** True if the reply tells an agent that it may keep or inherit a seat, or that it has lost all. */
+const isVerdict = (reply: Reply): boolean => reply.kind === 'failure' || (reply.kind === 'beat' && reply.seat?.holder !== undefined);
 
 /**
  * Everything that a node does only while it leads. A leader serves once it has applied an entry of its own term, and so
@@ -205,9 +204,7 @@ export class Leader {
     else if (question.kind === 'enact') this.#enactments.answer(question, respond);
     else if (question.kind === 'taskBeat') this.#duties.answer(question, from, id, applier.state, nowMs, this.#confirming(respond));
     else if (question.kind !== 'state')
-      this.#duties.answer(question, from, id, applier.state, nowMs, (reply) =>
-        isVerdict(question, reply) ? confirm(reply) : respond(reply),
-      );
+      this.#duties.answer(question, from, id, applier.state, nowMs, (reply) => (isVerdict(reply) ? confirm(reply) : respond(reply)));
     else {
       this.#parts.snapshots.give(from, question, (reply) => {
         respond(reply);

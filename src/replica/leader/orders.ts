@@ -18,8 +18,8 @@ export function ordersFor(
 ): Pick<Reply & { kind: 'beat' }, 'seat' | 'drainMs'> {
   const { group, drainEndsTs } = registry.get(id) ?? {};
   const seat = group === undefined ? undefined : seats.get(group);
-  // The entry that gives its seat to another one may be on its way.
-  const holder = seat?.holder === id && accused.has(id) ? undefined : seat?.holder;
+  // The entry that marks it down may be on its way. So it must neither keep a seat nor inherit one.
+  const holder = accused.has(id) ? undefined : seat?.holder;
   return { seat: seat && { holder, fence: seat.fence }, drainMs: drainEndsTs && Math.max(0, drainEndsTs - ts) };
 }
 

@@ -243,6 +243,16 @@ describe('replica: the leader and its agents', () => {
     expect(log.state.seats.get('g')?.holder).to.equal('new');
   });
 
+  it('names no holder to a backup that it has accused, which could otherwise inherit the seat', () => {
+    const log = new WorkLog();
+    for (const id of ['holder', 'backup']) log.join(id, { group: 'g', ttlMs: 1000 });
+    const leader = leading(log);
+
+    leader.pass(1500, ['holder'], () => 1);
+
+    expect(leader.beat('backup')).to.have.nested.property('seat.holder', undefined);
+  });
+
   it('renews no lease of an agent that it has proposed to mark down, whose tasks others are about to get', () => {
     const log = new WorkLog();
     log.join('late', { ttlMs: 1000 });

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { calmPlan } from '../../../sim/plan/plan.ts';
 import { World } from '../../../sim/world/world.ts';
 import { defined } from '../../../src/core/assert.ts';
-import { a1, registration, submission, t1 } from '../../state/support.ts';
+import { a1, a2, registration, submission, t1 } from '../../state/support.ts';
 
 function cluster() {
   const world = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3 } });
@@ -88,7 +88,22 @@ describe('replica: renewals of leases', () => {
   });
 });
 
-describe("replica: heartbeats of a seat's holder", () => {
+describe("replica: heartbeats of a group's member", () => {
+  it('get no answer from a leader without a majority, because a backup may inherit the seat by it', () => {
+    const { world, pass, replicas, leader } = cluster();
+    world.trouble(Infinity);
+    for (const agent of [a2, a1]) leader.requests.submit(registration({ agent, group: 'g' }), undefined, 5000, () => {});
+    pass(200);
+    const generation = leader.state.registry.get(a1)?.generation ?? 0;
+    const answered: boolean[] = [];
+
+    for (const other of [0, 1, 2]) world.network.cut(other, replicas.indexOf(leader));
+    leader.requests.ask({ kind: 'beat', agent: a1, generation, report: {} }, 1000, ({ ok }) => answered.push(ok));
+    pass(1500);
+
+    expect([leader.state.seats.get('g')?.holder, answered]).to.deep.equal([a2, [false]]);
+  });
+
   it('get no answer that it holds the seat from a leader that was frozen while its successor took the seat away', () => {
     const { world, pass, replicas, leader } = cluster();
     world.trouble(Infinity);
