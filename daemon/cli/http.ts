@@ -150,7 +150,7 @@ function nextStep(error: HttpError): string | undefined {
   const { kind, subject, payload } = problemSchema.safeParse(error.failure.data).data ?? {};
   const asked = payload === undefined ? '' : ` --payload ${quoted(payload)}`;
   const vote = `quorate vote open ${quoted(subject)} --kind ${quoted(kind)}${asked} --open-for 10m`;
-  if (error.sentCode === 'certificate_required') return `${vote} --wait --cert FILE; then the same with --cert FILE`;
+  if (error.sentCode === 'certificate_required' || kind === 'evict') return `${vote} --wait --cert FILE; then the same with --cert FILE`;
   if (error.sentCode === 'locked') return `${vote} --wait --cert FILE; then quorate vote enact FILE${asked}`;
   if (kind === 'membership') return `to void the approval, unless that vote is open: ${vote}`;
   // The node's own time limit has expired, which --timeout doesn't change.

@@ -269,6 +269,13 @@ export class Guard {
     return step?.ok === false && step.flaw.code === 'certificate_required' ? step.flaw.action : undefined;
   }
 
+  /** Like `requirementOf`, but a joint configuration counts as left. */
+  requirementAfterJoint(change: ConfigurationChange): GuardedAction | undefined {
+    const left = this.#place && this.#change(this.#place, leaveJoint);
+    const step = left?.ok === true ? this.#change(left.place, change) : undefined;
+    return step?.ok === false && step.flaw.code === 'certificate_required' ? step.flaw.action : undefined;
+  }
+
   /**
    * The action that begins a new epoch with the same members. A voter that lost its disk votes on nothing until the
    * next epoch; a second loss could end all votes.

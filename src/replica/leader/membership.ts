@@ -11,41 +11,10 @@ import type { QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
 import type { Pipeline } from '../requests/pipeline.ts';
+import { refusalOfSender } from '../senders.ts';
 import { ApprovedExchange } from './approved-exchange.ts';
 import { afterLeaving, flawOfExchange, isInForce, promotionOf } from './changes.ts';
-
-type Respond = (reply: Reply) => void;
-
-/**
- * An entry that is written after a change was asked for. A voter counts only if it has saved it: one that was heard a
- * moment ago may be frozen or have lost its disk since, and one whose disk hangs is still heard.
- */
-interface Probe {
-  readonly index: LogIndex;
-  /** How many more patrols the voters have for it. */
-  readonly patrols: number;
-}
-
-interface Asked {
-  readonly change: ConfigurationChange;
-  readonly respond: Respond;
-  readonly probe?: Probe | undefined;
-  /** Called when the change has passed all checks, just before it enters the log. */
-  readonly onProposing?: () => void;
-}
-
-interface PendingChange {
-  /** The change as JSON, to recognise a repeat. */
-  readonly change: string;
-  readonly index: LogIndex;
-  readonly waiting: Respond[];
-}
-
-interface PendingTransfer {
-  readonly to: NodeId;
-  readonly deadlineMs: number;
-  readonly respond: Respond;
-}
+import type { Asked, PendingChange, PendingTransfer, Probe, Respond } from './waiting-changes.ts';
 
 const voiding = 'void the approval: approve the `membership` vote that keeps the members (`quorate vote list`), or open it';
 
@@ -101,7 +70,7 @@ export class Membership {
   answer(asker: NodeId, question: QuestionOf<'members' | 'transfer'>, nowMs: number, respond: Respond): void {
     // One frame may have thousands of questions, and each change writes an entry. An honest node asks again.
     if (this.#context.budgets.isOverdrawn) return;
-    if (question.kind === 'members') this.#answerChange({ change: question.change, respond }, nowMs);
+    if (question.kind === 'members') this.#answerChange({ asker, change: question.change, respond }, nowMs);
     else if (asker === this.#context.raft.id || !this.#isYoung(nowMs) || this.#isDone(question))
       this.#answerTransfer(asker, question, nowMs, respond);
     // Each transfer holds up writes, and each new leader would grant a liar its wish.
@@ -270,7 +239,7 @@ export class Membership {
       if (this.#change.change === text) {
         if (this.#change.waiting.length < maxWaiting) this.#change.waiting.push(respond);
       } else if (this.#isApproved(change)) this.#postpone(asked);
-      else respond(refused('change_pending', 'another membership change is under way; try again when it is done'));
+      else respond({ kind: 'failure', failure: this.#busy(change, 'another membership change is under way; try again when it is done') });
       return;
     }
     if (isInForce(configuration, change)) return respond({ kind: 'members', configuration });
@@ -280,6 +249,9 @@ export class Membership {
       this.#change = { change: text, index: raft.appliedIndex, waiting: [respond] };
       return undefined;
     }
+    // The asker may have been evicted while its change waited.
+    const noRight = asked.asker && refusalOfSender(this.#context, asked.asker, { kind: 'members', change });
+    if (noRight !== undefined) return respond({ kind: 'failure', failure: noRight });
     if (isJoint(configuration) && this.#isApproved(change)) return this.#postpone(asked);
     const wrong = flawOfExchange(configuration, change) ?? this.#refusal(change, nowMs, asked.probe?.index ?? Infinity);
     // The exchange of a leader comes to its successor, which doesn't know yet how far the spare is.
@@ -322,6 +294,12 @@ export class Membership {
     else asked.respond(refused('change_pending', 'too many membership changes are waiting; try again later'));
   }
 
+  /** A liar can always have a change under way, so the refusal of an eviction says what to vote on. */
+  #busy(change: ConfigurationChange, detail: string, data?: Failure['data']): Failure {
+    const action = this.#context.guard?.requirementAfterJoint(change);
+    return failure('change_pending', detail, action?.kind === 'evict' ? { ...data, ...action } : data);
+  }
+
   #isApproved(change: ConfigurationChange): boolean {
     return change.context !== '' && this.#context.guard?.isCertified(change) === true;
   }
@@ -350,7 +328,7 @@ export class Membership {
     const { raft, links } = this.#context;
     const { configuration } = raft;
     if (isJoint(configuration) && change.changes.length > 0)
-      return failure('change_pending', 'the cluster is in a joint configuration; leave it first', { configuration });
+      return this.#busy(change, 'the cluster is in a joint configuration; leave it first', { configuration });
     const next = changeConfiguration(configuration, change);
     if (!next.ok) return failure('invalid_argument', next.reason);
     const { voters } = next.configuration;

@@ -461,7 +461,10 @@ export class Pipeline {
     return this.submitEncoded(numbered, bytes, deadlineMs, (answer) => {
       // After a pause of the machine, for example. The command has had no effect, so it may have another session.
       const isExpired = answer.ok && !answer.value.ok && answer.value.failure.code === 'session_expired';
-      return isExpired ? this.submit(command, idempotencyKey, deadlineMs, done, by) : done(answer);
+      // A liar can use up the numbers of each new session, and so keep off its removal. If the session is still open,
+      // the refused note is in the log, and the audit needs no more.
+      const isNoted = command.op === 'AskChange' && this.#context.applier.state.sessions.has(session);
+      return isExpired && !isNoted ? this.submit(command, idempotencyKey, deadlineMs, done, by) : done(answer);
     });
   }
 }

@@ -1,0 +1,82 @@
+import { expect } from 'chai';
+import type { Answer } from '../../../src/core/errors.ts';
+import { members } from '../../../src/raft/configuration.ts';
+import type { MemberChange } from '../../../src/raft/configuration-change.ts';
+import { decodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts';
+import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
+import { Cluster } from './guarded-cluster.ts';
+
+const clusterTag = 7;
+const codeOf = (answer: Answer<unknown> | undefined) => (answer?.ok === true ? 'ok' : answer?.failure.code);
+
+/** A cluster with a lying follower, and the certificate of its eviction. */
+function evicting(voters: number) {
+  const cluster = new Cluster(voters + 1, voters);
+  const [liar, honest] = [(cluster.leader + 1) % voters, (cluster.leader + 2) % voters];
+  const others = Array.from({ length: voters }, (_, node) => node).filter((node) => node !== liar);
+  const ask = (context: string, ...changes: MemberChange[]): void =>
+    cluster.replica(liar).requests.ask({ kind: 'members', change: { transition: 'auto', changes, context } }, 500, () => {});
+  const removal = { type: 'remove', node: cluster.id(liar) } as const;
+  return { cluster, liar, honest, ask, removal, certificate: cluster.permit(cluster.founding, others) };
+}
+
+/** The liar uses up the numbers of each session as soon as the leader sends it the opening. */
+function spoilSessions({ world: { network, queue } }: Cluster, liar: number): void {
+  const send = network.send.bind(network);
+  const command = { op: 'DeleteKey', key: 'k', ifVersion: undefined } as const;
+  network.send = (from, to, bytes) => {
+    send(from, to, bytes);
+    const frame = decodeFrame(clusterTag, bytes);
+    if (to !== liar || typeof frame === 'string' || frame.kind !== 'raft') return;
+    const commands = frame.messages
+      .flatMap((message) => (message.type === 'AppendEntries' ? message.entries : []))
+      .filter(({ data }) => decodeEntry(data)?.commands.some((one) => 'command' in one && one.command.op === 'OpenSession') === true)
+      .map(({ index }) => encodeSessionCommand({ session: index, seq: 1001, acked: 1000, idempotencyKey: undefined, command }));
+    if (commands.length > 0)
+      queue.after(network.delayUs(from, to), () => send(liar, from, encodeFrame(clusterTag, { kind: 'forward', commands })));
+  };
+}
+
+describe('replica: a liar that resists its eviction', () => {
+  it('can not hide what to vote on by changing learners all the time', () => {
+    const { cluster, liar, honest, removal } = evicting(4);
+    cluster.churn(liar, 4);
+
+    const answer = cluster.change(honest, '', removal);
+
+    expect(answer?.ok === false && answer.failure).to.nested.include({ 'data.kind': 'evict', 'data.subject': `evict:${removal.node}` });
+  });
+
+  it('does not return by a change that it asked for while it was a voter', () => {
+    const { cluster, ask, removal, certificate } = evicting(5);
+
+    ask(certificate, removal);
+    ask(certificate, { ...removal, type: 'add-learner' });
+    cluster.pass(3);
+
+    expect(members(cluster.replica(cluster.leader).raft.configuration)).not.to.include(removal.node);
+  });
+
+  for (const role of ['leader', 'follower'])
+    it(`can not hold up the note for the audit at a ${role} by using up the numbers of each new session`, () => {
+      const { cluster, honest } = evicting(4);
+      const { leader } = cluster;
+      cluster.change(leader, '', { type: 'add-learner', node: cluster.id(4) });
+      for (const node of [1, 2, 3]) cluster.world.network.setDelay({ between: [leader, (leader + node) % 4], delayUs: 15_000 });
+      spoilSessions(cluster, 4);
+      let answer: Answer<unknown> | undefined;
+
+      cluster.replica(role === 'leader' ? leader : honest).requests.submit(
+        { op: 'AskChange', type: 'remove', node: cluster.id(4) },
+        undefined,
+        5000,
+        (given) => {
+          answer = given;
+        },
+        'operator',
+      );
+      cluster.pass(6);
+
+      expect(codeOf(answer)).to.equal('ok');
+    });
+});
