@@ -137,6 +137,7 @@ export const examples: Readonly<Record<string, string>> = {
   'member list': 'quorate member list',
   'member add': 'quorate member add 12D3KooW --name node-4 --http http://10.0.0.4:7401 --peer 10.0.0.4:7501',
   'member token': 'quorate member token --ttl 10m',
+  'member revoke-tokens': 'quorate member revoke-tokens',
   'member remove': 'quorate member remove node-3 --cert cert.json',
   'member leave': 'quorate member leave node-3 --data-dir /var/lib/quorate',
   'member drain': 'quorate member drain node-3 --data-dir /var/lib/quorate --within 1m',

@@ -90,6 +90,14 @@ export function addMemberCommands(program: Command, context: Context): void {
       printer.value(answer, () => z.object({ token: z.string() }).parse(answer).token);
     });
 
+  member
+    .command('revoke-tokens')
+    .description('revoke all join tokens that are still unused')
+    .action(async (_flags: unknown, command: Command) => {
+      const { http, printer } = openSession(command, context);
+      printer.value(await http.request('POST', '/v1/members/tokens/revoke'), () => 'all unused join tokens are revoked');
+    });
+
   withCertificate(member.command('remove').description('remove a member').argument('<member>')).action(
     async (name: string, flags: CertificateFlags, command: Command) => {
       const session = openSession(command, context);

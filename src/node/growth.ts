@@ -53,6 +53,7 @@ const growth: Readonly<Record<Command['op'], 1 | 2 | undefined>> = {
   PutAutopilot: little,
   PutHandleKey: little,
   PutJoinToken: little,
+  RevokeJoinTokens: little,
   PutLayout: little,
   PutMember: little,
   PutRoutes: little,

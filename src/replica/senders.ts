@@ -20,6 +20,7 @@ const ofAdministrators: ReadonlySet<Command['op']> = new Set([
   'CreateToken',
   'RevokeToken',
   'PutJoinToken',
+  'RevokeJoinTokens',
   'JoinMember',
   'PutMember',
   'PutLayout',

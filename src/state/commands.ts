@@ -55,6 +55,7 @@ import { requeueTasks } from './commands/requeue-tasks.ts';
 import { reservePaths } from './commands/reserve-paths.ts';
 import { retryTask } from './commands/retry-task.ts';
 import { revokeToken } from './commands/revoke-token.ts';
+import { revokeJoinTokens } from './commands/revoke-join-tokens.ts';
 import { sealSecret } from './commands/seal-secret.ts';
 import { sendMessage } from './commands/send-message.ts';
 import { setStateVersion } from './commands/set-state-version.ts';
@@ -98,6 +99,7 @@ const types = [
   beginTerm,
   forgetMember,
   putJoinToken,
+  revokeJoinTokens,
   joinMember,
   putSecret,
   deleteSecret,

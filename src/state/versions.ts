@@ -49,7 +49,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * Sessions keep 250,000 results; then the one with the oldest ends. Long errors of tasks that stay have less room.
  * Beyond 4,096 long failures, an idempotency key keeps one without its texts.
  * The end of a task removes at most 4 finished ones, and a `Tick` the rest.
- * `TakeTask` names the node that delivers the task. `BeginRequest` and `BeginTerm` are new.
+ * `TakeTask` names the node that delivers the task. `BeginRequest`, `BeginTerm` and `RevokeJoinTokens` are new.
  */
 export const newestVersion = 5;
 

@@ -194,6 +194,16 @@ describe('api: members', function () {
     expect(moved).to.include({ status: 409, code: 'wrong_state' });
   });
 
+  it('takes no token that was revoked', async () => {
+    const where = { name: 'node-8', http: 'http://127.0.0.1:18013', peer: '127.0.0.1:18014', role: 'learner' };
+    const request = joinRequest(await newToken(), await newIdentity(), where);
+
+    const revoked = await inProcess('--endpoints', base, 'member', 'revoke-tokens');
+
+    expect(revoked.code, revoked.stderr).to.equal(0);
+    expect(await post('/v1/members/join', request)).to.include({ status: 403, code: 'token_refused' });
+  });
+
   it("lets nobody take a member's place with a token", async () => {
     const { nodeId } = defined(await json(`${base}/v1/status`), 'a status');
     const request = joinRequest(await newToken(), await newIdentity(), {

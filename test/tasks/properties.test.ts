@@ -83,6 +83,7 @@ const ops: readonly Step['op'][] = [
   'PurgeTask',
   'PutMember',
   'PutJoinToken',
+  'RevokeJoinTokens',
   'JoinMember',
   'ForgetMember',
   'StartTask',
@@ -307,6 +308,8 @@ function commandOf(step: Step, state: ClusterState): Command {
         op: step.op,
         member: { nodeId: nodeId(`n${step.task}`), name: `node-${step.small}`, http: 'http://h:1', peer: 'h:2', promote: step.bit },
       };
+    case 'RevokeJoinTokens':
+      return { op: 'RevokeJoinTokens' };
     case 'PutJoinToken':
       return { op: step.op, hash: `h${step.small}`, ttlMs: 1000 };
     case 'JoinMember':

@@ -6,8 +6,17 @@ import type { Interruption, NodeService } from '../../node/service.ts';
 import type { MemberChange } from '../../raft/configuration-change.ts';
 import { exchangeOf } from '../../replica/leader/changes.ts';
 import type { MemberRecord } from '../../state/members.ts';
-import { joinedAnswer, leftAnswer, membersAnswer, rosterAnswer, tokenAnswer, transferAnswer, upgradeAnswer } from '../answers.ts';
-import { resultOf, route, type Route, type RouteAnswer, type Submit } from '../route.ts';
+import {
+  indexAnswer,
+  joinedAnswer,
+  leftAnswer,
+  membersAnswer,
+  rosterAnswer,
+  tokenAnswer,
+  transferAnswer,
+  upgradeAnswer,
+} from '../answers.ts';
+import { indexHeader, resultOf, route, type Route, type RouteAnswer, type Submit } from '../route.ts';
 import {
   exchangeBody,
   joinBody,
@@ -100,6 +109,18 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
       const { token, hash } = createJoinToken(node.genesis(), voters, node.cells?.records);
       resultOf(await submit({ op: 'PutJoinToken', hash, ttlMs }));
       return { status: 201, body: { token, ttlMs } };
+    },
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/members/tokens/revoke',
+    needs: 'admin',
+    summary: 'Revoke all unused join tokens',
+    query: noQuery,
+    answers: { 200: indexAnswer },
+    handle: async ({ idempotencyKey, submit }) => {
+      const { index } = resultOf(await submit({ op: 'RevokeJoinTokens' }, idempotencyKey));
+      return { headers: indexHeader(index), body: { index } };
     },
   }),
   route({

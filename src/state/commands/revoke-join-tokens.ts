@@ -1,0 +1,14 @@
+import { command } from '../command.ts';
+import { done } from '../machine.ts';
+
+/** Ends all unused join tokens. An evicted liar may have made some, and nobody else knows which. */
+export const revokeJoinTokens = command({
+  op: 'RevokeJoinTokens',
+  number: 75,
+  since: 5,
+  fields: {},
+  apply({ members }) {
+    members.expireTokens(Infinity);
+    return done;
+  },
+});
