@@ -79,24 +79,7 @@ export function addMemberCommands(program: Command, context: Context): void {
       show(session, await session.http.request('POST', '/v1/members', { body, isRepeatable: true }).catch(withNameAdvice));
     });
 
-  member
-    .command('token')
-    .description('print a token that lets one node join')
-    .option('--ttl <duration>', 'lifetime of the token (default 1h)', durationFrom('1s', '30d'))
-    .action(async ({ ttl = 3_600_000 }: { readonly ttl?: number }, command: Command) => {
-      const { http, printer } = openSession(command, context);
-      // A repeat may leave a token that no one knows. It expires.
-      const answer = await http.request('POST', '/v1/members/tokens', { body: { ttlMs: ttl }, isRepeatable: true });
-      printer.value(answer, () => z.object({ token: z.string() }).parse(answer).token);
-    });
-
-  member
-    .command('revoke-tokens')
-    .description('revoke all join tokens that are still unused')
-    .action(async (_flags: unknown, command: Command) => {
-      const { http, printer } = openSession(command, context);
-      printer.value(await http.request('POST', '/v1/members/tokens/revoke'), () => 'all unused join tokens are revoked');
-    });
+  addTokenCommands(member, context);
 
   withCertificate(member.command('remove').description('remove a member').argument('<member>')).action(
     async (name: string, flags: CertificateFlags, command: Command) => {
@@ -126,6 +109,27 @@ export function addMemberCommands(program: Command, context: Context): void {
   addDrain(member, context);
   addRoleCommands(member, context);
   addExchange(member, context);
+}
+
+function addTokenCommands(member: Command, context: Context): void {
+  member
+    .command('token')
+    .description('print a token that lets one node join')
+    .option('--ttl <duration>', 'lifetime of the token (default 1h)', durationFrom('1s', '30d'))
+    .action(async ({ ttl = 3_600_000 }: { readonly ttl?: number }, command: Command) => {
+      const { http, printer } = openSession(command, context);
+      // A repeat may leave a token that no one knows. It expires.
+      const answer = await http.request('POST', '/v1/members/tokens', { body: { ttlMs: ttl }, isRepeatable: true });
+      printer.value(answer, () => z.object({ token: z.string() }).parse(answer).token);
+    });
+
+  member
+    .command('revoke-tokens')
+    .description('revoke all join tokens that are still unused')
+    .action(async (_flags: unknown, command: Command) => {
+      const { http, printer } = openSession(command, context);
+      printer.value(await http.request('POST', '/v1/members/tokens/revoke'), () => 'all unused join tokens are revoked');
+    });
 }
 
 function addDrain(member: Command, context: Context): void {

@@ -77,7 +77,7 @@ describe('crypto: sealed values', () => {
 
   it('counts the shares of two liars as one, if their ids have the same place', async () => {
     // Stands in for a search among 2^32 ids.
-    const { sha256 } = nodeHashes;
+    const sha256 = nodeHashes.sha256.bind(nodeHashes);
     Object.assign(nodeHashes, { sha256: (bytes: Uint8Array) => sha256(Buffer.from('n1').equals(bytes) ? Buffer.from('n0') : bytes) });
     try {
       const all = await members(7);

@@ -33,7 +33,8 @@ export async function benchFailover({ executable, nodes, trials, interrupt }: Fa
     // The nodes take turns, so that the leader has its share.
     const turns = Array.from({ length: trials }, (_, i) => clients[i % nodes] ?? []).flat();
     try {
-      // The first elections warm the daemons up.
+      // The first requests load this process's HTTP client, and the first elections warm the daemons up.
+      await Promise.all(clients.map((client) => client.status()));
       await elections(turns, 'first', interrupt);
       print('a group election', await elections(turns, 'elected', interrupt));
       const [requeue, seat] = [new Latencies(), new Latencies()];
