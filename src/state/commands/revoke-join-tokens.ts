@@ -1,7 +1,7 @@
 import { command } from '../command.ts';
 import { done } from '../machine.ts';
 
-/** Ends all unused join tokens. An evicted liar may have made some, and nobody else knows which. */
+/** Ends all unused join tokens. An evicted liar may have made some, and no one else knows which. */
 export const revokeJoinTokens = command({
   op: 'RevokeJoinTokens',
   number: 75,
