@@ -1,6 +1,8 @@
 import { expect } from 'chai';
+import { encodeAnnouncement, isAnnouncement } from '../../src/byzantine/channel/key-announcement.ts';
 import type { FrameRecord } from '../../src/byzantine/channel/records.ts';
 import { digest } from '../../src/byzantine/digest.ts';
+import { createAgreementKey } from '../../src/crypto/node.ts';
 import { VoteNetwork } from './vote-network.ts';
 
 const times = <T>(length: number, item: T): T[] => Array.from({ length }, () => item);
@@ -35,4 +37,24 @@ describe('node: prices of the records of votes', () => {
 
       expect([before, isAnswered()]).to.deep.equal([true, false]);
     });
+});
+
+describe('node: a flood of new keys for votes', () => {
+  it('gets few answers, and holds up no vote of the others', () => {
+    const network = new VoteNetwork(4, { autoApprove: ['decision'] });
+    const { electorate } = network;
+    const key = { cluster: electorate.configuration.cluster, nodeId: network.node(3).id, publicKey: createAgreementKey().publicKey };
+    let answers = 0;
+    network.corrupt(3).onFrame = (_, bytes) => {
+      if (isAnnouncement(bytes)) answers++;
+    };
+
+    for (let i = 1; i <= 200; i++)
+      network.send(3, 0, encodeAnnouncement({ ...key, boot: 2 ** 31, generation: 2 ** 31 + i }, electorate.keyOf(3).sign));
+    const id = network.begin(1);
+    network.settle();
+
+    expect(answers).to.be.within(1, 10);
+    expect(network.outcomes(id).slice(0, 3)).to.deep.equal(['approve', 'approve', 'approve']);
+  });
 });

@@ -18,7 +18,7 @@ import {
 } from '../../src/wire/commands.ts';
 import { linkVersions } from '../../src/core/link-versions.ts';
 import { decodeFrame, encodeFrame, type Frame, maxHeads } from '../../src/wire/frames.ts';
-import { snapshotChunkBytes } from '../../src/wire/limits.ts';
+import { maxSnapshotChunks, snapshotChunkBytes } from '../../src/wire/limits.ts';
 import { pack } from '../../src/wire/pack.ts';
 import { decodeSnapshot, encodeSnapshot } from '../../src/wire/snapshot.ts';
 import { submission } from '../state/support.ts';
@@ -293,6 +293,16 @@ describe('wire: frames between nodes', () => {
     ];
 
     for (const frame of broken) expect(decodeFrame(1, encodeFrame(1, frame))).to.equal('malformed');
+  });
+
+  it('refuses a snapshot with too many chunks', () => {
+    const [most, more] = [maxSnapshotChunks, maxSnapshotChunks + 1].map((chunks) => {
+      const sent = messages.map((message) => (message.type === 'InstallSnapshot' ? { ...message, chunks } : message));
+      return decodeFrame(1, encodeFrame(1, { kind: 'raft', unixMs: 0, messages: sent }));
+    });
+
+    expect(most).to.be.an('object');
+    expect(more).to.equal('malformed');
   });
 
   it('copies data that is kept out of the lent bytes', () => {

@@ -3,6 +3,10 @@ import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { restoreCluster } from '../../../daemon/node/new-cluster.ts';
+import { loadFile } from '../../../daemon/node/snapshot-file.ts';
+import { nodeId } from '../../../src/core/ids.ts';
+import { configurationOf } from '../../../src/raft/configuration.ts';
 import { run } from '../run.ts';
 import { fakeNode } from './fake-node.ts';
 
@@ -37,4 +41,30 @@ describe('daemon: snapshot save', () => {
       expect(err).to.contain('copy its data directory').and.not.to.contain('consistency');
     });
   }
+});
+
+describe('daemon: snapshot restore', () => {
+  const file = 'test/fixtures/releases/0.1.0/snapshot';
+  let dataDir = '';
+  beforeEach(() => {
+    dataDir = mkdtempSync(join(tmpdir(), 'quorate-restore-'));
+  });
+  afterEach(() => rmSync(dataDir, { recursive: true }));
+
+  it('guards the members if the saved cluster had 4 voters', async () => {
+    const saved = await loadFile(file);
+    const header = { ...saved.header, configuration: configurationOf(['n1', 'n2', 'n3', 'n4'].map(nodeId)) };
+    const node = { name: 'node-1', httpHost: '127.0.0.1', httpPort: 1, peerHost: '127.0.0.1', peerPort: 2 };
+
+    const { genesis } = await restoreCluster({ file, dataDir, ...node }, async () => ({ ...saved, header }));
+
+    expect(genesis.votes).to.deep.equal({ guardMembership: true });
+  });
+
+  for (const [flag, need] of Object.entries({ '--guard-membership': 'a certificate', '--no-guard-membership': 'no certificate' }))
+    it(`says with ${flag} that changes of the voters need ${need}`, async () => {
+      const { err } = await run('snapshot', 'restore', file, '--data-dir', dataDir, flag);
+
+      expect(err).to.contain(`changes of the voters need ${need}`);
+    });
 });
