@@ -322,6 +322,7 @@ export class Leader {
     else if (command.op === 'RevokeToken' && this.#context.leader.isServing) this.#parts.pipeline.add({ op: 'Tick' });
     else if (command.op === 'SetStateVersion') this.#upgrade.onRaised();
     else if (command.op === 'ForgetMember') this.#membership.onForgotten(command.node);
+    else if (command.op === 'RevokeJoinTokens') this.#membership.onJoinTokensRevoked();
     else this.#onRecord(command);
   }
 

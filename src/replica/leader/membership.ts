@@ -26,6 +26,8 @@ const maxWaiting = 256;
 const transferPauseMs = 60_000;
 /** How long a node may take from its record in the table until it is a member. */
 const joiningMs = 120_000;
+/** How long a join that is under way may still take once the join tokens are revoked. */
+const revokedJoiningMs = 10_000;
 /** How much too early the time of a member's event may be. */
 const maxStaleMs = 1000;
 
@@ -54,6 +56,8 @@ export class Membership {
   readonly #askedMs = new Map<NodeId, number>();
   /** Nodes that have a record but are no members, and when this leader last got one. */
   readonly #strangers = new Map<NodeId, number>();
+  /** Nodes that had only a record when the join tokens were revoked, and when they lose it. No repeat delays that. */
+  readonly #revoked = new Map<NodeId, number>();
   /** Members of the configuration that was applied last. */
   #members: readonly NodeId[];
   /** Nodes that have left or never came, until the log forgets their addresses. Their leader may be lost before. */
@@ -122,6 +126,7 @@ export class Membership {
     for (const node of this.#members) this.#departed.add(node);
     this.#members = members(configuration);
     for (const node of this.#members) this.#departed.delete(node);
+    for (const node of this.#members) this.#revoked.delete(node);
     if (leader.isServing) this.#forgetDeparted();
     if (this.#change === undefined || index < this.#change.index || (isJoint(configuration) && configuration.autoLeave)) return;
     for (const respond of this.#change.waiting) respond({ kind: 'members', configuration });
@@ -138,8 +143,17 @@ export class Membership {
     if (raft.role === 'leader') this.#strangers.set(node, clock.monotonicMs());
   }
 
+  /** A node with a record joins without a token, so a liar's records must end with its tokens. */
+  onJoinTokensRevoked(): void {
+    const { raft, applier, clock } = this.#context;
+    const present = new Set(members(raft.configuration));
+    for (const { nodeId } of applier.state.members.all())
+      if (!present.has(nodeId) && !this.#revoked.has(nodeId)) this.#revoked.set(nodeId, clock.monotonicMs() + revokedJoiningMs);
+  }
+
   /** The log has forgotten a node's addresses. */
   onForgotten(node: NodeId): void {
+    this.#revoked.delete(node);
     this.#departed.delete(node);
     this.#strangers.delete(node);
   }
@@ -207,7 +221,7 @@ export class Membership {
     for (const { nodeId } of table.all()) if (!this.#strangers.has(nodeId)) this.#strangers.set(nodeId, nowMs);
     for (const node of this.#members) this.#strangers.delete(node);
     for (const [node, sinceMs] of this.#strangers) {
-      if (nowMs - sinceMs < joiningMs) continue;
+      if (nowMs - sinceMs < joiningMs && nowMs < (this.#revoked.get(node) ?? Infinity)) continue;
       this.#strangers.delete(node);
       this.#departed.add(node);
     }

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import type { Answer } from '../../../src/core/errors.ts';
 import { members } from '../../../src/raft/configuration.ts';
 import type { MemberChange } from '../../../src/raft/configuration-change.ts';
+import type { Command } from '../../../src/state/commands.ts';
 import { decodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts';
 import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
 import { Cluster } from './guarded-cluster.ts';
@@ -79,4 +80,36 @@ describe('replica: a liar that resists its eviction', () => {
 
       expect(codeOf(answer)).to.equal('ok');
     });
+});
+
+describe('replica: a node that has only a record when the join tokens are revoked', () => {
+  function revoked() {
+    const cluster = new Cluster(5, 4);
+    const member = { nodeId: cluster.id(4), name: 'new', http: 'http://new', peer: 'new:1', promote: false };
+    const leader = cluster.replica(cluster.leader);
+    const submit = (command: Command): void => {
+      leader.requests.submit(command, undefined, 2000, () => {});
+      cluster.pass(1);
+    };
+    submit({ op: 'PutMember', member });
+    submit({ op: 'RevokeJoinTokens' });
+    return { cluster, member, submit, record: () => leader.state.members.get(member.nodeId) };
+  }
+
+  it('loses it although it repeats its join, because a record is as good as a token', () => {
+    const { member, submit, record } = revoked();
+
+    for (let i = 0; i < 10; i++) submit({ op: 'JoinMember', tokenHash: 'none', member });
+
+    expect(record()).to.equal(undefined);
+  });
+
+  it('keeps it if its join was under way', () => {
+    const { cluster, member, record } = revoked();
+
+    cluster.change(cluster.leader, '', { type: 'add-learner', node: member.nodeId });
+    cluster.pass(10);
+
+    expect(record()).to.include(member);
+  });
 });
