@@ -218,6 +218,7 @@ async function serveClients(
   const tls = await readTls(dataDir, settings);
   if (tls === undefined && !isLoopback(httpHost))
     parts.logger.warn({ host: httpHost }, 'clients send their tokens unencrypted, unless a proxy speaks TLS: set http-tls-cert');
+  if (isOperatorAdmin) parts.logger.warn({}, 'operator.token is an administrator: restart without operator-admin once you have a token');
   const where = { host: httpHost, port: httpPort, tls };
   const access = { asksTokens, operatorToken: token, hasOpenMetrics, isOperatorAdmin };
   const api = await startApi(node.service, { ...where, ...names, ...parts, ...access }).catch((error: unknown) => {

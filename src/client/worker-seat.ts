@@ -60,6 +60,7 @@ export class WorkerSeat {
 
   /** The worker can't be sure of its seat any more. */
   lose(): void {
+    this.#endsMs = 0;
     this.#cancel();
     if (this.#seat?.isHolder === true) this.#set({ ...this.#seat, holder: null, isHolder: false });
   }

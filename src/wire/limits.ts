@@ -36,7 +36,7 @@ export const snapshotChunkBytes = 256 * 1024;
  * never gets the state. The largest command may triple: each byte that isn't UTF-8 is read as U+FFFD.
  */
 export const maxChunkBytes = 14 * snapshotChunkBytes;
-/** Limit of chunks, which is 256 GiB, so that an endless snapshot can't fill a follower's disk. */
+/** Limit of chunks, so that no snapshot is endless. That is 256 GiB in chunks of the usual size. */
 export const maxSnapshotChunks = 2 ** 20;
 /** Limit of a message to a swarm, as JSON text. */
 export const maxBroadcastLength = 64 * 1024;

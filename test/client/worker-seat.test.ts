@@ -57,6 +57,16 @@ describe("client: a worker's seat", () => {
     }
   });
 
+  it('is not inherited by a worker that knows that it was replaced', () => {
+    const { seat, told } = seatAt();
+    seat.hear(others, 0, 1000);
+
+    seat.lose();
+    seat.inherit({ generation: 3, seat: own }, 3);
+
+    expect(told).to.deep.equal([false]);
+  });
+
   it('ignores an answer that a newer one has overtaken', () => {
     const { seat, told } = seatAt();
 
