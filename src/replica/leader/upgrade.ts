@@ -35,6 +35,8 @@ interface Word {
 const patienceMs = 24 * 3_600_000;
 /** Shorter than the timeout of a request. */
 const answerMs = 4000;
+/** Limit of one member's requests to finish that wait. Each delays the answer to all, so a liar could fill the heap. */
+const maxWaiting = 16;
 /** Time after a version change in which a request to finish may be the repeat of the one that caused it. */
 const repeatMs = 10 * 60_000;
 /** Enough to hash a state of some gigabytes. */
@@ -63,7 +65,7 @@ export class Upgrade {
   #isRaising = false;
   /** The log's time of the last version change. Followers note it too. */
   #raisedTs = -Infinity;
-  #waiting: ((reply: Reply) => void)[] = [];
+  #waiting: { readonly from: NodeId; readonly respond: (reply: Reply) => void }[] = [];
 
   constructor(context: Context, divergence: Divergence, pipeline: Pick<Pipeline, 'proposeNow'>) {
     this.#context = context;
@@ -80,7 +82,9 @@ export class Upgrade {
     const refusal = this.#refusal(without, nowMs);
     if (refusal !== undefined) return respond({ kind: 'failure', failure: refusal });
     if (this.#agreed(without, nowMs) <= this.#version) return respond(this.#status());
-    this.#waiting.push(respond);
+    if (this.#waiting.filter((each) => each.from === from).length >= maxWaiting)
+      return respond({ kind: 'failure', failure: failure('overloaded', 'too many requests wait for the upgrade; try again later') });
+    this.#waiting.push({ from, respond });
     this.#rise = { without, sinceMs: nowMs, auditIndex: this.#rise?.auditIndex };
     return this.#raise(nowMs);
   }
@@ -137,7 +141,7 @@ export class Upgrade {
   }
 
   #refuse(refusal: Failure): void {
-    for (const respond of this.#waiting.splice(0)) respond({ kind: 'failure', failure: refusal });
+    for (const { respond } of this.#waiting.splice(0)) respond({ kind: 'failure', failure: refusal });
   }
 
   /**
@@ -163,7 +167,7 @@ export class Upgrade {
   onRaised(): void {
     this.#raisedTs = this.#context.applier.state.ts;
     this.#isRaising = false;
-    for (const respond of this.#waiting.splice(0)) respond(this.#status());
+    for (const { respond } of this.#waiting.splice(0)) respond(this.#status());
   }
 
   /** Leadership is over. Clients retry with the next leader, and members report their versions to it. */

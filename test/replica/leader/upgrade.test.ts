@@ -185,6 +185,20 @@ describe('replica: upgrades', () => {
     expect(answers[1]).to.deep.include({ version: 3 });
   });
 
+  it('keeps few requests of one voter while the states are compared, and still takes those of others', () => {
+    const leader = new Leader();
+    leader.hear([n1, n2, n3].map((node) => [node, 3]));
+    leader.auditedTo = 0;
+    let waiting = 1000;
+
+    for (let i = 0; i < 1000; i++)
+      leader.upgrade.answer({ kind: 'upgrade', knows: 3, holds: false, finish: true, without: [] }, n3, i, () => waiting--);
+
+    expect(waiting).to.equal(16);
+    leader.auditedTo = 1;
+    expect(leader.finish([n3], 1000)).to.deep.include({ version: 3 });
+  });
+
   it('goes on by itself after all have known the new version for a day', () => {
     const leader = new Leader();
     leader.hear([
