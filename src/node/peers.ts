@@ -43,7 +43,9 @@ export class Peers {
   #isStarting: boolean;
   #isRemoved = false;
   readonly #removalListeners: (() => void)[] = [];
-  #cancelFarewell = (): void => {};
+  #cancelReview = (): void => {};
+  /** Cancels the timer of each removed member that still has its link. */
+  readonly #farewells = new Map<NodeId, () => void>();
 
   constructor(ports: PeersPorts) {
     const { genesis, roster = foundersOf(genesis) } = ports;
@@ -74,7 +76,8 @@ export class Peers {
   }
 
   stop(): void {
-    this.#cancelFarewell();
+    this.#cancelReview();
+    for (const cancel of this.#farewells.values()) cancel();
   }
 
   /** The newest known members. */
@@ -180,11 +183,27 @@ export class Peers {
     const leaving = this.#linked.filter(({ nodeId }) => peers.every((peer) => peer.nodeId !== nodeId));
     this.#linked = [...peers, ...leaving];
     transport.setMembers(this.#linked);
-    this.#cancelFarewell();
-    this.#cancelFarewell = this.#ports.timers.after(this.#ports.farewellMs, () => {
+    for (const { nodeId } of peers) {
+      this.#farewells.get(nodeId)?.();
+      this.#farewells.delete(nodeId);
+    }
+    // Later changes must not restart a timer, because any voter can make them all the time.
+    for (const { nodeId } of leaving) if (!this.#farewells.has(nodeId)) this.#unlinkSoon(nodeId);
+    this.#cancelReview();
+    // Rosters lose their effect as the log passes them, which needs no change of the members.
+    this.#cancelReview = this.#ports.timers.after(this.#ports.farewellMs, () => {
       this.#linked = this.dialable();
       transport.setMembers(this.#linked);
     });
+  }
+
+  #unlinkSoon(node: NodeId): void {
+    const cancel = this.#ports.timers.after(this.#ports.farewellMs, () => {
+      this.#farewells.delete(node);
+      this.#linked = this.#linked.filter(({ nodeId }) => nodeId !== node);
+      this.#transport?.setMembers(this.#linked);
+    });
+    this.#farewells.set(node, cancel);
   }
 
   #all(): ReadonlyMap<NodeId, MemberInfo> {

@@ -1,0 +1,29 @@
+import { expect } from 'chai';
+import { parsePlan } from '../../sim/plan/plan-text.ts';
+import { World } from '../../sim/world/world.ts';
+import { defined } from '../../src/core/assert.ts';
+import { nodeId } from '../../src/core/ids.ts';
+
+describe('node: the link to a removed member', () => {
+  it('stays for a moment, and ends although a voter keeps writing addresses', () => {
+    const world = new World({ seed: 1, plan: parsePlan('regions a=4 survive zone') });
+    const pass = (ms: number): void => world.runUntil(world.queue.nowUs + ms * 1000);
+    world.start();
+    pass(3000);
+    const { connections } = defined(world.machine(world.leader ?? 0).process, 'a leader');
+    const [liar, spare] = [defined(world.replica(world.leader === 0 ? 1 : 0), 'a follower'), world.machine(3).id];
+    const linked: boolean[] = [];
+    connections.setMembers = (members) => void linked.push(members.some((each) => each.nodeId === spare));
+    const change = { transition: 'auto', changes: [{ type: 'remove', node: spare }], context: '' } as const;
+    const member = { nodeId: nodeId('made-up'), name: 'made-up', http: '', peer: '', promote: false };
+
+    liar.requests.ask({ kind: 'members', change }, undefined, () => {});
+    for (let i = 0; i < 30; i++) {
+      liar.requests.submit({ op: 'PutMember', member }, undefined, undefined, () => {});
+      pass(100);
+    }
+
+    expect(liar.raft.configuration.learners).to.deep.equal([]);
+    expect([linked[3], linked.at(-1)]).to.deep.equal([true, false]);
+  });
+});
