@@ -45,6 +45,8 @@ const auditMs = 10 * 60_000;
 const learnerMs = 3_600_000;
 /** Audits that one member causes in an hour: there, back and there again. Each has all nodes hash their whole state. */
 const [maxHastened, hourMs] = [3, 3_600_000];
+/** Version changes that one member begins in an hour. Each has an audit too. */
+const maxRises = 10;
 
 /**
  * The leader's part in an upgrade. Members report the newest state version that they know, and repeat it after their
@@ -58,6 +60,8 @@ export class Upgrade {
   readonly #words = new Map<NodeId, Word>();
   /** When members last named another release. */
   readonly #steps = new Map<NodeId, readonly number[]>();
+  /** When members last began a version change. */
+  readonly #rises = new Map<NodeId, readonly number[]>();
   /** Since when all members have known a newer version. */
   #possibleMs: number | undefined;
   #rise: Rise | undefined;
@@ -76,7 +80,8 @@ export class Upgrade {
   answer(question: QuestionOf<'upgrade'>, from: NodeId, nowMs: number, respond: (reply: Reply) => void): void {
     const { knows, holds, finish, without } = question;
     // The member has another release now: a step of an upgrade, or of the way back.
-    if (knows !== (this.#words.get(from)?.knows ?? this.#context.knownVersion ?? newestVersion)) this.#onStep(from, nowMs);
+    const isStep = knows !== (this.#words.get(from)?.knows ?? this.#context.knownVersion ?? newestVersion);
+    if (isStep && takeTurn(this.#steps, from, nowMs, maxHastened)) this.#divergence.audit.hasten();
     this.#words.set(from, { knows, holds, heardMs: nowMs, isOld: false });
     if (!finish) return respond(this.#status());
     const refusal = this.#refusal(without, nowMs);
@@ -84,16 +89,14 @@ export class Upgrade {
     if (this.#agreed(without, nowMs) <= this.#version) return respond(this.#status());
     if (this.#waiting.filter((each) => each.from === from).length >= maxWaiting)
       return respond({ kind: 'failure', failure: failure('overloaded', 'too many requests wait for the upgrade; try again later') });
+    if (this.#rise === undefined && !takeTurn(this.#rises, from, nowMs, maxRises))
+      return respond({
+        kind: 'failure',
+        failure: failure('overloaded', `this node has tried ${maxRises} times in an hour; ask another one`),
+      });
     this.#waiting.push({ from, respond });
     this.#rise = { without, sinceMs: nowMs, auditIndex: this.#rise?.auditIndex };
     return this.#raise(nowMs);
-  }
-
-  #onStep(from: NodeId, nowMs: number): void {
-    const recent = (this.#steps.get(from) ?? []).filter((atMs) => nowMs - atMs < hourMs);
-    if (recent.length >= maxHastened) return;
-    this.#steps.set(from, [...recent, nowMs]);
-    this.#divergence.audit.hasten();
   }
 
   /** Whether the next commands follow the rules of a version that this leader has not reached yet. */
@@ -174,6 +177,7 @@ export class Upgrade {
   end(): void {
     this.#words.clear();
     this.#steps.clear();
+    this.#rises.clear();
     this.#possibleMs = undefined;
     this.#rise = undefined;
     this.#isRaising = false;
@@ -242,4 +246,11 @@ export class Upgrade {
           : `state version ${newest} is not known to ${behind.join(', ')}: upgrade and start these nodes, or leave out a dead one by name`;
     return failure('upgrade_unfinished', detail, { needed: newest, version: this.#version, behind });
   }
+}
+
+/** Notes the time for the node, unless it has had `most` within an hour. */
+function takeTurn(times: Map<NodeId, readonly number[]>, node: NodeId, nowMs: number, most: number): boolean {
+  const recent = (times.get(node) ?? []).filter((atMs) => nowMs - atMs < hourMs);
+  if (recent.length < most) times.set(node, [...recent, nowMs]);
+  return recent.length < most;
 }

@@ -199,6 +199,20 @@ describe('replica: upgrades', () => {
     expect(leader.finish([n3], 1000)).to.deep.include({ version: 3 });
   });
 
+  it('begins few audits for a voter that asks to finish and then names an earlier release, again and again', () => {
+    const leader = new Leader();
+    leader.hear([n1, n2, n3].map((node) => [node, 3]));
+    leader.auditedTo = 0;
+
+    for (let i = 0; i < 100; i++) {
+      for (const knows of [3, 2])
+        leader.upgrade.answer({ kind: 'upgrade', knows, holds: false, finish: knows === 3, without: [] }, n3, i, () => {});
+      leader.upgrade.patrol(i);
+    }
+
+    expect(leader.proposed).to.have.length(10);
+  });
+
   it('goes on by itself after all have known the new version for a day', () => {
     const leader = new Leader();
     leader.hear([
