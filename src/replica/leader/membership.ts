@@ -138,9 +138,11 @@ export class Membership {
    * log forgot its past only now, it would forget this record too, and no member would find the node.
    */
   onRecorded(node: NodeId): void {
-    const { raft, clock } = this.#context;
+    const { raft, clock, applier } = this.#context;
     this.#departed.delete(node);
-    if (raft.role === 'leader') this.#strangers.set(node, clock.monotonicMs());
+    // A voter can have any number of records refused, and each would cost an entry to forget it.
+    const isKnown = (applier.state.members.get(node) ?? applier.state.secrets.keyOf(node)) !== undefined;
+    if (raft.role === 'leader' && isKnown) this.#strangers.set(node, clock.monotonicMs());
   }
 
   /** A node with a record joins without a token, so a liar's records must end with its tokens. */

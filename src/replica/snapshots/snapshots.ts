@@ -157,7 +157,7 @@ export class SnapshotKeeper {
 
   /** Whether a request waits for a newer snapshot, and no one still reads the newest one. */
   get #isWanted(): boolean {
-    // No snapshot can serve a request for a later index, and a liar may name one that never comes.
+    // No snapshot can serve a request for a later index.
     const oldest = this.#waiting.find(({ index }) => index <= this.#context.applier.index);
     if (oldest === undefined || this.#context.applier.index <= (this.#newest?.index ?? 0)) return false;
     return !this.#isRead || this.#context.clock.monotonicMs() - oldest.sinceMs >= maxDeferMs;
@@ -219,7 +219,7 @@ export class SnapshotKeeper {
    * further questions of a node while it reads a chunk for it, because an answer is much larger than a question.
    */
   give(to: NodeId, { index, chunk }: { readonly index: LogIndex; readonly chunk: number }, respond: (reply: Reply) => void): void {
-    const { budgets, chunkBytes, clock } = this.#context;
+    const { budgets, chunkBytes, clock, raft } = this.#context;
     if (this.#givingTo.has(to) || !budgets.afford((prices.answeredKibibyte * chunkBytes) / 1024)) return undefined;
     this.#givingTo.add(to);
     const answer = (reply: Reply): void => {
@@ -227,6 +227,8 @@ export class SnapshotKeeper {
       respond(reply);
     };
     const none: Reply = { kind: 'failure', failure: failure('unavailable', 'this snapshot is not available now; try again later') };
+    // It could keep its place permanently. A node that goes back to an earlier release asks for the next index.
+    if (index > raft.status().lastIndex + 1) return answer(none);
     if (index > (this.#newest?.index ?? 0) && !this.#asked.allows(to, clock.monotonicMs(), 0)) return answer(none);
     return this.fresh(index, (meta) => {
       if (meta === undefined) return answer(none);

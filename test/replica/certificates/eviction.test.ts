@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import type { Answer } from '../../../src/core/errors.ts';
+import { nodeId } from '../../../src/core/ids.ts';
 import { members } from '../../../src/raft/configuration.ts';
 import type { MemberChange } from '../../../src/raft/configuration-change.ts';
 import type { Command } from '../../../src/state/commands.ts';
@@ -111,5 +112,22 @@ describe('replica: a node that has only a record when the join tokens are revoke
     cluster.pass(10);
 
     expect(record()).to.include(member);
+  });
+});
+
+describe('replica: refused joins of made-up nodes', () => {
+  it('leave nothing that the leader must forget later', () => {
+    const cluster = new Cluster(4, 4);
+    const liar = cluster.replica((cluster.leader + 1) % 4);
+    for (let i = 0; i < 100; i++) {
+      const member = { nodeId: nodeId(`made-up-${i}`), name: 'made-up', http: '', peer: '', promote: false };
+      liar.requests.submit({ op: 'JoinMember', tokenHash: 'none', member }, undefined, 2000, () => {});
+    }
+    cluster.pass(1);
+    const before = liar.appliedIndex;
+
+    cluster.pass(125);
+
+    expect(liar.appliedIndex - before).to.equal(0);
   });
 });

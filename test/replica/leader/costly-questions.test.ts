@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { agentId } from '../../../src/core/ids.ts';
+import { agentId, nodeId } from '../../../src/core/ids.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
 import type { Question } from '../../../src/wire/questions.ts';
@@ -50,6 +50,21 @@ describe('replica: questions that cost a leader much', () => {
     }
 
     expect(leader.counters.snapshotsTaken).to.equal(0);
+  });
+
+  it('still takes a snapshot for a backup after many nodes have asked for an index that never comes', () => {
+    const pair = new Pair({ snapshotBytes: 1e9 });
+    const leader = pair.start(voter, pair.disk);
+    pair.pass(3000);
+    let taken: number | undefined;
+
+    for (let i = 0; i < 64; i++) leader.snapshots.give(nodeId(`learner-${i}`), { index: 2 ** 50, chunk: 0 }, () => {});
+    leader.snapshots.fresh(leader.appliedIndex, (meta) => {
+      taken = meta?.index;
+    });
+    pair.pass(1000);
+
+    expect(taken).to.equal(leader.appliedIndex);
   });
 
   it('checks only the certificates that their sender can pay for', () => {
