@@ -35,7 +35,7 @@ interface Word {
 const patienceMs = 24 * 3_600_000;
 /** Shorter than the timeout of a request. */
 const answerMs = 4000;
-/** Limit of one member's requests to finish that wait. Each delays the answer to all, so a liar could fill the heap. */
+/** Limit of one member's requests to finish that wait. Each delays their answer, so a liar could fill the heap. */
 const maxWaiting = 16;
 /** Time after a version change in which a request to finish may be the repeat of the one that caused it. */
 const repeatMs = 10 * 60_000;
@@ -61,10 +61,11 @@ export class Upgrade {
   /** When members last named another release. */
   readonly #steps = new Map<NodeId, readonly number[]>();
   /** When members last began a version change. */
-  readonly #rises = new Map<NodeId, readonly number[]>();
+  readonly #begun = new Map<NodeId, readonly number[]>();
   /** Since when all members have known a newer version. */
   #possibleMs: number | undefined;
-  #rise: Rise | undefined;
+  /** By the member that has asked, so that a liar can't change whom an operator leaves out. They share an audit. */
+  readonly #rises = new Map<NodeId, Rise>();
   /** Set while the new version is on its way through the log. */
   #isRaising = false;
   /** The log's time of the last version change. Followers note it too. */
@@ -89,13 +90,14 @@ export class Upgrade {
     if (this.#agreed(without, nowMs) <= this.#version) return respond(this.#status());
     if (this.#waiting.filter((each) => each.from === from).length >= maxWaiting)
       return respond({ kind: 'failure', failure: failure('overloaded', 'too many requests wait for the upgrade; try again later') });
-    if (this.#rise === undefined && !takeTurn(this.#rises, from, nowMs, maxRises))
+    if (this.#rises.size === 0 && !takeTurn(this.#begun, from, nowMs, maxRises))
       return respond({
         kind: 'failure',
         failure: failure('overloaded', `this node has tried ${maxRises} times in an hour; ask another one`),
       });
     this.#waiting.push({ from, respond });
-    this.#rise = { without, sinceMs: nowMs, auditIndex: this.#rise?.auditIndex };
+    const [running] = this.#rises.values();
+    this.#rises.set(from, { without, sinceMs: nowMs, auditIndex: running?.auditIndex });
     return this.#raise(nowMs);
   }
 
@@ -117,34 +119,37 @@ export class Upgrade {
     else this.#possibleMs ??= nowMs;
     if (this.#possibleMs !== undefined && nowMs - this.#possibleMs >= patienceMs) {
       this.#possibleMs = nowMs;
-      this.#rise ??= { without: [], sinceMs: nowMs, auditIndex: undefined };
+      if (this.#rises.size === 0) this.#rises.set(this.#context.id, { without: [], sinceMs: nowMs, auditIndex: undefined });
     }
     this.#raise(nowMs);
   }
 
   /** Raises the version once all participating nodes have been found to have equal states. */
   #raise(nowMs: number): void {
-    const rise = this.#rise;
-    if (rise === undefined) return;
-    const next = this.#agreed(rise.without, nowMs);
-    const flaw = next <= this.#version ? 'a member was lost, or went back to the previous release' : this.#audit(rise, nowMs);
-    if (flaw === 'wait') return this.#comfort(rise, nowMs);
-    if (flaw === undefined && this.#pipeline.proposeNow({ op: 'SetStateVersion', version: next }) === undefined) return;
-    this.#rise = undefined;
-    this.#isRaising = flaw === undefined;
-    if (flaw === undefined) return;
-    this.#refuse(failure('upgrade_unfinished', `${flaw}; the cluster stays at state version ${this.#version}`));
+    for (const [asker, rise] of this.#rises) {
+      const next = this.#agreed(rise.without, nowMs);
+      const flaw = next <= this.#version ? 'a member was lost, or went back to the previous release' : this.#audit(rise, nowMs);
+      if (flaw === 'wait') this.#comfort(asker, rise, nowMs);
+      else if (flaw !== undefined) {
+        this.#rises.delete(asker);
+        this.#refuse(asker, `${flaw}; the cluster stays at state version ${this.#version}`);
+      } else if (this.#pipeline.proposeNow({ op: 'SetStateVersion', version: next }) !== undefined) {
+        this.#rises.clear();
+        this.#isRaising = true;
+      }
+    }
   }
 
   /** Answers clients before their requests time out, because hashing a large state takes longer. */
-  #comfort({ sinceMs }: Rise, nowMs: number): void {
+  #comfort(asker: NodeId, { sinceMs }: Rise, nowMs: number): void {
     if (nowMs - sinceMs < answerMs) return;
-    const detail = 'the nodes are still comparing their states; the cluster finishes the upgrade by itself once they are equal';
-    this.#refuse(failure('upgrade_unfinished', detail));
+    this.#refuse(asker, 'the nodes are still comparing their states; the cluster finishes the upgrade by itself once they are equal');
   }
 
-  #refuse(refusal: Failure): void {
-    for (const { respond } of this.#waiting.splice(0)) respond({ kind: 'failure', failure: refusal });
+  #refuse(asker: NodeId, detail: string): void {
+    const own = this.#waiting.filter(({ from }) => from === asker);
+    this.#waiting = this.#waiting.filter(({ from }) => from !== asker);
+    for (const { respond } of own) respond({ kind: 'failure', failure: failure('upgrade_unfinished', detail) });
   }
 
   /**
@@ -177,9 +182,9 @@ export class Upgrade {
   end(): void {
     this.#words.clear();
     this.#steps.clear();
-    this.#rises.clear();
+    this.#begun.clear();
     this.#possibleMs = undefined;
-    this.#rise = undefined;
+    this.#rises.clear();
     this.#isRaising = false;
     this.#waiting = [];
   }

@@ -213,6 +213,23 @@ describe('replica: upgrades', () => {
     expect(leader.proposed).to.have.length(10);
   });
 
+  it('finishes without a liar, whatever that asks for while the states are compared', () => {
+    const leader = new Leader();
+    leader.hear([n1, n2, n3].map((node) => [node, 3]));
+    leader.auditedTo = 0;
+    const question = { kind: 'upgrade', knows: 3, holds: false, finish: true, without: [] } as const;
+    const answers: Reply[] = [];
+
+    leader.upgrade.answer({ ...question, without: [n3] }, n1, 0, (reply) => answers.push(reply));
+    for (const lie of [question, { ...question, knows: 2, finish: false }]) leader.upgrade.answer(lie, n3, 0, () => {});
+    leader.upgrade.patrol(100);
+    leader.auditedTo = 1;
+    leader.upgrade.patrol(200);
+    leader.apply();
+
+    expect(answers[0]).to.deep.include({ version: 3 });
+  });
+
   it('goes on by itself after all have known the new version for a day', () => {
     const leader = new Leader();
     leader.hear([
