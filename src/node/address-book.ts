@@ -31,6 +31,8 @@ export class AddressBook {
   #told: Roster | undefined;
   /** The latest answer of each voter that was asked. */
   readonly #answers = new Map<NodeId, Roster>();
+  /** Nodes that the operator has named, until they are known as members. */
+  readonly #named = new Set<NodeId>();
   /** The members by this node's log, as they were last known. */
   #own: ReadonlyMap<NodeId, MemberInfo> = new Map();
   /** The name under which this node first knew each member. */
@@ -52,6 +54,7 @@ export class AddressBook {
     const isKnown = isNamed || own.configuration.voters.includes(by) || voters.some(({ nodeId }) => nodeId === by);
     if (!isKnown || roster.index <= newest.index) return false;
     this.#answers.set(by, roster);
+    if (isNamed) this.#named.add(by);
     const text = textOfMembers(roster.members);
     const agreeing = voters.flatMap(({ nodeId }) => {
       const answer = this.#answers.get(nodeId);
@@ -72,7 +75,7 @@ export class AddressBook {
   isVoter(node: NodeId, own: OwnView): boolean {
     const { voters, outgoing } = own.configuration;
     if (voters.includes(node) || outgoing.includes(node)) return true;
-    return this.#rostersAfter(own.index).some((roster) => roster.members.some(({ nodeId, voter }) => voter && nodeId === node));
+    return this.#rostersAfter(own).some((roster) => roster.members.some(({ nodeId, voter }) => voter && nodeId === node));
   }
 
   /** Like `all().get()`, but without building the whole map, because gossip asks for every entry. */
@@ -104,7 +107,7 @@ export class AddressBook {
     const roster = this.roster(own);
     if (roster.members.every(({ nodeId }) => nodeId !== self)) return [];
     const peers = new Map<NodeId, PeerAddress>();
-    for (const { members: named } of this.#rostersAfter(own.index))
+    for (const { members: named } of this.#rostersAfter(own))
       for (const member of named) peers.set(member.nodeId, { ...member, dialOnly: true });
     for (const member of [...this.#ownMembers(own), ...roster.members]) peers.set(member.nodeId, { ...member, dialOnly: false });
     peers.delete(self);
@@ -112,8 +115,20 @@ export class AddressBook {
   }
 
   /** Rosters that this node's log has not reached. */
-  #rostersAfter(index: LogIndex): readonly Roster[] {
+  #rostersAfter(own: OwnView): readonly Roster[] {
+    const { index } = own;
+    if (this.#answers.size > 0) this.#forgetRemoved(own);
     return [...this.#answers.values(), ...(this.#told === undefined ? [] : [this.#told])].filter((roster) => roster.index > index);
+  }
+
+  /** The word of a member ends with its removal, because a liar names an index that no log reaches. */
+  #forgetRemoved({ index, configuration }: OwnView): void {
+    const told = this.#told !== undefined && this.#told.index > index ? this.#told.members : [];
+    const current = new Set([...members(configuration), ...told.map(({ nodeId }) => nodeId)]);
+    for (const by of this.#answers.keys()) {
+      if (current.has(by)) this.#named.delete(by);
+      else if (!this.#named.has(by)) this.#answers.delete(by);
+    }
   }
 
   #ownMembers({ configuration, table }: OwnView): readonly CurrentMember[] {

@@ -98,6 +98,16 @@ describe('node: address book', () => {
       expect(known()).to.equal(false);
     });
 
+    it('forgets the roster of a voter that is removed, although no log reaches its index', () => {
+      const book = bookOf();
+      const after = own(9, ['a', 'c', 'd']);
+
+      book.hear(nodeId('b'), { index: 2 ** 50, members: [...without(), voter('e')] }, view);
+
+      expect(['b', 'e'].filter((name) => book.isVoter(nodeId(name), after))).to.deep.equal([]);
+      expect(names(book.peers(self, after))).to.have.members(['c', 'd']);
+    });
+
     it('ignores strangers, unless the operator named them', () => {
       const book = bookOf();
       const roster = { index: 9, members: [...without(), voter('e')] };
