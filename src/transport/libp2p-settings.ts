@@ -173,13 +173,34 @@ const muxed = new WeakSet<Muxed>();
 const briefTls: ReturnType<typeof tls> = (components) => {
   const encrypter = tls()(components);
   const secure = encrypter.secureInbound.bind(encrypter);
-  encrypter.secureInbound = async (...given) => {
-    const secured = await secure(...given);
+  const secureOutbound = encrypter.secureOutbound.bind(encrypter);
+  encrypter.secureOutbound = (connection, options) => securedBriefly(connection, () => secureOutbound(connection, options));
+  encrypter.secureInbound = async (connection, options) => {
+    const secured = await securedBriefly(connection, () => secure(connection, options));
     negotiatedBriefly(secured.connection, () => muxed.has(secured.connection));
     return secured;
   };
   return encrypter;
 };
+
+/** A member sends about 1 KB, and twice that with a post-quantum key. */
+const maxHandshakeBytes = 8 * 1024;
+
+/** Ends a handshake that brings too much. libp2p parses anyone's certificate, and a large one takes it 200 ms. */
+async function securedBriefly<Secured>(connection: Muxed, secure: () => Promise<Secured>): Promise<Secured> {
+  // A listener would take the first bytes away from TLS, which listens later.
+  const dispatch = connection.dispatchEvent.bind(connection);
+  let bytes = 0;
+  connection.dispatchEvent = (event: Event & { readonly data?: { readonly byteLength: number } }) => {
+    bytes += event.data?.byteLength ?? 0;
+    if (event.data === undefined || bytes <= maxHandshakeBytes) return dispatch(event);
+    connection.abort(new Error('the handshake is too long'));
+    return false;
+  };
+  const secured = await secure();
+  connection.dispatchEvent = dispatch;
+  return secured;
+}
 
 /** A member proposes each of its protocols once. */
 const maxAnswers = 16;
