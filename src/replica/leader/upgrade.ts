@@ -66,6 +66,8 @@ export class Upgrade {
   #possibleMs: number | undefined;
   /** By the member that has asked, so that a liar can't change whom an operator leaves out. They share an audit. */
   readonly #rises = new Map<NodeId, Rise>();
+  /** The newest audit for a version change. */
+  #lastAudit: { readonly index: LogIndex; readonly sinceMs: number } | undefined;
   /** Set while the new version is on its way through the log. */
   #isRaising = false;
   /** The log's time of the last version change. Followers note it too. */
@@ -96,9 +98,16 @@ export class Upgrade {
         failure: failure('overloaded', `this node has tried ${maxRises} times in an hour; ask another one`),
       });
     this.#waiting.push({ from, respond });
-    const [running] = this.#rises.values();
-    this.#rises.set(from, { without, sinceMs: nowMs, auditIndex: running?.auditIndex });
+    this.#rises.set(from, { without, sinceMs: nowMs, auditIndex: this.#sharedAudit(nowMs) });
     return this.#raise(nowMs);
+  }
+
+  /** The audit that a request joins. Not an old one: a node may have lost its hash, and a liar's request never ends. */
+  #sharedAudit(nowMs: number): LogIndex | undefined {
+    if (this.#lastAudit === undefined || this.#rises.size === 0) return undefined;
+    const { index, sinceMs } = this.#lastAudit;
+    const isHashed = (this.#divergence.audit.result()?.index ?? 0) >= index;
+    return isHashed && nowMs - sinceMs >= auditMs ? undefined : index;
   }
 
   /** Whether the next commands follow the rules of a version that this leader has not reached yet. */
@@ -158,7 +167,10 @@ export class Upgrade {
    */
   #audit(rise: Rise, nowMs: number): string | undefined {
     if (notYetKnown(auditCommand, this.#version) !== undefined) return undefined;
-    rise.auditIndex ??= this.#pipeline.proposeNow(auditCommand);
+    if (rise.auditIndex === undefined) {
+      rise.auditIndex = this.#pipeline.proposeNow(auditCommand);
+      this.#lastAudit = rise.auditIndex === undefined ? undefined : { index: rise.auditIndex, sinceMs: nowMs };
+    }
     const result = this.#divergence.audit.result();
     const isDone = rise.auditIndex !== undefined && result !== undefined && result.index >= rise.auditIndex;
     const asked = this.#asked(rise.without, nowMs);

@@ -21,13 +21,21 @@ class Leader {
   /** Index of the newest audit for which this leader has all answers. */
   auditedTo = Infinity;
   differing: readonly (typeof n1)[] = [];
+  silent: readonly (typeof n1)[] = [];
   readonly proposed: Command[] = [];
   readonly upgrade: Upgrade;
 
   constructor() {
     const context = contextOf({ founding: configurationOf([n1, n2, n3], [learner]), applier: this.applier });
     const divergence = new Divergence(context, undefined);
-    divergence.audit.result = () => ({ index: this.auditedTo, hash: '', knows: 2, equal: [], differing: this.differing, silent: [] });
+    divergence.audit.result = () => ({
+      index: this.auditedTo,
+      hash: '',
+      knows: 2,
+      equal: [],
+      differing: this.differing,
+      silent: this.silent,
+    });
     this.upgrade = new Upgrade(context, divergence, {
       proposeNow: (command) => {
         this.proposed.push(command);
@@ -228,6 +236,23 @@ describe('replica: upgrades', () => {
     leader.apply();
 
     expect(answers[0]).to.deep.include({ version: 3 });
+  });
+
+  it('compares the states again after ten minutes, although a liar keeps its request open', () => {
+    const leader = new Leader();
+    leader.hear([n1, n2, n3].map((node) => [node, 3]));
+    leader.auditedTo = 1;
+    // The liar withholds its hash, and n2 has lost its own in a restart.
+    leader.silent = [n2, n3];
+    for (let minute = 0; minute < 15; minute++)
+      leader.upgrade.answer({ kind: 'upgrade', knows: 3, holds: false, finish: true, without: [] }, n3, minute * 60_000, () => {});
+
+    leader.finish([n3], hourMs / 4);
+    expect(leader.index, 'audits').to.equal(2);
+    leader.auditedTo = 2;
+    leader.silent = [n3];
+
+    expect(leader.finish([n3], hourMs / 4)).to.deep.include({ version: 3 });
   });
 
   it('goes on by itself after all have known the new version for a day', () => {
