@@ -1,6 +1,6 @@
 import type { NodeId } from '../core/ids.ts';
-import type { ConfigurationChange, MemberChange } from './configuration-change.ts';
-import type { Configuration } from './messages.ts';
+import { type ConfigurationChange, decodeConfigurationChange, type MemberChange } from './configuration-change.ts';
+import type { Configuration, Entry } from './messages.ts';
 
 /** With all voters, they must fit into the frames that name the members. */
 const maxLearners = 256;
@@ -143,3 +143,18 @@ const refused = (reason: string): ChangeResult => ({ ok: false, reason });
 const difference = (from: readonly NodeId[], without: readonly NodeId[]): number => from.filter((id) => !without.includes(id)).length;
 
 const sorted = (ids: Iterable<NodeId>): readonly NodeId[] => [...new Set(ids)].toSorted();
+
+/** True if one of these configuration entries changes whose votes elect a leader. */
+export function changesMajorities(before: Configuration, entries: readonly Entry[]): boolean {
+  const differs = (ids: readonly NodeId[]): boolean =>
+    ids.length > 0 && (ids.length !== before.voters.length || ids.some((id) => !before.voters.includes(id)));
+  let configuration = before;
+  for (const { data } of entries) {
+    const change = decodeConfigurationChange(data);
+    const changed = change && changeConfiguration(configuration, change);
+    if (changed?.ok !== true) continue;
+    configuration = changed.configuration;
+    if (differs(before.outgoing) || differs(configuration.voters)) return true;
+  }
+  return false;
+}

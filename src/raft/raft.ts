@@ -1,7 +1,7 @@
 import { assert } from '../core/assert.ts';
 import type { LogIndex, NodeId, Term } from '../core/ids.ts';
 import { type RaftInitialState, type RaftOptions, validateRaftOptions } from './config.ts';
-import { changeConfiguration, isVoter, members, validateConfiguration } from './configuration.ts';
+import { changeConfiguration, changesMajorities, isVoter, members, validateConfiguration } from './configuration.ts';
 import { type ConfigurationChange, decodeConfigurationChange } from './configuration-change.ts';
 import { ElectionTimer } from './election-timer.ts';
 import { Leadership } from './leadership.ts';
@@ -218,10 +218,10 @@ export class Raft {
     const last = { index: lastLogIndex, term: lastLogTerm };
     const voteGranted = this.#loss.allowsVoteFor(last) && canVote && isAsNew(last, this.#log.last);
     if (voteGranted && !preVote) {
+      // Gives the candidate time to win. Only once, or a liar could keep this node from standing by asking again.
+      if (this.#votedFor !== from) this.#timer.restart();
       this.#votedFor = from;
       this.#loss.onFounding();
-      // Gives the candidate time to win.
-      this.#timer.restart();
     }
     // A granted pre-vote carries the requested term. A rejection carries ours, to update a stale candidate.
     this.#vote(from, voteGranted ? term : this.#term, preVote, voteGranted);
@@ -237,15 +237,16 @@ export class Raft {
   }
 
   /**
-   * Commits a change of the members that the sender knows to be committed, if it is in this log too (figure 3).
+   * Commits a change of the voters that the sender knows to be committed, if it is in this log too (figure 3).
    * Otherwise elections could stall: the only voters of a new configuration may not know that it is in force. They
    * would need the votes of nodes that do know, have longer logs, and no longer campaign (etcd #12359; the fix is
-   * raft-rs's). Commands wait for a leader, because the sender may be dishonest.
+   * raft-rs's). Without such a change it waits for a leader, because the sender may be dishonest.
    */
   #learnCommit(from: NodeId, message: RequestVote | RequestVoteResponse): void {
     const { commitIndex, commitTerm } = message;
     if (this.#loss.hear(from, message, this.id, this.#configuration)) this.#becomeFollower(this.#term, undefined);
-    if (this.isLed || !this.#log.matches({ index: commitIndex, term: commitTerm }) || !this.#log.hasChange(commitIndex)) return;
+    if (this.isLed || !this.#log.matches({ index: commitIndex, term: commitTerm })) return;
+    if (!changesMajorities(this.#configuration, this.changesUpTo(commitIndex))) return;
     this.#log.commitTo(commitIndex);
     // It may be counting votes under a configuration that is no longer in force.
     if (this.#role !== 'follower') this.#becomeFollower(this.#term, undefined);
