@@ -99,6 +99,7 @@ export class Door {
     const isTransfer = message.type === 'RequestVote' ? message.transfer && message.term === raft.term : message.type === 'TimeoutNow';
     if (isTransfer) this.#context.counters.transferTerm = raft.term;
     onStep?.(from, message, role);
+    elections.onStepped();
   }
 
   /** A leader has all that is committed. The hash chain shows this difference only if its log ever gets that far. */

@@ -79,6 +79,8 @@ export class Elections {
   #unsigned = 0;
   /** The proven leader waits for this node's signature. */
   #owesSignature = false;
+  /** The message that is passing names a later term in this node's turn. */
+  #isCorrected = false;
 
   constructor(parts: ElectionParts) {
     this.#parts = parts;
@@ -158,6 +160,13 @@ export class Elections {
     return false;
   }
 
+  /** Stands again at once after a later term in this node's turn. If each cost a timeout, liars could use it up. */
+  onStepped(): void {
+    if (!this.#isCorrected) return;
+    this.#isCorrected = false;
+    this.#parts.raft.campaign();
+  }
+
   #mayStand(node: NodeId, guard: Guard): boolean {
     return this.#knowsVoter(node) && (this.#candidate(guard) ?? node) === node;
   }
@@ -184,8 +193,11 @@ export class Elections {
     // A liar can say of any number of nodes that they vote.
     const isVoter = guard.hasVoted(from) || (isLed && liars > 0 ? this.#hasVote(from) : this.#knowsVoter(from));
     const candidate = this.#candidate(guard);
-    if (isVoter && candidate !== undefined && candidate !== from)
-      return candidate === id && this.#rotation.mayCorrect(from, this.#candidacy(guard).unixMs);
+    if (isVoter && candidate !== undefined && candidate !== from) {
+      // A candidate needs only the terms of those whose votes it counts.
+      this.#isCorrected = candidate === id && this.#hasVote(from) && this.#rotation.mayCorrect(from, this.#candidacy(guard).unixMs);
+      return this.#isCorrected;
+    }
     // Without a leader no voter waits, because its vote may be needed.
     if (isVoter && !isLed) return true;
     const isCounted = liars === 0 ? isVoter : members.some(({ nodeId }) => nodeId === from);

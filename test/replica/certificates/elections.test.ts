@@ -6,6 +6,7 @@ import { type NodeId, nodeId, type Term } from '../../../src/core/ids.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
 import { encodeConfigurationChange, type MemberChange } from '../../../src/raft/configuration-change.ts';
 import type { RaftMessage } from '../../../src/raft/messages.ts';
+import { Door } from '../../../src/replica/certificates/door.ts';
 import { Elections, permitMessage } from '../../../src/replica/certificates/elections.ts';
 import type { Election } from '../../../src/wire/frames.ts';
 import { contextOf } from '../support.ts';
@@ -52,7 +53,7 @@ function member(
     epochsTold.push(epoch);
   };
   const elections = new Elections({ ...context, ask });
-  return { elections, asked, epochsTold, guard, raft: context.raft };
+  return { elections, asked, epochsTold, guard, raft: context.raft, door: new Door({ ...context, elections }) };
 }
 
 /** A vote as its voter sends it. */
@@ -256,5 +257,32 @@ describe('replica: elections with proof', () => {
     expect(leader.guard.current.epoch).to.equal(71);
     expect(epochsTold).to.deep.equal([0, 32, 64]);
     expect(elections.mayPass(n5, heartbeat(5))).to.equal(true);
+  });
+});
+
+describe('replica: a voter whose turn it is to stand', () => {
+  const naming = (term: Term): RaftMessage => ({ type: 'HeartbeatResponse', term, context: 0, rejoining: 0, leaseMs: 0 });
+
+  function inTurn() {
+    const candidate = member(n1, undefined, { founders: [n1, n2, n3, n4], isVoter: () => true });
+    candidate.door.step(n2, naming(10));
+    return candidate;
+  }
+
+  it('takes no later term from a node of which only a voter says that it votes', () => {
+    const { door, raft } = inTurn();
+
+    door.step(n5, naming(20));
+
+    expect(raft.term).to.equal(10);
+  });
+
+  it('stands again at once after a later term, so that liars cannot use up its turn', () => {
+    const { door, raft } = inTurn();
+    expect(raft.role).to.equal('follower');
+
+    door.step(n3, naming(20));
+
+    expect(raft.status()).to.include({ term: 20, role: 'precandidate' });
   });
 });
