@@ -39,6 +39,7 @@ export function benchElections(voters: number): ElectionFigures {
     campaign() {},
     standAbove() {},
     isLed: false,
+    isBound: false,
   } as const;
   const clock = { monotonicMs: () => 0, unixMs: () => 0 };
   const time = { agreed: () => 0 };

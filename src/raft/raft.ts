@@ -92,6 +92,11 @@ export class Raft {
     return this.#role === 'leader' || (this.#leader !== undefined && this.#timer.hasHeardLately);
   }
 
+  /** True while a leader's lease may rest on this node's promise to vote for no one, itself included. */
+  get isBound(): boolean {
+    return this.#timer.isBound;
+  }
+
   get commitIndex(): LogIndex {
     return this.#log.committed;
   }
@@ -356,9 +361,7 @@ export class Raft {
       if (message.preVote) return true;
     }
     // A granted pre-vote carries the term that the candidate asked for, which no node has reached yet.
-    if (message.type === 'RequestVoteResponse' && message.preVote && message.voteGranted) {
-      return message.term === this.#term + 1;
-    }
+    if (message.type === 'RequestVoteResponse' && message.preVote && message.voteGranted) return message.term === this.#term + 1;
     this.#becomeFollower(message.term, isFromLeader(message) ? from : undefined);
     return true;
   }

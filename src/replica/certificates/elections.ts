@@ -21,7 +21,10 @@ export interface ElectionParts
     Pick<ReplicaPorts, 'isVoter' | 'clock'> {
   readonly keys: NodeKeys;
   readonly time: Pick<LogTime, 'agreed'>;
-  readonly raft: Pick<Raft, 'term' | 'role' | 'leader' | 'isLed' | 'configuration' | 'changesUpTo' | 'resign' | 'campaign' | 'standAbove'>;
+  readonly raft: Pick<
+    Raft,
+    'term' | 'role' | 'leader' | 'isLed' | 'isBound' | 'configuration' | 'changesUpTo' | 'resign' | 'campaign' | 'standAbove'
+  >;
   /** Asks a leader for the votes that elected it. */
   readonly ask: (leader: NodeId, epoch: number) => void;
 }
@@ -164,7 +167,7 @@ export class Elections {
   onStepped(): void {
     if (!this.#isCorrected) return;
     this.#isCorrected = false;
-    this.#parts.raft.campaign();
+    if (!this.#parts.raft.isBound) this.#parts.raft.campaign();
   }
 
   #mayStand(node: NodeId, guard: Guard): boolean {

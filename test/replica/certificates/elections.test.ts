@@ -137,7 +137,7 @@ describe('replica: elections with proof', () => {
     const context = contextOf({ id: n1, founding: four, guard, keys: simulatedKeys(n1), clock });
     guard.restore([], four);
     const led = { term: 5, role: 'leader', leader: n1, configuration: four, changesUpTo: () => [], resign() {}, campaign() {} } as const;
-    const raft = { ...led, isLed: true, standAbove: (term: Term) => void above.push(term) };
+    const raft = { ...led, isLed: true, isBound: false, standAbove: (term: Term) => void above.push(term) };
     const elections = new Elections({ ...context, raft, ask: () => {} });
     const name = (node: NodeId, atMs: number): boolean => {
       nowMs = atMs;
@@ -284,5 +284,20 @@ describe('replica: a voter whose turn it is to stand', () => {
     door.step(n3, naming(20));
 
     expect(raft.status()).to.include({ term: 20, role: 'precandidate' });
+  });
+
+  it('does not vote for itself while a lease may rest on its promise from before a restart', () => {
+    const founders = [n1, n2, n3, n4];
+    const guard = openGuard(founders);
+    const clock = { monotonicMs: () => 0, unixMs: () => 2e12 };
+    const context = contextOf({ id: n1, founding: configurationOf(founders), guard, clock, readMode: 'lease' });
+    guard.restore([], context.raft.configuration);
+    const door = new Door(context);
+
+    door.step(n2, naming(10));
+    door.step(n2, naming(20));
+    for (const voter of [n1, n2, n3]) door.step(voter, answer(21, true));
+
+    expect(context.raft.status()).to.include({ votedFor: undefined, term: 20 });
   });
 });
