@@ -58,6 +58,9 @@ export function campaignDelay(self: NodeId, voters: readonly NodeId[], graph: Re
 const patienceMs = 2000;
 /** Time between two handovers. While the other voter lacks entries, each stops all writes for an election timeout. */
 const pauseMs = 5000;
+/** One voter may cause this many handovers in a row, then one per `refillMs`: a liar may miss every leader. */
+const maxHandovers = 3;
+const refillMs = 60_000;
 
 /** The leader's log, and how much of it each voter has. */
 export interface LeaderLog {
@@ -73,6 +76,8 @@ export interface LeaderLog {
  */
 export class LeaderPlace {
   #movedMs = -Infinity;
+  /** When each voter that has caused handovers may cause `maxHandovers` again. It outlasts this node's terms. */
+  readonly #refilledMs = new Map<NodeId, number>();
   /** Voters that lack entries, how much of the log they have, and since when they got no more. */
   #lacking: ReadonlyMap<NodeId, { readonly index: LogIndex; readonly sinceMs: number }> = new Map();
 
@@ -98,9 +103,19 @@ export class LeaderPlace {
     if (best === undefined || graph.star(best, voters) === graph.star(self, voters)) return undefined;
     if (!hasQuorum && voters.length - stuck.length < majority(voters.length)) return 'resign';
     const isMissed = (voter: NodeId): boolean => stuck.includes(voter) || log.silentMs(voter) >= patienceMs;
-    if (nowMs - this.#movedMs < pauseMs || !voters.some((voter) => isMissed(voter) && graph.isUp(best, voter))) return undefined;
+    const missed = voters.filter((voter) => isMissed(voter) && graph.isUp(best, voter));
+    if (nowMs - this.#movedMs < pauseMs || !this.#charge(missed, nowMs)) return undefined;
     this.#movedMs = nowMs;
     return { transferTo: best };
+  }
+
+  /** Counts a handover against those of the voters that have one left. False if none has. */
+  #charge(voters: readonly NodeId[], nowMs: number): boolean {
+    for (const [voter, atMs] of this.#refilledMs) if (atMs <= nowMs) this.#refilledMs.delete(voter);
+    const nextMs = (voter: NodeId): number => (this.#refilledMs.get(voter) ?? nowMs) + refillMs;
+    const charged = voters.filter((voter) => nextMs(voter) - nowMs <= maxHandovers * refillMs);
+    for (const voter of charged) this.#refilledMs.set(voter, nextMs(voter));
+    return charged.length > 0;
   }
 
   /** The voters that lack entries and have got none for a while. */

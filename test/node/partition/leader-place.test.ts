@@ -11,17 +11,18 @@ const voters = nodes(3);
 const [n1, n2, n3] = voters as [NodeId, NodeId, NodeId];
 
 /**
- * What the leader n1 is told over twenty seconds, in which its log grows by an entry a second. It never hears those in `silent`.
+ * What the leader n1 is told over some seconds, in which its log grows by an entry a second. It never hears those in `silent`.
  */
 function adviceTo(
   hasQuorum: boolean,
   rows: readonly (readonly NodeId[])[],
   matchIndex: (voter: NodeId, lastIndex: number) => number,
   silent: readonly NodeId[] = [],
+  seconds = 20,
 ) {
   const matrix = new Matrix();
   const place = new LeaderPlace();
-  return Array.from({ length: 20 }, (_, i) => i + 1).flatMap((second) => {
+  return Array.from({ length: seconds }, (_, i) => i + 1).flatMap((second) => {
     const nowMs = second * 1000;
     for (const [i, heard] of rows.entries()) matrix.put(row(voters[i] ?? n1, second, heard), nowMs);
     const view = classify(n1, { members: voters, voters, byzantineQuorum: 3 }, matrix, nowMs);
@@ -57,6 +58,18 @@ describe('node: where the leader of a split belongs', () => {
     const [first] = adviceTo(true, cutFromN3, (_, lastIndex) => lastIndex, [n3]);
 
     expect(first).to.deep.equal({ second: 2, advice: { transferTo: n2 } });
+  });
+
+  it('hands over for one voter three times, and then once a minute: a liar may miss every leader', () => {
+    const advice = adviceTo(true, cutFromN3, (_, lastIndex) => lastIndex, [n3], 130);
+
+    expect(advice.map(({ second }) => second)).to.deep.equal([2, 7, 12, 62, 122]);
+  });
+
+  it('still hands over for another voter meanwhile', () => {
+    const advice = adviceTo(true, cutFromN3, (voter, lastIndex) => (voter === n2 ? Math.min(30, lastIndex) : lastIndex), [n3], 35);
+
+    expect(advice.map(({ second }) => second)).to.deep.equal([2, 7, 12, 33]);
   });
 
   it('keeps a leader that reaches a majority through relays only if no other could lead', () => {
