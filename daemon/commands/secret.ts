@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import * as z from 'zod';
@@ -103,10 +104,12 @@ function addReading(secret: Command, context: Context): void {
         throw usageError(`${requestFile(name)} is here already`, `use it with \`quorate secret get ${name}\`, or delete it first`);
       const request = await forPeople(askForSecret(http, name, openFor));
       await writeFile(requestFile(name), `${JSON.stringify(request, undefined, 2)}\n`, { mode: 0o600, flag: 'wx' });
-      printer.value({ name, vote: request.vote, publicKey: request.publicKey }, () =>
+      // A dishonest node may name a vote for a reader of its own.
+      const payloadDigest = createHash('sha256').update(request.payload).digest('hex');
+      printer.value({ name, vote: request.vote, publicKey: request.publicKey, payloadDigest }, () =>
         [
           `vote ${request.vote} decides whether the key ${request.publicKey} may read ${name}`,
-          `For each member: quorate vote cast ${request.vote} approve --endpoints URL`,
+          `For each member: quorate vote cast ${request.vote} approve --payload-digest ${payloadDigest} --endpoints URL`,
           `Then, in this directory: quorate secret get ${name}`,
         ].join('\n'),
       );

@@ -178,6 +178,9 @@ export async function askForSecret(connection: Connection, name: string, openFor
   const payload = JSON.stringify({ version, commit: commitOf(value), to: publicKey, forMs });
   const body = { subject: `secret:${name}`, kind: 'secret-unlock', payload, timeoutMs: openForMs };
   const { id } = await ask<{ readonly id: string }>(connection, 'POST', '/v1/votes', { body });
+  // People copy the id into commands.
+  if (!/^[0-9a-f]{64}(\.\d{1,4})?$/.test(id))
+    throw refused('unavailable', 'the node did not answer with the id of a vote; use another node');
   return { name, vote: id, payload, publicKey, privateKey: textOfBytes(key.privateKey) };
 }
 

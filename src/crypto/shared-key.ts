@@ -19,8 +19,12 @@ const { Fn: scalars } = Point;
 
 const randomScalar = (): bigint => hasher.hashToScalar(new Uint8Array(randomBytes(64)));
 
-/** 64 bits of a hash, so that a dishonest node can't search for an id with another's place. Two can share one. */
-export const placeOf = (node: NodeId): bigint => Buffer.from(nodeHashes.sha256(new TextEncoder().encode(node))).readBigUInt64LE();
+/**
+ * 64 bits of a hash, so that a dishonest node can't search for an id with another's place. Two can share one. Never 0:
+ * that share is the key, and one such id would serve in all clusters.
+ */
+export const placeOf = (node: NodeId): bigint =>
+  Buffer.from(nodeHashes.sha256(new TextEncoder().encode(node))).readBigUInt64LE() || 2n ** 64n;
 
 export const createKey = (): Uint8Array => scalars.toBytes(randomScalar());
 

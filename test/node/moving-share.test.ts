@@ -208,4 +208,24 @@ describe('node: shares that follow the members', () => {
 
     expect(haveSameHolders(all.secret.value.shares, all.members(members))).to.equal(true);
   });
+
+  it('the old shares stay until F + 1 honest members have new ones, also if two of seven voters have no key', async () => {
+    const all = await Movers.start(7, 3);
+    const members = all.owners.slice(0, 5);
+    const [liars, honest] = [members.slice(0, 2), members.slice(2)];
+    const recipients = { holders: all.members(members), threshold: 3 };
+    for (const liar of liars) {
+      const split = await nextMove(all.secret, recipients, liar, true);
+      if (split?.op !== 'SplitShare') throw new Error('a holder begins with a split');
+      const wrong = { ...split, shares: split.shares.map((one) => (one.node === honest[2]?.node ? { ...one, sealed: '' } : one)) };
+      all.log.must({ ...wrong, signature: textOfBytes(liar.sign(splitText(all.secret.value, wrong))) });
+    }
+
+    for (const owner of [...honest, ...members, ...honest]) {
+      const command = await nextMove(all.secret, recipients, owner, true);
+      if (command !== undefined) all.log.must(command);
+    }
+
+    expect(await all.open(honest)).to.equal('hush');
+  });
 });

@@ -63,7 +63,9 @@ function withLate(secret: SealedSecret, { node, sealed }: TakenShare): SealedSec
 /** The secret with its new shares, if enough members have theirs. */
 function moved(secret: SealedSecret, { from, commits }: TakenShare, { shares: holders }: SplitShare): SealedSecret {
   const taken = secret.taken.filter((one) => areEqual(one.from, from) && areEqual(one.commits, commits));
-  if (taken.length < holders.length - faultTolerance(holders.length)) return secret;
+  // Voters without a key are no holders, so F by the holders alone could be too low.
+  const liars = commits.length - 1;
+  if (taken.length < Math.max(holders.length - faultTolerance(holders.length), 2 * liars + 1)) return secret;
   const shares = holders.map((one) => ({ ...one, sealed: taken.find(({ node }) => node === one.node)?.sealed ?? '' }));
   return {
     ...secret,

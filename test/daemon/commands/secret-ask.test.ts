@@ -1,0 +1,38 @@
+import { createHash } from 'node:crypto';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import { run } from '../run.ts';
+import { fakeNode } from './fake-node.ts';
+
+async function askAtNodeThatNames(id: string): Promise<string> {
+  const node = await fakeNode({ 'GET /v1/secrets/db': [200, { version: 1, value: { commits: ['c'] } }], 'POST /v1/votes': [201, { id }] });
+  const { out } = await run('secret', 'ask', 'db', ...node.at);
+  node.stop();
+  return out;
+}
+
+describe('daemon: secret ask at a node that may lie', () => {
+  const [home, id] = [process.cwd(), 'a'.repeat(64)];
+  let directory = '';
+  beforeEach(async () => {
+    directory = await mkdtemp(join(tmpdir(), 'quorate-ask-'));
+    process.chdir(directory);
+  });
+  afterEach(async () => {
+    process.chdir(home);
+    await rm(directory, { recursive: true });
+  });
+
+  it('prints a command that approves no other reader, whichever vote the node names', async () => {
+    const out = await askAtNodeThatNames(id);
+
+    const { payload } = JSON.parse(await readFile('db.secret-request', 'utf8'));
+    expect(out).to.contain(`vote cast ${id} approve --payload-digest ${createHash('sha256').update(payload).digest('hex')}`);
+  });
+
+  it('prints no command that the node has written', async () => {
+    expect(await askAtNodeThatNames(`${id} approve #`)).to.equal('');
+  });
+});
