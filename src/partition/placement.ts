@@ -99,7 +99,9 @@ export class LeaderPlace {
     nowMs: number,
   ): 'resign' | { readonly transferTo: NodeId } | undefined {
     const stuck = this.#stuck(voters, log, nowMs);
-    const best = preferredLeaders(self, voters, graph, self)[0];
+    const ranked = preferredLeaders(self, voters, graph, self);
+    const equals = ranked.filter((voter) => graph.star(voter, voters) === graph.star(ranked[0] ?? self, voters));
+    const best = equals.find((voter) => !stuck.includes(voter)) ?? equals[0];
     if (best === undefined || graph.star(best, voters) === graph.star(self, voters)) return undefined;
     if (!hasQuorum && voters.length - stuck.length < majority(voters.length)) return 'resign';
     const isMissed = (voter: NodeId): boolean => stuck.includes(voter) || log.silentMs(voter) >= patienceMs;

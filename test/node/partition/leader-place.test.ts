@@ -20,18 +20,19 @@ function adviceTo(
   silent: readonly NodeId[] = [],
   seconds = 20,
 ) {
+  const all = nodes(Math.max(3, rows.length));
   const matrix = new Matrix();
   const place = new LeaderPlace();
   return Array.from({ length: seconds }, (_, i) => i + 1).flatMap((second) => {
     const nowMs = second * 1000;
-    for (const [i, heard] of rows.entries()) matrix.put(row(voters[i] ?? n1, second, heard), nowMs);
-    const view = classify(n1, { members: voters, voters, byzantineQuorum: 3 }, matrix, nowMs);
+    for (const [i, heard] of rows.entries()) matrix.put(row(all[i] ?? n1, second, heard), nowMs);
+    const view = classify(n1, { members: all, voters: all, byzantineQuorum: 3 }, matrix, nowMs);
     const log = {
       lastIndex: () => second,
       matchIndex: (voter: NodeId) => matchIndex(voter, second),
       silentMs: (voter: NodeId) => (silent.includes(voter) ? nowMs : 0),
     };
-    const advice = place.advise(view, voters, hasQuorum, log, nowMs);
+    const advice = place.advise(view, all, hasQuorum, log, nowMs);
     return advice === undefined ? [] : [{ second, advice }];
   });
 }
@@ -64,6 +65,15 @@ describe('node: where the leader of a split belongs', () => {
     const advice = adviceTo(true, cutFromN3, (_, lastIndex) => lastIndex, [n3], 130);
 
     expect(advice.map(({ second }) => second)).to.deep.equal([2, 7, 12, 62, 122]);
+  });
+
+  it('hands over to a voter that keeps up, if it is as well connected as one that is stuck', () => {
+    const four = nodes(4);
+    const rows = [four.slice(0, 3), four, four, four.slice(1)];
+
+    const [first] = adviceTo(true, rows, (voter, lastIndex) => (voter === n1 || voter === n3 ? lastIndex : 1));
+
+    expect(first?.advice).to.deep.equal({ transferTo: n3 });
   });
 
   it('still hands over for another voter meanwhile', () => {
