@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { argumentSchema, gateStepSchema } from './suggestions.ts';
 
 // Fields of the API's answers that tables show. Unknown fields of newer nodes pass through.
 
@@ -100,7 +101,7 @@ export const groupSchema = z.looseObject({
 });
 export type GroupAnswer = z.infer<typeof groupSchema>;
 
-export const closedGateSchema = z.object({ gate: z.string(), detail: z.string(), next: z.string().optional() });
+export const closedGateSchema = z.object({ gate: z.string(), detail: z.string(), next: gateStepSchema.optional() });
 export type ClosedGate = z.infer<typeof closedGateSchema>;
 
 export const taskSchema = z.object({
@@ -125,7 +126,7 @@ export const taskSchema = z.object({
   after: z.array(z.string()).optional(),
   afterFailure: z.string().optional(),
   approval: z.string().optional(),
-  approvalPayload: z.string().optional(),
+  approvalPayload: argumentSchema.optional(),
   key: z.string().optional(),
   inOrder: z.boolean().optional(),
   correlation: z.string().optional(),

@@ -7,6 +7,7 @@ import { pause as pauseBy } from '../../src/client/timers.ts';
 import { systemTimers } from '../../src/core/system-time.ts';
 import { isDistrust } from '../../src/core/connect-errors.ts';
 import { adviceOf, CliError, exitCodeOf, exitCodes, interrupted, usageError } from './errors.ts';
+import { argumentSchema, quoted } from './suggestions.ts';
 
 /** A failed request: an answer other than 2xx, or no answer. */
 export class ApiError extends CliError {
@@ -28,8 +29,8 @@ export class ApiError extends CliError {
 /** Fields of a problem that names the vote which the request needs. */
 const problemSchema = z.object({
   kind: z.string().optional(),
-  subject: z.string().optional(),
-  payload: z.string().optional(),
+  subject: argumentSchema.optional(),
+  payload: argumentSchema.optional(),
 });
 
 export interface HttpSettings {
@@ -160,9 +161,6 @@ function nextStep(error: HttpError): string | undefined {
     return 'run `quorate start`, or name other nodes with --endpoints; `quorate doctor --data-dir DIR` checks a local node';
   return undefined;
 }
-
-/** Quotes a word for the shell, so that text from a node can't run a command. */
-export const quoted = (word = ''): string => (/^[\w:.@-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
 
 /** Resolves after `ms`, or at once when the signal aborts. */
 export const pause = (ms: number, signal?: AbortSignal): Promise<void> => pauseBy(systemTimers, ms, signal);

@@ -2,6 +2,7 @@ import Table from 'cli-table3';
 import pc from 'picocolors';
 import type { Format } from './settings.ts';
 import type { Context } from './context.ts';
+import { quoted } from './suggestions.ts';
 
 type Colors = ReturnType<typeof pc.createColors>;
 
@@ -100,7 +101,8 @@ export class Printer {
 
   /** Tells the user that a list has more pages, and how to get the next one. */
   more(cursor: string | null | undefined): void {
-    if (this.format !== 'json' && typeof cursor === 'string') this.note(`There may be more. Next: the same with --cursor ${cursor}`);
+    if (this.format !== 'json' && typeof cursor === 'string')
+      this.note(`There may be more. Next: the same with --cursor ${quoted(cursor)}`);
   }
 
   /** Prints one element of a stream: a line of text, or of JSON. */

@@ -10,6 +10,7 @@ import { forPeople, usageError } from '../cli/errors.ts';
 import type { Http } from '../cli/http.ts';
 import { jsonOf, readText, textOf } from '../cli/payload.ts';
 import { openSession } from '../cli/session.ts';
+import { castCommand } from './vote/vote-text.ts';
 
 export const secretsSchema = z.object({
   items: z.array(z.object({ name: z.string(), version: z.number(), sealed: z.boolean(), problem: z.string().nullable() })),
@@ -106,10 +107,11 @@ function addReading(secret: Command, context: Context): void {
       await writeFile(requestFile(name), `${JSON.stringify(request, undefined, 2)}\n`, { mode: 0o600, flag: 'wx' });
       // A dishonest node may name a vote for a reader of its own.
       const payloadDigest = createHash('sha256').update(request.payload).digest('hex');
+      const asked = { kind: 'secret-unlock', subject: `secret:${name}`, payload: request.payload };
       printer.value({ name, vote: request.vote, publicKey: request.publicKey, payloadDigest }, () =>
         [
           `vote ${request.vote} decides whether the key ${request.publicKey} may read ${name}`,
-          `For each member: quorate vote cast ${request.vote} approve --payload-digest ${payloadDigest} --endpoints URL`,
+          `For each member: ${castCommand(request.vote, 'approve', asked)} --endpoints URL`,
           `Then, in this directory: quorate secret get ${name}`,
         ].join('\n'),
       );

@@ -3,12 +3,12 @@ import { submittedSchema, taskSchema } from '../../cli/answers.ts';
 import { durationFrom } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
-import { quoted } from '../../cli/http.ts';
+import { quoted } from '../../cli/suggestions.ts';
 import { byFlag, personOf } from '../../cli/person.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { stateText, taskPath } from '../task/task.ts';
 import { decided, judge } from '../vote/vote.ts';
-import { voteSchema } from '../vote/vote-text.ts';
+import { castCommand, voteSchema } from '../vote/vote-text.ts';
 
 interface ApproveFlags {
   readonly reject?: boolean;
@@ -50,10 +50,11 @@ export function addApproveCommand(program: Command, context: Context): void {
 /** Holds the vote and has its decision carried out. @throws CliError unless the members approve. */
 async function approveByVote(id: string, payload: string, timeoutMs: number, session: Session): Promise<unknown> {
   const { http, printer } = session;
-  const opened = await http.request('POST', '/v1/votes', { body: { subject: `task:${id}`, kind: 'task-approve', payload, timeoutMs } });
+  const asked = { subject: `task:${id}`, kind: 'task-approve', payload };
+  const opened = await http.request('POST', '/v1/votes', { body: { ...asked, timeoutMs } });
   const vote = voteSchema.parse(opened);
   if (vote.state === 'open') {
-    printer.note(`The vote is open. For each member: quorate vote cast ${vote.id} approve --endpoints URL`);
+    printer.note(`The vote is open. For each member: ${castCommand(vote.id, 'approve', asked)} --endpoints URL`);
     printer.note(`If you stop waiting: quorate vote cert ${vote.id} FILE, then quorate vote enact FILE --payload ${quoted(payload)}`);
   }
   const ended = await decided(opened, session);

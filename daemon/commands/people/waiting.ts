@@ -6,6 +6,8 @@ import { gateLines } from '../../cli/facts.ts';
 import { ApiError } from '../../cli/http.ts';
 import { visible } from '../../cli/output.ts';
 import { openSession, type Session } from '../../cli/session.ts';
+import { voteIdSchema } from '../../cli/suggestions.ts';
+import { castCommand } from '../vote/vote-text.ts';
 
 const itemSchema = closedGateSchema.extend({ queue: z.string(), task: z.string().optional(), title: z.string().optional() });
 const waitingSchema = z.object({ items: z.array(itemSchema), isCut: z.boolean() });
@@ -16,12 +18,12 @@ function itemText(item: z.infer<typeof itemSchema>): string {
   return [visible(heading), ...gateLines([item])].join('\n  ');
 }
 
-const voteSchema = z.object({ id: z.string(), state: z.string(), kind: z.string(), subject: z.string() });
+const voteSchema = z.object({ id: voteIdSchema, state: z.string(), kind: z.string(), subject: z.string() });
 const votesSchema = z.object({ items: z.array(voteSchema), cursor: z.string().optional() });
 type Vote = z.infer<typeof voteSchema>;
 
 const voteText = ({ id, kind, subject }: Vote): string =>
-  `vote on ${visible(subject)} (${visible(kind)})\n  Next: quorate vote cast ${visible(id)} CHOICE --data-dir DIR`;
+  `vote on ${visible(subject)} (${visible(kind)})\n  Next: ${castCommand(id, 'CHOICE', { kind, subject })} --data-dir DIR`;
 
 /** The open votes on the first page, where they come first. A learner that reaches no voter still lists all else. */
 async function openVotes({ http, printer, settings: { consistency } }: Session): Promise<readonly Vote[]> {

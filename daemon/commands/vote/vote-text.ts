@@ -1,9 +1,11 @@
+import { createHash } from 'node:crypto';
 import * as z from 'zod';
 import { isTaskId } from '../../../src/core/ids.ts';
 import { visible } from '../../cli/output.ts';
+import { quoted, voteIdSchema } from '../../cli/suggestions.ts';
 
 export const voteSchema = z.object({
-  id: z.string(),
+  id: voteIdSchema,
   state: z.enum(['open', 'decided', 'no_consensus']),
   kind: z.string(),
   subject: z.string(),
@@ -80,6 +82,18 @@ export function voteText(vote: VoteAnswer, nameOf: (nodeId: string) => string): 
 /** A proposer may name a time beyond the last date. */
 export const expiryText = (unixMs: number): string =>
   Number.isNaN(new Date(unixMs).getTime()) ? 'no end' : new Date(unixMs).toISOString();
+
+interface Asked {
+  readonly kind: string;
+  readonly subject: string;
+  readonly payload?: string;
+}
+
+/** The command for a ballot. A lying node may name the id of another vote, so it says what the vote is about. */
+export function castCommand(id: string, choice: string, { kind, subject, payload }: Asked): string {
+  const digest = payload === undefined ? '' : ` --payload-digest ${createHash('sha256').update(payload).digest('hex')}`;
+  return visible(`quorate vote cast ${id} ${choice}${digest} --kind ${quoted(kind)} --subject ${quoted(subject)}`);
+}
 
 /** The question before a ballot. It repeats what the vote is about. */
 export const ballotQuestion = ({ kind, subject }: VoteAnswer, choice: string): string =>

@@ -8,7 +8,7 @@ import { textOf } from '../../cli/payload.ts';
 import { openOperatorSession, openSession, operatorFlag, type Session } from '../../cli/session.ts';
 import { addDecisionCommands } from '../decision.ts';
 import { addWatch } from '../events.ts';
-import { ballotQuestion, voteSchema, voteText } from './vote-text.ts';
+import { ballotQuestion, castCommand, voteSchema, voteText } from './vote-text.ts';
 import { addEvidence, addVerify } from './vote-verify.ts';
 
 /** `vote …`: Byzantine fault-tolerant votes. */
@@ -59,7 +59,8 @@ function addOpening(vote: Command, context: Context): void {
       const opened = await session.http.request('POST', '/v1/votes', { body });
       if (!wait) return print(opened, session);
       const { id, state } = voteSchema.parse(opened);
-      if (state === 'open') session.printer.note(`The vote is open. For each member: quorate vote cast ${id} CHOICE --endpoints URL`);
+      const cast = castCommand(id, 'CHOICE', { kind: 'decision', payload: '', ...body });
+      if (state === 'open') session.printer.note(`The vote is open. For each member: ${cast} --endpoints URL`);
       const answer = await decided(opened, session);
       const file = cert ?? `cert-${voteSchema.parse(answer).id.slice(0, 8)}.json`;
       await writeCertificate(answer, file);
@@ -77,6 +78,8 @@ function addOpening(vote: Command, context: Context): void {
     .argument('<id>')
     .argument('<choice>')
     .option('--payload-digest <sha256>', 'cast it only if the payload has this SHA-256')
+    .option('--kind <kind>', 'cast it only if the vote is of this kind')
+    .option('--subject <subject>', 'cast it only if the vote has this subject')
     .option('-y, --yes', 'do not ask for confirmation')
     .option(...operatorFlag)
     .action(async (id: string, choice: string, flags: CastFlags, command: Command) => {
@@ -91,18 +94,25 @@ function addOpening(vote: Command, context: Context): void {
 
 interface CastFlags {
   readonly payloadDigest?: string;
+  readonly kind?: string;
+  readonly subject?: string;
   readonly yes?: boolean;
 }
 
 /**
- * Checks the payload and asks for confirmation on a terminal.
+ * Checks what the vote is about and asks for confirmation on a terminal.
  *
- * @throws CliError if the payload differs or the user declines.
+ * @throws CliError if it is about something else or the user declines.
  */
-async function checkBallot(id: string, choice: string, { payloadDigest, yes = false }: CastFlags, session: Session): Promise<void> {
+async function checkBallot(
+  id: string,
+  choice: string,
+  { payloadDigest, kind, subject, yes = false }: CastFlags,
+  session: Session,
+): Promise<void> {
   const { http, context } = session;
   const isAsked = context.stdinIsTerminal && !yes;
-  if (payloadDigest === undefined && !isAsked) return;
+  if ((payloadDigest ?? kind ?? subject) === undefined && !isAsked) return;
   const vote = voteSchema.parse(await http.request('GET', pathOf(id)));
   if (payloadDigest !== undefined && payloadDigest.toLowerCase() !== vote.payloadDigest)
     throw new CliError(
@@ -110,6 +120,8 @@ async function checkBallot(id: string, choice: string, { payloadDigest, yes = fa
       `no ballot was cast: the SHA-256 of the payload is ${vote.payloadDigest}, not ${payloadDigest}`,
       `see what is voted on with \`quorate vote get ${id}\``,
     );
+  if ((kind ?? vote.kind) !== vote.kind || (subject ?? vote.subject) !== vote.subject)
+    throw new CliError(exitCodes.denied, 'no ballot was cast: the vote has another kind or subject', `see \`quorate vote get ${id}\``);
   if (!isAsked) return;
   context.err(`${voteText(vote, await memberNames(session))}\n\n${ballotQuestion(vote, choice)}`);
   if (!/^y(es)?$/i.test((await context.readLine()).trim()))

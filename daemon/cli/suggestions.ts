@@ -1,0 +1,24 @@
+import * as z from 'zod';
+
+/** Quotes a word for the shell, so that text from a node can't run a command. */
+export const quoted = (word = ''): string => (/^[\w:.@/-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
+
+/** A node's text as an argument. With these first characters it would name a local file, stdin or an option. */
+export const argumentSchema = z.string().regex(/^(?![@-])/);
+
+/** People copy the id of a vote into commands. */
+export const voteIdSchema = z.string().regex(/^[0-9a-f]+(\.\d+)?$/);
+
+const gateSteps = [
+  'agent run',
+  'answer NAME TEXT',
+  'approve NAME',
+  'queue resume NAME',
+  'queue set NAME --budget NAME=\\d+',
+  'queue set NAME --max-running \\d+',
+  'task retry NAME, or quorate task open NAME --gate after',
+];
+const gateStep = new RegExp(`^quorate (${gateSteps.join('|').replaceAll('NAME', '[\\w{][\\w.:@{}-]*')})$`);
+
+/** The command that opens a gate. Any other is left out, because a lying node could name whatever it wants run. */
+export const gateStepSchema = z.string().transform((step) => (gateStep.test(step) ? step : undefined));
