@@ -2,6 +2,7 @@ import type { Status } from '../../cli/answers.ts';
 import { CliError, type ExitCode, exitCodes } from '../../cli/errors.ts';
 import type { Printer } from '../../cli/output.ts';
 import { lostStores, type MemberView } from './member-view.ts';
+import { quoted } from '../../cli/suggestions.ts';
 
 /** Result of one check. */
 export interface Check {
@@ -146,7 +147,7 @@ function missedJoining(asked: Status, views: readonly MemberView[]): string | un
   const hasMissed = ({ appliedIndex, members }: Status): boolean =>
     appliedIndex < asked.appliedIndex && members.every(({ nodeId }) => nodeId !== asked.nodeId);
   const name = views.find(({ voter, status }) => voter && status !== undefined && hasMissed(status))?.name;
-  return name && `${name} has missed that ${asked.name} joined: restart ${name} with \`--join ${own.http}\`, without a token`;
+  return name && `${name} has missed that ${asked.name} joined: restart ${name} with \`--join ${quoted(own.http)}\`, without a token`;
 }
 
 /** Checks whether the cluster serves, as far as the asked node knows. */

@@ -3,6 +3,7 @@ import { gateLines } from '../../cli/facts.ts';
 import { visible } from '../../cli/output.ts';
 import type { LostStores } from '../doctor/member-view.ts';
 import type { PartitionAnswer, SplitAnswer } from '../partition/answers.ts';
+import { quoted } from '../../cli/suggestions.ts';
 
 /** An explanation: one sentence, and the reasons for it. */
 export interface Explanation {
@@ -55,7 +56,7 @@ function breakerOf({ breaker }: AgentAnswer): string[] {
 function seatOf({ id, role }: AgentAnswer, { name, holder, fence }: GroupAnswer): string {
   if (holder === id) return `it holds the seat of group ${name}, fence ${fence}`;
   const seat = `the seat of group ${name} is ${holder === null ? 'vacant' : `held by ${holder}`}`;
-  return role === undefined ? seat : `${seat}, and only the holder gets tasks; \`quorate group move ${name} --to ${id}\` moves it`;
+  return role === undefined ? seat : `${seat}, and only the holder gets tasks; \`quorate group move ${quoted(name)} --to ${id}\` moves it`;
 }
 
 const learnedOf = ({ learned = [] }: AgentAnswer): string[] => [
@@ -250,7 +251,7 @@ export function explainLeader(
   if (removed)
     return {
       verdict: `${name} was removed from the cluster, and can't know who leads`,
-      reasons: [`ask a member, with --endpoints ${members.map(({ http }) => http).join(',')}`, `stop ${name}`],
+      reasons: [`ask a member, with --endpoints ${members.map(({ http }) => quoted(http)).join(',')}`, `stop ${name}`],
     };
   const voters = members.filter(({ voter }) => voter).map((member) => member.name);
   const majority = Math.floor(voters.length / 2) + 1;
