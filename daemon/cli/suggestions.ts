@@ -18,7 +18,8 @@ const gateSteps = [
   'queue set NAME --max-running \\d+',
   'task retry NAME, or quorate task open NAME --gate after',
 ];
-const gateStep = new RegExp(`^quorate (${gateSteps.join('|').replaceAll('NAME', '[\\w{][\\w.:@{}-]*')})$`);
+const name = '[\\w{][\\w.:@{}-]*';
+const gateStep = new RegExp(`^quorate (${gateSteps.join('|').replaceAll('NAME', `(${name}|'${name}')`)})$`);
 
 /** The command that opens a gate. Any other is left out, because a lying node could name whatever it wants run. */
 export const gateStepSchema = z.string().transform((step) => (gateStep.test(step) ? step : undefined));

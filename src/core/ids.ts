@@ -26,6 +26,9 @@ export const taskIdPattern = /^[A-Za-z0-9{][A-Za-z0-9._:@{}-]{0,127}$/;
 
 export const isTaskId = (text: string): boolean => taskIdPattern.test(text);
 
+/** The id of a task in a suggested command. Without quotes, a shell would turn `a{1..1}` into `a1`, another task. */
+export const taskArgument = (id: string): string => (isTaskId(id) && /\{.*\.\./.test(id) ? `'${id}'` : id);
+
 // The checked constructors below have the only casts to branded ids.
 
 /** @throws RangeError if the text is not a name. */

@@ -1,3 +1,4 @@
+import { taskArgument } from '../core/ids.ts';
 import type { ClusterState } from '../state/state.ts';
 import { isExhausted } from '../tasks/gates/budget.ts';
 import { type ClosedGate, queueReasonsOf, reasonsOf } from '../tasks/gates/explain.ts';
@@ -40,7 +41,7 @@ export function waitingAtQueue(state: ClusterState, queue: Queue, ts: number): r
 export function waitingAtTask(state: ClusterState, task: Task, ts: number): readonly WaitingItem[] {
   const about = (reason: ClosedGate): WaitingItem => ({ ...reason, task: task.id, queue: task.queue, title: task.extras?.title });
   if (task.state === 'pending' && task.requires.includes('person'))
-    return [about({ gate: 'agent', detail: 'waits for the answer of a person', next: `quorate answer ${task.id} TEXT` })];
+    return [about({ gate: 'agent', detail: 'waits for the answer of a person', next: `quorate answer ${taskArgument(task.id)} TEXT` })];
   if (task.state !== 'blocked') return [];
   const { asked, waitsFor = [] } = task.extras ?? {};
   const gates = [asked && 'approval', waitsFor.some((id) => hasFailed(state.tasks.get(id))) && 'after'];

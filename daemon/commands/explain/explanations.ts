@@ -1,3 +1,4 @@
+import { taskArgument } from '../../../src/core/ids.ts';
 import type { AgentAnswer, GroupAnswer, Status, TaskAnswer } from '../../cli/answers.ts';
 import { gateLines } from '../../cli/facts.ts';
 import { visible } from '../../cli/output.ts';
@@ -140,7 +141,7 @@ function placeInLine({ behind = 0 }: TaskAnswer): string[] {
 }
 
 const successorsOf = ({ id, blocks }: TaskAnswer): string[] =>
-  blocks === undefined ? [] : [`it blocks ${few(blocks)}; see \`quorate task tree ${id}\``];
+  blocks === undefined ? [] : [`it blocks ${few(blocks)}; see \`quorate task tree ${taskArgument(id)}\``];
 
 /** Returns a line for each state that the task has been in, for example `  at index 7 running (worker-1)`. */
 export const historyOf = ({ history = [] }: TaskAnswer): string[] =>
@@ -177,7 +178,7 @@ function because(task: TaskAnswer, agents: Agents, nowMs: number): string[] {
 
 function cancellationOf({ id, history }: TaskAnswer): string[] {
   const { reason, note } = history?.at(-1) ?? {};
-  if (reason === 'rejected') return [`a person rejected it; \`quorate task retry ${id}\` asks again`];
+  if (reason === 'rejected') return [`a person rejected it; \`quorate task retry ${taskArgument(id)}\` asks again`];
   if (reason !== 'predecessor_failed') return [];
   return [`its predecessor ${note} failed, and it was to be cancelled then; retry ${note} first, and then ${id}`];
 }

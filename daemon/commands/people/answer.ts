@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
 import * as z from 'zod';
+import { taskArgument } from '../../../src/core/ids.ts';
 import { registeredSchema, type TaskAnswer, taskSchema } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
@@ -37,7 +38,7 @@ function checkQuestion({ id, requires, state, waitsFor = [] }: TaskAnswer): void
     throw usageError(`task ${id} is no question: it doesn't require person`, '`quorate waiting` lists questions and approvals');
   const closed = waitsFor.find(({ gate }) => gate !== 'agent');
   if (closed !== undefined) throw new CliError(exitCodes.conflict, `task ${id} can't be answered yet: ${closed.detail}`, closed.next);
-  if (state !== 'pending') throw new CliError(exitCodes.conflict, `task ${id} is ${state}`, `see \`quorate task get ${id}\``);
+  if (state !== 'pending') throw new CliError(exitCodes.conflict, `task ${id} is ${state}`, `see \`quorate task get ${taskArgument(id)}\``);
 }
 
 /** Completes the task as an agent that exists only for this. If the process is lost, the agent expires. */
@@ -48,7 +49,7 @@ async function complete({ id, requires, swarm }: TaskAnswer, agent: string, resu
   try {
     const [claimed] = claimSchema.parse(await http.request('POST', `${path}/claims`, { body: { generation, task: id } })).items;
     if (claimed === undefined)
-      throw new CliError(exitCodes.conflict, `task ${id} has gone to another agent`, `see \`quorate task get ${id}\``);
+      throw new CliError(exitCodes.conflict, `task ${id} has gone to another agent`, `see \`quorate task get ${taskArgument(id)}\``);
     // Without a report of usage, the answer would cost the reserve of the queue's budget.
     return await http.request('POST', `${taskPath(id)}/complete`, { body: { fence: claimed.fence, result, usage: {} } });
   } finally {

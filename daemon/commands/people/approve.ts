@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { taskArgument } from '../../../src/core/ids.ts';
 import { submittedSchema, taskSchema } from '../../cli/answers.ts';
 import { durationFrom } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
@@ -34,7 +35,7 @@ export function addApproveCommand(program: Command, context: Context): void {
       const { http, printer } = session;
       const { state, approval, approvalPayload } = taskSchema.parse(await http.request('GET', taskPath(id)));
       if (approval === undefined)
-        throw new CliError(exitCodes.conflict, `task ${id} needs no approval`, `see \`quorate explain task ${id}\``);
+        throw new CliError(exitCodes.conflict, `task ${id} needs no approval`, `see \`quorate explain task ${taskArgument(id)}\``);
       if (state !== 'blocked') throw new CliError(exitCodes.conflict, `task ${id} waits for no approval: it is ${state}`);
       const isVoted = approvalPayload !== undefined && !reject;
       if (isVoted && (reason ?? by) !== undefined)

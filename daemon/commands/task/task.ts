@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { type Command, Option } from 'commander';
+import { taskArgument } from '../../../src/core/ids.ts';
 import { drawnId } from '../../../src/core/cell.ts';
 import { pageOf, submittedSchema, type TaskAnswer, taskSchema } from '../../cli/answers.ts';
 import { durationFrom, formerly, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
@@ -61,7 +62,7 @@ export async function retryTask(id: string, { http, printer }: Session): Promise
 
 /** Returns for example `and is pending now`. */
 export const stateText = ({ id, state }: { readonly id: string; readonly state: string }): string =>
-  state === 'blocked' ? `but is still blocked: see \`quorate explain task ${id}\`` : `and is ${state} now`;
+  state === 'blocked' ? `but is still blocked: see \`quorate explain task ${taskArgument(id)}\`` : `and is ${state} now`;
 
 function addGraphCommands(task: Command, context: Context): void {
   task
@@ -126,7 +127,7 @@ function addSubmit(task: Command, context: Context): void {
       const isDeleted = known === undefined && terminal.has(state);
       const [outcome, next] = [`task ${id} was ${state}, and its record is deleted`, 'choose another --id to run it again'];
       if (wait && isDeleted) throw new CliError(exitCodes.notFound, outcome, next);
-      if (wait && state === 'blocked') session.printer.note(`Task ${id} is blocked; see \`quorate explain task ${id}\``);
+      if (wait && state === 'blocked') session.printer.note(`Task ${id} is blocked; see \`quorate explain task ${taskArgument(id)}\``);
       if (wait) await waitFor(id, session);
       else session.printer.value(answer, () => (isDeleted ? `${outcome}: ${next}` : `task ${id} ${state}`));
     },
@@ -221,11 +222,12 @@ async function waitFor(id: string, { http, printer, settings }: Session): Promis
   const endMs = performance.now() + (settings.givenTimeoutMs ?? Infinity);
   const answer = await ended(id, { http, settings }, endMs).catch((error: unknown) => {
     const isOpen = isCutOff(error) || (error instanceof CliError && error.exitCode === exitCodes.unavailable);
-    throw isOpen ? withStep(error, `keep waiting with \`quorate task wait ${id}\``) : error;
+    throw isOpen ? withStep(error, `keep waiting with \`quorate task wait ${taskArgument(id)}\``) : error;
   });
   const task = taskSchema.parse(answer);
   printer.value(answer, () => describe(task));
-  if (task.state !== 'succeeded') throw new CliError(exitCodes.error, `task ${id} is ${task.state}`, `see \`quorate task get ${id}\``);
+  if (task.state !== 'succeeded')
+    throw new CliError(exitCodes.error, `task ${id} is ${task.state}`, `see \`quorate task get ${taskArgument(id)}\``);
 }
 
 async function ended(id: string, { http, settings: { consistency } }: Pick<Session, 'http' | 'settings'>, endMs: number): Promise<unknown> {

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { taskArgument } from '../../../src/core/ids.ts';
 import { tallyText } from '../../cli/facts.ts';
 import { visible } from '../../cli/output.ts';
 import { count, few } from '../explain/explanations.ts';
@@ -35,7 +36,7 @@ export function treeText({ task, after, blocks, isCut }: z.infer<typeof treeSche
     ...(after.length + blocks.length === 0 ? ['it has no predecessors, and no task waits for it'] : []),
     ...(failed.length + front.length === 0 ? [] : ['']),
     ...(front.length === 0 ? [] : [`under way before it: ${few(front.map(({ id, state }) => `${id} (${state})`))}`]),
-    ...failed.slice(0, maxFailed).map(({ id, state }) => `${id} is ${state}; next: quorate task retry ${id}`),
+    ...failed.slice(0, maxFailed).map(({ id, state }) => `${id} is ${state}; next: quorate task retry ${taskArgument(id)}`),
     ...(failed.length > maxFailed ? [`${failed.length - maxFailed} more have failed`] : []),
     ...(isCut ? ['', 'The graph has more tasks than these.'] : []),
   ].join('\n');

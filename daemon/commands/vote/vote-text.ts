@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import * as z from 'zod';
-import { isTaskId } from '../../../src/core/ids.ts';
+import { isTaskId, taskArgument } from '../../../src/core/ids.ts';
 import { visible } from '../../cli/output.ts';
 import { quoted, voteIdSchema } from '../../cli/suggestions.ts';
 
@@ -135,7 +135,7 @@ function meaningOf({ kind, subject, payload = '' }: VoteAnswer, nameOf: (nodeId:
       const { data } = taskApprovalSchema.safeParse(parsed(payload));
       const id = subject.startsWith('task:') ? subject.slice('task:'.length) : '';
       if (data === undefined || !isTaskId(id)) return 'nothing: this is not the approval of a task';
-      return `task ${id} may start, as it has waited since index ${data.since}; read it first: quorate task get ${id} -o json`;
+      return `task ${id} may start, as it has waited since index ${data.since}; read it first: quorate task get ${taskArgument(id)} -o json`;
     }
     case 'force':
       return `ends the task of ${subject} at once, without waiting for its agent`;

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { taskArgument } from '../../core/ids.ts';
 import type { Task, TaskState } from '../../tasks/task.ts';
 import { shownJson } from '../text.ts';
 import { dateOf } from '../views.ts';
@@ -50,7 +51,7 @@ export function a2aTask(task: Task, shows: { readonly history: boolean; readonly
 }
 
 function remarkOn(task: Task): string | undefined {
-  if (waitsForApproval(task)) return `waits for approval: quorate approve ${task.id}`;
+  if (waitsForApproval(task)) return `waits for approval: quorate approve ${taskArgument(task.id)}`;
   if (task.state === 'cancelling') return 'its agent was asked to stop';
   if (task.state === 'expired') return 'its deadline has passed';
   return task.state === 'dead' ? (task.error ?? 'its attempts are used up') : undefined;

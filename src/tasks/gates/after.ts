@@ -1,3 +1,4 @@
+import { taskArgument } from '../../core/ids.ts';
 import { isTerminal } from '../task.ts';
 import { quoted, spanText, type TaskGate, whereText } from './gate.ts';
 
@@ -15,7 +16,7 @@ export const afterGate: TaskGate = {
       const ended = failed.state === 'dead' ? 'died' : failed.state === 'expired' ? 'expired' : 'was cancelled';
       return {
         detail: `${failed.id} ${ended} ${spanText(ts - (failed.endedTs ?? ts))} ago${quoted(': ', failed.error)}`,
-        next: `quorate task retry ${failed.id}, or quorate task open ${id} --gate after`,
+        next: `quorate task retry ${taskArgument(failed.id)}, or quorate task open ${taskArgument(id)} --gate after`,
       };
     }
     const named = all.slice(0, maxNamed).map((each) => `${each.id} (${whereText(each, ts)})`);

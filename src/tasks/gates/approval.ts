@@ -1,3 +1,4 @@
+import { taskArgument } from '../../core/ids.ts';
 import type { Task } from '../task.ts';
 import { spanText, type TaskGate } from './gate.ts';
 
@@ -7,7 +8,7 @@ export const approvalGate: TaskGate = {
   isClosed: (_tables, { extras }) => extras?.asked !== undefined,
   why: (_tables, { id, extras }, ts) => ({
     detail: `waits for ${extras?.approval === 'vote' ? 'a vote of the members' : 'a person'} to approve it, asked ${spanText(ts - (extras?.asked?.ts ?? ts))} ago`,
-    next: `quorate approve ${id}`,
+    next: `quorate approve ${taskArgument(id)}`,
   }),
 };
 

@@ -1,3 +1,4 @@
+import { taskArgument } from '../../core/ids.ts';
 import type { Agent } from '../../registry/agent.ts';
 import { maxHeldNames } from '../limits.ts';
 import type { Queue } from '../queues.ts';
@@ -46,7 +47,7 @@ export function agentReasonOf(tables: GateTables, task: Task, ts: number): reado
     counts.set(why, (counts.get(why) ?? 0) + 1);
   }
   if (able === 0 && task.requires.includes('person'))
-    return [{ gate: 'agent', detail: 'waits for the answer of a person', next: `quorate answer ${task.id} TEXT` }];
+    return [{ gate: 'agent', detail: 'waits for the answer of a person', next: `quorate answer ${taskArgument(task.id)} TEXT` }];
   if (able === 0) return [{ gate: 'agent', detail: lackText(tables, task), next: 'quorate agent run' }];
   const parts = [...counts].slice(0, 8).map(([why, count]) => `${count} ${why}`);
   return [{ gate: 'agent', detail: `${able} ${able === 1 ? 'agent' : 'agents'} can do it: ${parts.join(', ')}` }];

@@ -1,5 +1,9 @@
 import { createHash } from 'node:crypto';
 import { expect } from 'chai';
+import { taskId } from '../../../src/core/ids.ts';
+import { approvalGate } from '../../../src/tasks/gates/approval.ts';
+import type { GateTables } from '../../../src/tasks/gates/gate.ts';
+import type { Task } from '../../../src/tasks/task.ts';
 import { run } from '../run.ts';
 import { fakeNode } from './fake-node.ts';
 
@@ -65,5 +69,22 @@ describe('daemon: commands that are suggested at a lying node', () => {
     const { text } = await runAt({ 'GET /v1/votes': [200, { items: [], cursor: '$(evil)' }] }, 'vote', 'list');
 
     expect(text).to.contain("--cursor '$(evil)'");
+  });
+});
+
+describe('daemon: commands that are suggested for a task whose id a shell would expand', () => {
+  it('a vote names the task that it approves', async () => {
+    const shown = { ...vote, subject: 'task:a{1..1}', payload: JSON.stringify({ digest: id, since: 1 }) };
+    const { text } = await runAt({ [`GET /v1/votes/${id}`]: [200, shown] }, 'vote', 'get', id);
+
+    expect(text).to.contain("quorate task get 'a{1..1}'");
+  });
+
+  it('a gate names the task that waits', async () => {
+    const reason = approvalGate.why({} as GateTables, { id: taskId('a{1..1}') } as Task, 0);
+    const items = [{ gate: 'approval', queue: 'q', ...reason }];
+    const { text } = await runAt({ 'GET /v1/waiting': [200, { items, isCut: false }] }, 'waiting');
+
+    expect(text).to.contain("quorate approve 'a{1..1}'");
   });
 });
