@@ -124,8 +124,8 @@ const maxChainCharacters = 64 * 1024 * 1024;
 /** The source for the members of epochs after epoch 0. */
 export interface KnownEpochs {
   /**
-   * A current chain of epochs, from `GET /v1/epoch` of any node. Without it, only the members in the genesis file are
-   * known, and not which of them have left.
+   * A current chain of epochs, from `GET /v1/epoch` of a node that you trust: a liar can leave out the last ones.
+   * Without it, only the members in the genesis file are known, and not which have left or joined.
    */
   readonly chain?: FileText;
   /**
