@@ -50,6 +50,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * Beyond 4,096 long failures, an idempotency key keeps one without its texts.
  * The end of a task removes at most 4 finished ones, and a `Tick` the rest.
  * `TakeTask` names the node that delivers the task. `BeginRequest`, `BeginTerm` and `RevokeJoinTokens` are new.
+ * New shares of a secret replace the old ones only once 2F + 1 members have theirs, with F by all voters.
  */
 export const newestVersion = 5;
 

@@ -12,6 +12,8 @@ import { mayForward } from '../../src/replica/senders.ts';
 import { maxTakes } from '../../src/state/bounds.ts';
 import type { Command } from '../../src/state/commands.ts';
 import { haveSameHolders, type SealedSecret, sealKeyText, type SealKeyRecord, splitText } from '../../src/state/secrets.ts';
+import { ClusterState } from '../../src/state/state.ts';
+import { newestVersion } from '../../src/state/versions.ts';
 import { Log } from '../state/support.ts';
 
 const place = { cluster: 'c', name: 's', after: 0 };
@@ -25,7 +27,7 @@ class Movers {
     this.owners = owners;
   }
 
-  static async start(holders = 4, threshold = 2): Promise<Movers> {
+  static async start(holders = 4, threshold = 2, version = newestVersion): Promise<Movers> {
     const all = new Movers(
       await Promise.all(
         Array.from({ length: holders + 1 }, (_, i) => i + 1).map(async (number) => {
@@ -34,6 +36,7 @@ class Movers {
         }),
       ),
     );
+    all.log.state = new ClusterState({}, version);
     for (const { node, key, sign } of all.owners) {
       const record = { node, generation: 1, key: textOfBytes(key.publicKey) };
       all.log.must({ op: 'PutSealKey', ...record, signature: textOfBytes(sign(sealKeyText(record))) });
@@ -227,5 +230,15 @@ describe('node: shares that follow the members', () => {
     }
 
     expect(await all.open(honest)).to.equal('hush');
+  });
+
+  it('at state version 4 a move ends with four of five holders, as it does at nodes of that release', async () => {
+    const all = await Movers.start(7, 3, 4);
+    const recipients = { holders: all.members(all.owners.slice(0, 5)), threshold: 3 };
+    const active = all.owners.slice(0, 4);
+
+    for (const owner of [...active, ...active]) all.log.must(defined(await nextMove(all.secret, recipients, owner, true), 'a step'));
+
+    expect(haveSameHolders(all.secret.value.shares, recipients.holders)).to.equal(true);
   });
 });

@@ -24,7 +24,7 @@ export const takeShare = command({
     sealed: text(1, maxShareLength),
     signature: text(1, signatureLength),
   },
-  apply({ secrets }, { op: _op, name: secret, signature, ...share }) {
+  apply({ secrets, version }, { op: _op, name: secret, signature, ...share }) {
     const known = secrets.sealed(secret);
     const splits = known?.splits.filter(({ node }) => share.from.includes(node)) ?? [];
     const [first] = splits;
@@ -47,7 +47,7 @@ export const takeShare = command({
     const others = known.taken.filter((one) => one.node !== share.node || !areEqual(one.from, share.from));
     if (others.filter(({ node }) => node === share.node).length >= maxTakes)
       return refused('overloaded', `the node has taken ${maxTakes} shares already`);
-    secrets.put(moved({ ...known, taken: [...others, share] }, share, first));
+    secrets.put(moved({ ...known, taken: [...others, share] }, share, first, version));
     return done;
   },
 });
@@ -61,10 +61,10 @@ function withLate(secret: SealedSecret, { node, sealed }: TakenShare): SealedSec
 }
 
 /** The secret with its new shares, if enough members have theirs. */
-function moved(secret: SealedSecret, { from, commits }: TakenShare, { shares: holders }: SplitShare): SealedSecret {
+function moved(secret: SealedSecret, { from, commits }: TakenShare, { shares: holders }: SplitShare, version: number): SealedSecret {
   const taken = secret.taken.filter((one) => areEqual(one.from, from) && areEqual(one.commits, commits));
   // Voters without a key are no holders, so F by the holders alone could be too low.
-  const liars = commits.length - 1;
+  const liars = version < 5 ? 0 : commits.length - 1;
   if (taken.length < Math.max(holders.length - faultTolerance(holders.length), 2 * liars + 1)) return secret;
   const shares = holders.map((one) => ({ ...one, sealed: taken.find(({ node }) => node === one.node)?.sealed ?? '' }));
   return {
