@@ -60,6 +60,9 @@ const keyIn = (params: unknown): string =>
 const keepsPath = (url: string): boolean => url.startsWith('/') && new URL(`http://voter${url}`).pathname === pathOf(url);
 const changedPath = failure('invalid_argument', 'this path would change on its way to a voter; percent-encode the key or id in it');
 
+/** A page of a dishonest voter would have the origin of this node's dashboard, and could read the token there. */
+const harmlessType = (type = ''): string => (/^application\/(problem\+)?json(; charset=utf-8)?$/.test(type) ? type : 'text/plain');
+
 function isLearner(node: NodeService): boolean {
   const { members, nodeId } = node.status();
   return members.some((member) => member.nodeId === nodeId && !member.voter);
@@ -110,7 +113,7 @@ async function askVoters(
       if (status >= 300 && status < 400) throw new Error('the voter redirects');
       const given = new Map(Object.entries(rawHeaders).map(([key, value]) => [key, String(value)]));
       const kept = Object.fromEntries([...given].filter(([key]) => ['quorate-index', 'retry-after', 'location'].includes(key)));
-      return { status, headers: kept, contentType: given.get('content-type') ?? '', body: text };
+      return { status, headers: kept, contentType: harmlessType(given.get('content-type')), body: text };
     } catch (error) {
       hint = certificateHint(http, error) ?? hint;
       // The request may have been executed. Only the client knows whether it is safe to repeat.

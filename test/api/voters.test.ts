@@ -25,6 +25,8 @@ describe('api: a node that has no part in votes', () => {
     if (request.headers['idempotency-key'] === 'hangs') return;
     if (request.headers['idempotency-key'] === 'redirects' && request.url !== '/private')
       return void response.writeHead(307, { location: '/private' }).end();
+    const type = /^type (.*)/.exec(String(request.headers['idempotency-key']))?.[1];
+    if (type !== undefined) return void response.writeHead(200, { 'content-type': type }).end('<script></script>');
     if (isEndless) {
       const send = (): unknown => response.destroyed || response.write(Buffer.alloc(2 ** 20), send);
       send();
@@ -101,6 +103,14 @@ describe('api: a node that has no part in votes', () => {
 
     expect(await answer).to.include({ code: 'unavailable' });
     isEndless = false;
+  });
+
+  it('serves no page or script of a voter', async () => {
+    const typeFor = async (type: string) => (await ask('GET', [http], { 'idempotency-key': `type ${type}` })).contentType;
+
+    for (const type of ['text/html', 'image/svg+xml', 'text/javascript', 'application/json; charset=utf-8, text/html'])
+      expect(await typeFor(type)).to.equal('text/plain');
+    for (const type of ['application/json; charset=utf-8', 'application/problem+json']) expect(await typeFor(type)).to.equal(type);
   });
 
   it('follows no redirect of a voter', async () => {
