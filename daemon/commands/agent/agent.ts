@@ -237,7 +237,7 @@ function addRun(agent: Command, context: Context): void {
       const log = (text: string): void => printer.note(text);
       // Hides the token from the commands that the worker runs.
       const { QUORATE_TOKEN: _token, QUORATE_TOKEN_FILE: _file, ...env } = context.env;
-      const judge = opinion === undefined ? undefined : new Judge({ exec: opinion, http, log, env });
+      const judge = opinion === undefined ? undefined : new Judge({ exec: opinion, capabilities: flags.capabilities, http, log, env });
       const registered = { concurrency: preset === undefined ? 4 : 1, ...registration, id, ...(ttlMs === undefined ? {} : { ttlMs }) };
       await forPeople(runCommands({ settings, agent: registered, exec, result, judge, env, log }, context.interrupt));
       if (context.interrupt.reason === 'SIGINT') throw interrupted();

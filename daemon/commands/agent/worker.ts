@@ -187,6 +187,8 @@ async function runCommand(
 export interface JudgeOptions {
   /** Shell command for each vote. */
   readonly exec: string;
+  /** As the operator gave them. Others can replace those in the log, by which the node asks. */
+  readonly capabilities: readonly string[];
   /** Client of the node whose ballots are cast, with no other endpoint. */
   readonly http: Http;
   readonly env: Environment;
@@ -195,6 +197,7 @@ export interface JudgeOptions {
 }
 
 const questionSchema = z.object({ type: z.literal('vote'), id: z.string(), kind: z.string(), subject: z.string() });
+const topicSchema = questionSchema.pick({ kind: true, subject: true });
 type Question = z.infer<typeof questionSchema>;
 
 /** Maximum number of running commands. The next heartbeat asks for the remaining votes again. */
@@ -235,11 +238,15 @@ export class Judge {
   }
 
   async #judge({ id, kind, subject }: Question): Promise<void> {
-    const { exec, http, env, log } = this.#options;
+    const { exec, capabilities, http, env, log } = this.#options;
     const path = `/v1/votes/${encodeURIComponent(id)}`;
     this.#judging.set(id, undefined);
     try {
+      if (!capabilities.includes(`opinion:${kind}`)) return log(`no opinion on ${subject}: --capabilities lacks opinion:${kind}`);
       const vote = await http.request('GET', path);
+      // The question may come from another node than the one whose ballot is cast.
+      const own = topicSchema.parse(vote);
+      if (own.kind !== kind || own.subject !== subject) return log(`no ballot on ${subject}: the vote has another kind or subject`);
       const about = { QUORATE_VOTE_ID: id, QUORATE_VOTE_KIND: kind, QUORATE_VOTE_SUBJECT: subject };
       const command = new Subprocess({ command: exec, stdin: JSON.stringify(vote), env: { ...env, ...about } });
       this.#judging.set(id, command);
