@@ -14,7 +14,7 @@ import { createSealKey, seal, type SealKey, unseal } from '../../src/crypto/seal
 import { openSealKey, ShareHolder } from '../../src/node/share-holder.ts';
 import { EventLog } from '../../src/replica/event-log.ts';
 import type { Command } from '../../src/state/commands.ts';
-import type { SealedSecret } from '../../src/state/secrets.ts';
+import { type SealedSecret, takenText } from '../../src/state/secrets.ts';
 import { Log, startTs } from '../state/support.ts';
 
 const place = { cluster: 'c', name: 's', after: 0 };
@@ -94,8 +94,8 @@ class Holders {
     return value;
   }
 
-  /** Carries out an approval, as each node does after it has checked the certificate. */
-  approve(reader: SealKey, proposal: string): void {
+  /** Carries out an approval, as each node does after it has checked the certificate. `next` is applied in the same slice. */
+  approve(reader: SealKey, proposal: string, next?: Command): void {
     const { log } = this;
     const { version, value } = this.secret;
     const payload = JSON.stringify({ version, commit: commitOf(value), to: textOfBytes(reader.publicKey) });
@@ -103,6 +103,7 @@ class Holders {
     const [from, notAfterMs] = [log.events.length, startTs + 1000];
     log.index += 1;
     log.state.enact(log.index, log.ts, { ...decision, proposal, payload, notAfterMs }, log.events);
+    if (next !== undefined) log.apply(next);
     this.#events.append(log.events.slice(from));
   }
 
@@ -153,6 +154,25 @@ describe('node: shares of secrets', () => {
     expect(shares).to.have.length(4);
     expect(await openValue(value, place, thief, shares)).to.equal(undefined);
     expect(await openValue(value, place, reader, shares)).to.equal('hush');
+  });
+
+  it('gives no share of another value that a dishonest leader moves under the approval', async () => {
+    const approved = await all.seal();
+    const other = await sealValue('never approved', place, [...all.log.state.secrets.keys()], 2);
+    const { publicKey, sign } = signingKey(new Uint8Array(32).fill(1));
+    const liar = nodeId(peerIdOf(publicKey));
+    const splits = other.shares.slice(0, 2).map(({ node }) => ({ node, commits: other.commits, shares: other.shares }));
+    const move = { from: splits.map(({ node }) => node), commits: other.commits };
+    const taken = other.shares.map(({ node, sealed }) => ({ ...move, node, sealed }));
+    // A snapshot has no signatures for these.
+    all.log.state.secrets.put({ ...all.secret, value: approved, splits, taken });
+    const last = { ...move, node: liar, sealed: 'x' };
+    const reader = await createSealKey();
+
+    all.approve(reader, 'p', { op: 'TakeShare', name: 's', ...last, signature: textOfBytes(sign(takenText(splits, last))) });
+    await all.until(7);
+
+    expect(await openValue(other, place, reader, all.secret.openings[0]?.shares ?? [])).to.equal(undefined);
   });
 
   it('splits its share so that no member alone learns the secret, also while another voter has no key', async () => {

@@ -1,6 +1,6 @@
 import { faultTolerance } from '../../byzantine/quorum.ts';
 import type { NodeId } from '../../core/ids.ts';
-import type { SplitShare } from '../../crypto/sealed-records.ts';
+import { commitOf, type SplitShare } from '../../crypto/sealed-records.ts';
 import { isSignedBy } from '../../crypto/signed-text.ts';
 import { keyLength, maxNameLength, maxShareLength, maxShares, maxTakes, signatureLength } from '../bounds.ts';
 import { command } from '../command.ts';
@@ -62,6 +62,8 @@ function withLate(secret: SealedSecret, { node, sealed }: TakenShare): SealedSec
 
 /** The secret with its new shares, if enough members have theirs. */
 function moved(secret: SealedSecret, { from, commits }: TakenShare, { shares: holders }: SplitShare, version: number): SealedSecret {
+  // Approvals stay through a move, so the key must too. A dishonest leader's snapshot can list takes of another one.
+  if (commitOf({ commits }) !== commitOf(secret.value)) return secret;
   const taken = secret.taken.filter((one) => areEqual(one.from, from) && areEqual(one.commits, commits));
   // Voters without a key are no holders, so F by the holders alone could be too low.
   const liars = version < 5 ? 0 : commits.length - 1;
