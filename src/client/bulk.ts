@@ -80,7 +80,7 @@ export async function submitInBulk(
     }
   };
 
-  await Promise.all(Array.from({ length: maxSubmitting }, submitSome));
+  await Promise.all(Array.from({ length: Math.min(all.length, maxSubmitting) }, submitSome));
   const [first] = failures;
   if (first === undefined) return answers;
   if (answers.length === 0 && failures.every((error) => error.isDefinite)) throw first;
