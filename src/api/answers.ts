@@ -359,7 +359,9 @@ export const writtenSecretAnswer = z.object({ name: text, version: index });
 export const secretsAnswer = listOf(
   named('Secret', z.object({ name: text, version: index, sealed: z.boolean(), problem: text.nullable() })),
 );
-export const sealKeysAnswer = listOf(named('SealKey', z.object({ node, generation: z.int(), key: text, signature: text })));
+export const sealKeysAnswer = listOf(named('SealKey', z.object({ node, generation: z.int(), key: text, signature: text }))).extend({
+  stateVersion: z.int(),
+});
 const handedShare = z.object({ node, sealed: text });
 export const secretAnswer = z.union([
   z.object({

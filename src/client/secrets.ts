@@ -51,6 +51,10 @@ interface List<T> {
   readonly items: readonly T[];
 }
 
+interface SealKeys extends List<SealKeyRecord> {
+  readonly stateVersion?: number;
+}
+
 /** Fewer can't hold the vote that opens a secret. */
 const minMembers = 4;
 /** How long the members' shares can be fetched after the approval. */
@@ -85,7 +89,7 @@ export async function putSecret(
 ): Promise<{ readonly version: number; readonly holders: number }> {
   if (Buffer.byteLength(value) > maxValueBytes)
     throw refused('too_large', `the value has ${Buffer.byteLength(value)} bytes; the limit is ${maxValueBytes}`);
-  const { cluster, members, guarded } = await membersOf(connection, source);
+  const { cluster, epoch, members, guarded } = await membersOf(connection, source);
   if (members.length < minMembers)
     throw refused(
       'byzantine_unavailable',
@@ -96,7 +100,10 @@ export async function putSecret(
       'wrong_state',
       'the voters of this cluster change without a vote, so join tokens are enough to read its secrets; found it with --guard-membership, or accept that with --allow-unguarded',
     );
-  const { items: keys } = await ask<List<SealKeyRecord>>(connection, 'GET', '/v1/seal-keys');
+  const { items: keys, stateVersion = 0 } = await ask<SealKeys>(connection, 'GET', '/v1/seal-keys');
+  // Earlier nodes can't open shares that name their epoch, and a liar must not get any that don't.
+  if (stateVersion < 5)
+    throw refused('upgrade_unfinished', 'storing a secret needs state version 5: upgrade every node, then run quorate upgrade finish');
   // One key each: with two keys, a dishonest member would get two shares.
   const holders = members.flatMap((member) => keys.find((key) => key.node === member && isOwnKey(key)) ?? []);
   const liars = faultTolerance(members.length);
@@ -110,7 +117,7 @@ export async function putSecret(
   check(holders.length);
   const { items } = await ask<List<{ readonly name: string; readonly version: number }>>(connection, 'GET', '/v1/secrets');
   const after = items.find((one) => one.name === name)?.version ?? 0;
-  const sealed = await sealValue(value, { cluster, name, after }, holders, liars + 1);
+  const sealed = await sealValue(value, { cluster, name, after, epochs: [{ epoch, members }] }, holders, liars + 1);
   const dealt = sealed.shares.filter((share) => share.sealed !== '').length;
   check(dealt);
   const init = { body: { after, ...sealed }, isRepeatable: true };
@@ -120,6 +127,7 @@ export async function putSecret(
 
 interface Epoch {
   readonly cluster: string;
+  readonly epoch: number;
   readonly members: readonly string[];
   readonly guarded: boolean;
 }
@@ -139,10 +147,11 @@ async function membersOf(connection: Connection, { genesis, nodes = [connection]
     return { epochs, uncertified: chain.uncertified };
   });
   const believed = chains.filter((chain) => isBelieved(chain, chains, nodes.length));
-  const newest = believed.toSorted((a, b) => b.epochs.length - a.epochs.length)[0]?.epochs.at(-1);
+  const epochs = believed.toSorted((a, b) => b.epochs.length - a.epochs.length)[0]?.epochs ?? [];
+  const newest = epochs.at(-1);
   if (newest === undefined)
     throw refused('bad_certificate', 'no node proves who the members are; check that the genesis is of this cluster');
-  return { cluster: founding.configuration.cluster, members: newest, guarded: founding.guardMembership };
+  return { cluster: founding.configuration.cluster, epoch: epochs.length - 1, members: newest, guarded: founding.guardMembership };
 }
 
 interface ShownChain {

@@ -6,12 +6,23 @@ import { seal, type SealKey, unseal } from './sealing.ts';
 import { createKey, isShareOf, joinCommits, joinShares, placeOf, splitKey } from './shared-key.ts';
 import { labelledText } from './signed-text.ts';
 
+/** The voters of an epoch. */
+export interface EpochVoters {
+  readonly epoch: number;
+  readonly members: readonly string[];
+}
+
 /** The place that a sealed value is for. It opens in no other one. */
 export interface SealedPlace {
   readonly cluster: string;
   readonly name: string;
   /** Version of the secret that it replaces; 0 if there is none. */
   readonly after: number;
+  /**
+   * The known epochs, oldest first; none before state version 5. Shares are sealed for the last one, and don't open
+   * without it. Otherwise a node that is behind could be made to pass a present share on to former members.
+   */
+  readonly epochs?: readonly EpochVoters[];
 }
 
 /** The longest value in bytes of UTF-8: with its length and its padding it has 64 KiB. */
@@ -34,16 +45,40 @@ const partContext = ({ cluster, name, after }: SealedPlace, commit: string, from
 const handedContext = ({ cluster, name }: SealedPlace, commit: string, node: NodeId): Uint8Array =>
   labelledText('quorate/secret/handed/v1', cluster, name, commit, node);
 
+const inEpoch = (context: Uint8Array, { epoch, members }: EpochVoters): Uint8Array =>
+  labelledText('quorate/secret/epoch/v1', textOfBytes(context), epoch, members.toSorted());
+
+/** Size of a sealed share. If it has an epoch, that number's lowest byte follows, so that few must be tried. */
+const sealedBytes = 2 * keyBytes + tagBytes;
+
+async function sealAt({ epochs }: SealedPlace, to: Uint8Array, share: Uint8Array, context: Uint8Array): Promise<Uint8Array | undefined> {
+  const last = epochs?.at(-1);
+  if (last === undefined) return seal(to, share, context);
+  const sealed = await seal(to, share, inEpoch(context, last));
+  return sealed && Uint8Array.of(...sealed, last.epoch % 256);
+}
+
+async function unsealAt({ epochs = [] }: SealedPlace, key: SealKey, text: string, context: Uint8Array): Promise<Uint8Array | undefined> {
+  const sealed = bytesOfText(text);
+  if (sealed.length <= sealedBytes) return unseal(key, sealed, context);
+  for (const known of epochs.filter(({ epoch }) => epoch % 256 === sealed.at(-1))) {
+    const share = await unseal(key, sealed.slice(0, -1), inEpoch(context, known));
+    if (share !== undefined) return share;
+  }
+  return undefined;
+}
+
 /** Encrypts a value under a new key, and splits the key among the holders. */
 export async function sealValue(value: string, place: SealedPlace, holders: readonly Holder[], threshold: number): Promise<SealedValue> {
   const key = createKey();
   const cipher = createCipheriv('aes-256-gcm', encryptionKey(key), nonce).setAAD(valueContext(place));
   const ciphertext = textOfBytes(Buffer.concat([cipher.update(padded(value)), cipher.final(), cipher.getAuthTag()]));
-  return { ciphertext, ...(await splitAmong(key, holders, threshold, (commit, node) => shareContext(place, commit, node))) };
+  return { ciphertext, ...(await splitAmong(key, place, holders, threshold, (commit, node) => shareContext(place, commit, node))) };
 }
 
 async function splitAmong(
   key: Uint8Array,
+  place: SealedPlace,
   holders: readonly Holder[],
   threshold: number,
   contextOf: (commit: string, node: NodeId) => Uint8Array,
@@ -51,7 +86,7 @@ async function splitAmong(
   const split = splitKey(key, threshold);
   const commits = split.commits.map(textOfBytes);
   const shares = holders.map(async ({ node, generation, key: to }) => {
-    const sealed = await seal(bytesOfText(to), split.shareOf(node), contextOf(commitOf({ commits }), node));
+    const sealed = await sealAt(place, bytesOfText(to), split.shareOf(node), contextOf(commitOf({ commits }), node));
     return { node, generation, sealed: sealed === undefined ? '' : textOfBytes(sealed) };
   });
   return { commits, shares: await Promise.all(shares) };
@@ -70,7 +105,7 @@ function padded(value: string): Uint8Array {
 /** Opens a node's share. Returns `undefined` if it has none, or one that doesn't fit. */
 async function openShare(value: SealedValue, place: SealedPlace, node: NodeId, key: SealKey): Promise<Uint8Array | undefined> {
   const own = value.shares.find((share) => share.node === node);
-  const share = own && (await unseal(key, bytesOfText(own.sealed), shareContext(place, commitOf(value), node)));
+  const share = own && (await unsealAt(place, key, own.sealed, shareContext(place, commitOf(value), node)));
   return share && isShareOf(value.commits.map(bytesOfText), node, share) ? share : undefined;
 }
 
@@ -104,7 +139,7 @@ export async function splitShare(
 ): Promise<SplitShare | undefined> {
   const share = await openShare(value, place, node, key);
   const contextOf = (_: string, to: NodeId): Uint8Array => partContext(place, commitOf(value), node, to);
-  return share && { node, ...(await splitAmong(share, holders, threshold, contextOf)) };
+  return share && { node, ...(await splitAmong(share, place, holders, threshold, contextOf)) };
 }
 
 /**
@@ -122,7 +157,7 @@ export async function takeShare(
   const parts = new Map<NodeId, Uint8Array>();
   for (const split of splits) {
     const own = split.shares.find((share) => share.node === node);
-    const part = own && (await unseal(key, bytesOfText(own.sealed), partContext(place, commit, split.node, node)));
+    const part = own && (await unsealAt(place, key, own.sealed, partContext(place, commit, split.node, node)));
     const isFit = part !== undefined && split.commits.length === splits[0]?.commits.length;
     if (!isFit || !isShareOf(split.commits.map(bytesOfText), node, part)) return undefined;
     parts.set(split.node, part);
@@ -133,7 +168,7 @@ export async function takeShare(
     await new Promise((resolve) => setImmediate(resolve));
     commits.push(textOfBytes(joinCommits(new Map(splits.map((split) => [split.node, bytesOfText(split.commits[i] ?? '')])))));
   }
-  const sealed = commits[0] === commit && (await seal(key.publicKey, joinShares(parts), shareContext(place, commit, node)));
+  const sealed = commits[0] === commit && (await sealAt(place, key.publicKey, joinShares(parts), shareContext(place, commit, node)));
   return sealed ? { commits, sealed: textOfBytes(sealed) } : undefined;
 }
 

@@ -10,9 +10,8 @@ import type { Command } from '../state/commands.ts';
 import { haveSameHolders, type SealedSecret, splitText, takenText } from '../state/secrets.ts';
 
 /** The node whose share moves. */
-export interface ShareOwner {
+export interface ShareOwner extends Pick<SealedPlace, 'cluster' | 'epochs'> {
   readonly node: NodeId;
-  readonly cluster: string;
   readonly key: SealKey;
   readonly sign: Sign;
 }
@@ -32,11 +31,11 @@ export interface Recipients {
 export async function nextMove(
   secret: SealedSecret,
   { holders, threshold }: Recipients,
-  { node, cluster, key, sign }: ShareOwner,
+  { node, cluster, epochs = [], key, sign }: ShareOwner,
   mayTryOthers: boolean,
 ): Promise<Command | undefined> {
   const { name, after, value, splits } = secret;
-  const place: SealedPlace = { cluster, name, after };
+  const place: SealedPlace = { cluster, name, after, epochs };
   const take = async (from: typeof splits): Promise<Command | undefined> => {
     const taken = await takeShare(value, place, node, key, from);
     const share = taken && { node, from: from.map((split) => split.node), ...taken };

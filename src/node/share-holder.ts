@@ -6,9 +6,10 @@ import type { Timers } from '../core/clock.ts';
 import { equalBytes } from '../core/bytes.ts';
 import type { Logger } from '../core/logger.ts';
 import { commitOf } from '../crypto/sealed-records.ts';
-import { bytesOfText, handShare, textOfBytes } from '../crypto/sealed-value.ts';
+import { bytesOfText, type EpochVoters, handShare, textOfBytes } from '../crypto/sealed-value.ts';
 import { createSealKey, type SealKey } from '../crypto/sealing.ts';
 import type { Raft } from '../raft/raft.ts';
+import type { Guard } from '../replica/certificates/guard.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Requests } from '../replica/requests/requests.ts';
 import type { Command } from '../state/commands.ts';
@@ -53,6 +54,7 @@ interface ShareHolderParts {
   readonly sign: Sign;
   readonly replica: Pick<Replica, 'id' | 'state' | 'events'> & {
     readonly raft: Pick<Raft, 'configuration'>;
+    readonly guard: Pick<Guard, 'voters' | 'isHeld'> | undefined;
     readonly requests: Pick<Requests, 'submit'>;
   };
   readonly timers: Pick<Timers, 'after'>;
@@ -80,6 +82,8 @@ interface Approval {
   /** Identifies the value that the members approved. */
   readonly commit: string;
   readonly proposal: string;
+  /** Its voters have no say about the shares of later epochs. */
+  readonly epoch: number;
   /** The recipient's public key. */
   readonly to: string;
 }
@@ -110,7 +114,10 @@ export class ShareHolder {
         const secret = parts.replica.state.secrets.sealed(name);
         const opening = secret?.openings.find((one) => one.proposal === event.proposal);
         if (secret !== undefined && opening !== undefined)
-          this.#approvals = [...this.#approvals, { name, commit: commitOf(secret.value), proposal: opening.proposal, to: opening.to }];
+          this.#approvals = [
+            ...this.#approvals,
+            { name, commit: commitOf(secret.value), proposal: opening.proposal, epoch: event.epoch, to: opening.to },
+          ];
         this.#wake();
       }
     });
@@ -171,13 +178,19 @@ export class ShareHolder {
     const { value, after, version } = secret;
     const holds = value.shares.some((share) => share.node === node && share.sealed !== '');
     if (!holds || opening.shares.some((share) => share.node === node)) return;
-    const sealed = await handShare(value, { cluster, name, after }, node, key, to);
+    const epochs = this.#epochs().filter(({ epoch }) => epoch <= approval.epoch);
+    const sealed = await handShare(value, { cluster, name, after, epochs }, node, key, to);
     if (sealed === undefined) {
-      logger.warn({ secret: name, version }, "can't open this node's share of a secret");
+      logger.warn({ secret: name, version }, "can't open this node's share of a secret, or it is of a later epoch than the approval");
       return this.#forget(approval);
     }
     const signature = textOfBytes(sign(handedText(value, proposal, { node, sealed })));
     await this.#submit({ op: 'HandShare', name, proposal, node, sealed, signature });
+  }
+
+  #epochs(): readonly EpochVoters[] {
+    const { state, guard } = this.#parts.replica;
+    return state.version < 5 ? [] : (guard?.voters ?? []);
   }
 
   #forget(approval: Approval): void {
@@ -188,7 +201,9 @@ export class ShareHolder {
     const { clusterId: cluster, key, sign, replica } = this.#parts;
     const { voters, outgoing } = replica.raft.configuration;
     const { secrets } = replica.state;
-    if (voters.length < minVoters || outgoing.length > 0) return;
+    if (voters.length < minVoters || outgoing.length > 0 || replica.guard?.isHeld === true) return;
+    // Read together with the voters, so that the last epoch is theirs.
+    const epochs = this.#epochs();
     const liars = faultTolerance(voters.length);
     const members = secrets.holdersAmong(new Set(voters));
     if (members.length < voters.length - liars) return;
@@ -215,7 +230,7 @@ export class ShareHolder {
       const move = await nextMove(
         secret,
         { holders: members, threshold: liars + 1 },
-        { node: replica.id, cluster, key, sign },
+        { node: replica.id, cluster, epochs, key, sign },
         this.#steps % patience === 0,
       );
       if (move !== undefined) await this.#submit(move);

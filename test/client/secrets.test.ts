@@ -50,8 +50,8 @@ async function put(
 ): Promise<readonly string[] | string> {
   let stored: SealedValue | undefined;
   const answers: Readonly<Record<string, unknown>> = {
-    '/v1/epoch': { cluster: 'c', members: said, guarded: true, links: [] },
-    '/v1/seal-keys': { items: keys },
+    '/v1/epoch': { cluster: 'c', epoch: 0, members: said, guarded: true, links: [] },
+    '/v1/seal-keys': { items: keys, stateVersion: 5 },
     '/v1/secrets': { items: [] },
   };
   const connection = {

@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect } from 'chai';
 import { peerIdOf } from '../../src/byzantine/encoding/peer-id.ts';
 import { defined } from '../../src/core/assert.ts';
-import { nodeId } from '../../src/core/ids.ts';
+import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import { silentLogger } from '../../src/core/logger.ts';
 import { signingKey } from '../../src/crypto/node.ts';
 import { commitOf, type SealedValue } from '../../src/crypto/sealed-records.ts';
@@ -23,6 +23,8 @@ const place = { cluster: 'c', name: 's', after: 0 };
 class Holders {
   readonly log = new Log();
   readonly submitted: Command['op'][] = [];
+  /** The voters of each epoch that the nodes have verified. */
+  readonly epochs: (readonly NodeId[])[] = [];
   readonly #events = new EventLog(0);
   readonly #holders: ShareHolder[] = [];
   /** The next steps of the holders that have finished theirs. */
@@ -38,10 +40,14 @@ class Holders {
       }),
     );
     const configuration = { voters: nodes.map(({ id }) => id), outgoing: [], learners: [], learnersNext: [], autoLeave: false };
+    all.epochs.push(configuration.voters);
     for (const { id, sign, key } of nodes) {
       const replica = {
         id,
         raft: { configuration },
+        get guard() {
+          return { isHeld: false, voters: all.epochs.map((members, epoch) => ({ epoch, members })) };
+        },
         state: all.log.state,
         events: all.#events,
         requests: {
@@ -184,6 +190,26 @@ describe('node: shares of secrets', () => {
 
     expect(all.secret.splits.map(({ commits }) => commits.length)).to.deep.equal([2, 2, 2]);
   });
+
+  it('splits no share of a later epoch for the voters of the last one that it knows', async () => {
+    const holders = [...all.log.state.secrets.keys()].slice(1);
+    const members = [...holders.map(({ node }) => node), nodeId('new')];
+    const later = { ...place, epochs: [{ epoch: 1, members }] };
+    all.log.must({ op: 'SealSecret', name: 's', after: 0, ...(await sealValue('hush', later, holders, 2)) });
+
+    for (let step = 0; step < 3; step++) await all.step();
+    expect(all.submitted).not.to.include('SplitShare');
+
+    // The voter that had left returns.
+    all.epochs.push(members, ...all.epochs);
+    for (let step = 0; step < 3; step++) await all.step();
+    expect(all.secret.value.shares).to.have.length(4);
+
+    // An approval of epoch 0 doesn't open the new shares.
+    all.approve(await createSealKey(), 'p');
+    for (let step = 0; step < 3; step++) await all.step();
+    expect(all.submitted).not.to.include('HandShare');
+  }).timeout(30_000);
 
   it('moves a secret behind eight whose shares no node can open', async () => {
     const value = await sealValue('hush', place, [...all.log.state.secrets.keys()].slice(1), 2);

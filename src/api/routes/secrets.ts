@@ -28,7 +28,8 @@ export const secretRoutes = (node: NodeService): Route[] => [
     answers: { 200: sealKeysAnswer },
     handle: async ({ query: { consistency }, read }) => {
       await read(consistency);
-      return { body: { items: [...node.state().secrets.keys()].map(({ sinceTs: _sinceTs, ...record }) => record) } };
+      const { secrets, version } = node.state();
+      return { body: { items: [...secrets.keys()].map(({ sinceTs: _sinceTs, ...record }) => record), stateVersion: version } };
     },
   }),
   route({

@@ -109,6 +109,11 @@ export class Guard {
     return this.#epochs[epoch];
   }
 
+  /** The voters of each verified epoch, oldest first. */
+  get voters(): readonly { readonly epoch: number; readonly members: readonly NodeId[] }[] {
+    return this.#epochs.map(({ epoch, members }) => ({ epoch, members: members.map(({ nodeId }) => nodeId) }));
+  }
+
   /** True if the node is a voter, or was one in an earlier epoch. */
   hasVoted(node: NodeId): boolean {
     return this.#epochs.some(({ members }) => members.some(({ nodeId }) => nodeId === node));
