@@ -140,8 +140,12 @@ def _pause(failures: int) -> float:
 def _token_of_environment() -> str | None:
     if os.environ.get("QUORATE_TOKEN") or not os.environ.get("QUORATE_TOKEN_FILE"):
         return os.environ.get("QUORATE_TOKEN")
-    with open(os.environ["QUORATE_TOKEN_FILE"], encoding="utf-8") as file:
-        return file.read()
+    try:
+        with open(os.environ["QUORATE_TOKEN_FILE"], encoding="utf-8") as file:
+            return file.read()
+    except OSError as error:
+        error.filename = "$QUORATE_TOKEN_FILE"  # It may hold a token by mistake.
+        raise
 
 
 class _Nodes:

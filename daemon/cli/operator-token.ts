@@ -46,14 +46,17 @@ export function isOfThisMachine(url: string): boolean {
 /** Reads the token from a data directory. @throws CliError if it can't be read. */
 export const tokenIn = (dataDir: string): string => readToken(join(dataDir, fileName));
 
+/** The token of a client, an operator or a join. Errors end up in logs, so they must not repeat one. */
+const tokenLike = /\b(q[to]_|qrt1\.)[\w.-]{43}/;
+const ofNode = 'name the data directory of a node that has been started, as its user; nodes of `dev up` need no token';
+
 /** @throws CliError if the file can't be read. */
-export function readToken(path: string): string {
+export function readToken(path: string, next = ofNode): string {
   try {
     return readFileSync(path, 'utf8').trim();
   } catch (error) {
-    throw usageError(
-      `the token ${path} can't be read: ${messageOf(error)}`,
-      'name the data directory of a node that has been started, as its user; nodes of `dev up` need no token',
-    );
+    if (tokenLike.test(path))
+      throw usageError("the token's file can't be read, and its name looks like a token", 'name a file that contains the token');
+    throw usageError(`the token ${path} can't be read: ${messageOf(error)}`, next);
   }
 }

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { duration } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
-import { readText } from '../cli/payload.ts';
+import { readToken } from '../cli/operator-token.ts';
 import { tlsIn } from '../cli/session.ts';
 import type { GlobalFlags } from '../cli/settings.ts';
 import { formerKeys, keyTexts } from '../node/keys.ts';
@@ -44,7 +44,7 @@ export function addStartCommand(program: Command, context: Context): void {
       throw usageError('--spare is for a node that joins', 'add --join URL --token TOKEN, or leave it out');
     // Ignores QUORATE_TOKEN, which may be set for client commands in the same shell.
     const globals = command.optsWithGlobals<GlobalFlags>();
-    const token = globals.token ?? env['QUORATE_JOIN_TOKEN'] ?? (await tokenInFile(env['QUORATE_JOIN_TOKEN_FILE']));
+    const token = globals.token ?? env['QUORATE_JOIN_TOKEN'] ?? tokenInFile(env['QUORATE_JOIN_TOKEN_FILE']);
     const { startDaemon } = await import('../node/start-daemon.ts');
     await startDaemon(
       {
@@ -60,7 +60,7 @@ export function addStartCommand(program: Command, context: Context): void {
   });
 }
 
-const tokenInFile = async (path = ''): Promise<string | undefined> => (path === '' ? undefined : (await readText(path)).trim());
+const tokenInFile = (path = ''): string | undefined => (path === '' ? undefined : readToken(path, 'check QUORATE_JOIN_TOKEN_FILE'));
 
 const notSettings: ReadonlySet<string> = new Set(['data-dir', 'join']);
 

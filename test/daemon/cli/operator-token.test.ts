@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { operatorToken } from '../../../daemon/cli/operator-token.ts';
+import { runWith } from '../run.ts';
 
 describe("daemon: a node's operator token", () => {
   let directory: string;
@@ -27,4 +28,20 @@ describe("daemon: a node's operator token", () => {
       .and.not.equal(first);
     expect(await readFile(path, 'utf8')).to.equal(`${repaired}\n`);
   });
+});
+
+describe('daemon: a token in the place of its file', () => {
+  const secret = 'x'.repeat(43);
+  for (const [variable, token, ...words] of [
+    ['QUORATE_TOKEN_FILE', `qt_ci_${secret}`, 'status'],
+    ['QUORATE_TOKEN_FILE', `qo_${secret}`, 'status'],
+    ['QUORATE_JOIN_TOKEN_FILE', `qrt1.${secret}.${secret}`, 'start', '--data-dir', 'unused', '--join', 'http://127.0.0.1:1'],
+  ] as const) {
+    it(`is not printed: ${variable}=${token.slice(0, 3)}`, async () => {
+      const { code, err } = await runWith({ env: { [variable]: token } }, ...words);
+
+      expect(code).to.equal(2);
+      expect(err).to.contain("can't be read").and.not.to.contain(secret);
+    });
+  }
 });
