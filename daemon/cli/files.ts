@@ -13,9 +13,9 @@ export const alreadyExists = (path: string): CliError =>
   new CliError(exitCodes.error, `${path} already exists`, 'choose another name, or remove the file');
 
 /** Writes a file that doesn't exist yet. @throws CliError if it does, or can't be written. */
-export async function writeNewFile(path: string, text: string): Promise<void> {
+export async function writeNewFile(path: string, text: string, mode = 0o666): Promise<void> {
   try {
-    await writeFile(path, text, { flag: 'wx' });
+    await writeFile(path, text, { flag: 'wx', mode });
   } catch (error) {
     if (codeOf(error) === 'EEXIST') throw alreadyExists(path);
     throw new CliError(exitCodes.error, `${path} can't be written: ${messageOf(error)}`, 'name a file that this user may write');

@@ -28,7 +28,7 @@ export function addDebugCommands(program: Command, context: Context): void {
       if (context.interrupt.aborted) throw interrupted();
       const time = new Date().toISOString();
       const file = given ?? `quorate-debug-${time.slice(0, 19).replaceAll(':', '-')}.json`;
-      await writeNewFile(file, `${JSON.stringify({ time, nodes }, undefined, 2)}\n`);
+      await writeNewFile(file, `${JSON.stringify({ time, nodes }, undefined, 2)}\n`, 0o600);
       const silent = nodes.filter((node) => 'error' in node).map(({ name }) => name);
       const missing = silent.length === 0 ? '' : `; no answer from ${silent.join(', ')}`;
       printer.value({ file, nodes: nodes.map(({ name }) => name), silent }, () =>
