@@ -235,8 +235,14 @@ function addRun(agent: Command, context: Context): void {
       if (opinion !== undefined && settings.endpoints.length > 1)
         throw usageError('--judge casts the ballots of one node', 'name one endpoint');
       const log = (text: string): void => printer.note(text);
-      // Hides the token from the commands that the worker runs.
-      const { QUORATE_TOKEN: _token, QUORATE_TOKEN_FILE: _file, ...env } = context.env;
+      // Hides the tokens from the commands that the worker runs.
+      const {
+        QUORATE_TOKEN: _token,
+        QUORATE_TOKEN_FILE: _file,
+        QUORATE_JOIN_TOKEN: _join,
+        QUORATE_JOIN_TOKEN_FILE: _joinFile,
+        ...env
+      } = context.env;
       const judge = opinion === undefined ? undefined : new Judge({ exec: opinion, capabilities: flags.capabilities, http, log, env });
       const registered = { concurrency: preset === undefined ? 4 : 1, ...registration, id, ...(ttlMs === undefined ? {} : { ttlMs }) };
       await forPeople(runCommands({ settings, agent: registered, exec, result, judge, env, log }, context.interrupt));

@@ -39,6 +39,30 @@ describe('agent run: tokens', () => {
   });
   after(() => node.stop());
 
+  it('passes no join token on to its commands', async () => {
+    const stop = new AbortController();
+    const env = { PATH: process.env['PATH'], QUORATE_JOIN_TOKEN: 'hush', QUORATE_JOIN_TOKEN_FILE: 'hush' };
+    const worker = runWith(
+      { interrupt: stop.signal, env },
+      'agent',
+      'run',
+      '--id',
+      'e',
+      '--capabilities',
+      'e',
+      '--exec',
+      'env',
+      ...at,
+      admin,
+    );
+
+    const { out } = await run('task', 'submit', 'any', '--requires', 'e', '--wait', ...at, admin);
+    stop.abort();
+    await worker;
+
+    expect(out).to.contain('PATH=').and.not.to.contain('hush');
+  });
+
   it('needs no scope but work, and ends if the cluster refuses the token', async () => {
     const worker = ['agent', 'run', '--id', 'a', '--capabilities', 'x', '--exec', 'cat'];
     const stop = new AbortController();
