@@ -250,10 +250,12 @@ export function setupChecks(views: readonly MemberView[]): readonly Check[] {
   const damages = views.flatMap((view) => damageOf(view) ?? []);
   const versions = new Set(views.flatMap(({ status }) => status?.version ?? []));
   const voters = views.filter(({ voter }) => voter);
-  const silent = voters.filter(({ status }) => status === undefined).length;
+  const unchecked = voters.filter(({ wantsToken }) => wantsToken === true).length;
+  const silent = voters.filter(({ status }) => status === undefined).length - unchecked;
   const lost = voters.filter(({ status }) => (status?.lost ?? null) !== null).length;
   const mayFail = Math.max(0, Math.ceil(voters.length / 2) - 1 - silent - lost);
   const missing = `${silent === 0 ? '' : `, ${silent} without an answer`}${lost === 0 ? '' : `, ${lost} to be repaired`}`;
+  const tolerate = unchecked > 0 ? `, ${unchecked} not checked with this token, tolerate at most` : `${missing === '' ? '' : ','} tolerate`;
   return [
     {
       name: 'versions',
@@ -273,7 +275,7 @@ export function setupChecks(views: readonly MemberView[]): readonly Check[] {
     {
       name: 'tolerance',
       ok: voters.length === 1 || mayFail > 0,
-      detail: `${voters.length} voters${missing}${missing === '' ? '' : ','} tolerate ${mayFail} failure${mayFail === 1 ? '' : 's'}`,
+      detail: `${voters.length} voters${missing}${tolerate} ${mayFail} failure${mayFail === 1 ? '' : 's'}`,
       next: missing === '' ? 'add a third voter: two voters tolerate no failure' : 'stop no other node before they are back',
     },
   ];

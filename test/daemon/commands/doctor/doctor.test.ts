@@ -382,6 +382,15 @@ describe('daemon: health of a cluster', () => {
     expect(tolerance?.next).to.equal('stop no other node before they are back');
   });
 
+  it('does not count voters as silent that want another token', () => {
+    const refusing = views({ 'node-2': undefined, 'node-3': undefined }).map((view) => ({ ...view, wantsToken: !view.status }));
+
+    expect(setupChecks(refusing).at(-1)).to.include({
+      ok: true,
+      detail: '3 voters, 2 not checked with this token, tolerate at most 1 failure',
+    });
+  });
+
   it('tells of a damaged store, and of one that was replaced', () => {
     const checks = setupChecks(
       views({
