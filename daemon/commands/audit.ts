@@ -246,7 +246,8 @@ async function verify(path: string, trusted: Trusted | undefined): Promise<Verif
   // Up to there enough members have signed, so that one of them is honest.
   const index = signers.map(([, upTo]) => upTo).toSorted((a, b) => b - a)[needed - 1] ?? 0;
   if (index <= from) throw wrong(`too few members signed entry ${from + 1} or a later one`);
-  return { from, index, to: check?.head.index ?? from, signers: signers.map(([node]) => trusted?.members.get(node) ?? node) };
+  const names = signers.filter(([, upTo]) => upTo >= index).map(([node]) => trusted?.members.get(node) ?? node);
+  return { from, index, to: check?.head.index ?? from, signers: names };
 }
 
 function parsed<T>(schema: z.ZodType<T>, text: string): T | undefined {

@@ -106,7 +106,10 @@ describe('daemon: audit verify', () => {
   const seed = new Uint8Array(32).fill(1);
   const member = nodeId(peerIdOf(signingKey(seed).publicKey));
 
-  /** Verifies a file with the entries 11 to 13, which a member has signed up to `signed`. */
+  const laggardSeed = new Uint8Array(32).fill(3);
+  const laggard = nodeId(peerIdOf(signingKey(laggardSeed).publicKey));
+
+  /** Verifies a file with the entries 11 to 13, which a member has signed up to `signed`, and a laggard up to 10. */
   async function verify(signed: number, ...flags: string[]) {
     const lines: object[] = [];
     let chain: Uint8Array = new Uint8Array(32);
@@ -116,6 +119,8 @@ describe('daemon: audit verify', () => {
       const head = { index, chain: Buffer.from(chain).toString('hex') };
       lines.push(index === 10 ? { clusterId, after: head } : { ...entry, ...head, data: '' });
       const { signature } = signHead(nodeKeys(seed), clusterId, member, { index, chain });
+      const early = signHead(nodeKeys(laggardSeed), clusterId, laggard, { index, chain }).signature;
+      if (index === 10) lines.push({ ...head, node: laggard, signature: Buffer.from(early).toString('base64') });
       if (index === signed) lines.push({ ...head, node: member, signature: Buffer.from(signature).toString('base64') });
     }
     const file = join(tmpdir(), `quorate-signed-${process.pid}.ndjson`);
@@ -128,6 +133,10 @@ describe('daemon: audit verify', () => {
     expect((await verify(13)).out)
       .to.contain('valid up to entry 13')
       .and.not.to.contain('NOT proven');
+  });
+
+  it('names only those who signed as far as it says', async () => {
+    expect((await verify(13)).out).to.contain(`valid up to entry 13, signed by ${member};`);
   });
 
   it('rejects a file of which no entry is signed', async () => {
