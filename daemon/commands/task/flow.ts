@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
 import * as z from 'zod';
+import { taskArgument } from '../../../src/core/ids.ts';
 import type { Context } from '../../cli/context.ts';
 import { readList } from '../../cli/document.ts';
 import { adviceOf, CliError, exitCodeOf, exitCodes, usageError, withStep } from '../../cli/errors.ts';
@@ -79,5 +80,5 @@ async function submitFlow(tasks: readonly FlowTask[], prefix: string, { http, pr
     const next = code === 'id_conflict' ? 'give the tasks new ids, or submit exactly the same ones' : adviceOf(code);
     throw new CliError(exitCodeOf(code), `${items.length - states.length} of ${count(items.length, 'task')} rejected: ${detail}`, next);
   }
-  if (printer.format === 'table') printer.note(`Next: quorate task tree ${tasks.at(-1)?.id}`);
+  if (printer.format === 'table') printer.note(`Next: quorate task tree ${taskArgument(tasks.at(-1)?.id ?? '')}`);
 }

@@ -181,6 +181,10 @@ describe('work: commands', () => {
   });
 
   describe('flow', () => {
+    it('quotes an id that a shell would expand', async () => {
+      expect((await piped('- { type: t, id: "{1..3}" }', 'flow submit -')).err).to.contain("quorate task tree '{1..3}'");
+    });
+
     it('draws a graph, and counts what it leaves out', async () => {
       const flow = ['a', 'b, after: [a]', 'c, after: [a]', 'd, after: [b, c]', 'e, after: [d]'].map((task) => `- { type: t, id: ${task} }`);
       expect((await piped(flow.join('\n'), 'flow submit -')).out).to.equal('submitted 5 tasks: 1 pending, 4 blocked\n');
