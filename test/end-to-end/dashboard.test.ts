@@ -172,6 +172,14 @@ describe('end to end: the dashboard in a browser', function () {
     await tab.button('Reject').click();
   });
 
+  it('says what the approval of a vote means', async () => {
+    const { id } = await write('votes', { subject: 'secret:db', kind: 'secret-unlock', payload: '{"version":7}', timeoutMs: 1000 });
+
+    await tab.page.goto(`${urlOf(own)}/ui/#/decisions/${String(id)}`);
+
+    await tab.sees('every client can read secret:db, version 7, for 60 s');
+  });
+
   it('follows a vote to its certificate, which the command on the page verifies', async () => {
     const id = String((await write('votes', { subject: 'release:1.4', timeoutMs: 600_000 }))['id']);
     const { stdout } = await servedCommand('ui', id.slice(0, 8), '--no-open', '--endpoints', urlOf(own));

@@ -1,4 +1,5 @@
 import { drawBallots } from '../../sim/picture/ballots.ts';
+import { meaningOf } from '../../src/core/vote-meaning.ts';
 import type { Vote } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
 import { useRead, useReading } from '../data/reading.ts';
@@ -114,6 +115,7 @@ export function VotePage({ id }: { readonly id: string }) {
               <Facts
                 facts={{
                   Kind: vote.kind,
+                  Means: meaningOf(vote, nameOf),
                   'Opened at': nameOf(vote.proposer),
                   Quorum: `${vote.quorum} of ${vote.n}`,
                   Tolerates: counted(vote.f, 'lying member'),

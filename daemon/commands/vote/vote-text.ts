@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import * as z from 'zod';
-import { isTaskId, taskArgument } from '../../../src/core/ids.ts';
+import { emptyDigest, meaningOf } from '../../../src/core/vote-meaning.ts';
 import { visible } from '../../cli/output.ts';
 import { quoted, voteIdSchema } from '../../cli/suggestions.ts';
 
@@ -45,7 +45,7 @@ export const evidenceRow = ({ node, kind, proposal, isTransferable, detail }: z.
   detail,
 ];
 
-/** Characters of a payload that is shown among the other fields, and of a key in `means`. */
+/** Characters of a payload that is shown among the other fields. */
 const maxShortLength = 256;
 
 /**
@@ -60,7 +60,7 @@ export function voteText(vote: VoteAnswer, nameOf: (nodeId: string) => string): 
         ? `decided: ${vote.outcome ?? ''}`
         : `no consensus (${vote.outcome ?? ''})`;
   const isEmpty = vote.payloadDigest === emptyDigest;
-  const meaning = vote.payload === undefined && !isEmpty ? undefined : meaningOf(vote, nameOf);
+  const meaning = meaningOf(vote, nameOf);
   const payload = vote.payload ?? (isEmpty ? 'none' : `not here; its SHA-256 is ${vote.payloadDigest}`);
   const isLong = payload.includes('\n') || plainly(payload).length > maxShortLength;
   const lines: readonly (readonly [string, string])[] = [
@@ -102,52 +102,3 @@ export const ballotQuestion = ({ kind, subject }: VoteAnswer, choice: string): s
 /** Also marks runs of blanks, with which a text could reach the next line of a terminal unnoticed. */
 const plainly = (text: string): string =>
   visible(text).replaceAll(/[\s\u2800\p{Default_Ignorable_Code_Point}]{3,}/gu, ({ length }) => `[${length} blanks]`);
-
-/** SHA-256 of the empty payload. */
-const emptyDigest = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855';
-
-const changeSchema = z.object({ added: z.array(z.string()), removed: z.array(z.string()), force: z.boolean().optional() });
-const unlockSchema = z.object({ version: z.number(), forMs: z.number().default(60_000), to: z.string().optional() });
-const taskApprovalSchema = z.object({ digest: z.string(), since: z.number() });
-
-/** Describes the effect of an approval, for the kinds that the cluster carries out. */
-function meaningOf({ kind, subject, payload = '' }: VoteAnswer, nameOf: (nodeId: string) => string): string | undefined {
-  const named = (id: string): string => (nameOf(id) === id ? id : `${nameOf(id)} (${id})`);
-  switch (kind) {
-    case 'evict':
-    case 'membership': {
-      const change = changeSchema.safeParse(parsed(payload));
-      if (!change.success) return 'nothing: this is not a change of the members';
-      const { added, removed, force = false } = change.data;
-      if (added.length + removed.length === 0)
-        return "the members stay; those that lost their disks vote again, and an approved change that isn't made yet is void";
-      const parts = [...added.map((id) => `adds the voter ${named(id)}`), ...removed.map((id) => `removes the voter ${named(id)}`)];
-      return `${parts.join(', ')}${force ? '; after that the cluster tolerates no liar' : ''}`;
-    }
-    case 'secret-unlock': {
-      const unlock = unlockSchema.safeParse(parsed(payload));
-      if (!unlock.success) return 'nothing: the payload names no version of the secret';
-      const { version, forMs, to } = unlock.data;
-      const readers = to === undefined ? 'every client' : `the owner of the key ${to.slice(0, maxShortLength)}`;
-      return `${readers} can read ${subject}, version ${version}, for ${forMs / 1000} s`;
-    }
-    case 'task-approve': {
-      const { data } = taskApprovalSchema.safeParse(parsed(payload));
-      const id = subject.startsWith('task:') ? subject.slice('task:'.length) : '';
-      if (data === undefined || !isTaskId(id)) return 'nothing: this is not the approval of a task';
-      return `task ${id} may start, as it has waited since index ${data.since}; read it first: quorate task get ${taskArgument(id)} -o json`;
-    }
-    case 'force':
-      return `ends the task of ${subject} at once, without waiting for its agent`;
-    default:
-      return undefined;
-  }
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
