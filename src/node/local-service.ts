@@ -10,7 +10,6 @@ import { type Command, type CommandOf, refusalOf, type SessionCommand } from '..
 import type { CommandResult } from '../state/results.ts';
 import type { HandedTask, ClaimRequest } from '../replica/requests/claims.ts';
 import type { Freshness, ReadPoint } from '../replica/requests/reads.ts';
-import { operatorId } from '../state/tokens.ts';
 import type { ClusterState } from '../state/state.ts';
 import { isTerminal, type Task } from '../tasks/task.ts';
 import { isPeerId } from '../transport/identity.ts';
@@ -367,9 +366,8 @@ export class LocalService implements NodeService {
       // A cluster that is short of room refuses commands, and what the token asks for may be the way out.
       if (!(error instanceof QuorateError) || error.code !== 'overloaded') throw error;
     });
-    // The token was revoked before this node knew. The log doesn't check that of a note whose number a liar has used.
-    if (result?.ok === false && options.by !== operatorId && this.#replica.state.tokens.get(options.by) === undefined)
-      throw new QuorateError(failure('unauthorized', `token ${options.by} has expired or was revoked`));
+    // The token was revoked before this node knew.
+    if (result?.ok === false && result.failure.code === 'unauthorized') throw new QuorateError(result.failure);
   }
 
   drain(): void {

@@ -88,6 +88,10 @@ export class Sessions {
     return this.#sessions.get(id)?.by;
   }
 
+  nonceOf(id: number): string | undefined {
+    return this.#sessions.get(id)?.nonce;
+  }
+
   /** Whether the token has opened a session with this nonce. */
   knows(nonce: string, by: string | undefined): boolean {
     return this.#byNonce.has(openingOf(nonce, by));
@@ -144,7 +148,7 @@ export class Sessions {
     const known = session.results.get(entry.seq);
     if (known === undefined)
       return session.results.size < this.#limits.maxSessionResults ? undefined : this.#refuse(session, entry, index, version);
-    // Any member can give commands in any session, and would have the writes of others answered without being made.
+    // Any member can give commands in a client's session, and would have its writes answered without being made.
     return known.checksum === undefined || known.checksum === entry.checksum
       ? known.result
       : expired(index, `another command had the number ${entry.seq} in session ${session.id}`);

@@ -140,11 +140,20 @@ describe('attacks without a vote', function () {
         { op: 'PutKey', key: 'heard', value: '1', ifVersion: undefined },
       ];
       const questions = learner.others.map((from, id) => ({ id, question: { kind: 'transfer', from, to: undefined } as const }));
+      const index = Number((await cluster.goOn())[0]?.['appliedIndex']);
+      const opening = encodeSessionCommand({
+        session: 0,
+        seq: 0,
+        acked: 0,
+        idempotencyKey: undefined,
+        command: { op: 'OpenSession', nonce: 'mine' },
+      });
+      learner.send(encodeFrame(learner.clusterTag, { kind: 'forward', commands: [opening] }));
       const [{ appliedIndex } = {}] = await cluster.goOn();
-      // The id of a session is the index of its opening, so one of these is the session of the write above.
-      const forwarded = Array.from({ length: Number(appliedIndex) }, (_, before) =>
+      // The id of a session is the index of its opening, so one of these is the learner's.
+      const forwarded = Array.from({ length: Number(appliedIndex) - index }, (_, before) =>
         commands.map((command, i) =>
-          encodeSessionCommand({ session: before + 1, seq: 1000 + i, acked: 999 + i, idempotencyKey: undefined, command }),
+          encodeSessionCommand({ session: index + before + 1, seq: 1000 + i, acked: 999 + i, idempotencyKey: undefined, command }),
         ),
       );
 

@@ -1,7 +1,6 @@
 import { empty } from '../../core/empty.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
-import { nonceOf } from '../../core/random.ts';
 import { registrationLength } from '../../registry/agent.ts';
 import type { Command, SessionCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
@@ -19,6 +18,7 @@ import { FairQueue } from '../../intake/fair-queue.ts';
 import { Room } from '../../intake/room.ts';
 import { batchOf } from './batch.ts';
 import { Decoding } from './decoding.ts';
+import { isForeignSession, nodeNonce } from './node-sessions.ts';
 import { Unapplied } from './unapplied.ts';
 import type { Draft, OnAnswer, Pending, Queued, Sender } from './waiting-commands.ts';
 import { slowestMs, Window } from './window.ts';
@@ -233,10 +233,14 @@ export class Pipeline {
     if (this.#context.room.ofCluster === 2 && this.#context.refusalOf?.(sent) !== undefined) return false;
     const isOpening = sent.op === 'OpenSession' && !sessions.knows(sent.nonce, by);
     if (isOpening && !this.#openings.serve(from, 1, () => {})) return false;
+    const isUnchecked = session > applier.index;
+    // A session beyond the log may be the next one that another node opens.
+    const isForeign = isUnchecked ? session > raft.status().lastIndex : isForeignSession(sessions, session, from);
     // Its only effect is the answer that the session has expired. A new leader may have yet to apply its opening.
     const isIdle = session !== 0 && leader.isServing && applier.isUpToDate && !sessions.has(session);
-    if (isIdle) budgets.charge(prices.idleCommand);
-    this.#queue.add({ from, sent: command, bytes });
+    if (isIdle || isForeign) budgets.charge(prices.idleCommand);
+    if (isForeign) return false;
+    this.#queue.add({ from, sent: command, bytes, isUnchecked });
     return true;
   }
 
@@ -311,12 +315,16 @@ export class Pipeline {
   #propose(): readonly Proposed[] {
     const { raft, applier, clock } = this.#context;
     const proposed: Proposed[] = [];
-    const take = (isWanted: (item: Queued) => boolean) => this.#queue.take(isWanted, ({ sent }) => this.#unapplied.weigh(sent.command));
+    const mustWait = ({ isUnchecked, sent }: Queued) => isUnchecked === true && sent.session > applier.index;
+    const isForeign = ({ isUnchecked, sent, from }: Queued) =>
+      isUnchecked === true && isForeignSession(applier.state.sessions, sent.session, from);
+    const weigh = (item: Queued) => (isForeign(item) ? 0 : this.#unapplied.weigh(item.sent.command));
+    const take = (isWanted: (item: Queued) => boolean) => this.#queue.take((item) => (mustWait(item) ? 'later' : isWanted(item)), weigh);
     while (!this.#isRefused && !this.#unapplied.isFull) {
       const taken = this.#refused.length > 0 ? this.#refused : batchOf(applier.state, maxEntryBytes, take);
       if (taken.length === 0) break;
       this.#refused = [];
-      const batch = taken.filter(({ pending }) => pending?.isOpen !== false);
+      const batch = taken.filter((item) => item.pending?.isOpen !== false && !isForeign(item));
       if (batch.length === 0) continue;
       const [ts, nowMs, bytes] = [this.now(), clock.monotonicMs(), batch.map((item) => item.bytes)];
       const [data, commands] = [encodeEntry(ts, bytes), batch.map(({ sent }) => sent)];
@@ -423,8 +431,8 @@ export class Pipeline {
   /** The session has its own deadline: under load, the oldest command always has little time left. */
   #openSession(): void {
     this.#isOpening = true;
-    const { clock, random, requestTimeoutMs } = this.#context;
-    const command = unnumbered({ op: 'OpenSession', nonce: nonceOf(random) });
+    const { id, clock, random, requestTimeoutMs } = this.#context;
+    const command = unnumbered({ op: 'OpenSession', nonce: nodeNonce(id, random) });
     this.submitEncoded(command, encodeSessionCommand(command), clock.monotonicMs() + requestTimeoutMs, (answer) => this.#onOpened(answer));
   }
 
@@ -461,10 +469,7 @@ export class Pipeline {
     return this.submitEncoded(numbered, bytes, deadlineMs, (answer) => {
       // After a pause of the machine, for example. The command has had no effect, so it may have another session.
       const isExpired = answer.ok && !answer.value.ok && answer.value.failure.code === 'session_expired';
-      // A liar can use up the numbers of each new session, and so keep off its removal. If the session is still open,
-      // the refused note is in the log, and the audit needs no more.
-      const isNoted = command.op === 'AskChange' && this.#context.applier.state.sessions.has(session);
-      return isExpired && !isNoted ? this.submit(command, idempotencyKey, deadlineMs, done, by) : done(answer);
+      return isExpired ? this.submit(command, idempotencyKey, deadlineMs, done, by) : done(answer);
     });
   }
 }

@@ -10,6 +10,7 @@ import type { Pulse } from '../pulse.ts';
 import { refusalOfWriter } from '../senders.ts';
 import type { ClaimRequest, Claims, HandedTask } from './claims.ts';
 import type { Deliveries } from './deliveries.ts';
+import { nodeNoncePrefix } from './node-sessions.ts';
 import type { Pipeline } from './pipeline.ts';
 import type { Questions } from './questions.ts';
 import type { Freshness, ReadConsistency, ReadPoint, Reads } from './reads.ts';
@@ -85,6 +86,12 @@ export class Requests {
 
   /** Proposes a command of a client's own session, already encoded. */
   submitEncoded(command: SessionCommand, bytes: Uint8Array, done: Done<CommandResult>): void {
+    // Every member reads the nonces of nodes in the log, and could come as a client.
+    if (command.command.op === 'OpenSession' && command.command.nonce.startsWith(nodeNoncePrefix))
+      return done({
+        ok: false,
+        failure: failure('invalid_argument', `only nodes' nonces begin with ${nodeNoncePrefix}; use a random one`),
+      });
     if (this.#refuses(command.command, fieldCountOf(bytes), done)) return undefined;
     this.#queues.pipeline.submitEncoded(command, bytes, this.#deadline(undefined), done);
     return this.#context.turns.ask();

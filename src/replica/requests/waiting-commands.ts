@@ -12,6 +12,8 @@ export type Sender = string | number;
 /** A command that waits at the leader. */
 export interface Queued extends Waiting<NodeId> {
   readonly sent: SessionCommand;
+  /** Set if it came before the leader applied its session's opening. It waits for that, to tell whose session it is. */
+  readonly isUnchecked?: boolean;
   /** As the log will hold it. */
   readonly bytes: Uint8Array;
   /** Set if a client of this node waits for it. */

@@ -60,7 +60,7 @@ describe('replica: a liar that resists its eviction', () => {
   });
 
   for (const role of ['leader', 'follower'])
-    it(`can not hold up the note for the audit at a ${role} by using up the numbers of each new session`, () => {
+    it(`can not fail the writes of a ${role} by using up the numbers of each new session`, () => {
       const { cluster, honest } = evicting(4);
       const { leader } = cluster;
       cluster.change(leader, '', { type: 'add-learner', node: cluster.id(4) });
@@ -79,8 +79,24 @@ describe('replica: a liar that resists its eviction', () => {
       );
       cluster.pass(6);
 
-      expect(codeOf(answer)).to.equal('ok');
+      expect(answer).to.nested.include({ 'value.ok': true });
     });
+
+  it("can not open a node's session as a client of its stream, with the nonce from the log", () => {
+    const { cluster, honest } = evicting(4);
+    const { requests, state } = cluster.replica(honest);
+    requests.submit({ op: 'DeleteKey', key: 'k', ifVersion: undefined }, undefined, 2000, () => {});
+    cluster.pass(1);
+    const codes: unknown[] = [];
+
+    for (const { nonce } of state.sessions) {
+      const opening = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command: { op: 'OpenSession', nonce } } as const;
+      requests.submitEncoded(opening, encodeSessionCommand(opening), (answer) => codes.push(codeOf(answer)));
+    }
+    cluster.pass(1);
+
+    expect(codes).to.deep.equal(['invalid_argument']);
+  });
 });
 
 describe('replica: a node that has only a record when the join tokens are revoked', () => {

@@ -14,7 +14,7 @@ describe('replica: forwarded commands', () => {
     const command = { op: 'PutKey', key: 'k', value: '', ifVersion: undefined, ttlMs: 5000 } as const;
     const bytes = encodeSessionCommand({ session: 1, seq: 1, acked: 0, idempotencyKey: undefined, command });
     const isTakenAt = (version: number): boolean => {
-      const context = contextOf({ applier: { state: new ClusterState({}, version), index: 0 } });
+      const context = contextOf({ applier: { state: new ClusterState({}, version), index: 2 } });
       Object.defineProperty(context.raft, 'role', { value: 'leader' });
       return new Pipeline(context).takeForwarded(nodeId('n2'), bytes);
     };
@@ -24,7 +24,7 @@ describe('replica: forwarded commands', () => {
 
   it('nor one with a later field that is null, because they count the fields', () => {
     const isTakenAt = (version: number, ...fields: readonly unknown[]): boolean => {
-      const context = contextOf({ applier: { state: new ClusterState({}, version), index: 0 } });
+      const context = contextOf({ applier: { state: new ClusterState({}, version), index: 2 } });
       Object.defineProperty(context.raft, 'role', { value: 'leader' });
       return new Pipeline(context).takeForwarded(nodeId('n2'), pack([1, 1, 0, null, 2, 'k', '', ...fields]));
     };
@@ -36,7 +36,11 @@ describe('replica: forwarded commands', () => {
     const command = { op: 'PutKey', key: 'k', value: '', ifVersion: undefined } as const;
     const bytes = encodeSessionCommand({ session: 1, seq: 1, acked: 0, idempotencyKey: undefined, command });
     const isTakenAt = (ofCluster: number): boolean => {
-      const context = contextOf({ room: { ofCluster }, refusalOf: () => failure('overloaded', 'no room') });
+      const context = contextOf({
+        applier: { state: new ClusterState(), index: 2 },
+        room: { ofCluster },
+        refusalOf: () => failure('overloaded', 'no room'),
+      });
       Object.defineProperty(context.raft, 'role', { value: 'leader' });
       return new Pipeline(context).takeForwarded(nodeId('n2'), bytes);
     };
@@ -45,7 +49,7 @@ describe('replica: forwarded commands', () => {
   });
 
   it('nor a later state version, which the old release cannot even read', () => {
-    const context = contextOf({ applier: { state: new ClusterState({}, 4), index: 0 } });
+    const context = contextOf({ applier: { state: new ClusterState({}, 4), index: 2 } });
     Object.defineProperty(context.raft, 'role', { value: 'leader' });
     const command = { op: 'SetStateVersion', version: 5 } as const;
     const bytes = encodeSessionCommand({ session: 1, seq: 1, acked: 0, idempotencyKey: undefined, command });
@@ -61,9 +65,9 @@ describe('replica: forwarded commands', () => {
     [{ op: 'PutRoutes', rules: [], ifVersion: undefined }, 1],
   ] as const)
     it(`few of ${slow.op} enter the log at once, and the writes of other nodes overtake the rest`, () => {
-      const applier = { state: new ClusterState({}, 5), index: 0, expect: () => {} };
+      const applier = { state: new ClusterState({}, 5), index: 2, expect: () => {} };
       const context = contextOf({ applier });
-      let index = 0;
+      let index = 2;
       Object.defineProperty(context.raft, 'role', { value: 'leader' });
       context.raft.propose = (_, count?: number) => ({ ok: true, index: (index += count ?? 1), term: 1 });
       const pipeline = new Pipeline(context);
@@ -81,9 +85,9 @@ describe('replica: forwarded commands', () => {
     });
 
   it('they also overtake slow commands that come one by one', () => {
-    const applier = { state: new ClusterState({}, 5), index: 0, expect: () => {} };
+    const applier = { state: new ClusterState({}, 5), index: 2, expect: () => {} };
     const context = contextOf({ applier });
-    let index = 0;
+    let index = 2;
     Object.defineProperty(context.raft, 'role', { value: 'leader' });
     context.raft.propose = (_, count?: number) => ({ ok: true, index: (index += count ?? 1), term: 1 });
     const pipeline = new Pipeline(context);
@@ -96,13 +100,13 @@ describe('replica: forwarded commands', () => {
       Object.assign(context.applier, { index });
     }
 
-    expect(index).to.equal(402);
+    expect(index).to.equal(2 + 402);
   });
 
   it('a follower holds back what its leader would have no time to decode, and lets small writes pass', () => {
     const frames: Uint8Array[] = [];
     const follower = new Pipeline(contextOf({ send: (_to, frame) => frames.push(frame) }));
-    const context = contextOf({ applier: { state: new ClusterState({}, 5), index: 0 } });
+    const context = contextOf({ applier: { state: new ClusterState({}, 5), index: 2 } });
     Object.defineProperty(context.raft, 'role', { value: 'leader' });
     const leader = new Pipeline(context);
 
@@ -129,7 +133,7 @@ describe('replica: forwarded commands', () => {
 
   it('few that are slow to decode, and all that have long texts', () => {
     const takenOf = (...fields: readonly unknown[]): number => {
-      const context = contextOf({ applier: { state: new ClusterState({}, 5), index: 0 } });
+      const context = contextOf({ applier: { state: new ClusterState({}, 5), index: 2 } });
       Object.defineProperty(context.raft, 'role', { value: 'leader' });
       const [pipeline, bytes] = [new Pipeline(context), pack([1, 1, 0, ...fields])];
       return Array.from({ length: 50 }).filter(() => pipeline.takeForwarded(nodeId('n2'), bytes)).length;

@@ -21,6 +21,9 @@ export const unnumbered = { session: 0, seq: 0, acked: 0, idempotencyKey: undefi
 export const opening = (nonce: string, session = 0): Uint8Array =>
   encodeSessionCommand({ session, seq: session, acked: 0, idempotencyKey: undefined, command: { op: 'OpenSession', nonce } });
 
+export const inSession = (session: number, command: Command, seq = 1): Uint8Array =>
+  encodeSessionCommand({ ...unnumbered, session, seq, command });
+
 /** A node's pipeline, with a log that accepts entries while the node leads, and applies them on request. */
 export class Node {
   role: Role = 'leader';
@@ -60,6 +63,8 @@ export class Node {
       applier: { state: this.state, index: 0 },
     });
     Object.defineProperty(context.applier, 'index', { get: () => this.#index });
+    const status = context.raft.status();
+    context.raft.status = () => ({ ...status, lastIndex: this.#lastIndex });
     Object.defineProperty(context.raft, 'role', { get: () => this.role });
     Object.defineProperty(context.leader, 'isServing', { get: () => this.isServing });
     context.raft.propose = propose;
@@ -104,10 +109,11 @@ export class Node {
     }
   }
 
-  /** A command in the session of this node. */
-  encoded(command: Command): Uint8Array {
-    const [session] = [...this.state.sessions];
-    return encodeSessionCommand({ session: session?.id ?? 0, seq: 1000, acked: 0, idempotencyKey: undefined, command });
+  /** Opens the session of a stream's client. */
+  openForClient(): number {
+    this.pipeline.takeForwarded(nodeId('n4'), opening('client'));
+    this.settle();
+    return this.#index;
   }
 
   /** Applies everything that waits. */

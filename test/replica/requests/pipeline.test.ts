@@ -8,7 +8,7 @@ import type { CommandResult } from '../../../src/state/results.ts';
 import { Flaw } from '../../../src/state/field.ts';
 import { decodeEntry, decodeSessionCommand, encodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts';
 
-import { bytesOf, Node, opening, other, put, third, unnumbered } from './piped-node.ts';
+import { bytesOf, inSession, Node, opening, other, put, third, unnumbered } from './piped-node.ts';
 
 describe('replica: the way of commands into the log', () => {
   it('refuses a command that has waited until there is no room, but repeats one that was sent', () => {
@@ -53,13 +53,40 @@ describe('replica: the way of commands into the log', () => {
     expect(node.answers.get('a')).to.include({ ok: true });
   });
 
-  it('no member has the writes of others answered by commands of its own in their session', () => {
+  it("a leader takes no command in a node's session from another node, before or after the session opens", () => {
+    const node = new Node();
+    const forge = (key: string, seq: number) => node.pipeline.takeForwarded(other, inSession(1, put(key), seq));
+
+    node.submit('own');
+    forge('guessed', 1);
+    node.turn();
+    forge('in the log', 2);
+    node.turn();
+    node.settle();
+    forge('open', 3);
+    node.settle();
+
+    expect(node.written).to.deep.equal(['own']);
+  });
+
+  it("it takes a client's commands from any node, also before it has applied the opening", () => {
+    const node = new Node();
+    node.pipeline.takeForwarded(other, opening('client'));
+    node.turn();
+
+    node.pipeline.takeForwarded(third, inSession(1, put('early'), 1));
+    node.turn();
+    node.settle();
+    node.pipeline.takeForwarded(other, inSession(1, put('moved'), 2));
+    node.settle();
+
+    expect(node.written).to.deep.equal(['early', 'moved']);
+  });
+
+  it('no leader has the writes of others answered by commands of its own in their session', () => {
     const node = Node.opened();
     const [own] = [...node.state.sessions];
-    const forge = (seq: number): void => {
-      const forged = { session: own?.id ?? 0, seq, acked: 0, idempotencyKey: undefined, command: put(`forged ${seq}`) };
-      node.pipeline.takeForwarded(other, encodeSessionCommand(forged));
-    };
+    const forge = (seq: number) => node.log.push(encodeEntry(0, [inSession(own?.id ?? 0, put(`forged ${seq}`), seq)]));
 
     forge(2);
     forge(3);
@@ -404,7 +431,7 @@ describe('replica: the way of commands into the log', () => {
 
   it('a leader logs few commands of sessions that have expired, so that no follower can fill the disks with them', () => {
     const node = Node.opened();
-    const expired = (seq: number) => encodeSessionCommand({ session: 77, seq, acked: 0, idempotencyKey: undefined, command: put('a') });
+    const expired = (seq: number) => encodeSessionCommand({ session: 2, seq, acked: 0, idempotencyKey: undefined, command: put('a') });
 
     let taken = 0;
     node.budgets.serve(other, 0, () => {
@@ -416,8 +443,9 @@ describe('replica: the way of commands into the log', () => {
 
   it('a flood of commands by one node neither delays nor displaces those of others', () => {
     const node = Node.opened();
+    const session = node.openForClient();
     const taken = (from: NodeId, count: number, key: string): number => {
-      const bytes = node.encoded(put(key));
+      const bytes = inSession(session, put(key));
       return Array.from({ length: count }, () => node.pipeline.takeForwarded(from, bytes)).filter((isTaken) => isTaken).length;
     };
 
@@ -523,17 +551,17 @@ describe('replica: the way of commands into the log', () => {
 
   it('one node opens so few sessions that those of others stay', () => {
     const node = Node.opened();
+    const session = node.openForClient();
     const opened = (from: NodeId, bytes: (i: number) => Uint8Array): number =>
       Array.from({ length: 5000 }, (_, i) => node.pipeline.takeForwarded(from, bytes(i))).filter((isTaken) => isTaken).length;
-    const [own] = [...node.state.sessions];
 
     expect(opened(other, (i) => opening(`${i}`))).to.equal(1000);
     expect(
-      opened(third, (i) => opening(`${i}`, own?.id)),
+      opened(third, (i) => opening(`${i}`, session)),
       'from within a session',
     ).to.equal(1000);
     expect(
-      opened(third, () => opening(own?.nonce ?? '')),
+      opened(third, () => opening('client')),
       'clients that come back',
     ).to.equal(5000);
   });
@@ -541,6 +569,8 @@ describe('replica: the way of commands into the log', () => {
   it('a new leader charges nothing for sessions whose opening it has yet to apply', () => {
     const node = Node.opened();
     node.isServing = false;
+    for (let i = 0; i < 200; i++) node.pipeline.takeForwarded(third, opening(`${i}`));
+    node.turn();
     const taken: boolean[] = [];
 
     node.budgets.serve(other, 0, () => {
@@ -553,7 +583,8 @@ describe('replica: the way of commands into the log', () => {
 
   it('a leader that is elected again takes commands also if those that it had before were lost', () => {
     const node = Node.opened();
-    for (let i = 0; i < 5000; i++) node.pipeline.takeForwarded(other, node.encoded(put('lost')));
+    const session = node.openForClient();
+    for (let i = 0; i < 5000; i++) node.pipeline.takeForwarded(other, inSession(session, put('lost')));
     node.turn();
     node.role = 'follower';
     node.turn();
@@ -569,6 +600,8 @@ describe('replica: the way of commands into the log', () => {
   it('a leader takes no command of a node that has spent its budget, and those of all others', () => {
     const node = Node.opened();
     const open = (from: NodeId): boolean => node.pipeline.takeForwarded(from, opening('n'));
+    for (let i = 0; i < 200; i++) node.pipeline.takeForwarded(third, opening(`${i}`));
+    node.turn();
     const taken: boolean[] = [];
 
     node.budgets.serve(other, 0, () => {
