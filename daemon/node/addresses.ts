@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto';
 import { createServer, isIPv6 } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { codeOf } from '../../src/core/errors.ts';
+import type { NodeId } from '../../src/core/ids.ts';
 import type { Logger } from '../../src/core/logger.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import type { NodeSettings } from './config.ts';
@@ -35,6 +36,20 @@ export function advertisedAddresses(node: Hosts, clusterUrl?: string): Addresses
   check(http.host, isNear || node.advertiseHttp !== undefined, 'set --http-host, or --advertise-http http://ADDRESS:PORT');
   check(peer, isNear || node.advertisePeer !== undefined, 'set --peer-host, or --advertise-peer ADDRESS:PORT');
   return { http: http.origin, peer };
+}
+
+/**
+ * The names that a node accepts as `Host`. All come from its operator. A liar could put its own domain into any record
+ * of the log, also this node's, and use it for DNS rebinding.
+ */
+export function ownHostNames(
+  { httpHost, httpAllowedHosts, advertiseHttp }: Pick<NodeSettings, 'httpHost' | 'httpAllowedHosts' | 'advertiseHttp'>,
+  founders: readonly { readonly nodeId: NodeId; readonly http: string }[],
+  self: NodeId,
+): readonly string[] {
+  const urls = [advertiseHttp, founders.find(({ nodeId }) => nodeId === self)?.http];
+  const named = urls.flatMap((url = '') => (URL.canParse(url) ? new URL(url).hostname : []));
+  return [httpHost, ...httpAllowedHosts, ...named].map((name) => name.toLowerCase());
 }
 
 /** Where a node's operator reaches it from its own machine. */

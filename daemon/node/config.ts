@@ -12,7 +12,7 @@ export interface NodeSettings {
   readonly genesis: string;
   readonly httpHost: string;
   readonly httpPort: number;
-  /** Names, besides those in the roster, under which browsers may reach this node. */
+  /** Names, besides its own, under which clients may reach this node. */
   readonly httpAllowedHosts: readonly string[];
   /** Origins whose pages may use this node. */
   readonly httpAllowedOrigins: readonly string[];

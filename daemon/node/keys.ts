@@ -150,7 +150,7 @@ export const keyHelp: Readonly<Record<NodeKey, readonly [value: string, help: st
   genesis: ['file', "the cluster's founding record, relative to the data directory"],
   'http-host': ['host', 'address for clients; 0.0.0.0 or :: for all addresses of the machine'],
   'http-port': ['port', 'port for clients'],
-  'http-allowed-hosts': ['names', 'comma-separated host names that browsers may use for this node, besides localhost and the members'],
+  'http-allowed-hosts': ['names', 'comma-separated host names that clients may use for this node, besides localhost and its own'],
   'http-allowed-origins': ['origins', 'comma-separated origins whose web pages may use this node'],
   'http-tls-cert': ['file', 'certificate of the client port (PEM), relative to the data directory; clients then use https'],
   'http-tls-key': ['file', 'private key of that certificate (PEM)'],

@@ -22,7 +22,7 @@ import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { isThere } from '../cli/files.ts';
 import { pause } from '../cli/http.ts';
 import { operatorToken } from '../cli/operator-token.ts';
-import { cannotListen, checkPorts, hostPort, isLoopback, tellMembers, localUrl } from './addresses.ts';
+import { cannotListen, checkPorts, hostPort, isLoopback, tellMembers, localUrl, ownHostNames } from './addresses.ts';
 import { urlFile } from '../cli/operator-token.ts';
 import { CellKeeper, recordOf } from './cells.ts';
 import { type NodeSettings, settingsOf } from './config.ts';
@@ -211,10 +211,11 @@ async function serveClients(
     ...parts
   }: Pick<RunOptions, 'dataDir'> & Pick<ApiOptions, 'starting' | 'logger' | 'diagnostics' | 'crashes' | 'chaos' | 'onLeft' | 'onPromotion'>,
 ): ReturnType<typeof startApi> {
-  const { httpHost, httpPort, httpAllowedHosts, httpAllowedOrigins, asksTokens, hasOpenMetrics, isOperatorAdmin, isToy } = settings;
+  const { httpHost, httpPort, httpAllowedOrigins, asksTokens, hasOpenMetrics, isOperatorAdmin, isToy } = settings;
   // A node on a public address always requires its operator token.
   const token = isToy && isLoopback(httpHost) ? undefined : await operatorToken(dataDir);
-  const names = { allowedHosts: httpAllowedHosts, allowedOrigins: httpAllowedOrigins, ui: settings.ui };
+  const allowedHosts = ownHostNames(settings, node.service.genesis().members, node.service.status().nodeId);
+  const names = { allowedHosts, allowedOrigins: httpAllowedOrigins, ui: settings.ui };
   const tls = await readTls(dataDir, settings);
   if (tls === undefined && !isLoopback(httpHost))
     parts.logger.warn({ host: httpHost }, 'clients send their tokens unencrypted, unless a proxy speaks TLS: set http-tls-cert');

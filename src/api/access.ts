@@ -4,7 +4,7 @@ import { TLSSocket } from 'node:tls';
 import { problem, type Problem } from './problem.ts';
 
 export interface BrowserRules {
-  /** Host names, in addition to those in the roster, by which browsers may reach this node. */
+  /** Host names, besides localhost, by which clients may reach this node. */
   readonly allowedHosts: readonly string[];
   /** Origins whose pages may use this node, such as `https://dashboard.example`. */
   readonly allowedOrigins: readonly string[];
@@ -26,18 +26,10 @@ export const maxHostLength = 260;
  * on loopback and, over a WebSocket or by DNS rebinding, read everything. Programs other than browsers send no `Origin`
  * and aren't affected.
  */
-export function browserGuard(
-  members: () => readonly { readonly http: string }[],
-  { allowedHosts, allowedOrigins, ui }: BrowserRules,
-): BrowserGuard {
+export function browserGuard({ allowedHosts, allowedOrigins, ui }: BrowserRules): BrowserGuard {
   const knownNames = new Set(['localhost', ...allowedHosts.map((host) => host.toLowerCase())]);
-  const isKnown = (hostname: string): boolean => {
-    // IP addresses are safe: DNS rebinding needs a name.
-    if (knownNames.has(hostname) || isIP(hostname.replace(/^\[(.+)\]$/, '$1')) !== 0) return true;
-    const isMember = members().some(({ http }) => urlOf(http)?.hostname === hostname);
-    if (isMember) knownNames.add(hostname);
-    return isMember;
-  };
+  // IP addresses are safe: DNS rebinding needs a name.
+  const isKnown = (hostname: string): boolean => knownNames.has(hostname) || isIP(hostname.replace(/^\[(.+)\]$/, '$1')) !== 0;
   /** Hosts that programs have named. */
   const seen = new Set<string | undefined>();
   return ({ socket, method, url, headers: { host, origin, 'sec-fetch-site': site, 'sec-fetch-dest': destination } }) => {

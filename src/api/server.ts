@@ -180,7 +180,7 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
   const open = new OpenRequests();
   const firstAnswers = new FirstAnswers();
   const callers = new WeakMap<FastifyRequest, Caller>();
-  const guard = browserGuard(() => node.status().members, rules);
+  const guard = browserGuard(rules);
   const clientOf = (request: FastifyRequest): string => callers.get(request)?.id ?? sourceOf(request.ip);
   // A client's lists delay neither other clients nor its own heartbeats.
   const turn = (request: FastifyRequest): Promise<void> => open.turn(`${clientOf(request)} ${request.routeOptions.url}`, request.raw);

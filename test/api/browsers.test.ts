@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { browserGuard } from '../../src/api/access.ts';
 
 describe('api: the guard for browsers', () => {
-  const guard = browserGuard(() => [{ http: 'no URL' }, { http: 'http://node-1.internal:7401' }], {
+  const guard = browserGuard({
     allowedHosts: ['Quorate.example'],
     allowedOrigins: ['https://dashboard.example'],
   });
@@ -13,7 +13,7 @@ describe('api: the guard for browsers', () => {
     ['a program that names no host', {}, undefined],
     ['an IPv6 address', { host: '[::1]:7401' }, undefined],
     ['localhost', { host: 'LOCALHOST:7401' }, undefined],
-    ['a name in the roster', { host: 'node-1.internal:9999' }, undefined],
+    ['an allowed name with any port', { host: 'quorate.example:9999' }, undefined],
     ['an allowed name', { host: 'quorate.example' }, undefined],
     ['a name that was rebound to this node', { host: 'evil.example:7401' }, 421],
     ['a host that is too long to parse', { host: `${'a'.repeat(16_000)}@localhost` }, 421],

@@ -24,7 +24,7 @@ describe('api: a WebSocket that is refused', () => {
     it(`is closed although its client does not read the answer to ${what}`, async () => {
       const { service } = local.node;
       const server = clientServer(() => {}, { silenceMs: 100 });
-      const guard = browserGuard(() => [], { allowedHosts: [], allowedOrigins: [] });
+      const guard = browserGuard({ allowedHosts: [], allowedOrigins: [] });
       const access = new Access(service, { asksTokens: false, operatorToken: undefined });
       const closeStreams = attachStream(server, service, { guard, access, drain: new NodeDrain(service) }, silentLogger);
       const closed = new Promise((resolve) => {
