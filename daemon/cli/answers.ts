@@ -35,6 +35,7 @@ export const statusSchema = z.object({
   chaos: z
     .object({ allowed: z.boolean(), faults: z.array(z.object({ kind: z.string(), detail: z.string(), leftMs: z.number().nullable() })) })
     .default({ allowed: false, faults: [] }),
+  hasGuardLapsed: z.boolean().optional(),
   mayVote: z.boolean().optional(),
   logEnd: z.object({ index: z.number(), term: z.number() }).default({ index: 0, term: 0 }),
   disk: z

@@ -179,7 +179,7 @@ export class Pilot implements Invariant {
 
   /** False if too few of these voters can approve a change, or if a vote that they have split keeps them from it. */
   #mayChange(leader: Replica, up: readonly NodeId[]): boolean {
-    if (leader.guard?.isGuarded !== true) return true;
+    if (leader.guard?.isGuarded !== true) return leader.guard?.hasLapsed !== true;
     const able = up.filter((node) => this.#machineOf(node).votes?.mayVote === true);
     return able.length >= byzantineQuorum(leader.raft.configuration.voters.length) && leader.leadership.autopilot.report?.reason !== 'vote';
   }

@@ -55,6 +55,7 @@ export function statusOf(
     },
     durability: 'sync',
     lost: lostOf(raft.status()),
+    hasGuardLapsed: replica.guard?.hasLapsed === true,
     mayVote: votes()?.mayVote ?? false,
     logEnd,
     disk: replica.requests.isHung ? { ...disk.status, isHung: true } : disk.status,

@@ -67,6 +67,8 @@ export interface NodeStatus {
   readonly lost: 'store' | 'log' | null;
   /** Whether this node takes part in Byzantine votes. A voter that lost its store does so from the next epoch on. */
   readonly mayVote: boolean;
+  /** The voters were guarded, and too few are left for that. */
+  readonly hasGuardLapsed: boolean;
   /** The end of the log; if the log was lost, where it ended. */
   readonly logEnd: Position;
   readonly disk: DiskStatus;

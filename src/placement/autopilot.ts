@@ -39,6 +39,8 @@ export interface LeaderView extends MemberView {
   readonly leader: NodeId;
   readonly servedMs: number;
   readonly isChanging: boolean;
+  /** The voters were guarded, and too few are left for that. */
+  readonly hasGuardLapsed: boolean;
   /** The name of the node that has the permit to restart. */
   readonly permit: string | undefined;
   readonly split: SplitClass;
@@ -52,6 +54,7 @@ export interface LeaderView extends MemberView {
 const maxChanges = 2;
 /** A new leader first has to hear all members. */
 const settlingMs = 60_000;
+const lapsed = 'too few voters are left to approve a spare; if you trust it, run `quorate member exchange OLD NEW`';
 
 /** A dead region and one that is cut off look the same. Both are safe, because only a majority can commit a change. */
 export const isClean = (split: SplitClass): boolean => split === 'none' || split === 'node-loss' || split === 'complete';
@@ -65,6 +68,8 @@ export function plan(view: LeaderView): Finding {
   const { mode } = view.policy;
   if (mode === 'off') return { reason: 'off', detail: 'autopilot is off; `quorate autopilot set --mode act` turns it on' };
   const need = needOf(view);
+  if (view.hasGuardLapsed && need.reason === 'exchange')
+    return { ...need, reason: 'guard_lapsed', detail: `${need.detail}, but ${lapsed}` };
   const hold = holdOf(view, need);
   // An alert stays while something else holds autopilot up too, because a person has to act in any case.
   if (hold !== undefined && (need.exchange !== undefined || need.reason === 'healthy')) return { ...need, ...hold };

@@ -20,7 +20,7 @@ const waits = [
   'upgrade',
 ] as const;
 /** Autopilot can't go on without a person. */
-const stops = ['no_spare', 'no_quorum', 'region_majority', 'too_many_changes'] as const;
+const stops = ['no_spare', 'no_quorum', 'region_majority', 'too_many_changes', 'guard_lapsed'] as const;
 
 /** Why autopilot acts or doesn't (docs/autopilot.md). */
 export const reasons = ['off', 'healthy', 'exchange', ...waits, ...stops] as const;

@@ -29,7 +29,7 @@ function viewOf(names: string, differences: Differences = {}, more: Partial<Lead
   );
   const calm = { servedMs: 60_000, isChanging: false, permit: undefined, split: 'none', calmMs: 30_000, approved: undefined } as const;
   const policy = { ...defaultPolicy, mode: 'act' } as const;
-  return { policy, layout: undefined, isGuarded: false, members, leader: nodeId('a1'), ...calm, ...more };
+  return { policy, layout: undefined, isGuarded: false, hasGuardLapsed: false, members, leader: nodeId('a1'), ...calm, ...more };
 }
 
 function planned(...given: Parameters<typeof viewOf>): string {
@@ -56,6 +56,7 @@ describe('placement: autopilot', () => {
     ['also without a layout', 'region_majority', 'a1 b1 c1 | a2', { c1: lost }],
     ['acts with a majority', 'exchange a4 a6', 'a1 a2 a3 a4 a5 | a6', { a4: lost, a5: lost }],
     ["needs a certificate's quorum if guarded", 'no_quorum', 'a1 a2 a3 a4 a5 | a6', { a4: lost, a5: lost }, { isGuarded: true }],
+    ['seats no spare once the guard has lapsed', 'guard_lapsed a3 a4', 'a1 a2 a3 | a4', { a3: lost }, { hasGuardLapsed: true }],
     ['stops at the third change of a role', 'too_many_changes', 'a1 a2 a3 | a4', { a3: { ...lost, changes: 2 } }],
     ['restores the layout, and spares the leader', 'exchange a2 c2', 'a1 a2 a3 b1 b2 c1 | c2', {}, { layout }],
     ['but only with a stable spare', 'layout_broken', 'a1 a2 a3 b1 b2 c1 | c2', { c2: { healthyMs: 29_000 } }, { layout }],

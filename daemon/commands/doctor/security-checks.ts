@@ -70,6 +70,20 @@ function tooFewForVotes(voters: readonly MemberView[]): Check | undefined {
   };
 }
 
+/** A cluster may stay small on purpose, so the check fails only while it has a node that could become a voter. */
+function lapsedGuard(views: readonly MemberView[]): readonly Check[] {
+  const voters = views.filter(({ voter }) => voter);
+  if (voters.length >= 4 || !voters.some(({ status }) => status?.hasGuardLapsed === true)) return [];
+  return [
+    {
+      name: 'guard',
+      ok: voters.length === views.length,
+      detail: 'too few voters are left for votes, so no learner or spare becomes a voter by itself',
+      next: 'check their ids in `quorate member list -o json`; run `quorate member promote NODE` if you trust one, or `quorate member remove NODE`',
+    },
+  ];
+}
+
 /** Checks for what an attacker, or one lying member, could use. */
 export function securityChecks(views: readonly MemberView[], open: readonly string[]): readonly Check[] {
   const voters = views.filter(({ voter }) => voter);
@@ -106,6 +120,7 @@ export function securityChecks(views: readonly MemberView[], open: readonly stri
       detail: shared.length === 0 ? apart : shared.join('; '),
       next: 'give each voter a machine and an operator of its own: who controls one machine controls all votes there',
     },
+    ...lapsedGuard(views),
     tooFewForVotes(voters) ?? {
       name: 'votes',
       ok: barred.length === 0,

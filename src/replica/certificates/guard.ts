@@ -161,6 +161,14 @@ export class Guard {
     return isGuarded(this.#rules, this.current);
   }
 
+  /**
+   * True if changes of the voters needed certificates, and too few voters are left for that. Then the leader makes no
+   * voter by itself, because any learner may belong to an evicted liar.
+   */
+  get hasLapsed(): boolean {
+    return !this.isGuarded && this.#epochs.some((epoch) => isGuarded(this.#rules, epoch));
+  }
+
   /** True if the genesis asks for certificates, even if an eviction has left too few voters for them. */
   get guardsMembership(): boolean {
     return this.#rules.guardMembership;

@@ -25,6 +25,9 @@ export interface GuardedLogParts {
   onConfiguration?(index: LogIndex, configuration: Configuration): void;
 }
 
+const lapsed =
+  'too few voters are left for votes, so no node becomes a voter by itself; run `quorate member promote NODE` for one that you trust';
+
 interface Changed {
   readonly change: MemberStep;
   readonly node: NodeId;
@@ -62,6 +65,7 @@ export class GuardedLog {
     const before = raft.configuration;
     const configuration = raft.applyConfigChange(isPermitted ? entry : { ...entry, data: emptyBytes });
     this.#changes.set(entry, changesBetween(before, configuration));
+    if (guard?.hasLapsed === true) logger.warn({ index: entry.index, learners: configuration.learners }, lapsed);
     this.#parts.onConfiguration?.(entry.index, configuration);
   }
 

@@ -151,6 +151,7 @@ export class Autopilot {
       leader: id,
       servedMs: this.#servedMs,
       isChanging: membership.isBusy || isJoint(raft.configuration),
+      hasGuardLapsed: this.#context.guard?.hasLapsed === true,
       permit: permitOf(applier.state.keys, ts)?.node,
       split,
       calmMs: this.#calmMs,

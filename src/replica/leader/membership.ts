@@ -208,6 +208,7 @@ export class Membership {
     this.#renew(nowMs);
     const exchange = this.#exchange.ofLeft(nowMs);
     if (exchange !== undefined) this.#postpone({ change: exchange, respond: () => {} });
+    if (this.#context.guard?.hasLapsed === true) return;
     for (const node of raft.configuration.learners) {
       const promotion = promotionOf(node);
       if (table.get(node)?.promote !== true) continue;

@@ -99,6 +99,36 @@ describe('replica: a liar that resists its eviction', () => {
   });
 });
 
+describe('replica: a learner that wants to be the fourth voter', () => {
+  function join(cluster: Cluster, node: number): void {
+    const member = { nodeId: cluster.id(node), name: 'new', http: 'http://new', peer: 'new:1', promote: true };
+    cluster.replica(cluster.leader).requests.submit({ op: 'PutMember', member }, undefined, 2000, () => {});
+    cluster.change(cluster.leader, '', { type: 'add-learner', node: member.nodeId });
+  }
+
+  it('waits for an administrator after an eviction, also if all nodes restart', () => {
+    const { cluster, honest, removal, certificate } = evicting(4);
+    join(cluster, 4);
+
+    cluster.change(honest, certificate, removal);
+    for (const node of cluster.ids.keys()) cluster.world.machine(node).crash();
+    for (const node of cluster.ids.keys()) cluster.world.machine(node).start();
+    cluster.pass(5);
+
+    expect(cluster.replica(honest).raft.configuration.voters).to.have.length(3);
+    expect(codeOf(cluster.change(honest, '', { type: 'add-voter', node: cluster.id(4) }))).to.equal('ok');
+    expect(cluster.replica(honest).guard).to.include({ isGuarded: true, hasLapsed: false });
+  });
+
+  it('is promoted in a cluster that has never had four', () => {
+    const cluster = new Cluster(4, 3);
+
+    join(cluster, 3);
+
+    expect(cluster.replica(0).raft.configuration.voters).to.have.length(4);
+  });
+});
+
 describe('replica: a node that has only a record when the join tokens are revoked', () => {
   function revoked() {
     const cluster = new Cluster(5, 4);

@@ -73,6 +73,14 @@ describe('daemon: security of a cluster', () => {
     expect(failed(securityChecks(encrypted({ 'node-1': { mayVote: true } }), []))).to.deep.equal([]);
   });
 
+  it('says how a learner becomes a voter once the guard has lapsed', () => {
+    const voters = encrypted({ 'node-1': { hasGuardLapsed: true } });
+    const withLearner = voters.map((view) => ({ ...view, voter: view.name !== 'node-3' }));
+
+    expect(failed(securityChecks(voters, []))).to.deep.equal([]);
+    expect(securityChecks(withLearner, []).find(({ ok }) => !ok)?.next).to.contain('quorate member promote');
+  });
+
   it('names tokens that never expire, but for the first one', async () => {
     const items = [{ id: 'admin' }, { id: 'ci', creator: 'admin' }, { id: 'guest', creator: 'admin', expires: '2030-01-01T00:00:00.000Z' }];
     const node = await fakeNode({ 'GET /v1/status': [200, statusOf('node-1', { members: [] })], 'GET /v1/tokens': [200, { items }] });
