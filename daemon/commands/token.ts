@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { scopes } from '../../src/state/tokens.ts';
 import { durationFrom, someOf } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
+import { usageError } from '../cli/errors.ts';
 import { openSession } from '../cli/session.ts';
 
 interface CreateFlags {
@@ -68,9 +69,14 @@ export function addTokenCommands(program: Command, context: Context): void {
   token
     .command('revoke')
     .description('end a token at once')
-    .argument('<id>')
-    .action(async (id: string, _flags: unknown, command: Command) => {
+    .argument('[id]')
+    .option('--all', "end all tokens in one step, yours too; a voter's operator.token then creates the next")
+    .action(async (id: string | undefined, { all = false }: { readonly all?: boolean }, command: Command) => {
+      if (all === (id !== undefined)) throw usageError('name either one token or --all', '`quorate token list` shows the ids');
       const { http, printer } = openSession(command, context);
-      printer.value(await http.request('DELETE', `/v1/tokens/${encodeURIComponent(id)}`), () => `${id} is revoked`);
+      if (id !== undefined)
+        return printer.value(await http.request('DELETE', `/v1/tokens/${encodeURIComponent(id)}`), () => `${id} is revoked`);
+      printer.value(await http.request('POST', '/v1/tokens/revoke'), () => 'all tokens of clients are revoked');
+      return printer.note('Next, at a voter: quorate token create --can admin --token "$(cat DIR/operator.token)"');
     });
 }

@@ -69,6 +69,7 @@ const growth: Readonly<Record<Command['op'], 1 | 2 | undefined>> = {
   ReportUsage: little,
   RequeueTasks: little,
   RevokeToken: little,
+  RevokeAllTokens: little,
   SetStateVersion: little,
   SplitShare: little,
   StartTask: little,

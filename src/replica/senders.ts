@@ -19,6 +19,7 @@ interface View {
 const ofAdministrators: ReadonlySet<Command['op']> = new Set([
   'CreateToken',
   'RevokeToken',
+  'RevokeAllTokens',
   'PutJoinToken',
   'RevokeJoinTokens',
   'JoinMember',

@@ -54,6 +54,7 @@ import { reportUsage } from './commands/report-usage.ts';
 import { requeueTasks } from './commands/requeue-tasks.ts';
 import { reservePaths } from './commands/reserve-paths.ts';
 import { retryTask } from './commands/retry-task.ts';
+import { revokeAllTokens } from './commands/revoke-all-tokens.ts';
 import { revokeToken } from './commands/revoke-token.ts';
 import { revokeJoinTokens } from './commands/revoke-join-tokens.ts';
 import { sealSecret } from './commands/seal-secret.ts';
@@ -111,6 +112,7 @@ const types = [
   receiveTasks,
   createToken,
   revokeToken,
+  revokeAllTokens,
   putSealKey,
   sealSecret,
   handShare,

@@ -23,6 +23,7 @@ describe('replica: what a leader takes from a learner', () => {
     const view = { raft: leader.raft, applier: { state: leader.state } };
     const commands: readonly Command[] = [
       { op: 'ReportCopy', kind: 'drill', index: 1, stateHash: '', tookMs: 0, ageMs: 0 },
+      { op: 'RevokeAllTokens' },
       { op: 'RevokeJoinTokens' },
       put(permitKey),
       { op: 'DeleteKey', key: permitKey, ifVersion: undefined },

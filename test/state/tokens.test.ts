@@ -29,6 +29,15 @@ describe('state: tokens of clients', () => {
     expect(log.refusal({ op: 'RevokeToken', token: 'ci' })).to.equal('not_found');
   });
 
+  it('end all at once, so that a creation that is on its way comes too late', () => {
+    const log = logWith('mine', 'stolen');
+
+    log.applyBy('mine', { op: 'RevokeAllTokens' });
+
+    expect(log.applyBy('stolen', tokenCreation())).to.have.nested.property('failure.code', 'unauthorized');
+    expect(idsIn(log.state)).to.deep.equal([]);
+  });
+
   it('never get the id of one that was revoked or has expired, also after a snapshot', () => {
     const log = new Log();
     log.must(tokenCreation());

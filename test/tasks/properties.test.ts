@@ -213,8 +213,9 @@ function commandOf(step: Step, state: ClusterState): Command {
       return { op: step.op, name: `s${step.task}` };
     case 'CreateToken':
       return tokenCreation({ token: `k${step.small}`, ttlMs: step.bit ? 1_000 : undefined });
+    case 'RevokeAllTokens':
     case 'RevokeToken':
-      return { op: step.op, token: `k${step.small}` };
+      return step.bit && step.small === 0 ? { op: 'RevokeAllTokens' } : { op: 'RevokeToken', token: `k${step.small}` };
     case 'AskChange':
       return { op: step.op, type: 'remove', node: nodeId('n1') };
     case 'AskDecision':

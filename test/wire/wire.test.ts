@@ -136,6 +136,7 @@ const commands: readonly Command[] = [
   { op: 'PutMember', member: { nodeId: node, name: 'node-4', http: 'http://h:1', peer: 'h:2', promote: true } },
   { op: 'ForgetMember', node },
   { op: 'PutJoinToken', hash: 'h', ttlMs: 1000 },
+  { op: 'RevokeAllTokens' },
   { op: 'RevokeJoinTokens' },
   { op: 'JoinMember', tokenHash: 'h', member: { nodeId: node, name: 'node-4', http: 'http://h:1', peer: 'h:2', promote: true } },
   { op: 'StartTask', task, fence: 65_536 },

@@ -119,6 +119,7 @@ const ways = new Map<string, Way>([
   ['GET /v1/routes', toFirst],
   ['PUT /v1/routes', toAllCells()],
   ['POST /v1/tokens', creatingToken],
+  ['POST /v1/tokens/revoke', toAllCells()],
   ['PUT /v1/tokens/:id', toAllCells()],
   ['DELETE /v1/tokens/:id', toAllCells()],
   ['POST /v1/votes', openingVotes],

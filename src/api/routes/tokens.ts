@@ -51,4 +51,17 @@ export const tokenRoutes = (node: NodeService): Route[] => [
       return { headers: indexHeader(index), body: { index } };
     },
   }),
+  route({
+    method: 'POST',
+    // Not `DELETE /v1/tokens`, which a script with an empty id could send.
+    path: '/v1/tokens/revoke',
+    needs: 'admin',
+    summary: "Revoke all tokens of clients in one step, also that of this request. A voter's operator.token then creates the next",
+    query: noQuery,
+    answers: { 200: indexAnswer },
+    handle: async ({ idempotencyKey, submit }) => {
+      const { index } = resultOf(await submit({ op: 'RevokeAllTokens' }, idempotencyKey));
+      return { headers: indexHeader(index), body: { index } };
+    },
+  }),
 ];

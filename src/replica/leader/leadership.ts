@@ -319,7 +319,8 @@ export class Leader {
       this.#duties.onReserveApplied(command, this.#context.applier.state);
     else if (command.op === 'Tick') this.#duties.onTickApplied();
     // Nodes save their commit index only with entries. Without one, the token would be valid again after a restart.
-    else if (command.op === 'RevokeToken' && this.#context.leader.isServing) this.#parts.pipeline.add({ op: 'Tick' });
+    else if ((command.op === 'RevokeToken' || command.op === 'RevokeAllTokens') && this.#context.leader.isServing)
+      this.#parts.pipeline.add({ op: 'Tick' });
     else if (command.op === 'SetStateVersion') this.#upgrade.onRaised();
     else if (command.op === 'ForgetMember') this.#membership.onForgotten(command.node);
     else if (command.op === 'RevokeJoinTokens') this.#membership.onJoinTokensRevoked();

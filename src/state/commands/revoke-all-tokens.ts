@@ -1,0 +1,14 @@
+import { command } from '../command.ts';
+import { done } from '../machine.ts';
+
+/** Ends all tokens of clients in one step, because an administrator can create them faster than they are revoked. */
+export const revokeAllTokens = command({
+  op: 'RevokeAllTokens',
+  number: 76,
+  since: 5,
+  fields: {},
+  apply({ tokens }) {
+    for (const { id } of tokens.all()) tokens.retire(id);
+    return done;
+  },
+});
