@@ -5,6 +5,7 @@ import { pageOf } from '../cli/answers.ts';
 import { type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
+import { votedPayload } from '../cli/force-payload.ts';
 import { jsonOf, readText, textOf } from '../cli/payload.ts';
 import { openSession } from '../cli/session.ts';
 
@@ -46,7 +47,8 @@ export function addDecisionCommands(vote: Command, context: Context): void {
     .action(async (file: string | undefined, { cert, payload: text, subject }: EnactFlags, command: Command) => {
       const { http, printer } = openSession(command, context);
       const payload = text === undefined ? undefined : await textOf(text, context);
-      const body = { subject, payload, certificate: await readCertificate(certificateFile(file, cert)) };
+      const certificate = await readCertificate(certificateFile(file, cert));
+      const body = { subject, payload: await votedPayload(http, certificate, subject, payload), certificate };
       const answer = await http.request('POST', '/v1/decisions', { body, isRepeatable: true });
       printer.value(answer, () => `carried out at index ${z.object({ index: z.number() }).parse(answer).index}`);
     });

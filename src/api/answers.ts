@@ -283,6 +283,7 @@ const taskFields = {
   progress: z.number().optional(),
   note: text.optional().describe("the agent's words about its progress; volatile, like that"),
   createdIndex: index,
+  retriedIndex: index.optional().describe('when it was last retried after its end'),
   position: text.optional().describe('in the list of one of several cells: the cursor after this task'),
   createdAt: z.iso.datetime(),
   assignedAt: z.iso.datetime().optional().describe('since when its agent holds it'),

@@ -2,6 +2,7 @@ import { approval } from '../byzantine/certificates/guard.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { isTaskId, taskId } from '../core/ids.ts';
 import type { NodeService } from '../node/service.ts';
+import { mayForce } from '../state/force.ts';
 import { approvalPayload } from '../tasks/gates/approval.ts';
 import type { VoteView } from '../voting/vote-views.ts';
 import type { RouteContext } from './route.ts';
@@ -21,22 +22,24 @@ export async function refuseMisled(
   if (vote?.payload === undefined || choice !== approval) return;
   const { nodeId } = node.status();
   if (vote.ballots.some((ballot) => ballot.node === nodeId)) return;
-  const { kind, subject } = vote;
+  const { kind } = vote;
   const payload = new TextDecoder().decode(vote.payload);
   if (kind === 'secret-unlock' && repeatsField(payload))
     throw new QuorateError(failure('wrong_state', 'the payload has a field twice, which can hide the recipient; reject this vote'));
-  if (kind !== 'task-approve' || isOfPresentTask(node, subject, payload)) return;
+  if ((kind !== 'task-approve' && kind !== 'force') || isOfPresentTask(node, vote, payload)) return;
   // This node may lag.
   await read('linearizable');
-  if (!isOfPresentTask(node, subject, payload))
-    throw new QuorateError(failure('wrong_state', 'the payload is not the approvalPayload of the task as it is now; reject this vote'));
+  const flaw = kind === 'force' ? 'the taskIndex is not that' : 'the payload is not the approvalPayload';
+  if (!isOfPresentTask(node, vote, payload))
+    throw new QuorateError(failure('wrong_state', `${flaw} of the task as it is now; reject this vote`));
 }
 
 /** A proposer can name the digest and the index of a task that it will submit later, under the id of a harmless one. */
-function isOfPresentTask(node: NodeService, subject: string, payload: string): boolean {
-  const id = subject.startsWith('task:') ? subject.slice('task:'.length) : '';
+function isOfPresentTask(node: NodeService, { kind, subject }: VoteView, payload: string): boolean {
+  const prefix = kind === 'force' ? 'end-task:' : 'task:';
+  const id = subject.startsWith(prefix) ? subject.slice(prefix.length) : '';
   const task = isTaskId(id) ? node.state().tasks.get(taskId(id)) : undefined;
-  return task !== undefined && approvalPayload(task) === payload;
+  return kind === 'force' ? mayForce(payload, task) : task !== undefined && approvalPayload(task) === payload;
 }
 
 /** The log takes the last of two fields with one name, and people read the first. */

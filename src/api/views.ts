@@ -68,6 +68,7 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     backoff,
     payload: shownJson(task.payload),
     createdIndex,
+    retriedIndex: task.extras?.retriedIndex,
     createdAt: dateOf(task.createdTs),
     assignedAt: dateOf(task.assignedTs),
     deadlineAt: dateOf(task.deadlineTs),

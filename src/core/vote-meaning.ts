@@ -40,8 +40,10 @@ export function meaningOf({ kind, subject, payload, payloadDigest }: Asked, name
       if (typeof digest !== 'string' || typeof since !== 'number' || !isTaskId(id)) return 'nothing: this is not the approval of a task';
       return `task ${id} may start, as it has waited since index ${since}; read it first: quorate task get ${taskArgument(id)} -o json`;
     }
-    case 'force':
-      return `ends the task of ${subject} at once, without waiting for its agent`;
+    case 'force': {
+      const later = 'taskIndex' in fieldsOf(payload) ? '' : '; with no taskIndex, it can also end a retry or a later task with this id';
+      return `ends the task of ${subject} at once, without waiting for its agent${later}`;
+    }
     default:
       return undefined;
   }

@@ -5,6 +5,7 @@ import { accepted, type CommandOutcome, type Machine, refused, unknownTask, wron
 import { keyLength, maxOpenings } from './bounds.ts';
 import { isPlain } from './secrets.ts';
 import { isTerminal } from '../tasks/task.ts';
+import { mayForce } from './force.ts';
 import { approvalPayload } from '../tasks/gates/approval.ts';
 import { end } from '../tasks/transitions.ts';
 import { approve } from '../tasks/unblocking.ts';
@@ -57,7 +58,7 @@ export function deedOf(machine: Machine, { payload, notAfterMs, ...approved }: G
     case 'secret-unlock':
       return unlock(machine, restOf(subject, 'secret:'), payload, approved.proposal);
     case 'force':
-      return endTask(machine, restOf(subject, 'end-task:'));
+      return endTask(machine, restOf(subject, 'end-task:'), payload);
     default:
       return refused('invalid_argument', `the log doesn't carry out decisions of the kind ${kind}`);
   }
@@ -139,9 +140,11 @@ function approveTask(machine: Machine, id: string, payload: string, proposal: st
 }
 
 /** Ends a task regardless of its holder. The holder's later commands carry a stale fence. */
-function endTask(machine: Machine, id: string): Deed | CommandOutcome {
+function endTask(machine: Machine, id: string, payload: string): Deed | CommandOutcome {
   const task = isTaskId(id) ? machine.tasks.record(taskId(id)) : undefined;
   if (task === undefined) return unknownTask(id);
   if (isTerminal(task.state)) return wrongState(task);
+  if (machine.version >= 5 && !mayForce(payload, task))
+    return refused('version_mismatch', `the taskIndex of the approval is not that of the last submission or retry of ${id}; vote again`);
   return () => end(machine, task, 'cancelled', { cancelReason: 'client' }, 'forced');
 }

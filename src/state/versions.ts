@@ -51,7 +51,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * The end of a task removes at most 4 finished ones, and a `Tick` the rest.
  * `TakeTask` names the node that delivers the task. `BeginRequest`, `BeginTerm` and `RevokeJoinTokens` are new.
  * New shares of a secret replace the old ones only once 2F + 1 members have theirs, with F by all voters.
- * `RevokeAllTokens` is new.
+ * `RevokeAllTokens` is new. `RetryTask` notes its index, and `force` checks the `taskIndex` of its payload.
  */
 export const newestVersion = 5;
 

@@ -60,6 +60,8 @@ export interface TaskExtras extends TaskOptions {
   readonly usage?: { readonly amounts: Amounts; readonly isLast: boolean } | undefined;
   /** How often an agent was lost while it ran the task. */
   readonly losses?: number | undefined;
+  /** Index of the last `RetryTask`, which its history may have dropped. */
+  readonly retriedIndex?: LogIndex | undefined;
   /** The capability that a release has added to what it requires, or the one agent to which a release has passed it. */
   readonly passedTo?: { readonly capability: string } | { readonly agent: string } | undefined;
 }

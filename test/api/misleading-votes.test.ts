@@ -51,6 +51,15 @@ describe('api: the approval of a task', () => {
   });
 });
 
+describe('api: the approval of a force', () => {
+  it('is refused for the index of a later task', async () => {
+    const { createdIndex } = waiting().task(taskId('t'));
+    const naming = (taskIndex: number) => ballot({ kind: 'force', subject: 'end-task:t' }, JSON.stringify({ taskIndex }));
+
+    expect([await naming(createdIndex), await naming(500_000)]).to.deep.equal(['cast', 'wrong_state']);
+  });
+});
+
 describe('api: the approval of an unlock', () => {
   const about = { kind: 'secret-unlock', subject: 'secret:db' };
 

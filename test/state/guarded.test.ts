@@ -194,6 +194,32 @@ describe('tasks: decisions that the log carries out', () => {
     expect(log.code(approved({ kind: 'force', subject: 't1' }))).to.equal('unknown_task');
   });
 
+  const forcing = (taskIndex: number) => approved({ kind: 'force', subject: 'end-task:t1', payload: JSON.stringify({ taskIndex }) });
+
+  it('ends by force only the submission that was approved, also if it was assigned since', () => {
+    const log = new GuardedLog();
+    log.must(registration());
+    log.must(submission());
+    log.assign();
+
+    expect([log.code(forcing(1)), log.code(forcing(2))]).to.deep.equal(['version_mismatch', 'done']);
+  });
+
+  for (const [version, codes] of [
+    [4, ['done', 'wrong_state']],
+    [5, ['version_mismatch', 'done']],
+  ] as const)
+    it(`answers a force from before a retry with ${codes[0]} at state version ${version}, also after a snapshot`, () => {
+      const log = new GuardedLog();
+      log.state = new ClusterState({}, version);
+      log.must(submission());
+      log.enact(forcing(1));
+      log.must({ op: 'RetryTask', task: t1 });
+      log.state = ClusterState.restore(log.state.snapshot());
+
+      expect([log.code(forcing(1)), log.code(forcing(3))]).to.deep.equal(codes);
+    });
+
   it('is whole in a snapshot', () => {
     const log = withSecret({ maxDecisions: 1 });
     log.state.enterEpoch({ configuration: 'Y29uZg==', certificate: undefined });

@@ -22,7 +22,8 @@ export const retryTask = command({
     if (task.state !== 'dead' && task.state !== 'expired' && task.state !== 'cancelled') return wrongState(task);
     const refusal = machine.version < 3 ? lackOfRoom(machine, [task]) : obstacleOf(machine, task);
     if (refusal !== undefined) return refusal;
-    const extras = task.extras && { ...task.extras, losses: undefined, asked: task.extras.approval && { index, ts } };
+    const kept = task.extras && { ...task.extras, losses: undefined, asked: task.extras.approval && { index, ts } };
+    const extras = machine.version < 5 ? kept : { ...kept, retriedIndex: index };
     const changes = {
       ...passedOn({ ...task, extras, signature: signatureWith(task, extras) }, undefined),
       attempt: 0,

@@ -105,7 +105,7 @@ export function readTask(fields: RecordFields): StoredTask {
 function writeExtras(extras: TaskExtras): SnapshotRecord {
   // In a fixed order, because the text enters the hash of the state.
   const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage } = extras;
-  const { place = 0, waitsFor = [], asked, usage, losses = 0, passedTo } = extras;
+  const { place = 0, waitsFor = [], asked, usage, losses = 0, passedTo, retriedIndex } = extras;
   return [
     JSON.stringify({ title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage }),
     place,
@@ -114,6 +114,7 @@ function writeExtras(extras: TaskExtras): SnapshotRecord {
     usage === undefined ? null : [[...usage.amounts], usage.isLast],
     losses,
     passedTo === undefined ? null : Object.entries(passedTo).flat(),
+    ...trimmed([retriedIndex ?? null]),
   ];
 }
 
@@ -125,6 +126,7 @@ const readExtras = (fields: RecordFields): TaskExtras => ({
   usage: fields.within((usage) => ({ amounts: asAmounts(usage), isLast: usage.boolean() })),
   losses: fields.number(),
   passedTo: fields.within((to) => (to.word(['agent', 'capability']) === 'agent' ? { agent: to.text() } : { capability: to.text() })),
+  retriedIndex: fields.maybe(asNumber),
 });
 
 const readBackoff = (fields: RecordFields): StoredTask['backoff'] => ({

@@ -76,7 +76,10 @@ describe('daemon: the text that people see of a vote', () => {
       'means   the owner of the key 3f9a can read secret:db, version 8, for 60 s',
     );
     expect(shown({ ...unlock, payload: '' })).to.include('means   nothing: the payload names no version of the secret');
-    expect(shown({ ...end, payload: '' })).to.include('means   ends the task of end-task:t1 at once, without waiting for its agent');
+    expect(shown({ ...end, payload: '' }).join()).to.contain('can also end a retry or a later task');
+    expect(shown({ ...end, payload: '{"taskIndex":3}' })).to.include(
+      'means   ends the task of end-task:t1 at once, without waiting for its agent',
+    );
   });
 
   it('says so when the payload is not here', () => {
