@@ -1,8 +1,9 @@
 import { taskArgument } from '../core/ids.ts';
 import type { ClusterState } from '../state/state.ts';
-import { isExhausted } from '../tasks/gates/budget.ts';
-import { type ClosedGate, queueReasonsOf, reasonsOf } from '../tasks/gates/explain.ts';
-import { hasOutage } from '../tasks/gates/outage.ts';
+import { budgetGate, isExhausted } from '../tasks/gates/budget.ts';
+import { type ClosedGate, reasonsOf } from '../tasks/gates/explain.ts';
+import { hasOutage, outageGate } from '../tasks/gates/outage.ts';
+import { pausedGate } from '../tasks/gates/paused.ts';
 import type { Queue } from '../tasks/queues.ts';
 import type { TaskPage } from '../tasks/task-table.ts';
 import { isTerminal, type Task } from '../tasks/task.ts';
@@ -33,9 +34,11 @@ export function waitingIn(state: ClusterState, ts: number): { readonly items: re
 }
 
 export function waitingAtQueue(state: ClusterState, queue: Queue, ts: number): readonly WaitingItem[] {
-  const gates = [queue.pause && 'paused', isExhausted(queue, ts) && 'budget', hasOutage(queue) && 'outage'];
-  if (!gates.some(Boolean)) return [];
-  return queueReasonsOf(state, queue, ts).flatMap((reason) => (gates.includes(reason.gate) ? { ...reason, queue: queue.name } : []));
+  // An outage lasts while its gate is open for a trial, which may find no agent.
+  const gates = [queue.pause && pausedGate, isExhausted(queue, ts) && budgetGate, hasOutage(queue) && outageGate];
+  return gates.flatMap((gate) =>
+    gate ? { gate: gate.name, ...gate.why(queue, state.tasks.of(queue.name).held, ts), queue: queue.name } : [],
+  );
 }
 
 export function waitingAtTask(state: ClusterState, task: Task, ts: number): readonly WaitingItem[] {

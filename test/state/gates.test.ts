@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { agentId, taskId } from '../../src/core/ids.ts';
+import { waitingIn } from '../../src/node/waiting.ts';
 import { refusalOf } from '../../src/state/commands.ts';
 import { agentReasonOf } from '../../src/tasks/gates/explain.ts';
 import { approvalPayload } from '../../src/tasks/gates/approval.ts';
@@ -249,6 +250,15 @@ describe('state: the gates of a queue', () => {
     expect([started, log.gatesOf('t2')]).to.deep.equal([[0, 1, 0], ['outage']]);
     log.complete('t0');
     expect([startAll(log), log.changesOf('default')]).to.deep.equal([2, ['set', 'outage', 'recovered']]);
+  });
+
+  it('outage: it is listed for people also while a trial is due that no agent takes', () => {
+    const log = logWith({}, 3);
+    for (let i = 0; i < 100; i++) log.failNew(`f${i}`);
+
+    log.later(10_000);
+
+    expect(waitingIn(log.state, log.ts).items.map(({ gate }) => gate)).to.deep.equal(['outage']);
   });
 
   it('only plain work comes ahead of need', () => {
