@@ -72,9 +72,10 @@ export const queueBody = z
 
 const labelName = z.string().min(1).max(taskLabels.name);
 const pattern = z.string().max(ruleBounds.pattern);
+const condition = z.union([pattern, z.strictObject({ re: pattern })], 'must be a text, or {"re": TEXT}; put a number in quotes');
 const ruleSchema = z.strictObject({
   id: name,
-  when: recordOf(ruleBounds.conditions, 'conditions', labelName, z.union([pattern, z.strictObject({ re: pattern })])),
+  when: recordOf(ruleBounds.conditions, 'conditions', labelName, condition),
   to: z.union([
     name,
     z

@@ -114,6 +114,12 @@ describe('work: commands', () => {
     expect(await ok('route test --labels tenant=acme')).to.equal('queue default, because no rule fits\n');
   });
 
+  it('says what a condition must be if YAML has made a number of it', async () => {
+    const { err } = await piped('- { id: new, when: { version: 2 }, to: default }', 'route set -');
+
+    expect(err).to.contain('rules.0.when.version: must be a text');
+  });
+
   it('sets, shows and deletes a schedule', async () => {
     await ok('schedule set nightly', '0 2 * * *', ...'--tz Asia/Tokyo --type report --overlap queue --missed all --lease 1m'.split(' '));
 
