@@ -21,13 +21,13 @@ interface RegisterFlags {
   readonly capabilities: readonly string[];
   readonly swarms?: readonly string[];
   readonly concurrency?: number;
+  readonly weight?: number;
   readonly ttl?: number;
   readonly role?: 'primary' | 'backup';
   readonly group?: string;
 }
 
 interface AllRegisterFlags extends RegisterFlags {
-  readonly weight?: number;
   readonly labels?: Readonly<Record<string, string>>;
 }
 
@@ -58,6 +58,7 @@ const withRegistration = (command: Command): Command =>
     command
       .requiredOption('--capabilities <names>', 'comma-separated capabilities, which tasks may require', list)
       .option('--swarms <names>', 'comma-separated swarms to join', list)
+      .option('--weight <n>', 'share of the work under the strategy weighted (default 1)', wholeNumber(1, 1_000_000))
       .option('--ttl <duration>', 'mark the agent down after this long without a heartbeat (default 10s)', durationFrom('1s', '5m'))
       .option('--group <name>', 'group to join; one member at a time holds its seat')
       .addOption(
@@ -75,7 +76,6 @@ function addRegistration(agent: Command, context: Context): void {
   const register = agent.command('register').description('register an agent').argument('<id>');
   withRegistration(register)
     .option('--concurrency <n>', 'tasks at once (default 1)', wholeNumber(1, 10_000))
-    .option('--weight <n>', 'share of the work relative to other agents (default 1)', wholeNumber(1, 1_000_000))
     .option('--labels <pairs>', 'comma-separated name=value pairs', pairs)
     .action(async (id: string, { ttl: ttlMs, ...registration }: AllRegisterFlags, command: Command) => {
       const { http, printer } = openSession(command, context);

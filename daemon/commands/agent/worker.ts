@@ -25,6 +25,7 @@ export interface CommandWorkerOptions {
     readonly capabilities: readonly string[];
     readonly swarms?: readonly string[];
     readonly concurrency: number;
+    readonly weight?: number;
     readonly ttlMs?: number;
     readonly role?: 'primary' | 'backup';
     readonly group?: string;

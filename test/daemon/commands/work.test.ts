@@ -317,16 +317,19 @@ describe('work: commands', () => {
       echo "$QUORATE_USAGE_FILE $QUORATE_AFTER_FILE $QUORATE_QUEUE $QUORATE_CORRELATION $TRACEPARENT $(cat "$QUORATE_AFTER_FILE")"`;
     const stop = new AbortController();
     const parts = { interrupt: stop.signal, env: { PATH: process.env['PATH'], TRACEPARENT: 'of the worker' } };
-    const flags = '--id sh --capabilities sh --swarms sh --group shells --role primary'.split(' ');
+    const flags = '--id sh --capabilities sh --swarms sh --group shells --role primary --weight 3'.split(' ');
     await ok('queue set shell --budget usd=9 --swarm sh --priority 9');
     await ok('task submit t --id one --queue shell');
     await ok(`task submit t --id two --queue shell --after one --correlation c9 --traceparent ${traceparent}`);
 
     const worker = runWith(parts, 'agent', 'run', ...flags, '--exec', exec, '--endpoints', local.base);
-    const { result } = await json('task wait two').finally(() => stop.abort());
+    const [{ result }, { weight }] = await json('task wait two')
+      .then(async (task) => [task, await json('agent get sh')] as const)
+      .finally(() => stop.abort());
 
     const [usageFile = '', afterFile = '', ...rest] = String(result).split(' ');
     expect((await worker).err).to.contain('agent sh holds the seat of group shells');
+    expect(weight).to.equal(3);
     expect(rest).to.deep.equal(['shell', 'c9', traceparent, '[{"id":"one","state":"succeeded","result":"none"}]']);
     expect(await ok('queue get shell')).to.contain('spent 0.5 of 9 usd');
     expect([usageFile, afterFile].filter(existsSync)).to.deep.equal([]);
