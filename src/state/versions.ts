@@ -39,6 +39,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * Version 5 adds what docs/operations.md describes.
  * `ReportCopy` notes the last copy and the last drill. Fences lie closer together from index 2^36 on.
  * Only administrators write the keys that begin with `quorate/upgrade/`, or submit tasks with a schedule's ids.
+ * The holder of a seat that registers again yields it to another member, also if it is a primary.
  * `PutLayout` says where the voters should be.
  * A key may have a time to live: `ttlMs` of `PutKey`, and `ExpireKeys`.
  * `PutAutopilot` sets the policy of autopilot, and `RecordExchange` keeps what it has done.

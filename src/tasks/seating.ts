@@ -21,9 +21,15 @@ export function fillSeat(machine: TaskMachine, group: string | undefined, heirs:
   const [first] = members;
   if (isHeld && (first === undefined || isBroken(first))) return;
   const isHeir = (agent: Agent): boolean => heirs.has(agent.id) && first !== undefined && isBroken(agent) === isBroken(first);
-  const heir = (heirs.size === 0 ? undefined : [...members].find(isHeir)) ?? first;
+  // A holder that has registered again is a new process, without the state that the others have.
+  const hasRestarted = machine.version >= 5 && first?.id === seat?.holder;
+  const heir = (heirs.size === 0 ? undefined : [...members].find(isHeir)) ?? (hasRestarted ? nextOf(members) : first);
   if (heir !== undefined || seat?.holder !== undefined) giveSeat(machine, group, heir);
 }
+
+/** The second member; the first if it is alone, or the only one without an open breaker. */
+const nextOf = ([first, second]: Iterable<Agent>): Agent | undefined =>
+  first !== undefined && second !== undefined && isBroken(second) === isBroken(first) ? second : first;
 
 /** Gives the seat to an agent under a new fence, or leaves it vacant. */
 export function giveSeat({ seats, events, index, ts }: TaskMachine, group: string, heir: Agent | undefined): void {

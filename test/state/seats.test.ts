@@ -39,6 +39,32 @@ describe('state: the seat of a group', () => {
     expect(fenceIn(log)).to.be.above(before);
   });
 
+  for (const [version, holder] of [
+    [4, 'p'],
+    [5, 'b'],
+  ] as const)
+    it(`goes to ${holder} in state version ${version} if the primary p restarts before it is marked down`, () => {
+      const log = new WorkLog();
+      log.state = new ClusterState({}, version);
+      log.join('p', { group: 'g', role: 'primary' });
+      log.join('b', { group: 'g', role: 'backup' });
+
+      log.join('p', { group: 'g', role: 'primary' });
+
+      expect(holderIn(log)).to.equal(holder);
+    });
+
+  it('stays with a holder that restarts if all other members have an open breaker', () => {
+    const log = new WorkLog();
+    log.join('b', { group: 'g', role: 'backup' });
+    log.join('p', { group: 'g', role: 'primary' });
+    for (let i = 0; i < 5; i++) log.failNew(`f${i}`, 'b');
+
+    log.join('p', { group: 'g', role: 'primary' });
+
+    expect(holderIn(log)).to.equal('p');
+  });
+
   it('goes to the heir that the leader names, unless the same entry loses that one too', () => {
     const [named, lost] = [group(), group()];
     const heirs = [{ agent: agentId('b2') }];
