@@ -50,8 +50,13 @@ async function complete({ id, requires, swarm }: TaskAnswer, agent: string, resu
     const [claimed] = claimSchema.parse(await http.request('POST', `${path}/claims`, { body: { generation, task: id } })).items;
     if (claimed === undefined)
       throw new CliError(exitCodes.conflict, `task ${id} has gone to another agent`, `see \`quorate task get ${taskArgument(id)}\``);
+    const { fence } = claimed;
     // Without a report of usage, the answer would cost the reserve of the queue's budget.
-    return await http.request('POST', `${taskPath(id)}/complete`, { body: { fence: claimed.fence, result, usage: {} } });
+    return await http.request('POST', `${taskPath(id)}/complete`, { body: { fence, result, usage: {} } }).catch(async (error: unknown) => {
+      // Otherwise a rejected answer would cost the question an attempt, perhaps its last.
+      await http.request('POST', `${taskPath(id)}/release`, { body: { fence, begun: false } }).catch(() => {});
+      throw error;
+    });
   } finally {
     await http.request('DELETE', path).catch(() => {});
   }

@@ -177,6 +177,8 @@ describe('work: commands', () => {
         .to.contain('next: quorate answer which TEXT')
         .and.not.contain('agent run');
 
+      expect((await quorate('answer which', 'x'.repeat(300_000))).code).to.equal(2);
+      expect(await ok('task get which')).to.contain('pending  attempt 0');
       await ok('answer which', 'the second');
 
       expect(await ok('task get which')).to.match(/succeeded .* agent person-kim-\w+\nresult +"the second"/);
