@@ -64,7 +64,7 @@ import type {
   TaskSubmission,
   WriteOptions,
 } from './types.ts';
-import { groupCalls, type HttpCalls, queueCalls, routeCalls, scheduleCalls } from './work-calls.ts';
+import { groupCalls, type HttpCalls, queueCalls, routeCalls, scheduleCalls, swarmCalls } from './work-calls.ts';
 
 /**
  * How long a blocking read waits at a node: shorter than the timeouts of proxies and NAT, so that a node that hangs is
@@ -169,6 +169,9 @@ export class QuorateClient {
     /** Requeues a dead, expired or cancelled task. */
     retry: (id: string, options: WriteOptions = {}): Promise<TaskAnswer> =>
       this.#change(id, (task) => ({ op: 'RetryTask', task }), options),
+    /** Deletes the dead tasks, or those of one queue or type, except those that other tasks wait for. */
+    purgeDead: ({ queue, type, ...options }: WriteOptions & Pick<TaskQuery, 'queue' | 'type'> = {}): Promise<{ purged: number }> =>
+      this.#send('DELETE', '/v1/tasks', undefined, options, { state: 'dead', queue, type }),
 
     /** Approves a task that waits for a person. `by` and `reason` go into its history. */
     approve: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => this.#gate(id, 'approval', true, options),
@@ -223,6 +226,7 @@ export class QuorateClient {
   readonly queues = queueCalls(this.#calls);
   readonly routes = routeCalls(this.#calls);
   readonly groups = groupCalls(this.#calls);
+  readonly swarms = swarmCalls(this.#calls);
   readonly schedules = scheduleCalls(this.#calls);
   readonly messages = messageCalls(this.#calls);
   readonly reservations = reservationCalls(this.#calls);
@@ -401,10 +405,17 @@ export class QuorateClient {
   }
 
   /** A request over HTTP. Each write has a key, because a late copy must not undo the next change. */
-  async #send<T>(method: Method, path: string, body: unknown, options: ReadOptions & WriteOptions): Promise<T> {
+  async #send<T>(
+    method: Method,
+    path: string,
+    body: unknown,
+    options: ReadOptions & WriteOptions,
+    filter?: RequestOptions['query'],
+  ): Promise<T> {
     const { signal, timeoutMs, idempotencyKey: given } = options;
     const idempotencyKey = method === 'GET' ? undefined : headerKey(given ?? this.surroundings.id());
-    const init = { query: freshnessOf(options), body, signal, timeoutMs, idempotencyKey, isRepeatable: method !== 'DELETE' };
+    const query = { ...filter, ...freshnessOf(options) };
+    const init = { query, body, signal, timeoutMs, idempotencyKey, isRepeatable: method !== 'DELETE' };
     return (await this.#cells.httpFor(path).request(method, path, init)) as T;
   }
 

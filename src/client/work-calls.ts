@@ -4,7 +4,7 @@ import type { Method, RequestOptions } from './http.ts';
 import type { QueueStatsRecord } from './queue-stats.ts';
 import type { CallOptions, GroupCheckpoint, ReadOptions, TaskSubmission, WaitReason, WriteOptions } from './types.ts';
 
-// The client's calls about queues, rules, groups and schedules. docs/work.md describes their fields.
+// The client's calls about queues, rules, groups, swarms and schedules. docs/work.md describes their fields.
 
 /** Each field is optional, at any depth. Null gives it its default again. */
 type Changes<T> = {
@@ -131,6 +131,15 @@ export const groupCalls = ({ send, list }: HttpCalls) => ({
   /** For the holder: sends a change of the state to the other members. Best effort, up to 64 KiB of JSON. */
   sendState: (name: string, fence: number, seq: number, data: unknown, options: CallOptions = {}) =>
     send<{ delivered: number; reachable: number }>('POST', pathOf('groups', name, '/state'), { fence, seq, data }, options),
+});
+
+export const swarmCalls = ({ send }: HttpCalls) => ({
+  /** Sends a message to the agents that listen now. Best effort, up to 64 KiB of JSON. */
+  broadcast: (name: string, message: unknown, options: WriteOptions = {}) =>
+    send<{ delivered: number; reachable: number }>('POST', pathOf('swarms', name, '/broadcast'), { message }, options),
+  /** Drains all its agents. After `withinMs`, their workers release what they still hold. */
+  drain: (name: string, { withinMs, ...options }: WriteOptions & { readonly withinMs?: number | undefined } = {}) =>
+    send<{ agents: string[]; index: number }>('POST', pathOf('swarms', name, '/drain'), { withinMs }, options),
 });
 
 export const scheduleCalls = ({ send, list }: HttpCalls) => ({

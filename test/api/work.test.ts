@@ -41,6 +41,24 @@ describe('api: queues, gates and groups', () => {
     createWorker({ client, agent: { id, capabilities: [], ...agent } });
   const codeOf = (promise: Promise<unknown>): Promise<unknown> => promise.catch(({ code }: QuorateError) => code);
 
+  it('the client broadcasts to a swarm, and drains it', async () => {
+    await client.agents.register({ id: 'bee', capabilities: [], swarms: ['hive'] });
+
+    expect(await client.swarms.broadcast('hive', { pause: true })).to.deep.equal({ delivered: 1, reachable: 1 });
+    expect((await client.swarms.drain('hive', { withinMs: 0 })).agents).to.deep.equal(['bee']);
+  });
+
+  it('the client purges only the dead tasks that it names', async () => {
+    const worker = workerOf('doomed').onTask('doom', () => Promise.reject(new Error('no')));
+    await worker.start();
+    await client.tasks.result((await client.tasks.submit({ type: 'doom', maxAttempts: 1 })).id);
+    await worker.drain();
+
+    expect(await client.tasks.purgeDead({ type: 'other' })).to.deep.equal({ purged: 0 });
+    expect(await client.tasks.purgeDead({ queue: 'other' })).to.deep.equal({ purged: 0 });
+    expect(await client.tasks.purgeDead({ type: 'doom' })).to.deep.equal({ purged: 1 });
+  });
+
   for (const how of ['replaced', 'deregistered'] as const)
     it(`a busy worker stops its handler at once when its agent is ${how}`, async () => {
       const agent = { id: how, capabilities: [how], ttlMs: 300_000 };
