@@ -110,7 +110,7 @@ export const statusAnswer = named(
     chaos: z
       .object({ allowed: z.boolean(), faults: z.array(z.object({ kind: text, detail: text, leftMs: ms.nullable() })) })
       .describe('faults that were put on this node on purpose'),
-    hasGuardLapsed: z.boolean().describe('guarded voters have become fewer than 4, so no node becomes a voter by itself'),
+    hasGuardLapsed: z.boolean().describe('guarded voters have become fewer than 4, so their changes need no vote'),
     mayVote: z.boolean().describe('takes part in Byzantine votes'),
     logEnd: z.object({ index, term: z.int() }).describe('last entry of its log, or of the lost log'),
     disk: z.object({

@@ -2,6 +2,7 @@ import { type Failure, failure } from '../core/errors.ts';
 import type { NodeId } from '../core/ids.ts';
 import { fieldsIn, permitKey, upgradeKeys } from '../core/permit.ts';
 import { isVoter } from '../raft/configuration.ts';
+import { decodeConfigurationChange } from '../raft/configuration-change.ts';
 import { type Command, notYetKnown, type SessionCommand } from '../state/commands.ts';
 import { fieldCountOf } from '../wire/commands.ts';
 import type { Question } from '../wire/questions.ts';
@@ -43,6 +44,21 @@ export function mayForward(view: View, from: NodeId, { session, command }: Sessi
   // Keys of made-up nodes would leave no room for those of members.
   if (op === 'PutSealKey') return command.node === from;
   return ofAdministrators.has(op) ? mayAdminister(view, from) : refusalOfWriter(view, from, command) === undefined;
+}
+
+/**
+ * Drops the administrators' commands of nodes that lose their seat by the end of this leader's log. Otherwise a liar's
+ * records and tokens could follow the entry that evicts it.
+ */
+export function withoutEvicted<T extends { readonly from: NodeId; readonly sent: SessionCommand }>(
+  { id, raft, applier, guard }: Pick<Context, 'id' | 'raft' | 'applier' | 'guard'>,
+  batch: readonly T[],
+): readonly T[] {
+  const needsSeat = ({ from, sent }: T): boolean => from !== id && ofAdministrators.has(sent.command.op);
+  if (guard?.guardsMembership !== true || applier.state.version === 1 || !batch.some(needsSeat)) return batch;
+  const changes = raft.changesUpTo().flatMap(({ data }) => decodeConfigurationChange(data)?.changes ?? []);
+  const staying = raft.configuration.voters.filter((voter) => changes.every(({ type, node }) => node !== voter || type === 'add-voter'));
+  return batch.filter((item) => !needsSeat(item) || staying.includes(item.from));
 }
 
 const noVoter = failure('unavailable', 'this node is not a voter; use another node');

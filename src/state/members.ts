@@ -75,6 +75,12 @@ export class MemberTable {
     return this.#tokens.delete(hash);
   }
 
+  /** Ends all join tokens, and all requests to become a voter. */
+  endTokensAndPromotions(): void {
+    this.#tokens.clear();
+    for (const record of this.all()) if (record.promote) this.put({ ...record, promote: false });
+  }
+
   put(record: MemberRecord): void {
     this.#records.set(record.nodeId, record);
     this.#version++;

@@ -78,7 +78,7 @@ function lapsedGuard(views: readonly MemberView[]): readonly Check[] {
     {
       name: 'guard',
       ok: voters.length === views.length,
-      detail: 'too few voters are left for votes, so no learner or spare becomes a voter by itself',
+      detail: 'too few voters are left for votes, so no spare, and no learner from before that, becomes a voter by itself',
       next: 'check their ids in `quorate member list -o json`; run `quorate member promote NODE` if you trust one, or `quorate member remove NODE`',
     },
   ];

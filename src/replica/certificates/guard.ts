@@ -162,11 +162,17 @@ export class Guard {
   }
 
   /**
-   * True if changes of the voters needed certificates, and too few voters are left for that. Then the leader makes no
-   * voter by itself, because any learner may belong to an evicted liar.
+   * True if changes of the voters needed certificates, and too few voters are left for that. Then autopilot seats no
+   * spare, because it may belong to an evicted liar.
    */
   get hasLapsed(): boolean {
     return !this.isGuarded && this.#epochs.some((epoch) => isGuarded(this.#rules, epoch));
+  }
+
+  /** True if the voters were guarded before this epoch, and are not in it. */
+  lapsesWith(epoch: number): boolean {
+    const [before, after] = [this.#epochs[epoch - 1], this.#epochs[epoch]];
+    return before !== undefined && after !== undefined && isGuarded(this.#rules, before) && !isGuarded(this.#rules, after);
   }
 
   /** True if the genesis asks for certificates, even if an eviction has left too few voters for them. */

@@ -26,7 +26,7 @@ export interface GuardedLogParts {
 }
 
 const lapsed =
-  'too few voters are left for votes, so no node becomes a voter by itself; run `quorate member promote NODE` for one that you trust';
+  'too few voters are left for votes, so the join tokens have ended, and the present learners need `quorate member promote NODE`';
 
 interface Changed {
   readonly change: MemberStep;
@@ -65,7 +65,6 @@ export class GuardedLog {
     const before = raft.configuration;
     const configuration = raft.applyConfigChange(isPermitted ? entry : { ...entry, data: emptyBytes });
     this.#changes.set(entry, changesBetween(before, configuration));
-    if (guard?.hasLapsed === true) logger.warn({ index: entry.index, learners: configuration.learners }, lapsed);
     this.#parts.onConfiguration?.(entry.index, configuration);
   }
 
@@ -78,12 +77,17 @@ export class GuardedLog {
 
   /** Reports the changes of the members where the state has arrived, and enters the epoch that begins there, if any. */
   onConfiguration(entry: Entry, state: ClusterState, events: StateEvent[]): void {
-    const { guard, placing } = this.#parts;
+    const { guard, placing, logger } = this.#parts;
     const { index, term } = entry;
     for (const { change, node } of this.#changes.get(entry) ?? [])
       events.push({ kind: 'member', index, ts: state.ts, change, node, name: placing?.infoOf(node)?.name ?? node, term });
     const record = guard?.takeLink(index);
-    if (record !== undefined) state.enterEpoch(record);
+    if (record === undefined) return;
+    state.enterEpoch(record);
+    if (state.version < 5 || guard?.lapsesWith(state.epochs.current) !== true) return;
+    // Any of them may be an evicted liar's, and no vote would stand between it and a seat.
+    state.members.endTokensAndPromotions();
+    logger.warn({ index }, lapsed);
   }
 
   /** Carries out a guarded entry if its certificate permits it. */

@@ -208,7 +208,8 @@ export class Membership {
     this.#renew(nowMs);
     const exchange = this.#exchange.ofLeft(nowMs);
     if (exchange !== undefined) this.#postpone({ change: exchange, respond: () => {} });
-    if (this.#context.guard?.hasLapsed === true) return;
+    // The change that waits may end the guard, and with it the requests in the table.
+    if (this.#context.applier.hasChangeWaiting) return;
     for (const node of raft.configuration.learners) {
       const promotion = promotionOf(node);
       if (table.get(node)?.promote !== true) continue;

@@ -11,7 +11,7 @@ import { commandChecksum, encodeEntry, encodeSessionCommand, refusalOfEncoded } 
 import { maxEntryBytes } from '../../wire/limits.ts';
 import { maxRelayedBytes } from '../../wire/partition.ts';
 import type { Context } from '../context.ts';
-import { isTooEarly, mayForward } from '../senders.ts';
+import { isTooEarly, mayForward, withoutEvicted } from '../senders.ts';
 import { Budgets, prices } from '../../intake/budgets.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import { FairQueue } from '../../intake/fair-queue.ts';
@@ -324,7 +324,7 @@ export class Pipeline {
       const taken = this.#refused.length > 0 ? this.#refused : batchOf(applier.state, maxEntryBytes, take);
       if (taken.length === 0) break;
       this.#refused = [];
-      const batch = taken.filter((item) => item.pending?.isOpen !== false && !isForeign(item));
+      const batch = withoutEvicted(this.#context, taken).filter((item) => item.pending?.isOpen !== false && !isForeign(item));
       if (batch.length === 0) continue;
       const [ts, nowMs, bytes] = [this.now(), clock.monotonicMs(), batch.map((item) => item.bytes)];
       const [data, commands] = [encodeEntry(ts, bytes), batch.map(({ sent }) => sent)];

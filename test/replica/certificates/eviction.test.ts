@@ -100,9 +100,13 @@ describe('replica: a liar that resists its eviction', () => {
 });
 
 describe('replica: a learner that wants to be the fourth voter', () => {
+  const recordOf = (cluster: Cluster, node: number) => ({ nodeId: cluster.id(node), name: 'new', http: '', peer: 'new:1', promote: true });
+  const submit = (cluster: Cluster, at: number, command: Command) =>
+    cluster.replica(at).requests.submit(command, undefined, 2000, () => {});
+
   function join(cluster: Cluster, node: number): void {
-    const member = { nodeId: cluster.id(node), name: 'new', http: 'http://new', peer: 'new:1', promote: true };
-    cluster.replica(cluster.leader).requests.submit({ op: 'PutMember', member }, undefined, 2000, () => {});
+    const member = recordOf(cluster, node);
+    submit(cluster, cluster.leader, { op: 'PutMember', member });
     cluster.change(cluster.leader, '', { type: 'add-learner', node: member.nodeId });
   }
 
@@ -119,6 +123,39 @@ describe('replica: a learner that wants to be the fourth voter', () => {
     expect(codeOf(cluster.change(honest, '', { type: 'add-voter', node: cluster.id(4) }))).to.equal('ok');
     expect(cluster.replica(honest).guard).to.include({ isGuarded: true, hasLapsed: false });
   });
+
+  for (const [made, voters] of [
+    ['before', 3],
+    ['after', 4],
+  ] as const)
+    it(`leaves ${voters} voters with a join token from ${made} the eviction`, () => {
+      const { cluster, honest, removal, certificate } = evicting(4);
+      submit(cluster, honest, { op: 'PutJoinToken', hash: 'before', ttlMs: 60_000 });
+      cluster.pass(1);
+      cluster.change(honest, certificate, removal);
+
+      submit(cluster, honest, { op: 'PutJoinToken', hash: 'after', ttlMs: 60_000 });
+      submit(cluster, honest, { op: 'JoinMember', tokenHash: made, member: recordOf(cluster, 4) });
+      cluster.change(honest, '', { type: 'add-learner', node: cluster.id(4) });
+
+      expect(cluster.replica(honest).raft.configuration.voters).to.have.length(voters);
+    });
+
+  for (const transition of ['auto', 'joint-explicit'] as const)
+    it(`gets no seat by records that the liar sends during its eviction (${transition})`, () => {
+      const { cluster, liar, removal, certificate } = evicting(4);
+      const { requests, raft } = cluster.replica(cluster.leader);
+      join(cluster, 4);
+
+      requests.ask({ kind: 'members', change: { transition, changes: [removal], context: certificate } }, 2000, () => {});
+      for (let i = 0; i < 600; i++) {
+        submit(cluster, liar, { op: 'PutMember', member: recordOf(cluster, 4) });
+        cluster.pass(0.0005);
+      }
+      cluster.pass(3);
+
+      expect(raft.configuration.voters).to.have.length(3);
+    });
 
   it('is promoted in a cluster that has never had four', () => {
     const cluster = new Cluster(4, 3);
