@@ -21,7 +21,7 @@ export async function forcePayload(http: Http, subject: string, reason = ''): Pr
  *
  * @throws CliError if the approval of a `force` doesn't fit the task and the text.
  */
-export async function votedPayload(http: Http, certificate: unknown, subject?: string, text?: string): Promise<string | undefined> {
+async function votedPayload(http: Http, certificate: unknown, subject?: string, text?: string): Promise<string | undefined> {
   const items = forceSchema.safeParse(certificate).data?.items.filter((each) => each.subject === (subject ?? each.subject)) ?? [];
   const fits = (payload = ''): boolean =>
     items.some(({ payloadDigest }) => payloadDigest === createHash('sha256').update(payload).digest('hex'));
@@ -35,3 +35,17 @@ export async function votedPayload(http: Http, certificate: unknown, subject?: s
     'give the --payload of `vote open`, or vote again',
   );
 }
+
+/** Has a decision carried out, with the text that `vote open` was given. */
+export async function enact(http: Http, certificate: unknown, subject?: string, text?: string): Promise<unknown> {
+  const post = (payload?: string) => http.request('POST', '/v1/decisions', { body: { subject, payload, certificate }, isRepeatable: true });
+  return votedPayload(http, certificate, subject, text).then(post, (misfit: unknown) => {
+    if (!exitsWith(misfit, exitCodes.denied) && !exitsWith(misfit, exitCodes.notFound)) throw misfit;
+    // The task may be retried or gone after its end. The leader knows a repeat by its proposal, whatever the payload.
+    return post(text).catch((error: unknown) => {
+      throw exitsWith(error, exitCodes.denied) ? misfit : error;
+    });
+  });
+}
+
+const exitsWith = (error: unknown, code: number): boolean => error instanceof CliError && error.exitCode === code;

@@ -5,7 +5,7 @@ import { pageOf } from '../cli/answers.ts';
 import { type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
-import { votedPayload } from '../cli/force-payload.ts';
+import { enact } from '../cli/force-payload.ts';
 import { jsonOf, readText, textOf } from '../cli/payload.ts';
 import { openSession } from '../cli/session.ts';
 
@@ -48,8 +48,7 @@ export function addDecisionCommands(vote: Command, context: Context): void {
       const { http, printer } = openSession(command, context);
       const payload = text === undefined ? undefined : await textOf(text, context);
       const certificate = await readCertificate(certificateFile(file, cert));
-      const body = { subject, payload: await votedPayload(http, certificate, subject, payload), certificate };
-      const answer = await http.request('POST', '/v1/decisions', { body, isRepeatable: true });
+      const answer = await enact(http, certificate, subject, payload);
       printer.value(answer, () => `carried out at index ${z.object({ index: z.number() }).parse(answer).index}`);
     });
   withPages(vote.command('decisions').description('list decisions that were carried out, newest first'))

@@ -60,6 +60,7 @@ function addOpening(vote: Command, context: Context): void {
       const voted = flags.kind === 'force' ? await forcePayload(session.http, subject, text) : text;
       const body = { subject, ...flags, timeoutMs, ...(voted === undefined ? {} : { payload: voted }) };
       const opened = await session.http.request('POST', '/v1/votes', { body });
+      if ((voted ?? '') !== (text ?? '')) session.printer.note(`The payload names the task, and \`vote verify\` needs it so: ${voted}`);
       if (!wait) return print(opened, session);
       const { id, state } = voteSchema.parse(opened);
       const cast = castCommand(id, 'CHOICE', { kind: 'decision', payload: '', ...body });
