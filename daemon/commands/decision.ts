@@ -5,7 +5,6 @@ import { pageOf } from '../cli/answers.ts';
 import { type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
-import { enact } from '../cli/force-payload.ts';
 import { jsonOf, readText, textOf } from '../cli/payload.ts';
 import { openSession } from '../cli/session.ts';
 
@@ -47,8 +46,8 @@ export function addDecisionCommands(vote: Command, context: Context): void {
     .action(async (file: string | undefined, { cert, payload: text, subject }: EnactFlags, command: Command) => {
       const { http, printer } = openSession(command, context);
       const payload = text === undefined ? undefined : await textOf(text, context);
-      const certificate = await readCertificate(certificateFile(file, cert));
-      const answer = await enact(http, certificate, subject, payload);
+      const body = { subject, payload, certificate: await readCertificate(certificateFile(file, cert)) };
+      const answer = await http.request('POST', '/v1/decisions', { body, isRepeatable: true });
       printer.value(answer, () => `carried out at index ${z.object({ index: z.number() }).parse(answer).index}`);
     });
   withPages(vote.command('decisions').description('list decisions that were carried out, newest first'))

@@ -1,7 +1,7 @@
 import type { Task } from '../tasks/task.ts';
 
 /** The `taskIndex` in the payload of a vote of the kind `force`, which may also be any other text. */
-export function taskIndexIn(payload: string): unknown {
+function taskIndexIn(payload: string): unknown {
   try {
     const value: unknown = JSON.parse(payload);
     return typeof value === 'object' && value !== null && 'taskIndex' in value ? value.taskIndex : undefined;

@@ -4,7 +4,6 @@ import { membersSchema, pageOf } from '../../cli/answers.ts';
 import { durationFrom, formerly, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
-import { forcePayload } from '../../cli/force-payload.ts';
 import { textOf } from '../../cli/payload.ts';
 import { openOperatorSession, openSession, operatorFlag, type Session } from '../../cli/session.ts';
 import { addDecisionCommands } from '../decision.ts';
@@ -56,11 +55,8 @@ function addOpening(vote: Command, context: Context): void {
     async (subject: string, { wait = false, cert, payload, expect, openFor: timeoutMs, ...flags }: OpenFlags, command: Command) => {
       const session = openSession(command, context);
       if (expect !== undefined && !wait) throw usageError('--expect needs the outcome', 'add --wait');
-      const text = payload === undefined ? undefined : await textOf(payload, context);
-      const voted = flags.kind === 'force' ? await forcePayload(session.http, subject, text) : text;
-      const body = { subject, ...flags, timeoutMs, ...(voted === undefined ? {} : { payload: voted }) };
+      const body = { subject, ...flags, timeoutMs, ...(payload === undefined ? {} : { payload: await textOf(payload, context) }) };
       const opened = await session.http.request('POST', '/v1/votes', { body });
-      if ((voted ?? '') !== (text ?? '')) session.printer.note(`The payload names the task, and \`vote verify\` needs it so: ${voted}`);
       if (!wait) return print(opened, session);
       const { id, state } = voteSchema.parse(opened);
       const cast = castCommand(id, 'CHOICE', { kind: 'decision', payload: '', ...body });
