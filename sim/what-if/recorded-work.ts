@@ -83,6 +83,7 @@ const inputs: ReadonlySet<Command['op']> = new Set([
   'DeregisterAgent',
   'AgentsDown',
   'MoveSeat',
+  'NameHeirs',
 ]);
 
 /**

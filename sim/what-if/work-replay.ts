@@ -125,6 +125,8 @@ export class WorkReplay {
       this.#at(lostTs + command.ttlMs, () => this.#apply({ op: 'AgentsDown', agents: [{ agent: command.agent, generation }] }));
     } else if (command.op === 'AgentsDown') {
       this.#apply({ ...command, agents: command.agents.map(({ agent, generation }) => ({ agent, generation: own(generation) })) });
+    } else if (command.op === 'NameHeirs') {
+      this.#apply({ ...command, heirs: command.heirs.map(({ agent, generation }) => ({ agent, generation: own(generation) })) });
     } else if (command.op === 'DrainAgent' || command.op === 'DeregisterAgent') {
       const isLost = (this.#changes.lost?.get(command.agent) ?? Infinity) <= this.#ts;
       if (!isLost) this.#apply({ ...command, generation: command.generation === undefined ? undefined : own(command.generation) });

@@ -48,6 +48,7 @@ const growth: Readonly<Record<Command['op'], 1 | 2 | undefined>> = {
   HandShare: little,
   JoinMember: little,
   MoveSeat: little,
+  NameHeirs: little,
   OpenSession: little,
   PurgeTask: little,
   PutAutopilot: little,

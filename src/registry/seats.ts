@@ -9,6 +9,15 @@ export interface SeatCheckpoint {
   readonly ts: number;
 }
 
+/** A member that may get the seat. A later registration is another process, without the state that it was named for. */
+export interface Heir {
+  readonly agent: AgentId;
+  readonly generation: number;
+}
+
+/** Limit of the heirs that are named for one seat. */
+export const maxHeirs = 4;
+
 /** The one seat of a group. Its holder is the group's leader or primary. */
 export interface Seat {
   readonly group: string;
@@ -19,6 +28,8 @@ export interface Seat {
   /** Rises with every change of the holder. */
   readonly fence: number;
   readonly checkpoint: SeatCheckpoint | undefined;
+  /** As the leader last named them, the best first. They outlast a move: the next command may free the seat again. */
+  readonly heirs?: readonly Heir[] | undefined;
 }
 
 /** How many vacant seats keep their checkpoint for the group's next member. */

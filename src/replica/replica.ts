@@ -122,7 +122,7 @@ export class Replica {
 
     this.divergence = new Divergence(context, snapshot);
     this.#door = new Door(context);
-    this.#pipeline = new Pipeline(context);
+    this.#pipeline = new Pipeline(context, (commands) => this.leadership.preceding(commands));
     const first = firstIdOf(random);
     this.#questions = new Questions(context, first);
     this.#reads = new Reads(first, clock);

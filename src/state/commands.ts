@@ -29,6 +29,7 @@ import { forgetMember } from './commands/forget-member.ts';
 import { handShare } from './commands/hand-share.ts';
 import { joinMember } from './commands/join-member.ts';
 import { moveSeat } from './commands/move-seat.ts';
+import { nameHeirs } from './commands/name-heirs.ts';
 import { openGate } from './commands/open-gate.ts';
 import { openSession } from './commands/open-session.ts';
 import { purgeTask } from './commands/purge-task.ts';
@@ -128,6 +129,7 @@ const types = [
   takeTask,
   reportUsage,
   moveSeat,
+  nameHeirs,
   checkpointSeat,
   putSchedule,
   deleteSchedule,

@@ -108,6 +108,7 @@ const ops: readonly Step['op'][] = [
   'PutHandleKey',
   'ReportCopy',
   'BeginRequest',
+  'NameHeirs',
   'AgentsDown',
   'Tick',
   'Tick',
@@ -366,6 +367,8 @@ function commandOf(step: Step, state: ClusterState): Command {
       return { op: step.op, tasks: [{ task, fence, wasSent: step.bit }] };
     case 'ReceiveTasks':
       return { op: step.op, tasks: [{ task, fence }] };
+    case 'NameHeirs':
+      return { op: step.op, group: 'g', heirs: [{ agent, generation }] };
     case 'AgentsDown':
       return { op: step.op, agents: [{ agent, generation }] };
     case 'Tick':
@@ -376,7 +379,7 @@ function commandOf(step: Step, state: ClusterState): Command {
   }
 }
 
-const leaders: readonly Command['op'][] = ['AssignTasks', 'ExpireLeases', 'AgentsDown', 'Tick', 'OpenSession'];
+const leaders: readonly Command['op'][] = ['AssignTasks', 'ExpireLeases', 'AgentsDown', 'NameHeirs', 'Tick', 'OpenSession'];
 
 interface LogEntry {
   readonly index: number;

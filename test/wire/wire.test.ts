@@ -95,6 +95,7 @@ const commands: readonly Command[] = [
   { op: 'OpenGate', task, gate: 'approval', open: true, who: 'kim', reason: 'fine' },
   { op: 'TakeTask', task, agent, generation: 3, node: nodeId('n1') },
   { op: 'ReportUsage', task, fence: 9, usage: { usd: 0.12 } },
+  { op: 'NameHeirs', group: 'g', heirs: [{ agent, generation: 3 }] },
   { op: 'MoveSeat', group: 'g', to: agent, fence: undefined },
   { op: 'CheckpointSeat', group: 'g', fence: 9, seq: 1, digest: 'd', ref: 'r' },
   { op: 'PutSchedule', name: 's', cron: '* * * * *', tz: 'UTC', overlap: 'skip', missed: 'last', tasks: [submitted], nextTs: 60_000 },

@@ -1,6 +1,7 @@
 import { defined } from '../../../src/core/assert.ts';
 import { type AgentId, type LogIndex, type TaskId, taskId } from '../../../src/core/ids.ts';
 import type { AgentState, Registration } from '../../../src/registry/agent.ts';
+import type { Heir } from '../../../src/registry/seats.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import type { Submission } from '../../../src/state/work-fields.ts';
@@ -71,6 +72,7 @@ export class Book {
   readonly live = new Set<BookedTask>();
   readonly agents = new Map<AgentId, BookedAgent>();
   readonly seats = new Map<string, EventOf<'seat'> & { readonly generation: number | undefined }>();
+  readonly heirs = new Map<string, readonly Heir[]>();
   readonly #queues = new Map<string, BookedQueue>();
   readonly #scheduled = new Map<string, TaskOptions>();
   #created = 0;
@@ -128,6 +130,7 @@ export class Book {
     } else if (command.op === 'DeleteQueue') this.#queues.delete(command.queue);
     // Before version 3, no event tells of it.
     else if (command.op === 'PurgeTask' && version < 3) this.tasks.delete(command.task);
+    else if (command.op === 'NameHeirs') this.heirs.set(command.group, command.heirs);
     else if (command.op === 'PutRoutes') this.rules = command.rules;
     else if (command.op === 'PutSchedule') {
       const { name, overlap, tasks } = command;

@@ -21,7 +21,7 @@ export const withinWaiting: WorkInvariant = {
 
 /**
  * A seat has one holder, a member that is up. Its fence rises with each change. It is vacant only if no member is up,
- * and stays with an open breaker only if all have one ("Groups").
+ * and stays with an open breaker only if all have one. It goes to the first named heir that can take it ("Groups").
  */
 export const oneHolderPerSeat: WorkInvariant = {
   name: 'one-holder-per-seat',
@@ -31,8 +31,14 @@ export const oneHolderPerSeat: WorkInvariant = {
       event.kind === 'seat' && event.holder !== undefined && lost.has(event.holder) ? `${event.holder} is heir and lost` : undefined,
     );
   },
-  onEvent({ seats }, event) {
+  onEvent({ seats, heirs, agents }, event, { op }) {
     if (event.kind !== 'seat') return undefined;
+    const heir = heirs.get(event.group)?.find(({ agent, generation }) => {
+      const known = agents.get(agent);
+      return known?.generation === generation && known.state === 'up' && known.streak.trialTs === undefined && agent !== event.former;
+    });
+    if (heir !== undefined && heir.agent !== event.holder && op !== 'MoveSeat' && op !== 'AgentsDown')
+      return `the seat of ${event.group} goes to ${event.holder}, and its heir is ${heir.agent}`;
     const before = seats.get(event.group)?.fence ?? 0;
     return unless(event.fence > before, () => `the seat of ${event.group} has fence ${event.fence} after ${before}`);
   },

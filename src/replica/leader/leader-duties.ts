@@ -24,6 +24,7 @@ import { beatReply } from '../pulse.ts';
 import type { Pipeline, Proposed } from '../requests/pipeline.ts';
 import type { TaskProgress } from '../task-progress.ts';
 import { Demands, type OpenSlots } from './demands.ts';
+import { namingsBefore } from './heirs.ts';
 import { endLeases, type LeaderLease, maxMoves } from './leases.ts';
 import { heirsOf, ordersFor, refusalOfAgent } from './orders.ts';
 import { Rounds } from './rounds.ts';
@@ -243,6 +244,11 @@ export class LeaderDuties {
       if (ending !== undefined) this.#demands.end(agent, from, ending);
       respond({ kind: 'claim', index: this.#demands.assignedAt(agent) ?? this.#beganAt });
     }
+  }
+
+  /** Names the heirs of the seats that these commands may free. */
+  preceding(commands: readonly Command[], state: ClusterState): readonly Command[] {
+    return namingsBefore(commands, state, this.#seqs);
   }
 
   /** Follows up on commands that were just proposed, and are not applied yet. Assigns only with `propose`. */

@@ -270,6 +270,11 @@ export class Leader {
     if (refillMs <= this.#context.heartbeatMs) this.#refill.set(Math.max(1, refillMs));
   }
 
+  /** The leader's own commands that must precede these in the log. */
+  preceding(commands: readonly Command[]): readonly Command[] {
+    return this.#duties.preceding(commands, this.#context.applier.state);
+  }
+
   /** Follows up on commands in the same write as the commands themselves. */
   onProposed(proposed: readonly Proposed[], nowMs: number): void {
     const { leader, applier } = this.#context;

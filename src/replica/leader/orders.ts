@@ -1,13 +1,11 @@
 import { failure } from '../../core/errors.ts';
 import type { AgentId } from '../../core/ids.ts';
 import type { Agent } from '../../registry/agent.ts';
+import { maxHeirs } from '../../registry/seats.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { Reply } from '../../wire/questions.ts';
 
 // `accused` are the agents that the leader has proposed to mark down.
-
-/** Limit of the heirs that are named for one seat. */
-const maxHeirs = 4;
 
 /** Only the leader can tell an agent who holds its group's seat, and how long its drain may still take. */
 export function ordersFor(

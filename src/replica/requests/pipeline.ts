@@ -57,6 +57,8 @@ export class Pipeline {
   /** From the arrival of a client's command until this node has applied it. */
   readonly durations = new Durations();
   readonly #context: Context;
+  /** The leader's own commands that must precede these in the log. */
+  readonly #preceding: (commands: readonly Command[]) => readonly Command[];
   readonly #room: Room<Sender>;
   /** By session, then by number. A command that opens a session is found by its nonce and token. */
   readonly #pending = new Map<number, TransientMap<number | string, Pending>>();
@@ -83,9 +85,10 @@ export class Pipeline {
   #usedMs = 0;
   #drafts: Draft[] = [];
 
-  constructor(context: Context) {
+  constructor(context: Context, preceding = (_commands: readonly Command[]): readonly Command[] => []) {
     const { maxPending = defaultPending } = context;
     this.#context = context;
+    this.#preceding = preceding;
     this.#room = new Room(maxPending, maxPendingBytes);
     this.#clients = new FairQueue(maxPending, maxPendingBytes);
     this.#queue = new FairQueue(4 * maxPending, 2 * maxPendingBytes);
@@ -194,6 +197,7 @@ export class Pipeline {
 
   /** Proposes one of the leader's own decisions at once. */
   proposeNow(command: Command): LogIndex | undefined {
+    for (const first of this.#preceding([command])) this.proposeNow(first);
     const proposed = this.#context.raft.propose(encodeEntry(this.now(), [encodeSessionCommand(unnumbered(command))]), 1);
     return proposed.ok ? proposed.index : undefined;
   }
@@ -326,6 +330,8 @@ export class Pipeline {
       this.#refused = [];
       const batch = withoutEvicted(this.#context, taken).filter((item) => item.pending?.isOpen !== false && !isForeign(item));
       if (batch.length === 0) continue;
+      const bare = batch.map(({ sent }) => sent.command);
+      for (const first of this.#preceding(bare)) this.proposeNow(first);
       const [ts, nowMs, bytes] = [this.now(), clock.monotonicMs(), batch.map((item) => item.bytes)];
       const [data, commands] = [encodeEntry(ts, bytes), batch.map(({ sent }) => sent)];
       const answer = raft.propose(data, bytes.length);
@@ -338,7 +344,7 @@ export class Pipeline {
       for (const { session, command } of commands) if (session === 0) this.#added.delete(JSON.stringify(command));
       this.#unapplied.onProposed(answer.index);
       applier.expect(data, commands);
-      proposed.push({ index: answer.index, ts, commands: commands.map(({ command }) => command) });
+      proposed.push({ index: answer.index, ts, commands: bare });
     }
     return proposed;
   }

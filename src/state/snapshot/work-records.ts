@@ -7,7 +7,7 @@ import { json } from '../json-field.ts';
 import type { Machine } from '../machine.ts';
 import { type Schedule, scheduleFields } from '../schedules.ts';
 import { rulesShape, settingsField } from '../work-fields.ts';
-import { asAgent, asAmounts, asText, RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
+import { asAgent, asAmounts, asText, RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
 
 export const workKinds = ['queue', 'routes', 'seat', 'schedule'] as const;
 
@@ -86,6 +86,7 @@ const writeSeat = ({ checkpoint: saved, ...seat }: Seat): SnapshotRecord => [
   seat.generation,
   seat.fence,
   saved === undefined ? null : [saved.seq, saved.digest, saved.ref, saved.ts],
+  ...trimmed([seat.heirs?.map(({ agent, generation }) => [agent, generation]) ?? null]),
 ];
 
 const readSeat = (fields: RecordFields): Seat => ({
@@ -94,6 +95,7 @@ const readSeat = (fields: RecordFields): Seat => ({
   generation: fields.number(),
   fence: fields.number(),
   checkpoint: fields.within((saved) => ({ seq: saved.number(), digest: saved.text(), ref: saved.text(), ts: saved.number() })),
+  heirs: fields.maybe(() => fields.each((heir) => ({ agent: asAgent(heir), generation: heir.number() }))),
 });
 
 /** Its fields are those of the command that set it. */
