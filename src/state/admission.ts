@@ -54,6 +54,12 @@ export function admit(machine: Machine, submissions: readonly Submission[]): Com
   return all;
 }
 
+/** The rejection of a task that is for another swarm than its queue. */
+export function swarmConflict({ name, settings: { swarm } }: Queue, task: Submission): CommandOutcome | undefined {
+  if (swarm === undefined || (task.swarm ?? swarm) === swarm) return undefined;
+  return refused('invalid_argument', `queue ${name} is for the swarm ${swarm}, and the task is for ${task.swarm}`);
+}
+
 /** The task as it would be added, or why it can't be. */
 function planned(
   machine: Machine,
@@ -64,9 +70,8 @@ function planned(
   const name = submission.queue ?? routeOf(machine, submission).queue;
   const queue = machine.queues.get(name);
   if (queue === undefined) return unknownQueue(name);
-  const { swarm } = queue.settings;
-  if (swarm !== undefined && (submission.swarm ?? swarm) !== swarm)
-    return refused('invalid_argument', `queue ${name} is for the swarm ${swarm}, and the task is for ${submission.swarm}`);
+  const conflict = swarmConflict(queue, submission);
+  if (conflict !== undefined) return conflict;
   const task = newTask(machine, submission, queue, place);
   const after = task.extras?.after;
   if (after === undefined) return task;

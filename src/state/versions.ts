@@ -41,6 +41,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * Only administrators write the keys that begin with `quorate/upgrade/`, or submit tasks with a schedule's ids.
  * The holder of a seat that registers again yields it to another member, also if it is a primary.
  * `NameHeirs` says who gets a seat whose holder drains, leaves, restarts or has an open breaker.
+ * `PutSchedule` rejects a task that is for another swarm than its queue.
  * `PutLayout` says where the voters should be.
  * A key may have a time to live: `ttlMs` of `PutKey`, and `ExpireKeys`.
  * `PutAutopilot` sets the policy of autopilot, and `RecordExchange` keeps what it has done.

@@ -78,6 +78,8 @@ type Change =
       readonly queue: string;
       readonly change: QueueChange;
       readonly task: string | undefined;
+      /** Why a date was `skipped`. */
+      readonly reason?: string;
     }
   /** A group's seat has a new holder, or none. */
   | {

@@ -18,6 +18,6 @@ export interface TaskMachine extends GateTables {
   readonly events: StateEvent[];
 }
 
-export function emitQueue({ events, index, ts }: TaskMachine, queue: string, change: QueueChange, task?: string): void {
-  events.push({ kind: 'queue', index, ts, queue, change, task });
+export function emitQueue({ events, index, ts }: TaskMachine, queue: string, change: QueueChange, task?: string, reason?: string): void {
+  events.push({ kind: 'queue', index, ts, queue, change, task, ...(reason === undefined ? {} : { reason }) });
 }

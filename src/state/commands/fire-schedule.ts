@@ -21,21 +21,23 @@ export const fireSchedule = command({
       return refused('wrong_state', 'this is not the next date of the schedule');
     // With cells, the name is in braces, so that the task belongs to the cell of its schedule.
     const task = taskOfDate(schedule.tasks[0]?.task === `{${id}}` ? `{${id}}` : id, dateTs ?? atTs);
-    const isSubmitted = dateTs !== undefined && submit(machine, schedule, task);
-    if (!isSubmitted) emitQueue(machine, schedule.tasks[0]?.queue ?? defaultQueue, 'skipped', task);
+    const reason = dateTs === undefined ? 'the date was missed' : submit(machine, schedule, task);
+    const isSubmitted = reason === undefined;
+    if (!isSubmitted) emitQueue(machine, schedule.tasks[0]?.queue ?? defaultQueue, 'skipped', task, reason);
     machine.schedules.set(id, { ...schedule, nextTs, lastTask: isSubmitted ? task : schedule.lastTask });
     return done;
   },
 });
 
-/** False if the last task is unfinished and must not overlap with this one, or if the queue has no room. */
-function submit(machine: Machine, { name: id, overlap, lastTask, tasks }: Schedule, task: TaskId): boolean {
+/** Submits the task of a date, or returns why it is left out. */
+function submit(machine: Machine, { name: id, overlap, lastTask, tasks }: Schedule, task: TaskId): string | undefined {
   const last = lastTask === undefined ? undefined : machine.tasks.get(lastTask);
-  if (overlap === 'skip' && last !== undefined && !isTerminal(last.state)) return false;
+  if (overlap === 'skip' && last !== undefined && !isTerminal(last.state)) return `task ${last.id} is unfinished`;
   const copies = tasks.map(({ options, ...fields }) => ({
     ...fields,
     task,
     options: overlap === 'queue' ? { ...options, key: options?.key ?? `schedule:${id}`, inOrder: true } : options,
   }));
-  return !('ok' in admit(machine, copies));
+  const outcome = admit(machine, copies);
+  return 'failure' in outcome ? outcome.failure.detail : undefined;
 }

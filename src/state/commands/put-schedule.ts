@@ -1,6 +1,10 @@
+import { ruleTargets } from '../../tasks/rule.ts';
+import { defaultQueue } from '../../tasks/task.ts';
+import { swarmConflict } from '../admission.ts';
 import { command } from '../command.ts';
-import { done, refused, unknownQueue } from '../machine.ts';
+import { type CommandOutcome, done, type Machine, refused, unknownQueue } from '../machine.ts';
 import { scheduleFields } from '../schedules.ts';
+import type { Submission } from '../work-fields.ts';
 
 /** Creates or replaces a schedule. The node that takes the request has computed its next date. */
 export const putSchedule = command({
@@ -8,15 +12,27 @@ export const putSchedule = command({
   number: 50,
   since: 3,
   fields: scheduleFields,
-  apply({ schedules, queues, limits }, { op: _op, ...schedule }) {
+  apply(machine, { op: _op, ...schedule }) {
+    const { schedules, queues, limits, version } = machine;
     const before = schedules.get(schedule.name);
     if (before === undefined && schedules.size >= limits.maxSchedules)
       return refused('overloaded', `there are ${limits.maxSchedules} schedules; delete some`);
-    const queue = schedule.tasks[0]?.queue;
+    const [task] = schedule.tasks;
+    const queue = task?.queue;
     if (queue !== undefined && !queues.has(queue)) return unknownQueue(queue);
+    const conflict = version < 5 || task === undefined ? undefined : conflictOf(machine, task);
+    if (conflict !== undefined) return conflict;
     // A script that sets the same dates again and again must not skip one that is due.
     const nextTs = before?.cron === schedule.cron && before.tz === schedule.tz ? before.nextTs : schedule.nextTs;
     schedules.set(schedule.name, { ...schedule, nextTs, lastTask: before?.lastTask });
     return done;
   },
 });
+
+/** The rejection of a task if every queue that it may get is for another swarm. */
+function conflictOf({ queues, rules }: Machine, task: Submission): CommandOutcome | undefined {
+  const rule = task.queue === undefined ? rules.ruleFor(task) : undefined;
+  const targets = rule === undefined ? [{ queue: task.queue ?? defaultQueue }] : ruleTargets(rule);
+  const conflicts = targets.map(({ queue }) => queues.get(queue)).map((queue) => queue && swarmConflict(queue, task));
+  return conflicts.includes(undefined) ? undefined : conflicts[0];
+}

@@ -40,6 +40,23 @@ describe('replica: schedules', () => {
     expect(log.gatesOf('s@2026-12-18T02:00Z'), 'it runs after the first').to.deep.equal(['key']);
   });
 
+  for (const queue of ['default', undefined])
+    it(`say why they skip a date, and are rejected, if their ${queue === undefined ? 'routed' : 'named'} queue is for another swarm`, () => {
+      const { log, pass } = scheduled();
+      const put = {
+        ...defined(log.state.schedules.get('s'), 'it was set'),
+        op: 'PutSchedule',
+        tasks: [work('s', { swarm: 'red', queue })],
+      } as const;
+      log.must(put);
+      log.must(settings('default', { swarm: 'green' }));
+
+      pass(hourMs);
+
+      expect(log.refusal(put)).to.equal('invalid_argument');
+      expect(log.events.at(-1)).to.include({ change: 'skipped', reason: 'queue default is for the swarm green, and the task is for red' });
+    });
+
   for (const [missed, hours] of [
     ['last', ['03']],
     ['all', ['01', '02', '03']],
