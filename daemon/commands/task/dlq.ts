@@ -31,6 +31,7 @@ export function addDlqCommands(program: Command, context: Context): void {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', '/v1/tasks', { query: { ...flags, state: 'dead', consistency: settings.consistency } });
       const { items, cursor } = pageOf(taskSchema).parse(answer);
+      if (items.length === 0) await checkQueue(flags, http, settings.consistency);
       printer.rows(answer, items, ['TASK', 'TYPE', 'QUEUE', 'ATTEMPTS', 'AGENT', 'ERROR'], (task) => [
         task.id,
         task.type,
@@ -63,10 +64,22 @@ export function addDlqCommands(program: Command, context: Context): void {
         idempotencyKey: crypto.randomUUID(),
       });
       const { purged } = z.object({ purged: z.number() }).parse(answer);
+      if (purged === 0) await checkQueue(filter, http);
       printer.value(answer, () => `deleted ${count(purged, 'dead task')}`);
       if (purged === 0) printer.note('No dead task matches, or other tasks wait for those that do; see `quorate dlq list`');
     },
   );
+}
+
+/** Throws if the queue is unknown. Call it only if nothing has matched, because dead tasks outlast their queue. */
+async function checkQueue({ queue }: Filter, http: Session['http'], consistency?: string): Promise<void> {
+  if (queue === undefined) return;
+  try {
+    await http.request('GET', `/v1/queues/${encodeURIComponent(queue)}`, { query: { consistency } });
+  } catch (error) {
+    // The command itself has succeeded, also if its token may not read the queue.
+    if (!(error instanceof ApiError) || error.status === 404) throw error;
+  }
 }
 
 const shortened = (error: string): string => (error.length > maxErrorShown ? `${error.slice(0, maxErrorShown - 1)}…` : error);
@@ -75,6 +88,7 @@ const shortened = (error: string): string => (error.length > maxErrorShown ? `${
 async function retryAll(filter: Filter, { http, printer }: Session): Promise<void> {
   const ids: string[] = [];
   for await (const { id } of everyItem(() => http, '/v1/tasks', pageOf(taskSchema), { ...filter, state: 'dead' })) ids.push(id);
+  if (ids.length === 0) await checkQueue(filter, http);
   const refusals: string[] = [];
   const failures: CliError[] = [];
   let retried = 0;

@@ -246,8 +246,17 @@ describe('work: commands', () => {
     expect(await quorate('dlq retry')).to.include({ code: 2 });
     expect(await ok('dlq retry --queue left')).to.equal('requeued 1 dead task\n');
     expect(await ok('dlq purge --queue left')).to.equal('deleted 0 dead tasks\n');
+    await ok('queue delete right');
     expect(await ok('dlq purge --queue right')).to.equal('deleted 1 dead task\n');
   });
+
+  for (const verb of ['list', 'retry', 'purge'])
+    it(`says that the queue of dlq ${verb} is unknown`, async () => {
+      const { code, err } = await quorate(`dlq ${verb} --queue typo`);
+
+      expect(err).to.contain('there is no queue typo');
+      expect(code).to.equal((await quorate('queue get typo')).code);
+    });
 
   it('shows a seat, moves it, and watches only its group', async () => {
     await ok('agent register db-1 --capabilities db --group db --role primary');
