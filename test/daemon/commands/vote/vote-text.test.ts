@@ -23,6 +23,13 @@ const vote: VoteAnswer = {
 const shown = (fields: Partial<VoteAnswer>): string[] => voteText({ ...vote, ...fields }, (id) => names[id] ?? id).split('\n');
 
 describe('daemon: the text that people see of a vote', () => {
+  it('warns of a force that could end a later task too', () => {
+    const force = { kind: 'force', subject: 'end-task:t' };
+
+    expect(shown({ ...force, payload: 'stuck' }).join()).to.contain('with no taskIndex');
+    expect(shown({ ...force, payload: '{"taskIndex":7}' }).join()).not.to.contain('with no taskIndex');
+  });
+
   it("promises no end for a change of the members, which doesn't expire", () => {
     expect(shown({ kind: 'evict' })).to.include('act by  if approved, until the next epoch');
   });
