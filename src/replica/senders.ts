@@ -34,10 +34,11 @@ const ofAdministrators: ReadonlySet<Command['op']> = new Set([
 /** Learners of release 0.1.0 pass nothing on to voters. */
 const mayAdminister = ({ raft, applier }: View, node: NodeId): boolean => applier.state.version === 1 || isVoter(raft.configuration, node);
 
-export function mayForward(view: View, from: NodeId, { session, command }: SessionCommand): boolean {
+export function mayForward(view: View, from: NodeId, { session, idempotencyKey, command }: SessionCommand): boolean {
   const { op } = command;
   // Without a session, a follower may only open one. All other such commands are the leader's own.
-  if (session === 0) return op === 'OpenSession';
+  // With a key, it could have a client's opening answered with another session, because fingerprints can collide.
+  if (session === 0) return op === 'OpenSession' && idempotencyKey === undefined;
   // Their signatures stay valid. A repeated split ends the new shares that members have made from it. A share that is
   // repeated with `from` in another order uses up its node's tries.
   if (op === 'SplitShare' || op === 'TakeShare') return command.node === from;

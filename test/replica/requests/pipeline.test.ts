@@ -69,6 +69,22 @@ describe('replica: the way of commands into the log', () => {
     expect(node.written).to.deep.equal(['own']);
   });
 
+  it("no member has a client's opening answered with a node's session, by an idempotency key", () => {
+    // Both have the same fingerprint.
+    const [ofNode, ofClient] = ['quorate-node/0/n3', '7h74e\u5548k7f7u'];
+    const open = (nonce: string) => ({ ...unnumbered, command: { op: 'OpenSession', nonce } }) as const;
+    const node = new Node();
+    node.pipeline.takeForwarded(third, opening(ofNode));
+    node.settle();
+
+    for (const nonce of [ofNode, ofClient])
+      node.pipeline.takeForwarded(other, encodeSessionCommand({ ...open(nonce), idempotencyKey: 'k' }));
+    node.pipeline.submitEncoded(open(ofClient), opening(ofClient), 5000, (answer) => node.answers.set('open', answer));
+    node.settle();
+
+    expect(node.answers.get('open')).to.have.nested.property('value.value.session').that.is.above(1);
+  });
+
   it("it takes a client's commands from any node, also before it has applied the opening", () => {
     const node = new Node();
     node.pipeline.takeForwarded(other, opening('client'));
