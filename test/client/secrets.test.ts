@@ -149,6 +149,21 @@ describe('client: storing a secret at a node that may lie', () => {
     expect(failed).to.have.property('code', 'unavailable');
   });
 
+  for (const stateVersion of [undefined, 4])
+    it(`sends no shares to a node that says its state version is ${stateVersion}`, async () => {
+      const answer = { cluster: 'c', epoch: 0, members: ids, guarded: true, items: await keysOf(members), stateVersion };
+      const methods: string[] = [];
+      const request = (method: string): Promise<unknown> => {
+        methods.push(method);
+        return Promise.resolve(answer);
+      };
+
+      const error = await putSecret({ request }, 's', 'hush').catch((why: unknown) => why);
+
+      expect(error).to.have.property('code', 'upgrade_unfinished');
+      expect(methods).not.to.include('PUT');
+    });
+
   it('refuses a cluster that can hold no votes', async () => {
     expect(await put(await keysOf(members), ids.slice(1), null)).to.equal('byzantine_unavailable');
   });
