@@ -195,7 +195,7 @@ export async function askForSecret(connection: Connection, name: string, openFor
 
 /**
  * Returns the value, once the members have approved the request. Waits up to `waitMs` for that. Works until a minute
- * after the first call that found the approval.
+ * after the first call that found the approval, or until the shares move in a later epoch.
  */
 export async function readSecret(connection: Connection, request: SecretRequest, waitMs = 0): Promise<string> {
   const { name, vote, payload, publicKey, privateKey } = request;
@@ -218,7 +218,7 @@ export async function readSecret(connection: Connection, request: SecretRequest,
     if (text !== undefined) return text;
     await pause(systemTimers, pauseMs);
   }
-  throw refused('timeout', `too few members have handed over their share of ${name}; try again`);
+  throw refused('timeout', `too few members have handed over their share of ${name}; try again, or ask again if the voters have changed`);
 }
 
 interface Decision {
