@@ -17,6 +17,8 @@ export interface Liar {
   readonly leader: NodeId | undefined;
   /** An entry that the others have, at or near the end of the log. */
   readonly end: Position;
+  /** Sessions that it has read in the log. A simulated liar has only those of other nodes, which it may not use. */
+  readonly sessions: Iterable<number>;
   readonly unixMs: number;
   readonly random: Random;
   /** Limit of the things in a flood. */
@@ -27,8 +29,6 @@ export interface Liar {
 export interface VotingLiar extends Liar {
   /** The voters at the founding. */
   readonly voters: EpochConfiguration;
-  /** Sessions of clients that it has read in the log. */
-  readonly sessions: Iterable<number>;
   /** Speaks in votes, with valid MACs. */
   vote(...records: readonly FrameRecord[]): void;
 }

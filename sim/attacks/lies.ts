@@ -1,6 +1,9 @@
+import { successionAction } from '../../src/byzantine/certificates/epoch-chain.ts';
+import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import type { FrameRecord } from '../../src/byzantine/channel/records.ts';
 import { digestOf } from '../../src/byzantine/digest.ts';
 import { encodeSignedProposal, proposalId, proposalMessage } from '../../src/byzantine/encoding/encoding.ts';
+import type { EpochConfiguration } from '../../src/byzantine/epoch.ts';
 import type { Proposal } from '../../src/byzantine/proposal.ts';
 import { byzantineQuorum } from '../../src/byzantine/quorum.ts';
 import { emptyBytes } from '../../src/core/bytes.ts';
@@ -9,6 +12,7 @@ import { nodeHashes } from '../../src/crypto/node.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
 import type { InstallSnapshot, RaftMessage } from '../../src/raft/messages.ts';
 import { permitMessage, voteMessage } from '../../src/replica/certificates/elections.ts';
+import { encodeSessionCommand } from '../../src/wire/commands.ts';
 import { type Election, encodeFrame } from '../../src/wire/frames.ts';
 import { encodeGossip } from '../../src/wire/gossip.ts';
 import type { Liar, Lie, VotingLiar } from './liar.ts';
@@ -64,6 +68,12 @@ export function disturbance(liar: Liar): readonly Uint8Array[] {
   return claims.map((claim) => raftFrame(liar, [claim], election));
 }
 
+/** Asks for votes, and never leads. If each repeat gave it more time to win, no other voter would stand. */
+export function nagging(liar: Liar): readonly Uint8Array[] {
+  const log = { lastLogIndex: liar.end.index + 1000, lastLogTerm: liar.term, commitIndex: 0, commitTerm: 0 };
+  return [raftFrame(liar, [{ type: 'RequestVote', term: liar.term + 1, preVote: false, transfer: false, ...log }])];
+}
+
 /** Names terms after which there would be none to campaign in. */
 export const lastTerms = (liar: Liar): readonly Uint8Array[] => [raftFrame(liar, [heartbeat(Number.MAX_SAFE_INTEGER), heartbeat(2 ** 52)])];
 
@@ -77,7 +87,24 @@ export const falseRanges = ({ clusterTag, others }: Liar): readonly Uint8Array[]
     encodeGossip(clusterTag, { type: 'delta', ranges: [{ node, after: 0, upTo: 2 ** 20 }], entries: [], whole: 0, isPart: false }),
   );
 
-export const lies: readonly Lie[] = [usurpation, disturbance, lastTerms, falseSnapshots, falseRanges];
+/** A number that no honest session reaches in a run. */
+export const forgedSeq = 2 ** 25;
+
+/** Uses up the numbers of the sessions of others, so that their next commands would fail. */
+function usedNumbers({ clusterTag, sessions }: Liar): readonly Uint8Array[] {
+  const command = { op: 'DeleteKey', key: 'none', ifVersion: undefined } as const;
+  const given = { seq: forgedSeq, acked: forgedSeq - 1, idempotencyKey: undefined, command };
+  const commands = [...sessions].map((session) => encodeSessionCommand({ session, ...given }));
+  return commands.length === 0 ? [] : [encodeFrame(clusterTag, { kind: 'forward', commands })];
+}
+
+export const lies: readonly Lie[] = [usurpation, disturbance, nagging, lastTerms, falseSnapshots, falseRanges, usedNumbers];
+
+/** A change that adds and removes the same voters as `next`, and lists the liar so often that it alone is a quorum. */
+export function moreSeats(liar: NodeId, current: EpochConfiguration, next: EpochConfiguration): GuardedAction {
+  const members = next.members.flatMap((one) => Array.from({ length: one.nodeId === liar ? 2 * next.members.length : 1 }, () => one));
+  return successionAction(current, { ...next, members });
+}
 
 /** A vote that the liar proposes. `seq` tells its proposals apart. */
 export function proposalOf(liar: VotingLiar, seq: number, payloads: readonly Uint8Array[], timeoutMs = 600_000): FrameRecord {

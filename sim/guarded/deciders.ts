@@ -5,12 +5,13 @@ import { faultTolerance } from '../../src/byzantine/quorum.ts';
 import { emptyBytes } from '../../src/core/bytes.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import type { MemberChange } from '../../src/raft/configuration-change.ts';
+import { moreSeats } from '../attacks/lies.ts';
 import { hold } from '../violation.ts';
 import type { Machine } from '../world/machine.ts';
 import type { DeciderPorts } from './decider-ports.ts';
 import { Holders } from './holders.ts';
 import { rules } from './signers.ts';
-import { castBallots, type Certified, openVote } from './votes-of-clients.ts';
+import { castBallots, type Certified, openVote, requestOf } from './votes-of-clients.ts';
 
 const patienceMs = 2000;
 
@@ -141,9 +142,17 @@ export class Deciders {
       const context = this.#below(2) === 0 ? '' : textOf(this.#oneOf(this.#held)?.bytes ?? emptyBytes);
       return this.#ask(replica, change, context);
     }
+    this.#hideSeats(configuration, next);
     const action = successionAction(configuration, next);
     this.#wanted = [...this.#wanted.filter(({ epoch }) => epoch >= configuration.epoch), { change, action, epoch: configuration.epoch }];
     return this.#vote(proposer, action, ({ bytes }) => this.#ask(this.#any() ?? replica, change, textOf(bytes)));
+  }
+
+  /** Liars propose the wanted change first, with more seats for themselves. */
+  #hideSeats(current: EpochConfiguration, next: EpochConfiguration): void {
+    for (const { id, votes } of this.#ports.running())
+      if ((this.#ports.isLying(id) || this.#ports.isAttacker(id)) && next.members.some(({ nodeId }) => nodeId === id))
+        votes?.open(requestOf(moreSeats(id, current, next), patienceMs), undefined, () => {});
   }
 
   #makeApproved(replica: Replica, { votes }: Machine): void {

@@ -31,7 +31,8 @@ export interface SeenVote {
 
 /**
  * Reads the frames of votes as the nodes send them, and so knows what the members have really approved. It checks that
- * no honest member casts two ballots in a vote or is accused, and that no vote has two outcomes.
+ * no honest member casts two ballots in a vote or is accused, that no vote has two outcomes, and that no approved
+ * change lists a member twice.
  */
 export class Minutes implements Approvals {
   readonly votes = new Map<string, SeenVote>();
@@ -132,5 +133,14 @@ export class Minutes implements Approvals {
     const before = ballots?.get(voter)?.ballot.choices ?? choices;
     hold(equalBytes(before, choices), 'one-ballot', () => `${node} has cast two different ballots in vote ${proposal}`);
     ballots?.set(voter, signed);
+    this.#checkSeats(proposal);
+  }
+
+  #checkSeats(id: string): void {
+    const approved = this.get(id);
+    if (approved === undefined || !isSuccession(approved.kind)) return;
+    const seats = /"members":\[(.*?)\]/.exec(approved.payload)?.[1]?.split(',') ?? [];
+    const { size } = new Set(seats);
+    hold(size === seats.length, 'one-seat-each', () => `vote ${id} approves ${seats.length} seats for ${size} members`);
   }
 }

@@ -16,7 +16,7 @@ import { MembershipOverlap, OwnConfiguration } from './membership.ts';
 import { HealedMeansEqual, NoFalseBlame, NoFalseLoss } from './peers.ts';
 import { NoStaleRead, ReadsMatchLog } from './reads.ts';
 import { RecoveredFencesAreHigher } from './recovery.ts';
-import { AnsweredInTime, Dedupe, UnknownHasAReason } from './requests.ts';
+import { AnsweredInTime, Dedupe, OwnSessions, UnknownHasAReason } from './requests.ts';
 import { AuditsAgree, SameLogSameState, SnapshotMatchesLog, StateMachineSafety } from './state.ts';
 import { CompletedOnce, FencesRise, OneHolderPerFence, TaskNeverLost } from './tasks.ts';
 
@@ -44,6 +44,7 @@ export const allInvariants = (facts: Facts): readonly Invariant[] => [
   new SnapshotMatchesLog(facts),
   new SameLogSameState(),
   new AuditsAgree(facts),
+  new OwnSessions(),
   new Dedupe(facts.hasGuests !== true),
   new UnknownHasAReason(),
   new AnsweredInTime(),

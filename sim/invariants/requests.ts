@@ -3,6 +3,7 @@ import type { SessionCommand } from '../../src/state/commands.ts';
 import { Flaw } from '../../src/state/field.ts';
 import type { SaveBatch } from '../../src/storage/store.ts';
 import { decodeEntry } from '../../src/wire/commands.ts';
+import { forgedSeq } from '../attacks/lies.ts';
 import { hold } from '../violation.ts';
 import type { Deed, Invariant, NodeView } from './invariant.ts';
 
@@ -43,6 +44,15 @@ export class Dedupe implements Invariant {
     const known = this.#requests.get(request);
     hold(known === undefined, this.name, () => `${id} applies ${request} at ${known} and at ${index}`);
     this.#requests.set(request, index);
+  }
+}
+
+/** No attacker gets a command into the session of another node (`src/replica/requests/node-sessions.ts`). */
+export class OwnSessions implements Invariant {
+  readonly name = 'own-sessions';
+
+  onCommand({ id }: NodeView, { index, command: { session, seq } }: Deed): void {
+    hold(seq !== forgedSeq, this.name, () => `${id} applies an attacker's command in session ${session} of another node at ${index}`);
   }
 }
 

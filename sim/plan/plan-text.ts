@@ -44,7 +44,7 @@ const plainKinds = [
   'upgrade',
 ] as const;
 /** The same for lies. A list of their own, because TypeScript matches at most 25 kinds at once against a union. */
-const lyingKinds = ['lie', 'usurp', 'unseat', 'attack', 'twist', 'betray', 'forge'] as const;
+const lyingKinds = ['lie', 'usurp', 'unseat', 'nag', 'attack', 'twist', 'betray', 'forge'] as const;
 
 /**
  * Reads a scenario: header lines (`title`, `nodes`, `seconds`, `network`, `disk`, `storage`, `clients`, `snapshot`,

@@ -40,6 +40,8 @@ export type Action =
   | { readonly kind: 'usurp'; readonly who: readonly Target[] }
   /** Asks for votes and names later terms, to end the leader's term or to prevent an election. */
   | { readonly kind: 'unseat'; readonly who: readonly Target[] }
+  /** Asks for votes in the next term, without a wish to lead it. */
+  | { readonly kind: 'nag'; readonly who: readonly Target[] }
   /** These nodes send lies of all kinds. If the step outlasts the plan, they go on while the cluster recovers. */
   | { readonly kind: 'attack'; readonly who: readonly Target[] }
   /** These nodes change single fields of their frames, except fields that others have to believe. Part of `attack`. */

@@ -1,8 +1,10 @@
 import { maxBoot } from '../../src/gossip/dot.ts';
 import type { Random } from '../../src/core/random.ts';
-import type { Term } from '../../src/core/ids.ts';
+import type { NodeId, Term } from '../../src/core/ids.ts';
 import { members } from '../../src/raft/configuration.ts';
 import type { Replica } from '../../src/replica/replica.ts';
+import { nodeNoncePrefix } from '../../src/replica/requests/node-sessions.ts';
+import type { Sessions } from '../../src/state/sessions.ts';
 import { decodeFrame } from '../../src/wire/frames.ts';
 import { FieldLiar, isBelieved, type Twisted } from '../attacks/field-liar.ts';
 import { floods } from '../attacks/floods.ts';
@@ -158,11 +160,12 @@ export class Attackers {
   }
 
   /** Makes a liar of a node. Its floods are small: the simulator takes no time for work. */
-  liarOf({ id, raft }: Replica): Liar {
+  liarOf({ id, raft, state }: Replica): Liar {
     const { term, leader, commitIndex: index } = raft;
     const others = members(raft.configuration).filter((member) => member !== id);
     const [end, { random }] = [{ index, term: raft.termAt(index) ?? 0 }, this.#ports];
-    return { clusterId: 'simulated', clusterTag: 7, others, term, leader, end, id, keys: simulatedKeys(id), unixMs: 0, random, most: 3 };
+    const [keys, sessions] = [simulatedKeys(id), sessionsOfOthers(state.sessions, id)];
+    return { clusterId: 'simulated', clusterTag: 7, others, term, leader, end, sessions, id, keys, unixMs: 0, random, most: 3 };
   }
 
   #tell(node: number, framesOf: (self: Liar) => readonly Uint8Array[], only?: number): void {
@@ -203,6 +206,11 @@ export class Attackers {
 function silencesItself({ field, value, truth }: Twisted): boolean {
   if (field !== 'watch.rows.rows.boot' || typeof value !== 'number' || typeof truth !== 'number') return false;
   return value === maxBoot || (value > truth && value <= truth + maxStarts);
+}
+
+/** The sessions of other nodes. They are read on demand, because each frame of an attacker makes a liar. */
+function* sessionsOfOthers(sessions: Sessions, self: NodeId): Iterable<number> {
+  for (const { id, nonce } of sessions) if (nonce.startsWith(nodeNoncePrefix) && !nonce.endsWith(`/${self}`)) yield id;
 }
 
 function shown(value: unknown): string {

@@ -1,5 +1,5 @@
 import { isAsNew } from '../../src/raft/raft-log.ts';
-import { disturbance, usurpation } from '../attacks/lies.ts';
+import { disturbance, nagging, usurpation } from '../attacks/lies.ts';
 import { chatter } from '../clients/chatter.ts';
 import type { Action, Plan, Step, Target } from '../plan/plan.ts';
 import type { Manner } from './attackers.ts';
@@ -79,6 +79,7 @@ function act(world: World, action: Action, forMs: number): (() => void) | undefi
     case 'lie':
     case 'usurp':
     case 'unseat':
+    case 'nag':
       return lie(world, action.kind, resolve(world, action.who, []));
     case 'attack':
     case 'twist':
@@ -115,10 +116,12 @@ function act(world: World, action: Action, forMs: number): (() => void) | undefi
   }
 }
 
-function lie(world: World, kind: 'lie' | 'usurp' | 'unseat', liars: readonly number[]): (() => void) | undefined {
+const singleLies = { usurp: usurpation, unseat: disturbance, nag: nagging };
+
+function lie(world: World, kind: 'lie' | keyof typeof singleLies, liars: readonly number[]): (() => void) | undefined {
   for (const liar of liars) {
     if (kind === 'lie') world.lie(liar, true);
-    else world.tell(liar, kind === 'usurp' ? usurpation : disturbance);
+    else world.tell(liar, singleLies[kind]);
   }
   return () => {
     if (kind === 'lie') for (const liar of liars) world.lie(liar, false);
@@ -155,7 +158,7 @@ function stop(machine: Machine): void {
 /** A fault of single machines. */
 type MachineFault = Exclude<
   Extract<Action, { readonly who: unknown }>,
-  { readonly kind: 'members' | 'transfer' | 'lie' | 'usurp' | 'unseat' | Manner | 'upgrade' | 'rot' | 'restore' | 'install' }
+  { readonly kind: 'members' | 'transfer' | 'lie' | keyof typeof singleLies | Manner | 'upgrade' | 'rot' | 'restore' | 'install' }
 >;
 
 function actOn(world: World, action: MachineFault, nodes: readonly number[], forMs: number): (() => void) | undefined {

@@ -11,7 +11,8 @@ import { ClusterState } from '../../../src/state/state.ts';
 import type { TaskState } from '../../../src/tasks/task.ts';
 import { allInvariants, Canary } from '../../../sim/invariants/all.ts';
 import { RecoveredFencesAreHigher } from '../../../sim/invariants/recovery.ts';
-import { AnsweredInTime, Dedupe, UnknownHasAReason } from '../../../sim/invariants/requests.ts';
+import { forgedSeq } from '../../../sim/attacks/lies.ts';
+import { AnsweredInTime, Dedupe, OwnSessions, UnknownHasAReason } from '../../../sim/invariants/requests.ts';
 import { AttemptsAreTried, NoWarningWithoutAFault, StartsInTime, WinnersAreFollowed } from '../../../sim/invariants/treatment.ts';
 import { AppliedIsCommitted, CommitNeverGoesBack, CommitsOwnTerm, CommittedIsDurable } from '../../../sim/invariants/commits.ts';
 import { ChainIsOfTheLog, LeaderAppendOnly, LogMatching, LogTimeIsSound } from '../../../sim/invariants/log.ts';
@@ -339,6 +340,13 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
       of: 'a value that is written once',
       good: () => carryOut(new Dedupe(), [put(1, 'a'), put(3, 'b')]),
       bad: () => carryOut(new Dedupe(), [put(1, 'a'), put(3, 'a')]),
+    },
+  ],
+  'own-sessions': [
+    {
+      of: "a node's session",
+      good: () => carryOut(new OwnSessions(), [put(1, 'a')]),
+      bad: () => carryOut(new OwnSessions(), [put(1, 'a', forgedSeq)]),
     },
   ],
   'answered-in-time': [

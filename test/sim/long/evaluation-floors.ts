@@ -63,6 +63,7 @@ const floors: Readonly<Record<string, number>> = {
   'only-holders-give-back': 2000,
   'only-plain-work-ahead': 300,
   'outages-are-waited-out': 300,
+  'own-sessions': 4000,
   'predecessors-first': 300,
   'predecessors-stay': 1000,
   'reads-match-log': 500,
