@@ -120,6 +120,10 @@ export class Registry {
     return this.#groups.get(group) ?? [];
   }
 
+  countUpIn(group: string): number {
+    return this.#groups.get(group)?.size ?? 0;
+  }
+
   /** The groups that have a member that is up, in any order. */
   groups(): Iterable<string> {
     return this.#groups.keys();

@@ -2,9 +2,10 @@ import { maxRuleSteps } from '../../state/bounds.ts';
 import type { Command } from '../../state/commands.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { movesOfLoss } from '../../tasks/unblocking.ts';
+import { maxCompared, seatsFreedBy } from './freed-seats.ts';
 
 /** The part of the state that says what a command costs. */
-export type StepTables = Pick<ClusterState, 'rules' | 'registry' | 'tasks'>;
+export type StepTables = Pick<ClusterState, 'rules' | 'registry' | 'seats' | 'tasks'>;
 
 /** In a large state, a command may take a millisecond. An entry has at most 64, unless they are known to be quick. */
 const usualSteps = maxRuleSteps / 64;
@@ -17,6 +18,8 @@ const swarmMessageSteps = maxRuleSteps / 16;
 const taskSteps = 1000;
 /** The requirements of a task are hashed, and its queue may add 8,000 characters to them. */
 const needsSteps = 6000;
+/** The leader compares the members of a group, and names heirs in an entry, even if the command is then rejected. */
+const heirSteps = (members: number): number => 5000 + 250 * Math.min(members, maxCompared);
 /** Each beginning of a pattern is looked up. */
 const patternSteps = (path: string): number => 1000 + 50 * path.length;
 
@@ -28,7 +31,13 @@ export const stepsOf = (state: StepTables, command: Command): number =>
   command.op === 'PutKey' ? 0 : Math.max(usualSteps, knownStepsOf(state, command));
 
 /** The same for commands that are known to be slow, and 0 for others. */
-export function knownStepsOf({ rules, registry, tasks }: StepTables, command: Command): number {
+export function knownStepsOf(state: StepTables, command: Command): number {
+  let steps = stepsToApply(state, command);
+  for (const { group } of seatsFreedBy(command, state)) steps += heirSteps(state.registry.countUpIn(group));
+  return steps;
+}
+
+function stepsToApply({ rules, registry, tasks }: StepTables, command: Command): number {
   if (command.op === 'SubmitTask') return rules.stepsForOne(command);
   if (command.op === 'SendMessage') return command.kind === 'swarm' ? swarmMessageSteps : 0;
   if (command.op === 'ReceiveTasks' || command.op === 'RequeueTasks') return taskSteps * command.tasks.length;

@@ -8,6 +8,7 @@ import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import { a1, a2, registration, submission, t1 } from '../../state/support.ts';
 import { settings, WorkLog } from '../../state/work-log.ts';
+import { inSession, Node, other } from '../requests/piped-node.ts';
 
 const member = (id: string) => registration({ agent: agentId(id), group: 'g', role: id === 'cold' ? 'primary' : 'backup', ttlMs: 30_000 });
 const drain = (id: string): Command => ({ op: 'DrainAgent', agent: agentId(id) });
@@ -81,6 +82,36 @@ describe('replica: the heir of a holder that is not lost', () => {
     g.send(drain('warm'));
 
     expect(g.holder()).to.equal('cold');
+  });
+
+  const repeated: readonly Command[] = [
+    { op: 'DrainAgent', agent: a1, generation: 0 },
+    { ...member(a1), resumes: 0 },
+    { op: 'FailTask', task: t1, fence: 1, error: 'broken', retryable: true },
+    { op: 'ExpireLeases', leases: [{ task: t1, fence: 1 }] },
+  ];
+  for (const command of repeated)
+    it(`is sought in a large group for only some of a flood of ${command.op} in one turn`, () => {
+      const node = new Node();
+      const session = node.openForClient();
+      const members = [a1, ...Array.from({ length: 1023 }, (_, i) => `m${i}`)].map(member);
+      for (const each of [...members, submission()]) node.pipeline.add(each);
+      node.pipeline.add({ op: 'TakeTask', task: t1, agent: a1, generation: session + 1 });
+      node.settle();
+
+      for (let seq = 1; seq <= 1000; seq++) node.pipeline.takeForwarded(other, inSession(session, command, seq));
+
+      expect(node.pipeline.flush(node.leader).flatMap(({ commands }) => commands).length).to.be.within(64, 100);
+    });
+
+  it('is one of the four with the newest states, of which equal ones keep their order', () => {
+    const log = new WorkLog();
+    const seqs = new Map([9, 1, 5, 3, 5, 0, 7, 3].map((seq, i) => [agentId(`m${i}`), seq]));
+    for (const id of seqs.keys()) log.must(member(id));
+
+    for (const naming of namingsBefore([drain('m0')], log.state, seqs)) log.must(naming);
+
+    expect(log.state.seats.get('g')?.heirs?.map(({ agent }) => agent)).to.deep.equal(['m6', 'm2', 'm4', 'm3']);
   });
 
   for (const [version, holder] of [
