@@ -56,4 +56,16 @@ describe('api: a learner that asks for tokens, and whose voter does not', () => 
     expect(await statusOf('keys', 'PUT', '/v1/kv/quorate/upgrade/x', '{"value":"x"}')).to.equal(403);
     expect(await statusOf('admin', 'PUT', '/v1/kv/quorate%2Fupgrade%2Fx', '{"value":"x"}')).to.equal(200);
   });
+
+  for (const kind of ['evict', 'membership'])
+    it(`passes on a vote of the kind ${kind} only for administrators, because it can hold up renewals and bind members`, async () => {
+      const open = (scope: string, body: unknown) => statusOf(scope, 'POST', '/v1/votes', JSON.stringify(body));
+      const plain = { subject: 's' };
+
+      expect(await open('submit', { ...plain, kind })).to.equal(403);
+      expect(await open('submit', [plain, { ...plain, kind }])).to.equal(403);
+      // The voter's answer: one member is too few for votes.
+      expect(await open('submit', plain)).to.equal(409);
+      expect(await open('admin', { ...plain, kind })).to.equal(409);
+    });
 });

@@ -1,4 +1,6 @@
+import { isSuccession } from '../../byzantine/certificates/epoch-chain.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { isObject } from '../../core/object-of.ts';
 import type { NodeService, VoteService } from '../../node/service.ts';
 import { certificateDocument, type CertificateDocument, type DecidedItem, evidenceDocument } from '../../verify/document.ts';
 import type { OpenedVote, VoteState, VoteView } from '../../voting/vote-views.ts';
@@ -13,9 +15,23 @@ import { evidenceAnswer, openedVotesAnswer, voteAnswer, votesAnswer } from '../v
 const seekMs = 500;
 
 export const voteRoutes = (node: NodeService): Route[] => [
-  ...sharedRoutes(node).map((each) => byVoter(node, each, () => node.votes !== undefined)),
+  ...sharedRoutes(node).map((each) => membersByAdmin(byVoter(node, each, () => node.votes !== undefined))),
   ballotRoute(node),
 ];
+
+/**
+ * Only administrators open votes on the members. An open eviction holds up renewals, and a change that policies approve
+ * bars all others. A node checks this before it forwards the request, because the voter may ask for no tokens.
+ */
+const membersByAdmin = (given: Route): Route => ({
+  ...given,
+  handle(parts, rest) {
+    if ([parts.body].flat().some(isOnMembers)) rest.check({}, 'admin');
+    return given.handle(parts, rest);
+  },
+});
+
+const isOnMembers = (vote: unknown): boolean => isObject(vote) && typeof vote['kind'] === 'string' && isSuccession(vote['kind']);
 
 /** Any voter can answer these. */
 const sharedRoutes = (node: NodeService): Route[] => [
@@ -23,7 +39,8 @@ const sharedRoutes = (node: NodeService): Route[] => [
     method: 'POST',
     path: '/v1/votes',
     needs: 'submit',
-    summary: 'Open a vote, or up to 1000 at once; wait: milliseconds to wait for the certificate',
+    summary:
+      'Open a vote, or up to 1000 at once; wait: milliseconds to wait for the certificate. Votes on the members need the scope admin',
     isWait: true,
     query: noQuery,
     body: votesBody,
