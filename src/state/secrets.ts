@@ -157,11 +157,14 @@ export class Secrets {
   /** Returns why not all members can help to open a secret, if these are the voters. */
   problemOf(secret: Secret, voters: ReadonlySet<NodeId>): string | undefined {
     if (isPlain(secret)) return 'it is in clear text on every node: store it again, with another value';
-    const liars = faultTolerance(voters.size);
-    if (liars === 0) return `it is opened by a vote, which takes 4 voters, and there are ${voters.size}`;
     const { shares, commits } = secret.value;
     const able = this.ableFor(secret);
     if (able < commits.length) return `${able} nodes can help to open it, and it takes ${commits.length}: store it again`;
+    const liars = faultTolerance(voters.size);
+    if (liars === 0) {
+      const next = 'add voters before you replace a disk, because no lost share is replaced until then';
+      return `it is opened by a vote, which takes 4 voters, and there are ${voters.size}: ${next}`;
+    }
     if (!haveSameHolders(shares, this.holdersAmong(voters))) return 'its shares are on the way to the present members';
     return able < voters.size - liars ? `only ${able} of ${voters.size} members have a share` : undefined;
   }

@@ -269,7 +269,7 @@ describe('state: sealed secrets', () => {
     const ids = nodes.map(({ id }) => id);
 
     expect(problem()).to.equal(undefined);
-    expect(problem(ids.slice(1))).to.match(/^it is opened by a vote, which takes 4 voters, and there are 3/);
+    expect(problem(ids.slice(1))).to.match(/^it is opened by a vote, which takes 4 voters, and there are 3: add voters before/);
     log.must(keyOf(n5, 1));
     expect(problem([...ids.slice(1), n5.id])).to.match(/^its shares are on the way/);
     expect(problem([...ids, 'n5', 'n6'])).to.match(/^only 4 of 6/);
@@ -278,6 +278,7 @@ describe('state: sealed secrets', () => {
     log.must(keyOf(n2, 2));
     log.must(keyOf(n3, 2));
     expect(problem()).to.match(/^1 nodes can help to open it, and it takes 2: store it again/);
+    expect(problem(ids.slice(1)), 'more voters would not help').to.match(/^1 nodes can help to open it/);
     log.must({ op: 'PutSecret', name: 's', value: 'hush' });
     expect(problem()).to.match(/^it is in clear text/);
   });

@@ -87,7 +87,8 @@ async function secrets(http: Http): Promise<readonly Check[]> {
   if (bad.length === 0 && found.data.items.length > 0 && (await isUnguarded(http)))
     return [{ name: 'secrets', ok: false, detail: unguarded, next: 'keep secrets in a cluster of `cluster init --guard-membership`' }];
   const detail = bad[0] ?? 'the members can open all secrets';
-  return [{ name: 'secrets', ok: bad.length === 0, detail, next: 'see `quorate secret list`, then `quorate secret put`' }];
+  const next = 'keep every seal.key while `quorate secret list` shows a problem; see docs/byzantine.md, "Secrets"';
+  return [{ name: 'secrets', ok: bad.length === 0, detail, next }];
 }
 
 /**
