@@ -41,12 +41,17 @@ async function clusterChecks(session: Session): Promise<readonly Check[]> {
   const { http, settings } = session;
   const answers = await Promise.all(settings.endpoints.map(async (url) => ({ url, status: await askStatus(url, session) })));
   const silent = answers.filter(({ status }) => status === undefined).map(({ url }) => url);
-  const [refusal] = (await Promise.all(silent.map((url) => refusalOf(url, session)))).flatMap((found) => found ?? []);
+  const refusals = await Promise.all(silent.map((url) => refusalOf(url, session)));
+  const refusal = refusals.find((found) => found !== undefined);
+  // A removed node tells its status only for the tokens that it knew by then.
+  const removed =
+    answers.find(({ status }) => status?.removed === true)?.url ??
+    silent.find((_, i) => refusals[i]?.message.includes('was removed from the cluster') === true);
   const statuses = answers.flatMap(({ status }) => status ?? []);
   // Each cell has an id of its own.
   const isOtherCell = ({ cell }: Status): boolean => cell?.of === statuses[0]?.cell?.of && cell?.number !== statuses[0]?.cell?.number;
   const clusters = new Set(statuses.filter((status) => !isOtherCell(status)).map(({ clusterId }) => clusterId));
-  const endpoints: Check = {
+  const answering: Check = {
     name: 'endpoints',
     ok: silent.length === 0 && clusters.size === 1,
     detail:
@@ -59,6 +64,7 @@ async function clusterChecks(session: Session): Promise<readonly Check[]> {
       (isStarting(refusal) ? 'wait until it has read its store' : refusal?.next) ??
       (silent.length > 0 ? 'start the node, or name others with --endpoints' : 'name nodes of one cluster with --endpoints'),
   };
+  const endpoints = removed === undefined ? answering : removedEndpoint(removed);
   const [asked] = statuses;
   if (asked === undefined) return [endpoints];
   const views = await viewsOf(asked, session, answers);
@@ -77,6 +83,13 @@ async function clusterChecks(session: Session): Promise<readonly Check[]> {
     ...(await cellChecks(asked, session)),
   ];
 }
+
+const removedEndpoint = (url: string): Check => ({
+  name: 'endpoints',
+  ok: false,
+  detail: `${url} was removed from the cluster`,
+  next: "stop it, and take it out of all endpoints; if you don't trust it, revoke the tokens that were sent there",
+});
 
 /** Checks whether members can still open the secrets, and only they. No check if the cluster can't say. */
 async function secrets(http: Http): Promise<readonly Check[]> {

@@ -6,7 +6,7 @@ import { runWith } from '../run.ts';
 type Answer = readonly [status: number, body: unknown] | 'hang' | 'interrupt';
 
 const members = ['n1', 'n2'].map((name) => ({ nodeId: name, name, http: '', peer: '', voter: true }));
-const statusAt = (http: string): unknown => ({
+const statusAt = (http: string): object => ({
   nodeId: 'n1',
   name: 'n1',
   clusterId: 'c',
@@ -55,6 +55,19 @@ describe('Ctrl-C while the members are checked', () => {
 
     expect(await against(answer, 'doctor')).to.include({ code: 130, out: '' });
   });
+});
+
+describe('doctor with a removed node among its endpoints', () => {
+  const answers: Record<string, (url: string) => Answer> = {
+    knows: (url) => [200, { ...statusAt(url), removed: true }],
+    "doesn't know": () => [503, { code: 'unavailable', detail: 'this node was removed from the cluster; ask another' }],
+  };
+  for (const [knows, answer] of Object.entries(answers))
+    it(`warns that it gets a token which it ${knows}`, async () => {
+      const ended = await against((_asked, _before, url) => answer(url), 'doctor');
+
+      expect(ended.out).to.match(/no +endpoints .* was removed from the cluster.* take it out of all endpoints/);
+    });
 });
 
 describe('status --wait at a node that hangs', () => {
