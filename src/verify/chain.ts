@@ -192,8 +192,11 @@ function readChain(
   const isCertified = (link: EpochLink, before = founding): boolean =>
     isGuarded(given, before) || (isGuarded(strictRules, before) && checkLink(strictRules, before, link) === undefined);
   const uncertified = 1 + links.findLastIndex((link, epoch) => !isCertified(link, followed.configurations[epoch]));
-  if (uncertified > 0 && !allowUncertified)
-    return { ok: false, detail: `no certificate proves the members of epoch ${uncertified}; the change did not require one` };
+  if (uncertified > 0 && !allowUncertified) {
+    const found = `no certificate proves the members of epoch ${uncertified}; the change did not require one`;
+    const next = 'use --allow-uncertified (allowUncertified) only if the chain is from a node that you trust';
+    return { ok: false, detail: `${found}. Anybody can make that up, so ${next}` };
+  }
   return { ...followed, uncertified };
 }
 

@@ -320,6 +320,7 @@ describe('verify: certificates of later epochs, by a chain', () => {
     const file = fileOf(after.certificate(), after.configuration);
 
     expect(codes(file, { chain }, before.genesis)).to.deep.equal(['bad_chain']);
+    expect(JSON.stringify(verifyCertificate(file, before.genesis, { chain }))).to.contain('--allow-uncertified');
     expect(codes(file, { chain, allowUncertified: true }, before.genesis)).to.deep.equal([]);
     for (const certificate of ['AAAA', '']) {
       const junk = JSON.stringify({ links: [{ ...JSON.parse(chain).links[0], certificate }] });
