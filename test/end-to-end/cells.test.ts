@@ -259,6 +259,14 @@ describe('end to end: two cells that ask for tokens', function () {
       .and.to.have.nested.property('body.code', 'byzantine_unavailable');
   });
 
+  for (const kind of ['evict', 'membership'])
+    it(`open a vote of the kind ${kind} in the cell that is asked, whose members it is about`, async () => {
+      const { cell, body } = await ask(1, 'POST /v1/votes', { kind, subject: 's' });
+
+      expect(body['code']).to.equal('byzantine_unavailable');
+      expect(cell).not.to.equal('0');
+    });
+
   it('find the registration of a plain agent that has registered in both, as behind a load balancer', async () => {
     const register = async (at: number) => (await ask(at, 'PUT /v1/agents/moved', { capabilities: [], ttlMs: 300_000 })).body['generation'];
     const earlier = await register(0);

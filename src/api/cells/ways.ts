@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { isSuccession } from '../../byzantine/certificates/epoch-chain.ts';
 import { cellOf, cellOfKey, cellsFrom } from '../../core/cell.ts';
 import { type FailureCode, failure, QuorateError } from '../../core/errors.ts';
 import { upgradeKeys } from '../../core/permit.ts';
@@ -75,7 +76,7 @@ const leaving: Way = (call) =>
 const openingVotes: Way = (call) => {
   const { own } = call;
   const cells = [parsePart(votesBody, call.body, 'body')].flat().map(({ kind, subject }) => {
-    if (kind === 'membership') return own.number;
+    if (isSuccession(kind)) return own.number;
     const task = /^(?:end-)?task:(.*)$/s.exec(subject)?.[1];
     return task === undefined ? 0 : cellOf(task, own.of);
   });
