@@ -96,11 +96,15 @@ export class LogTime {
   /**
    * The time that most voters' clocks show. It is this node's own, unless more voters agree on another, and more than
    * `liars`. A median won't do: a liar and one wrong clock among four could move it, and differently for each node.
+   *
+   * If too few agree on any time, it is the median after all, because by their own clocks the voters are out of step
+   * for sure. That takes so many clocks that the median lies between two honest ones.
    */
   agreed(voters: readonly NodeId[], liars: number): number {
     const clocks = [...this.#clocks(voters).values()];
     const support = (unixMs: number): number => clocks.filter((other) => Math.abs(other - unixMs) <= agreeingMs).length;
-    return clocks.reduce((best, unixMs) => (support(unixMs) > Math.max(liars, support(best)) ? unixMs : best));
+    const most = clocks.reduce((best, unixMs) => (support(unixMs) > Math.max(liars, support(best)) ? unixMs : best));
+    return support(most) > liars || clocks.length < voters.length - liars ? most : medianOf(clocks.toSorted((a, b) => a - b));
   }
 
   /** Warns about a clock that differs from the others or the log. Called once per heartbeat interval on the leader. */

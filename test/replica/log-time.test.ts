@@ -31,7 +31,18 @@ describe('replica: the time that most voters agree on', () => {
 
   it("stays this node's own against a liar alone, and against a liar that joins a wrong clock", () => {
     expect(agreed(9900)).to.equal(0);
+    expect(agreed(-9900)).to.equal(0);
     expect(agreed(9900, 9900, 20)).to.equal(0);
+  });
+
+  it('is the same on all honest voters if their clocks all differ, and a liar names yet another time or none', () => {
+    const honest = [0, 4547, 9421];
+    const times = (...lies: readonly number[]) =>
+      honest.map((own) => own + agreed(...[...honest.filter((ms) => ms !== own), ...lies].map((ms) => ms - own)));
+
+    expect(times(-1_000_000)).to.deep.equal([0, 0, 0]);
+    expect(times(1_000_000)).to.deep.equal([4547, 4547, 4547]);
+    expect(times()).to.deep.equal([4547, 4547, 4547]);
   });
 });
 
