@@ -60,12 +60,7 @@ export async function runSeeds(context: Context, name: string, flags: SimFlags, 
     if (worst === undefined) throw error;
     context.err(`${messageOf(error)}\n`);
   }
-  failWith(
-    context,
-    worst,
-    `${bad.length} of ${results.length} runs failed`,
-    ({ seed, scenario }) => `quorate sim replay ${seed} ${scenario}`,
-  );
+  failWith(context, worst, `${bad.length} of ${results.length} runs failed`, (result) => again(result, flags));
 }
 
 /** Returns the run to draw: the first failed one, or else the first. */
@@ -149,9 +144,12 @@ export async function save(path: string, text: string): Promise<void> {
   }
 }
 
-function describe(r: RunResult, { nodes, steps }: SimFlags): string {
+const describe = (r: RunResult, flags: SimFlags): string =>
+  `seed ${r.seed} ${r.scenario}: ${r.verdict}: ${r.violation ?? ''}\n  again: ${again(r, flags)}`;
+
+function again({ seed, scenario }: RunResult, { nodes, steps }: SimFlags): string {
   const flags = `${nodes === undefined ? '' : ` --nodes ${nodes}`}${steps === undefined ? '' : ` --steps ${steps}`}`;
-  return `seed ${r.seed} ${r.scenario}: ${r.verdict}: ${r.violation ?? ''}\n  again: quorate sim replay ${r.seed} ${r.scenario}${flags}`;
+  return `quorate sim replay ${seed} ${scenario}${flags}`;
 }
 
 /** Counters of all runs with their names. Low counts mean that the runs tested little. */
