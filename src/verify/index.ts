@@ -93,7 +93,7 @@ const maxFileCharacters = 4 * maxCertificateBytes;
  *
  * @param certificate The content of the certificate file.
  * @param genesis The content of the cluster's `genesis.json`, from a source you trust.
- * @throws RangeError if the genesis is unusable. Flaws of the certificate are in the verdict instead.
+ * @throws RangeError if the genesis or `nowMs` is unusable. Flaws of the certificate are in the verdict instead.
  */
 export function verifyCertificate(certificate: FileText, genesis: FileText, expected: Expectation = {}): Verdict {
   return verdictOn(certificate, foundingOf(genesis), verifySignature, expected);
@@ -117,8 +117,8 @@ export interface Approval extends KnownEpochs {
  *
  * @param certificate The content of the certificate file.
  * @param genesis The content of the cluster's `genesis.json`, from a source you trust.
- * @throws RangeError if the genesis is unusable, or if kind, subject or payload is missing. Without them, an approval
- * of something else would pass.
+ * @throws RangeError if the genesis or `nowMs` is unusable, or if kind, subject or payload is missing. Without them,
+ * an approval of something else would pass.
  */
 export function verifyApproval(certificate: FileText, genesis: FileText, approval: Approval): Verdict {
   const { kind, subject, payload, nowMs = Date.now(), ...known } = approval;
@@ -169,6 +169,8 @@ export function verifyPromotion(promoted: FileText, genesis: FileText): Promotio
 }
 
 function verdictOn(file: FileText, founding: Founding, verify: VerifySignature, expected: Expectation): Verdict {
+  if (expected.nowMs !== undefined && !Number.isFinite(expected.nowMs))
+    throw new RangeError('nowMs must be a number of milliseconds since 1970, such as Date.now()');
   const certificate = textOf(file);
   const document = certificate.length > maxFileCharacters ? undefined : parse(certificate);
   const encoded = isRecord(document) && typeof document['certificate'] === 'string' ? document['certificate'] : undefined;

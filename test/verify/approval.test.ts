@@ -41,6 +41,12 @@ describe('verify: what a tool that acts must know', () => {
       );
   });
 
+  it('is not checked against a time that is no number, at which nothing would expire', () => {
+    const check = (time: object): unknown => verifyApproval(fileOf(), electorate.genesis, { ...approved, ...time });
+
+    for (const nowMs of [Number.NaN, null, Date.now, '2100-01-01']) expect(() => check({ nowMs })).to.throw(RangeError, /nowMs must be/);
+  });
+
   describe('as the documentation has it', () => {
     let folder = '';
     before(() => {
