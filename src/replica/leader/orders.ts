@@ -3,6 +3,7 @@ import type { AgentId } from '../../core/ids.ts';
 import type { Agent } from '../../registry/agent.ts';
 import { maxHeirs } from '../../registry/seats.ts';
 import type { ClusterState } from '../../state/state.ts';
+import { isBroken } from '../../tasks/seating.ts';
 import type { Reply } from '../../wire/questions.ts';
 
 // `accused` are the agents that the leader has proposed to mark down.
@@ -32,7 +33,9 @@ export function heirsOf(
   const seqOf = ({ id }: Agent): number => seqs.get(id) ?? -1;
   return lost.flatMap(({ id, group }) => {
     if (group === undefined || seats.get(group)?.holder !== id) return [];
-    const members = [...registry.upIn(group)].filter((each) => !ids.has(each.id) && !accused.has(each.id));
+    const left = [...registry.upIn(group)].filter((each) => !ids.has(each.id) && !accused.has(each.id));
+    // The seat passes over an heir with an open breaker, unless all members have one.
+    const members = left.every(isBroken) ? left : left.filter((each) => !isBroken(each));
     const newest = members.reduce((most, member) => Math.max(most, seqOf(member)), -1);
     const best = members.filter((member) => seqOf(member) === newest);
     // If all have the same state, the rule of the seat decides.

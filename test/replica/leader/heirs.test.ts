@@ -4,6 +4,7 @@ import { World } from '../../../sim/world/world.ts';
 import { defined } from '../../../src/core/assert.ts';
 import { agentId } from '../../../src/core/ids.ts';
 import { namingsBefore } from '../../../src/replica/leader/heirs.ts';
+import { heirsOf } from '../../../src/replica/leader/orders.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import { a1, a2, registration, submission, t1 } from '../../state/support.ts';
@@ -42,6 +43,22 @@ function group() {
   report({ a1: 9, behind: 5, warm: 9 });
   return { node, pass, send, report, startTask, holder: () => node.state.seats.get('g')?.holder };
 }
+
+describe('replica: the heir of a lost holder', () => {
+  it('is the next best if the member with the newest state has an open breaker', () => {
+    const g = group();
+    g.send({ op: 'FailTask', ...g.startTask(), error: 'broken', retryable: true });
+
+    const { state } = g.node;
+    const lost = [...state.registry.upIn('g')].filter(({ id }) => id === g.holder());
+    const seqs = new Map([
+      [a1, 9],
+      [agentId('behind'), 8],
+    ]);
+
+    expect(heirsOf(lost, state, new Set(), seqs)).to.deep.equal([{ agent: 'behind' }]);
+  });
+});
 
 describe('replica: the heir of a holder that is not lost', () => {
   const ends: Readonly<Record<string, (g: ReturnType<typeof group>) => void>> = {
