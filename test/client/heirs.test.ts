@@ -24,4 +24,17 @@ describe('client: the heir of a seat, in a simulated cluster', () => {
       // A heartbeat would take a round trip between the nodes.
       expect(told.at(-1)?.atMs).to.be.below(watchedMs + 20);
     }));
+
+  it('is the warm member that stays, if a swarm of many warm ones drains', () =>
+    simulate({ seeds: 1, faults: ['network delay 20..20ms'], pictures: false }, async ({ client }) => {
+      for (const id of ['old-1', 'old-2', 'old-3', 'old-4', 'old-5', 'old-6', 'cold', 'warm']) {
+        const swarms = id.startsWith('old') ? ['old'] : [];
+        const { generation } = await client.agents.register({ id, capabilities: [], swarms, group: 'db', ttlMs: 30_000 });
+        await client.agents.heartbeat(id, generation, { seq: id === 'cold' ? 0 : 9 });
+      }
+
+      await client.swarms.drain('old');
+
+      expect((await client.groups.get('db')).holder).to.equal('warm');
+    }));
 });

@@ -287,7 +287,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
       const begun = await beginningOf(node, ['drain', name, withinMs], { idempotencyKey, submit, signal });
       // Thousands of requests may get their read point together.
       await turn();
-      const { registry, version } = node.state();
+      const { registry, seats, version } = node.state();
       const members = [...registry.inSwarm(name)].toSorted().flatMap((agent) => registry.get(agent) ?? []);
       const all = members.flatMap(({ id, state, generation }) => (state === 'down' || generation > begun ? [] : { agent: id, generation }));
       for (const { agent } of all) check({ agent });
@@ -299,8 +299,11 @@ export const agentRoutes = (node: NodeService): Route[] => [
         if (result.ok) agents.push(agent);
         index = Math.max(index, result.index);
       };
-      while (all.length > 0) await Promise.all(all.splice(0, drainedAtOnce).map(drain));
-      return { headers: indexHeader(index), body: { agents, index } };
+      // Holders of seats drain last. Otherwise all heirs that the leader names could be about to drain too.
+      const holders = new Set(members.flatMap(({ group }) => (group === undefined ? [] : (seats.get(group)?.holder ?? []))));
+      for (const some of [all.filter(({ agent }) => !holders.has(agent)), all.filter(({ agent }) => holders.has(agent))])
+        while (some.length > 0) await Promise.all(some.splice(0, drainedAtOnce).map(drain));
+      return { headers: indexHeader(index), body: { agents: agents.toSorted(), index } };
     },
   }),
 ];
