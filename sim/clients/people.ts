@@ -174,6 +174,15 @@ export class People {
     const worker = new Worker({ client, agent, onError: (error) => this.#onError(`worker ${id}`, error) });
     let free = slots;
     let isThere = true;
+    const { claim } = client.agents;
+    // A worker whose handlers fall behind withdraws its claim, and a task on its way returns. A drain must avoid that.
+    client.agents.claim = (name, generation, wanted, options) => {
+      const answer = claim(name, generation, wanted, options);
+      answer.catch(() => {
+        if (isThere && options?.signal?.aborted === true) this.#parts.observer.cutOff(id);
+      });
+      return answer;
+    };
     const take = (more: number): void => {
       free -= more;
       this.#parts.observer.asking(id, isThere && free > 0);

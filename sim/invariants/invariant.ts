@@ -148,7 +148,7 @@ export interface Invariant {
   onSubmitted?(task: TaskId): void;
   /** The agent now wants work and has room for more, or no longer. */
   onAsking?(agent: AgentId, isAsking: boolean): void;
-  /** The agent's connection broke, and its claims with it. */
+  /** The agent's connection broke, and its claims with it, or it has withdrawn a claim. */
   onCutOff?(agent: AgentId): void;
   /** The process of this registration has ended, perhaps without a word. */
   onStopped?(agent: AgentId, generation: number): void;

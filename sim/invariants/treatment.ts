@@ -41,7 +41,7 @@ export class AttemptsAreTried implements Invariant {
    * The former comes from the log's time, and is wrong after clocks were set.
    */
   readonly #assigned = new Map<number, { readonly agent: AgentId; readonly madeUs: number; readonly appliedUs: number }>();
-  /** When each agent last lost its connection. What was on its way to a claim there comes back undelivered. */
+  /** When each agent last lost its connection or withdrew a claim. A task on its way there comes back undelivered. */
   readonly #cutOffUs = new Map<AgentId, number>();
   /** When no node led last. Only a leader can requeue a task. */
   #unledUs = 0;
