@@ -69,39 +69,19 @@ export function extend(held: Held, sentMs: number, leaseMs: number, ttlMs: numbe
 /** Time from one renewal to the next. */
 export const renewalMs = (leaseMs: number, ttlMs: number): number => (ttlMs < leaseMs ? ttlMs / 10 : leaseMs / 3);
 
-const controller = Symbol('controller');
-/**
- * Node.js makes a signal when it is first read, which takes longer than a quick handler. All contexts share this
- * getter, because V8 would keep each new one until its next full collection, and the task with it.
- */
-const lazySignal = {
-  enumerable: true,
-  get(this: HeldContext): AbortSignal {
-    return this[controller].signal;
-  },
-};
-
-/** All its members are its own, so that a handler may spread it. */
-export class HeldContext implements TaskContext {
-  declare readonly signal: AbortSignal;
-  readonly [controller]: AbortController;
-  readonly attempt;
-  readonly fence;
-  readonly traceparent;
-  readonly deadlineMs;
-  readonly progress: TaskContext['progress'];
-  readonly output: TaskContext['output'];
-
-  constructor({ task, abort, news }: Held) {
-    this[controller] = abort;
-    this.attempt = task.attempt;
-    this.fence = task.fence;
-    this.traceparent = task.traceparent ?? undefined;
-    this.deadlineMs = task.deadlineMs ?? undefined;
-    this.progress = (fraction, note) => news.setProgress(fraction, note);
-    this.output = (text) => news.write(text);
-    Object.defineProperty(this, 'signal', lazySignal);
-  }
+export function taskContext({ task, abort, news }: Held): TaskContext {
+  return {
+    // Node.js makes the signal when it is first read, which takes longer than a quick handler.
+    get signal() {
+      return abort.signal;
+    },
+    attempt: task.attempt,
+    fence: task.fence,
+    traceparent: task.traceparent ?? undefined,
+    deadlineMs: task.deadlineMs ?? undefined,
+    progress: (fraction, note) => news.setProgress(fraction, note),
+    output: (text) => news.write(text),
+  };
 }
 
 /** The task as its handler sees it. */

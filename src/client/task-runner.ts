@@ -4,7 +4,7 @@ import { maxAhead, maxErrorLength } from '../state/bounds.ts';
 import { isTemporary, messageOf } from './answers.ts';
 import type { QuorateClient } from './client.ts';
 import { isFatal, type TaskHandler } from './handler.ts';
-import { copyOf, extend, type Held, HeldContext, newlyHeld, renewalMs, reportError, workerTask } from './held-task.ts';
+import { taskContext, copyOf, extend, type Held, newlyHeld, renewalMs, reportError, workerTask } from './held-task.ts';
 import { LeavingResults } from './leaving-results.ts';
 import { repeatReport, waitForCell } from './repeat-report.ts';
 import { sendOutput } from './send-output.ts';
@@ -340,7 +340,7 @@ export class TaskRunner {
     try {
       const handler = this.#parts.handlerOf(task.type);
       if (handler === undefined) throw new Error(`this worker has no handler for tasks of type ${task.type}`);
-      const { result, length } = copyOf(await handler(workerTask(held), new HeldContext(held)));
+      const { result, length } = copyOf(await handler(workerTask(held), taskContext(held)));
       held.untaken = length;
       return { ok: true, result };
     } catch (thrown) {
