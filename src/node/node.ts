@@ -19,6 +19,7 @@ import type { AssemblyOptions } from './assembly-ports.ts';
 import { autopilotMetrics } from './autopilot.ts';
 import { capacityMetrics } from './capacity-metrics.ts';
 import { DiskSpace, heapWatch } from './disk-space.ts';
+import { keepFounding } from './founding-file.ts';
 import { checkKey, clusterTag, foundingConfiguration, guardOf } from './genesis.ts';
 import type { LocalService } from './local-service.ts';
 import { nodeKeys } from '../replica/audit/log-head.ts';
@@ -59,6 +60,7 @@ export async function startNode(config: NodeConfig): Promise<Node> {
   });
   const { store, state } = opened;
   try {
+    await keepFounding(config.dataDir, config.genesis, state.entries.length > 0 || state.snapshot !== undefined);
     await config.beforeLinks?.();
     return await Node.start({
       config,

@@ -72,6 +72,27 @@ describe('node: with gossipsub', () => {
   });
 });
 
+describe('node: a genesis that was edited after the first start', () => {
+  it('is refused with other founders or another guard, and accepted with other addresses', async () => {
+    const port = await freePorts(2);
+    const [config, other] = [await soleNode(port, () => {}), await soleNode(port + 1, () => {})];
+    const { members } = config.genesis;
+    const startWith = (change: Partial<NodeConfig['genesis']>): Promise<string> =>
+      startNode({ ...config, genesis: { ...config.genesis, ...change } }).then((node) => node.stop().then(() => 'started'), String);
+    const first = await startNode(config);
+    await first.service.submit({ op: 'PutKey', key: 'k', value: '', ifVersion: undefined }, {});
+    await first.stop();
+
+    const grown = await startWith({ members: [...members, ...other.genesis.members.map((one) => ({ ...one, name: 'node-2' }))] });
+    const guarded = await startWith({ votes: { guardMembership: true } });
+    const moved = await startWith({ members: members.map((one) => ({ ...one, http: 'http://127.0.0.1:1' })) });
+
+    for (const { dataDir } of [config, other]) rmSync(dataDir, { recursive: true, force: true });
+    for (const refusal of [grown, guarded]) expect(refusal).to.contain('has other members or votes');
+    expect(moved).to.equal('started');
+  });
+});
+
 describe('node: without its list of members', () => {
   it('starts again after it has joined: its store has the members too', async () => {
     const port = await freePorts(2);
