@@ -9,22 +9,32 @@ import { type CommandResult, shortened } from './results.ts';
 /** Beyond so many long failures, further ones are kept without their texts, which would fill the heap. */
 const maxLongFailures = 4096;
 
+/** A token with more than one in so many of the keys that fit has many. */
+const manyOneIn = 64;
+
 const isLong = ({ result }: FirstAnswer): boolean => shortened(result) !== result;
 
 export interface FirstAnswer {
   readonly fingerprint: string;
   readonly ts: number;
   readonly result: CommandResult;
+  /** The token that sent the command, from state version 5 on. */
+  readonly by?: string | undefined;
 }
 
 /**
  * First answers by the idempotency key that an HTTP client set. A retry may reach another node, and so another session,
- * but must be executed only once. Limited in number and age; the oldest are dropped first.
+ * but must be executed only once. Limited in number and age. The token with the most keys loses its oldest, so that it
+ * can't push out those of others.
  */
 export class IdempotencyKeys {
   readonly #limits: StateLimits;
   /** In order of first use. */
   readonly #answers = new AgingMap<string, FirstAnswer>();
+  /** The same for each token. The empty id stands for commands without one. */
+  readonly #byToken = new Map<string, AgingMap<string, true>>();
+  /** The tokens with many keys: fewer than `manyOneIn`, so the search among them is short. */
+  readonly #withMany = new Set<string>();
   #longFailures = 0;
 
   constructor(limits: StateLimits) {
@@ -66,26 +76,49 @@ export class IdempotencyKeys {
   remember(key: string, first: FirstAnswer, version: number): void {
     const isCrowded = version >= 5 && this.#longFailures >= maxLongFailures;
     this.restore(key, isCrowded ? { ...first, result: shortened(first.result) } : first);
-    if (this.#answers.size > this.#limits.maxIdempotencyKeys) this.#dropOldest();
+    if (this.#answers.size > this.#limits.maxIdempotencyKeys) this.#dropOldest(this.#mostKeys() ?? this.#answers);
   }
 
   expire(ts: number, limit: number): void {
     for (let dropped = 0; dropped < limit; dropped++) {
       const due = this.nextDueTs();
       if (due === undefined || due > ts) return;
-      this.#dropOldest();
+      this.#dropOldest(this.#answers);
     }
   }
 
   restore(key: string, answer: FirstAnswer): void {
     this.#answers.set(key, answer);
     if (isLong(answer)) this.#longFailures++;
+    const { by = '' } = answer;
+    const own = this.#byToken.get(by) ?? new AgingMap();
+    this.#byToken.set(by, own.set(key, true));
+    if (this.#areMany(own)) this.#withMany.add(by);
   }
 
-  #dropOldest(): void {
-    const { oldest } = this.#answers;
+  #areMany(keys: ReadonlyMap<string, true>): boolean {
+    return keys.size * manyOneIn > this.#limits.maxIdempotencyKeys;
+  }
+
+  /** The keys of the token that has most, if it has many. The id decides a tie, also after a snapshot. */
+  #mostKeys(): AgingMap<string, true> | undefined {
+    let most: AgingMap<string, true> | undefined;
+    for (const by of [...this.#withMany].toSorted()) {
+      const own = defined(this.#byToken.get(by), 'a token with many keys has some');
+      if (own.size > (most?.size ?? 0)) most = own;
+    }
+    return most;
+  }
+
+  #dropOldest({ oldest }: AgingMap<string, unknown>): void {
     if (oldest === undefined) return;
-    if (isLong(defined(this.#answers.get(oldest), 'the oldest key has an answer'))) this.#longFailures--;
+    const answer = defined(this.#answers.get(oldest), 'the oldest key has an answer');
+    if (isLong(answer)) this.#longFailures--;
     this.#answers.delete(oldest);
+    const { by = '' } = answer;
+    const own = defined(this.#byToken.get(by), "a key is among its token's");
+    own.delete(oldest);
+    if (!this.#areMany(own)) this.#withMany.delete(by);
+    if (own.size === 0) this.#byToken.delete(by);
   }
 }

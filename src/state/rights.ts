@@ -16,7 +16,7 @@ export interface Subject {
   readonly generation?: number;
   /** The fence of a heartbeat. That is no command, so `apply` doesn't ask again. */
   readonly fence?: number;
-  /** The agent is registered again, which also takes it over from another token. */
+  /** The agent is registered again, which also takes it over from another token if it is down. */
   readonly isNew?: boolean;
   /** Undefined for a task of no swarm. */
   readonly swarms?: readonly (string | undefined)[];
@@ -113,9 +113,12 @@ export function refusalBeyond(
     const agent = registry.get(agentId(name));
     if (swarm !== undefined && agent !== undefined && swarmsOf(agent).some((one) => one !== swarm))
       return refused(`agent ${name}, which is in others, or in none`, `swarm ${swarm}`);
-    const owner = about.isNew === true ? id : (agent?.by ?? id);
-    if (owner !== id && tokens.get(owner) !== undefined)
-      return failure('forbidden', `agent ${name} was registered with token ${owner}; register it again to take it over`);
+    const isFree = version < 5 || agent?.state === 'down';
+    const owner = about.isNew === true && isFree ? id : (agent?.by ?? id);
+    if (owner !== id && tokens.get(owner) !== undefined) {
+      const next = isFree ? 'register it again to take it over' : 'choose another name, or wait until it is down or that token is revoked';
+      return failure('forbidden', `agent ${name} was registered with token ${owner}; ${next}`);
+    }
     // An agent outlasts the token that registered it.
     if (!mayAnswer && about.isNew !== true && agent?.by !== id && agent?.capabilities.includes('person') === true) return noPerson();
     // The scheduler knows only the token that registered the agent, and would give it tasks of no swarm.

@@ -241,8 +241,9 @@ export class ClusterState {
     if (first !== undefined) return first;
     const result = this.#execute(command, by, events);
     // `overloaded` is temporary, so it is not remembered: the client may repeat the same request.
-    if (result.ok || result.failure.code !== 'overloaded')
-      this.idempotency.remember(key, { fingerprint: request, ts: this.#ts, result }, this.#version);
+    if (!result.ok && result.failure.code === 'overloaded') return result;
+    const token = by === undefined || this.#version < 5 ? undefined : this.tokens.get(by);
+    this.idempotency.remember(key, { fingerprint: request, ts: this.#ts, result, by: token?.id }, this.#version);
     return result;
   }
 

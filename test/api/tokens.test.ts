@@ -209,7 +209,9 @@ describe('api: tokens', function () {
     expect(await claim(other, generation)).to.include({ status: 403, code: 'forbidden' });
     expect(await claim(token, generation)).to.include({ status: 200 });
     expect(await ask('GET', '/v1/tasks/owned', token)).to.have.nested.property('history[0].by', 'one');
-    expect(await register(other), 'a new registration takes over').to.include({ status: 200 });
+    expect(await register(other), 'the agent is up').to.include({ status: 403, code: 'forbidden' });
+    await ask('DELETE', '/v1/agents/owned', token);
+    expect(await register(other), 'the agent has left').to.include({ status: 200 });
     expect(await claim(token, generation)).to.include({ status: 403 });
   });
 
@@ -266,6 +268,7 @@ describe('api: tokens', function () {
     await ask('POST', '/v1/tasks', admin, { id: 'handed', type: 'handed' });
     await take(first);
     const before = [...node.node.service.state().snapshot()];
+    await ask('DELETE', '/v1/agents/handed', first);
     const { generation, fence } = await take(second);
     const late = async (path: string, body: object) => {
       early = ClusterState.restore(before);

@@ -171,6 +171,36 @@ describe('state: commands that tokens gave', () => {
     expect(log.applyBy('mine', registration({ agent: a2, swarms: ['one'] }))).to.include({ ok: true });
   });
 
+  it("take over another's agent only once that is down, or its token is gone", () => {
+    const log = new Log();
+    for (const token of ['old', 'new']) log.must(tokenCreation({ token, scopes: ['work'] }));
+    const { index: generation } = log.applyBy('old', registration());
+    log.applyBy('old', registration({ agent: a2 }));
+
+    expect(log.applyBy('new', registration())).to.have.nested.property('failure.code', 'forbidden');
+    log.must({ op: 'AgentsDown', agents: [{ agent: a1, generation }] });
+    expect(log.applyBy('new', registration()), 'down').to.include({ ok: true });
+    log.must({ op: 'RevokeToken', token: 'old' });
+    expect(log.applyBy('new', registration({ agent: a2 })), 'revoked').to.include({ ok: true });
+  });
+
+  it("can't push out the idempotency keys of others, also after a snapshot", () => {
+    const limits = { maxIdempotencyKeys: 4 };
+    const log = new Log(limits);
+    for (const token of ['quiet', 'loud']) log.must(tokenCreation({ token, scopes: ['keys'] }));
+    const command = { op: 'PutKey', key: 'k', value: 'v', ifVersion: undefined } as const;
+    const put = (state: ClusterState, by: string, key: string) =>
+      state.apply(state.index + 1, startTs, { session: 0, seq: 0, acked: 0, by, idempotencyKey: `${by}/${key}`, command }, []);
+    const first = put(log.state, 'quiet', 'a');
+    put(log.state, 'loud', 'a');
+    const states = [log.state, ClusterState.restore(log.state.snapshot(), limits)];
+
+    for (const state of states) for (const key of 'bcdefgh') put(state, 'loud', key);
+
+    for (const state of states) expect([put(state, 'quiet', 'a'), state.idempotency.size]).to.deep.equal([first, 4]);
+    expect(states[0]?.hash()).to.equal(states[1]?.hash());
+  });
+
   it("can't get past the rules by naming the queue default, if they are for one swarm", () => {
     const log = new Log();
     log.must(tokenCreation({ swarm: 'one' }));

@@ -209,7 +209,8 @@ function* body(view: View, at: Moment): Generator<SnapshotRecord, void, undefine
   for (const { task, fence, index, ts, result } of view.orphans) yield ['orphan', task, fence, index, ts, result];
   for (const task of view.tasks) yield writeTask(task);
   for (const session of view.sessions) yield* writeSession(session);
-  for (const [key, first] of view.idempotency) yield ['idempotent', key, first.fingerprint, first.ts, writeResult(first.result)];
+  for (const [key, { fingerprint, ts, result, by }] of view.idempotency)
+    yield ['idempotent', key, fingerprint, ts, writeResult(result), ...(by === undefined ? [] : [by])];
 }
 
 function* epochsIn({ epochs, lost }: View): Generator<SnapshotRecord> {
@@ -389,6 +390,7 @@ const readFirstAnswer = (fields: RecordFields): FirstAnswer => ({
   fingerprint: fields.text(),
   ts: fields.number(),
   result: readStoredResult(new RecordFields(fields.list())),
+  by: fields.isAtEnd ? undefined : fields.text(),
 });
 
 const readEpoch = (fields: RecordFields): EpochRecord => ({ configuration: fields.text(), certificate: fields.maybe(asText) });
