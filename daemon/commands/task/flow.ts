@@ -77,7 +77,12 @@ async function submitFlow(tasks: readonly FlowTask[], prefix: string, { http, pr
   else printer.value(answer, () => `submitted ${count(states.length, 'task')}${states.length === 0 ? '' : `: ${tallyText(states)}`}`);
   const { code, detail } = items.find((item) => item.code !== undefined) ?? {};
   if (code !== undefined) {
-    const next = code === 'id_conflict' ? 'give the tasks new ids, or submit exactly the same ones' : adviceOf(code);
+    const advice = code === 'id_conflict' ? 'give the tasks new ids, or submit exactly the same ones' : adviceOf(code);
+    // Another run would give new ids to the tasks without one, and so submit the accepted ones twice.
+    const mayBeTaken = items.some(
+      (item) => item.id.startsWith(`${prefix}-`) && (item.code === undefined || item.code === 'outcome_unknown'),
+    );
+    const next = mayBeTaken ? `${advice === undefined ? '' : `${advice}; `}${againWith(prefix)}` : advice;
     throw new CliError(exitCodeOf(code), `${items.length - states.length} of ${count(items.length, 'task')} rejected: ${detail}`, next);
   }
   if (printer.format === 'table') printer.note(`Next: quorate task tree ${taskArgument(tasks.at(-1)?.id ?? '')}`);

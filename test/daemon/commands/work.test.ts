@@ -193,6 +193,19 @@ describe('work: commands', () => {
       expect((await piped('- { type: t, id: "{1..3}" }', 'flow submit -')).err).to.contain("quorate task tree '{1..3}'");
     });
 
+    it('says how to submit only the missing tasks after a full queue has taken some', async () => {
+      const flow = '- { type: mail, queue: narrow }\n'.repeat(3);
+      await ok('queue set narrow --max-waiting 2');
+      const { code, err } = await piped(flow, 'flow submit -');
+      await ok('queue set narrow --max-waiting 9');
+
+      const [, again = ''] = /run it again with (--id \w+)/.exec(err) ?? [];
+      const second = await piped(flow, `flow submit - ${again}`.trim());
+
+      expect([code, second.code]).to.deep.equal([4, 0]);
+      expect(await json('queue get narrow')).to.include({ waiting: 3 });
+    });
+
     it('draws a graph, and counts what it leaves out', async () => {
       const flow = ['a', 'b, after: [a]', 'c, after: [a]', 'd, after: [b, c]', 'e, after: [d]'].map((task) => `- { type: t, id: ${task} }`);
       expect((await piped(flow.join('\n'), 'flow submit -')).out).to.equal('submitted 5 tasks: 1 pending, 4 blocked\n');
