@@ -160,8 +160,7 @@ export class Opinions {
       const detail = `body choice: ${JSON.stringify(option)} is not one of ${options.join(', ')}`;
       return refuse('invalid_argument', detail, { path: 'choice', in: 'body' });
     }
-    if (instance.engine === undefined)
-      return refuse('unavailable', 'this node lost its vote records; it can vote again only after the members change');
+    if (instance.engine === undefined) return refuse('unavailable', 'this node lost its vote records; it can vote again in the next epoch');
     if (instance.choice === undefined && !this.#isIntroduced)
       return refuse('unavailable', 'this node has just started and has heard from too few members to vote; try again');
     if (!instance.isComplete) return refuse('unavailable', 'the payload of the vote has not arrived at this node yet; try again');

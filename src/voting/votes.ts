@@ -145,7 +145,7 @@ export class Voting {
     this.#renewals = held.renewals;
     for (const instance of held.instances) this.#resume(instance);
     for (const vote of held.again) this.#newVotes.renew(vote);
-    if (!boot.mayVote) logger.warn({}, 'this node lost its vote records; it can vote again only after the members change');
+    if (!boot.mayVote) logger.warn({}, 'this node lost its vote records; it can vote again in the next epoch');
     this.#deferTurn();
   }
 
