@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { secretRoutes } from '../../src/api/routes/secrets.ts';
+import { createClientToken } from '../../src/node/client-token.ts';
 import { json } from '../end-to-end/dev-cluster.ts';
 import { localNode } from './local-node.ts';
 
@@ -15,6 +16,22 @@ describe('api: a secret in clear text', () => {
   it("is locked again by the node's clock, if the leader holds back the log's time", async () => {
     expect(await read(8e15)).to.have.nested.property('body.value', 'hush');
     expect(await read(1).catch((error: unknown) => error)).to.include({ code: 'locked' });
+  });
+
+  it('is not listed for a token that is for other keys', async () => {
+    const local = await localNode({ asksTokens: true }, undefined, 1);
+    const { service } = local.node;
+    const { token, hash } = createClientToken('design');
+    for (const name of ['billing.db', 'design.db']) await service.submit({ op: 'PutSecret', name, value: 'hush' });
+    await service.upgrade({ without: [] });
+    const narrowed = { keys: 'design.', agents: undefined, swarm: undefined, ttlMs: undefined };
+    await service.submit({ op: 'CreateToken', token: 'design', hash, scopes: ['read'], ...narrowed });
+
+    const listed: unknown = await (await fetch(`${local.base}/v1/secrets`, { headers: { authorization: `Bearer ${token}` } })).json();
+
+    await local.stop();
+    expect(listed).to.have.nested.property('items.length', 1);
+    expect(listed).to.have.nested.property('items[0].name', 'design.db');
   });
 
   it('is not in the log that auditors get, because they would need no vote', async () => {

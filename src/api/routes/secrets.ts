@@ -14,9 +14,10 @@ export const secretRoutes = (node: NodeService): Route[] => [
     summary: 'Names of the secrets, and which of them have a problem',
     query: readQuery,
     answers: { 200: secretsAnswer },
-    handle: async ({ query: { consistency }, read }) => {
+    handle: async ({ query: { consistency }, read, refusal }) => {
       await read(consistency);
-      return { body: { items: [...node.state().secrets.all()].map((secret) => viewOf(secret, node)) } };
+      const permitted = [...node.state().secrets.all()].filter(({ name }) => refusal(() => ({ keys: [name] })) === undefined);
+      return { body: { items: permitted.map((secret) => viewOf(secret, node)) } };
     },
   }),
   route({
