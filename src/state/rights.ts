@@ -77,6 +77,22 @@ export function subjectOf(command: Command): Subject {
 
 type Tables = Pick<Machine, 'tasks' | 'registry' | 'tokens' | 'queues' | 'seats' | 'schedules' | 'reservations' | 'index' | 'version'>;
 
+/** The agent that holds the task under this fence, or has held it to its end. */
+function holderOf(held: Holding, tasks: Tables['tasks']): AgentId | undefined {
+  const task = tasks.get(held.task);
+  return task === undefined || isFenced(task, held.fence) ? undefined : task.agent;
+}
+
+/** A rejection as its token may see it. Without `read`, a worker learns the state of its own tasks only. */
+export function shownTo({ scopes }: Token, command: Command, why: Failure, { tasks, version }: Tables): Failure {
+  const state = why.data?.['state'];
+  if (version < 5 || state === undefined || scopes.includes('read') || scopes.includes('admin')) return why;
+  // The agent is told which gates keep it from a pending task.
+  if (command.op === 'TakeTask') return state === 'pending' ? why : failure(why.code, 'the task is not pending');
+  const isOwn = (subjectOf(command).held ?? []).every((held) => holderOf(held, tasks) !== undefined);
+  return isOwn ? why : failure(why.code, 'the task is no longer held under this fence');
+}
+
 /**
  * Why a token is not for this, although it has the scope. Nodes ask before they pass a command on, and `apply` asks
  * again: who holds a task or an agent may be news that the node doesn't have yet.
@@ -95,11 +111,8 @@ export function refusalBeyond(
   if (about.fence !== undefined && indexOfFence(about.fence) > index)
     return failure('stale_fence', `no task is held under fence ${about.fence}`);
   const refused = (what: string, to: string): Failure => failure('forbidden', `token ${id} is for ${to}, not for ${what}`);
-  const holders = (about.held ?? []).map((held) => {
-    const task = tasks.get(held.task);
-    // This node may not know of the newest assignment yet. No agent can do anything with the fence of another one.
-    return task === undefined || isFenced(task, held.fence) ? undefined : task.agent;
-  });
+  // This node may not know of the newest assignment yet. No agent can do anything with the fence of another one.
+  const holders = (about.held ?? []).map((held) => holderOf(held, tasks));
   const mayAnswer = version < 3 || scopes.includes('approve');
   const noPerson = (): Failure =>
     failure('forbidden', `the capability person needs the scope approve; token ${id} has ${scopes.join(', ')}`, { scope: 'approve' });

@@ -27,7 +27,7 @@ import { type EpochRecord, EpochTable, MemberTable } from './members.ts';
 import { Messages } from './messages.ts';
 import type { Placement } from './placement.ts';
 import { Reservations } from './reservations.ts';
-import { refusalBeyond, subjectOf } from './rights.ts';
+import { refusalBeyond, shownTo, subjectOf } from './rights.ts';
 import type { Schedule } from './schedules.ts';
 import { Secrets } from './secrets.ts';
 import { Sessions } from './sessions.ts';
@@ -251,12 +251,13 @@ export class ClusterState {
     const before = events.length;
     const forbidden = by === undefined || by === operatorId ? undefined : this.#refusalOf(by, command);
     if (forbidden !== undefined) return { ok: false, index: this.#index, failure: forbidden };
+    const token = by === undefined ? undefined : this.tokens.get(by);
     // The token's own id, because histories keep it, and a decoded one may keep its whole command in memory.
-    const machine = this.#machine(events, by && (this.tokens.get(by)?.id ?? by));
+    const machine = this.#machine(events, token?.id ?? by);
     const moves = command.op === 'Tick' ? maxMovesPerCommand : this.#movesOfNext;
     const result = this.#resultOf(machine, execute(machine, command), moves);
     if (by !== undefined) for (const event of events.splice(before)) events.push(merged(event, { by }));
-    return result;
+    return result.ok || token === undefined ? result : { ...result, failure: shownTo(token, command, result.failure, this) };
   }
 
   #refusalOf(by: string, command: Command): Failure | undefined {

@@ -57,6 +57,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * `RevokeAllTokens` is new. `RetryTask` notes its index, and `force` checks the `taskIndex` of its payload.
  * The token with the most idempotency keys loses its oldest. No token takes over another's agent that is not down.
  * The change that leaves too few voters for the guard ends all join tokens, and clears `promote` in all records.
+ * The rejection of a report or of `TakeTask` hides the state of another's task from a token without `read`.
  */
 export const newestVersion = 5;
 

@@ -215,6 +215,26 @@ describe('api: tokens', function () {
     expect(await claim(token, generation)).to.include({ status: 403 });
   });
 
+  it("learn nothing of another's task from a refusal, unless they may read", async () => {
+    const [worker, reader] = [await create({ scopes: ['work'] }), await create({ scopes: ['read', 'work'] })];
+    const { generation } = Object(await ask('PUT', '/v1/agents/curious', worker, { capabilities: [] }));
+    await ask('POST', '/v1/tasks', admin, { id: 'private', type: 'x', requires: ['nobody'] });
+    await ask('DELETE', '/v1/tasks/private', admin);
+
+    const refusals = [
+      await ask('POST', '/v1/tasks/private/complete', worker, { fence: 1 }),
+      await ask('POST', '/v1/tasks/private/complete', worker, { fence: 0 }),
+      await ask('POST', '/v1/tasks/private/fail', worker, { fence: 1, error: 'no' }),
+      await ask('POST', '/v1/tasks/private/release', worker, { fence: 0 }),
+      await ask('POST', '/v1/agents/curious/claims', worker, { generation, task: 'private' }),
+    ];
+
+    expect(refusals.map(({ status }) => status)).to.deep.equal([409, 409, 409, 409, 409]);
+    expect(refusals[0]).to.include({ code: 'stale_fence' }).and.not.to.have.property('fence');
+    expect(JSON.stringify(refusals)).not.to.contain('cancelled');
+    expect(await ask('POST', '/v1/tasks/private/complete', reader, { fence: 1 })).to.include({ state: 'cancelled', fence: 0 });
+  });
+
   it("can't claim tasks for another's agent at a node that has not heard of it yet", async () => {
     const [token, other] = [await create({ scopes: ['work'] }), await create({ scopes: ['work'] })];
     early = ClusterState.restore(node.node.service.state().snapshot());
