@@ -32,6 +32,7 @@ export const statusSchema = z.object({
   partition: z.object({ state: z.string(), reachable: z.array(z.string()) }),
   lost: z.enum(['store', 'log']).nullable().default(null),
   httpHost: z.string().optional(),
+  isOperatorAdmin: z.boolean().optional(),
   chaos: z
     .object({ allowed: z.boolean(), faults: z.array(z.object({ kind: z.string(), detail: z.string(), leftMs: z.number().nullable() })) })
     .default({ allowed: false, faults: [] }),

@@ -107,6 +107,7 @@ export const statusAnswer = named(
       .nullable()
       .describe('what the node lost from its disk, until it is repaired; without its store it cannot vote, without its log it cannot lead'),
     httpHost: text.describe('the address on which the client port listens'),
+    isOperatorAdmin: z.boolean().optional().describe('present while the node runs with operator-admin'),
     chaos: z
       .object({ allowed: z.boolean(), faults: z.array(z.object({ kind: text, detail: text, leftMs: ms.nullable() })) })
       .describe('faults that were put on this node on purpose'),

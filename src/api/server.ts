@@ -106,14 +106,14 @@ async function routesOf(
     chaos,
     onLeft,
     onPromotion,
-    hasOpenMetrics,
-  }: Pick<ApiOptions, 'host' | 'diagnostics' | 'crashes' | 'chaos' | 'onLeft' | 'onPromotion' | 'hasOpenMetrics'>,
+    ...rules
+  }: Pick<ApiOptions, 'host' | 'diagnostics' | 'crashes' | 'chaos' | 'onLeft' | 'onPromotion' | keyof AccessRules>,
   tls: () => Tls | undefined,
 ): Promise<readonly Route[]> {
   // The leader takes such changes from voters only.
   const administered = (each: Route): Route => (each.method === 'GET' || each.needs === 'operator' ? each : byVoter(node, each));
   const own: Route[] = [
-    ...nodeRoutes(node, diagnostics, { host, hasOpenMetrics, chaos }),
+    ...nodeRoutes(node, diagnostics, { ...rules, host, chaos }),
     ...chaosRoutes(chaos),
     ...memberRoutes(node, () => onLeft('left the cluster')).map(administered),
     memberDrainRoute(node, drain, () => onLeft('drained')),

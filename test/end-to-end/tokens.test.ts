@@ -184,7 +184,9 @@ describe('end to end: a cluster that asks for tokens', function () {
     await stop();
     await start('--operator-admin', 'true');
     const revoked = await withToken(operator, 'revoke', 'liar');
+    const doctor = await inProcess('doctor', '--endpoints', url, '--token', operator);
 
+    expect(doctor.stdout, 'the flag must not be forgotten').to.match(/operator.token is an administrator at \S+/);
     expect(lockedOut.map(({ code }) => code)).to.deep.equal([7, 7]);
     expect(revoked.code, revoked.stderr).to.equal(0);
     expect(await withToken(liar, 'list')).to.include({ code: 7 });

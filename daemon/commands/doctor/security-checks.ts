@@ -84,6 +84,14 @@ function lapsedGuard(views: readonly MemberView[]): readonly Check[] {
   ];
 }
 
+/** No revocation ends such an administrator, so the setting must not outlast the emergency. */
+function operatorAdmins(views: readonly MemberView[]): readonly Check[] {
+  const names = views.filter(({ status }) => status?.isOperatorAdmin === true).map(({ name }) => name);
+  if (names.length === 0) return [];
+  const detail = `operator.token is an administrator at ${names.join(', ')}`;
+  return [{ name: 'operators', ok: false, detail, next: 'once you have an admin token, restart without operator-admin' }];
+}
+
 /** Checks for what an attacker, or one lying member, could use. */
 export function securityChecks(views: readonly MemberView[], open: readonly string[]): readonly Check[] {
   const voters = views.filter(({ voter }) => voter);
@@ -120,6 +128,7 @@ export function securityChecks(views: readonly MemberView[], open: readonly stri
       detail: shared.length === 0 ? apart : shared.join('; '),
       next: 'give each voter a machine and an operator of its own: who controls one machine controls all votes there',
     },
+    ...operatorAdmins(views),
     ...lapsedGuard(views),
     tooFewForVotes(voters) ?? {
       name: 'votes',

@@ -9,11 +9,18 @@ import { historyQuery, noQuery, readyQuery, viewQuery } from '../schemas.ts';
 import { pythonSdk } from '../sdk.ts';
 import type { Chaos } from './chaos.ts';
 
+interface PortFacts {
+  readonly host: string;
+  readonly hasOpenMetrics: boolean;
+  readonly isOperatorAdmin?: boolean | undefined;
+  readonly chaos?: Chaos | undefined;
+}
+
 /** @param diagnostics facts about the process for bug reports. */
 export const nodeRoutes = (
   node: NodeService,
   diagnostics: () => Readonly<Record<string, unknown>>,
-  { host, hasOpenMetrics, chaos }: { readonly host: string; readonly hasOpenMetrics: boolean; readonly chaos?: Chaos | undefined },
+  { host, hasOpenMetrics, isOperatorAdmin, chaos }: PortFacts,
 ): Route[] => [
   route({
     method: 'GET',
@@ -69,7 +76,8 @@ export const nodeRoutes = (
     answers: { 200: statusAnswer },
     handle: async ({ query: { consistency }, read }) => {
       await read(consistency);
-      return { body: { ...node.status(), httpHost: host, chaos: chaos?.status ?? { allowed: false, faults: [] } } };
+      const port = { httpHost: host, ...(isOperatorAdmin === true && { isOperatorAdmin }) };
+      return { body: { ...node.status(), ...port, chaos: chaos?.status ?? { allowed: false, faults: [] } } };
     },
   }),
   route({
