@@ -87,6 +87,8 @@ export class SplitHistory {
     if (split === undefined) return;
     split.detectedMs ??= nowMs - split.startMs;
     if (rank[kind] < rank[split.class]) return;
+    // The links of a returning node come back one by one. Meanwhile its side has joined another, but not fully.
+    if ((kind === 'partial' || kind === 'simplex') && sides.length < split.sides.length) return;
     split.class = kind;
     split.sides = sides;
   }

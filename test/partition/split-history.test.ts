@@ -32,6 +32,17 @@ describe('partition: the record of splits', () => {
     ]);
   });
 
+  it('keeps the class and the sides of a lost node whose links come back one by one', () => {
+    const history = new SplitHistory(1);
+    history.begin(0);
+    history.classified('node-loss', [[n1, n2], [n3]], 400);
+
+    history.classified('simplex', [[n1, n2, n3]], 9000);
+    history.classified('partial', [[n1, n2, n3]], 9400);
+
+    expect(history.open).to.deep.include({ class: 'node-loss', sides: [[n1, n2], [n3]] });
+  });
+
   it('keeps no record of a refuted suspicion', () => {
     const history = new SplitHistory(1);
     history.begin(0);
