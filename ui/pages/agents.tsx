@@ -135,8 +135,10 @@ const heardOf = ({ lastSeenMs }: Agent): string => (lastSeenMs === null ? '' : `
 function doubtsAbout({ evidence, breaker }: Agent): string {
   const { noticedBy = null, silenceMs = null, boundMs = 0, measure } = evidence ?? {};
   const silence = silenceMs === null ? 'silence' : `${duration(silenceMs)} of silence`;
+  // With `log`, the silence is that of the node which serves this page, and may count only from its start.
+  const found = measure === 'log' ? 'marked it down' : `noticed ${silence}`;
   return [
-    evidence && `${noticedBy === null ? 'A node' : nameOf(noticedBy)} noticed ${silence}; the bound is ${duration(boundMs)} (${measure}).`,
+    evidence && `${noticedBy === null ? 'A node' : nameOf(noticedBy)} ${found}; the bound is ${duration(boundMs)} (${measure}).`,
     breaker && breaker.state !== 'closed' && `Its breaker is ${breaker.state} after ${counted(breaker.failures, 'failure')}.`,
   ]
     .filter(Boolean)
