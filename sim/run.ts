@@ -196,7 +196,8 @@ const lostDisks = (world: World): readonly string[] => world.machines.filter(({ 
 function withDisksKept({ seed, scenario, plan }: RunOptions, excused: RunResult): RunResult {
   const steps = plan.steps.map((step): Step => {
     const { action } = step;
-    const isLoss = action.kind === 'lose' || action.kind === 'wipe' || action.kind === 'flip' || action.kind === 'revert';
+    const isLoss =
+      action.kind === 'lose' || action.kind === 'wipe' || action.kind === 'blank' || action.kind === 'flip' || action.kind === 'revert';
     return isLoss ? { ...step, action: { kind: 'crash', who: action.who } } : step;
   });
   if (steps.every((step, i) => step === plan.steps[i])) return excused;

@@ -1,11 +1,12 @@
 import { Violation } from '../violation.ts';
 import { AppliedIsCommitted, CommitNeverGoesBack, CommitsOwnTerm, CommittedIsDurable } from './commits.ts';
-import { DurableBeforeAcknowledged, DurableSurvives } from './durability.ts';
+import { DurableBeforeAcknowledged, DurableSurvives, LostDisksStayOut, SnapshotKeepsTheLog } from './durability.ts';
 import {
   ElectionSafety,
   LeaderCompleteness,
   MonotonicTerm,
   OneVotePerTerm,
+  OnlyVotersLead,
   SignedVotesAreDurable,
   TermsComeFromVoters,
   TransfersAreWanted,
@@ -18,7 +19,7 @@ import { NoStaleRead, ReadsMatchLog } from './reads.ts';
 import { RecoveredFencesAreHigher } from './recovery.ts';
 import { AnsweredInTime, Dedupe, OwnSessions, UnknownHasAReason } from './requests.ts';
 import { AuditsAgree, SameLogSameState, SnapshotMatchesLog, StateMachineSafety } from './state.ts';
-import { CompletedOnce, FencesRise, OneHolderPerFence, TaskNeverLost } from './tasks.ts';
+import { AttemptsAreLimited, CompletedOnce, FencesRise, OneHolderPerFence, TaskNeverLost } from './tasks.ts';
 
 /** The invariants of every run. Causes come before their consequences, because a run reports the first violation. */
 export const allInvariants = (facts: Facts): readonly Invariant[] => [
@@ -28,10 +29,13 @@ export const allInvariants = (facts: Facts): readonly Invariant[] => [
   new TermsComeFromVoters(facts),
   new TransfersAreWanted(),
   new ElectionSafety(),
+  new OnlyVotersLead(),
   new LeaderCompleteness(facts),
   new LeaderAppendOnly(),
   new LogMatching(),
   new DurableSurvives(),
+  new SnapshotKeepsTheLog(),
+  new LostDisksStayOut(facts),
   new CommitNeverGoesBack(),
   new DurableBeforeAcknowledged(facts),
   new CommitsOwnTerm(),
@@ -52,6 +56,7 @@ export const allInvariants = (facts: Facts): readonly Invariant[] => [
   new FencesRise(),
   new RecoveredFencesAreHigher(),
   new CompletedOnce(),
+  new AttemptsAreLimited(),
   new TaskNeverLost(),
   new NoStaleRead(),
   new ReadsMatchLog(),

@@ -1,6 +1,7 @@
-import type { LogIndex, NodeId } from '../../src/core/ids.ts';
+import type { LogIndex, NodeId, Term } from '../../src/core/ids.ts';
 import type { RaftMessage } from '../../src/raft/messages.ts';
-import type { StoredState } from '../../src/storage/store.ts';
+import { decodeRejoin } from '../../src/raft/rejoin.ts';
+import type { SaveBatch, StoredState } from '../../src/storage/store.ts';
 import { hold } from '../violation.ts';
 import type { Disk } from './disk.ts';
 import type { Facts, Invariant, NodeView } from './invariant.ts';
@@ -77,5 +78,50 @@ export class DurableBeforeAcknowledged implements Invariant {
       this.name,
       () => `index ${index} was acknowledged, but only ${namesOf(disks, (disk) => disk.holds(entry.index, entry.term))} hold it`,
     );
+  }
+}
+
+/** A snapshot replaces only a log that lacks its last entry: the rest may be acknowledged (Raft figure 13, rule 6). */
+export class SnapshotKeepsTheLog implements Invariant {
+  readonly name = 'snapshot-keeps-the-log';
+
+  onSaving({ id, disk }: NodeView, { snapshotChunk }: SaveBatch): void {
+    if (snapshotChunk === undefined || snapshotChunk.chunk + 1 < snapshotChunk.chunks) return;
+    const { index, term } = snapshotChunk.snapshot;
+    hold(disk.termAt(index) !== term, this.name, () => `${id} replaces its log up to ${disk.lastIndex} by a snapshot of ${index}`);
+  }
+}
+
+/**
+ * A leader that has heard of a lost disk doesn't count that member before an entry ends the loss. An answer from before
+ * the loss may still arrive (docs/raft.md).
+ */
+export class LostDisksStayOut implements Invariant {
+  readonly name = 'lost-disks-stay-out';
+  readonly #facts: Pick<Facts, 'disks' | 'attackers'>;
+  /** By the number of each loss, the term whose leader has left the member out. */
+  readonly #known = new Map<number, Term>();
+  readonly #ended = new Set<number>();
+
+  constructor(facts: Pick<Facts, 'disks' | 'attackers'>) {
+    this.#facts = facts;
+  }
+
+  onSaving(_node: NodeView, { entries = [] }: SaveBatch): void {
+    for (const { kind, data } of entries) if (kind === 'rejoin') this.#ended.add(decodeRejoin(data).nonce);
+  }
+
+  /** A member that is removed and added again is new to its leader. */
+  onConfiguration(): void {
+    this.#known.clear();
+  }
+
+  onMessage({ id, replica: { raft } }: NodeView, from: NodeId, message: RaftMessage): void {
+    const loss = this.#facts.disks.get(from)?.hardState.rejoining ?? 0;
+    if (loss <= 0 || raft.role !== 'leader' || this.#ended.has(loss) || this.#facts.attackers.has(from)) return;
+    const isLeftOut = raft.status().progress?.get(from)?.isRejoining ?? true;
+    if (isLeftOut && 'rejoining' in message && message.rejoining === loss) this.#known.set(loss, raft.term);
+    if (this.#known.get(loss) === raft.term)
+      hold(isLeftOut, this.name, () => `${id} counts ${from} again, although its disk is still lost`);
   }
 }

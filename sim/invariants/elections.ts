@@ -1,5 +1,6 @@
 import type { NodeId, Term } from '../../src/core/ids.ts';
 import { decodeConfigurationChange } from '../../src/raft/configuration-change.ts';
+import { isVoter } from '../../src/raft/configuration.ts';
 import type { HardState, RaftMessage } from '../../src/raft/messages.ts';
 import type { SaveBatch, StoredState } from '../../src/storage/store.ts';
 import { hold } from '../violation.ts';
@@ -37,6 +38,8 @@ export class MonotonicTerm implements Invariant {
 export class OneVotePerTerm implements Invariant {
   readonly name = 'one-vote-per-term';
   readonly #facts: Facts;
+  /** The votes that were on disks which are lost. A copy of one may arrive after its node has been repaired. */
+  readonly #lost = new Set<string>();
 
   constructor(facts: Facts) {
     this.#facts = facts;
@@ -47,7 +50,9 @@ export class OneVotePerTerm implements Invariant {
   }
 
   onStart(id: NodeId, disk: Disk, found: StoredState): void {
-    if (!disk.hasLostVotes(found)) this.#check(id, disk.hardState, found.hardState);
+    const { currentTerm, votedFor } = disk.hardState;
+    if (disk.hasLostVotes(found)) this.#lost.add(`${id} ${currentTerm} ${votedFor}`);
+    else this.#check(id, disk.hardState, found.hardState);
   }
 
   onStep({ id }: NodeView, from: NodeId, message: RaftMessage): void {
@@ -57,7 +62,7 @@ export class OneVotePerTerm implements Invariant {
     if (disk === undefined || disk.hardState.rejoining > 0 || this.#facts.attackers.has(from)) return;
     const { currentTerm, votedFor } = disk.hardState;
     hold(
-      currentTerm > message.term || (currentTerm === message.term && votedFor === id),
+      currentTerm > message.term || (currentTerm === message.term && votedFor === id) || this.#lost.has(`${from} ${message.term} ${id}`),
       this.name,
       () =>
         `${id} counts the vote of ${from} in term ${message.term}, whose disk has a vote for ${votedFor ?? 'no one'} in term ${currentTerm}`,
@@ -186,5 +191,14 @@ export class TransfersAreWanted implements Invariant {
     if (message.type === 'TimeoutNow') this.#entitled.add(id);
     if (message.type !== 'RequestVote' || !message.transfer) return;
     hold(this.#entitled.has(from), this.name, () => `${id} believes that a leader wants ${from} to stand, but none has asked it`);
+  }
+}
+
+/** A leader that has applied its own removal has stepped down (Raft thesis §4.2.2). */
+export class OnlyVotersLead implements Invariant {
+  readonly name = 'only-voters-lead';
+
+  afterTurn({ id, replica: { raft } }: NodeView): void {
+    if (raft.role === 'leader') hold(isVoter(raft.configuration, id), this.name, () => `${id} leads term ${raft.term} without a vote`);
   }
 }

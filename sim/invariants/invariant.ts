@@ -22,11 +22,15 @@ export interface ReplicaView {
     readonly appliedIndex: LogIndex;
     readonly configuration: Configuration;
     termAt(index: LogIndex): Term | undefined;
-    status(): { readonly lastIndex: LogIndex; readonly votedFor?: NodeId | undefined };
+    status(): {
+      readonly lastIndex: LogIndex;
+      readonly votedFor?: NodeId | undefined;
+      readonly progress?: ReadonlyMap<NodeId, { readonly isRejoining: boolean }>;
+    };
   };
   readonly appliedIndex: LogIndex;
   readonly guard?: { readonly current: { readonly epoch: number } } | undefined;
-  readonly state: { hash(): string };
+  readonly state: { hash(): string; readonly tasks: { get(id: TaskId): { readonly maxAttempts: number } | undefined } };
   readonly divergence: {
     readonly log: { readonly head: { readonly index: LogIndex; readonly chain: Uint8Array } };
     readonly differing: readonly NodeId[];

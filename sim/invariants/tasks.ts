@@ -1,7 +1,7 @@
 import type { AgentId, TaskId } from '../../src/core/ids.ts';
 import type { ClusterState } from '../../src/state/state.ts';
 import { defaultLimits } from '../../src/tasks/limits.ts';
-import { isTerminal, type TaskState } from '../../src/tasks/task.ts';
+import { isTerminal, isWaiting, type TaskState } from '../../src/tasks/task.ts';
 import { hold } from '../violation.ts';
 import type { Deed, Invariant, NodeView } from './invariant.ts';
 
@@ -143,5 +143,20 @@ export class TaskNeverLost implements Invariant {
         this.name,
         () => `${task} was acknowledged, but is not in the state`,
       );
+  }
+}
+
+/** No task has or waits for more attempts than it may have, until a client retries it (docs/work.md). */
+export class AttemptsAreLimited implements Invariant {
+  readonly name = 'attempts-are-limited';
+
+  onCommand({ replica: { state } }: NodeView, { effects, isFirst }: Deed): void {
+    if (!isFirst) return;
+    for (const event of effects) {
+      if (event.kind !== 'task' || isTerminal(event.state)) continue;
+      const attempt = event.attempt + Number(isWaiting(event.state));
+      const { maxAttempts = Infinity } = state.tasks.get(event.task) ?? {};
+      hold(attempt <= maxAttempts, this.name, () => `${event.task} is ${event.state} for attempt ${attempt} of ${maxAttempts}`);
+    }
   }
 }

@@ -25,6 +25,7 @@ const plainKinds = [
   'crash',
   'lose',
   'wipe',
+  'blank',
   'members',
   'transfer',
   'skew',

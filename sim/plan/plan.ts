@@ -65,6 +65,8 @@ export type Action =
   | { readonly kind: 'lose'; readonly who: readonly Target[] }
   /** The same without a trace, also of a majority of the founders. */
   | { readonly kind: 'wipe'; readonly who: readonly Target[] }
+  /** Like `lose`, but the directory says that the node has never run. */
+  | { readonly kind: 'blank'; readonly who: readonly Target[] }
   /**
    * Like `crash`, and a bit on the disk is flipped. Either that has no effect, or the node detects it and rejoins as
    * after `lose`.

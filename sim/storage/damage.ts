@@ -2,9 +2,12 @@ import type { SeededRandom } from '../../src/core/random.ts';
 import type { Entry } from '../../src/raft/messages.ts';
 import type { StoredState } from '../../src/storage/store.ts';
 
-/** Returns a copy of the bytes with one bit flipped. */
+/** The first bytes of a file or record have its lengths and checksums, on which its reader depends most. */
+const frontBytes = 16;
+
+/** Returns a copy of the bytes with one bit flipped, every other time in the front. */
 export function flipBit(bytes: Uint8Array, random: SeededRandom): Uint8Array {
-  const at = random.below(bytes.length);
+  const at = random.below(random.below(2) === 0 ? bytes.length : Math.min(frontBytes, bytes.length));
   return bytes.with(at, (bytes[at] ?? 0) ^ (1 << random.below(8)));
 }
 

@@ -38,6 +38,8 @@ export class LevelDisk implements SimulatedDisk {
   #engine: VirtualEngine | undefined;
   /** True once a store was opened here. */
   #hasLived = false;
+  /** True while the directory says that the node has never run. */
+  #isUnused = true;
   /** The marker as the last opening wrote it. A node changes it if it finds that its files are an older copy. */
   #marker: string | undefined;
   #damage: UnseenDamage | undefined;
@@ -116,6 +118,7 @@ export class LevelDisk implements SimulatedDisk {
    */
   lose(): void {
     this.#hasLived = true;
+    this.#isUnused = false;
     const way = (this.#head()?.sequence ?? 0) % 4;
     const { texts } = this.files;
     if (way % 2 === 0) this.#mark();
@@ -133,6 +136,11 @@ export class LevelDisk implements SimulatedDisk {
     this.lose();
     this.files.texts.delete(markerName);
     this.files.roster = undefined;
+  }
+
+  blank(): void {
+    this.wipe();
+    this.#isUnused = true;
   }
 
   revert(): void {
@@ -200,6 +208,7 @@ export class LevelDisk implements SimulatedDisk {
   *#open(engine: VirtualEngine): Routine<OpenedDisk> {
     const { store, state, votes, life, boot } = yield* this.#openOrBeginAnew(engine);
     this.#hasLived = true;
+    this.#isUnused = false;
     this.#marker = openingText({ life, boot });
     this.files.texts.set(markerName, this.#marker);
     this.#older = this.#stopped;
@@ -247,7 +256,7 @@ export class LevelDisk implements SimulatedDisk {
     return yield* openStore(engine, {
       directory: `of ${this.#node}`,
       identity: { clusterId: 'simulated', nodeId: this.#node },
-      rejoining: lossOf(this.files.texts.has(markerName), false, nonce, this.#hasLived),
+      rejoining: lossOf(this.files.texts.has(markerName), false, nonce, !this.#isUnused),
       kept,
       last: openingIn(this.files.texts.get(markerName)),
     });

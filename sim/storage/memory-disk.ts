@@ -70,6 +70,10 @@ export class MemoryDisk implements SimulatedDisk {
     this.lose();
   }
 
+  blank(): void {
+    this.lose();
+  }
+
   lose(): void {
     const rejoining = 1 + this.#random.below(2 ** 31);
     this.#image = { ...emptyDisk, boot: this.#image.boot, hardState: { ...emptyDisk.hardState, rejoining } };

@@ -56,6 +56,8 @@ export interface SimulatedDisk {
   revert(random: SeededRandom): void;
   /** Like `lose`, and leaves no trace if this disk can. */
   wipe(random: SeededRandom): void;
+  /** Like `wipe`, with a copy of the directory from before the node's first start. */
+  blank(random: SeededRandom): void;
   /** Copies the store and the files beside it. The returned function puts them back, once. */
   copy(): () => void;
   /** Flips a bit somewhere. */

@@ -442,9 +442,9 @@ export class Machine {
   }
 
   /** Damages the disk: with `rot` while the node runs, otherwise after a crash. */
-  damage(how: 'lose' | 'wipe' | 'revert' | 'flip' | 'spoil' | 'rot'): void {
+  damage(how: 'lose' | 'wipe' | 'blank' | 'revert' | 'flip' | 'spoil' | 'rot'): void {
     if (how !== 'rot') this.crash();
-    const isLoss = how === 'lose' || how === 'wipe' || how === 'revert';
+    const isLoss = how === 'lose' || how === 'wipe' || how === 'blank' || how === 'revert';
     if (isLoss) this.#world.counts.lostDisks++;
     else this.#world.counts.bitFlips++;
     this.#world.trace.event(isLoss ? 'lose' : 'flip', this.index);

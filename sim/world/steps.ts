@@ -103,6 +103,7 @@ function act(world: World, action: Action, forMs: number): (() => void) | undefi
     case 'spoil':
     case 'lose':
     case 'wipe':
+    case 'blank':
     case 'skew':
     case 'flip':
     case 'rewrite':
@@ -178,6 +179,7 @@ function actOn(world: World, action: MachineFault, nodes: readonly number[], for
       return each((machine) => machine.start());
     case 'lose':
     case 'wipe':
+    case 'blank':
     case 'flip':
     case 'revert':
       // Skip it if a majority would lose its votes and log: no cluster can recover from that.

@@ -32,9 +32,11 @@ export function useAgain(world: World, mayChange: boolean): void {
   );
   if (followerOf(world) === undefined) return;
   // The follower is chosen for each try, because a change that began before the healing may remove it.
-  use(world, 'hand over', (replica, done) =>
-    replica.requests.ask({ kind: 'transfer', from: replica.id, to: followerOf(world) }, timeoutMs, done),
-  );
+  use(world, 'hand over', (replica, done) => {
+    const to = followerOf(world);
+    if (to === undefined) done({ ok: true, value: 'no other voter is left' });
+    else replica.requests.ask({ kind: 'transfer', from: replica.id, to }, timeoutMs, done);
+  });
   const changed = followerOf(world);
   if (!mayChange || changed === undefined) return;
   for (const type of ['add-learner', 'add-voter'] as const) change(world, { type, node: changed });

@@ -41,7 +41,8 @@ export interface FrameLiarParts {
 /** Higher than every key generation and boot number of the member's own node. */
 const later = 2_000_000_000;
 const maxHeard = 64;
-const maxProposals = 2;
+/** For each epoch. */
+const [maxProposals, minAnnouncements] = [2, 2];
 const someDigest = digest('5'.repeat(64));
 
 /**
@@ -66,6 +67,7 @@ export class FrameLiar {
   readonly #heard: { readonly from: MemberIndex; readonly to: MemberIndex; readonly frame: Uint8Array }[] = [];
   readonly #said: Uint8Array[] = [];
   #proposals = 0;
+  #announcements = 0;
 
   constructor(parts: FrameLiarParts) {
     const { member, electorate, random } = parts;
@@ -109,8 +111,11 @@ export class FrameLiar {
    */
   mischief(mayOpen: boolean): Attack[] {
     const to = this.#pick(this.#others) ?? 0;
-    switch (this.#below(20)) {
+    // In each epoch it first announces its key. Otherwise short runs would end before any member takes its frames.
+    const isUnheard = this.#announcements < minAnnouncements * (1 + this.#parts.epochOf(to));
+    switch (isUnheard ? 0 : this.#below(20)) {
       case 0:
+        this.#announcements++;
         return [...this.#believers].map((believer) => ({ to: believer, frame: this.#voiceFor(believer).announcement() }));
       case 1:
         return this.#say(to, [this.#anything()]).map((attack) => this.#spoiled(to, attack.frame));
@@ -139,7 +144,9 @@ export class FrameLiar {
       case 11:
         return this.#everybody((vote) => [this.#certificate(vote)]);
       case 12:
-        return mayOpen && this.#proposals++ < maxProposals ? this.#sayAll([this.#proposal(this.#below(2) === 0)]) : [];
+        return mayOpen && this.#proposals < maxProposals * (1 + this.#parts.epochOf(to))
+          ? this.#sayAll([this.#proposal(this.#below(2) === 0)])
+          : [];
       case 13:
         return this.#sayBytes(to, this.#secondEncoding()).map((attack) => ({ ...attack, bad: 'has a record in a second encoding' }));
       case 14:
@@ -271,11 +278,12 @@ export class FrameLiar {
     return Uint8Array.of([0, 1, 254, 255][this.#below(4)] ?? 0);
   }
 
-  /** Proposes a vote whose payload no member has, or a vote in another member's name. */
+  /** Proposes a vote whose payload no member has, or a vote in another member's name. Its epoch may be over. */
   #proposal(isForged: boolean): FrameRecord {
     const { member, electorate } = this.#parts;
     const { cluster, members } = this.#configuration;
-    const epoch = this.#parts.epochOf(this.#below(members.length));
+    this.#proposals++;
+    const epoch = Math.max(0, this.#parts.epochOf(this.#below(members.length)) - this.#below(2));
     const proposer = isForged ? (this.#pick(this.#others) ?? member) : member;
     const proposal = {
       cluster,

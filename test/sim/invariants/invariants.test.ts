@@ -5,6 +5,7 @@ import { nobleHashes } from '../../crypto/noble.ts';
 import { type ChainHead, genesisChain, LogChain } from '../../../src/replica/audit/log-chain.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
 import type { Entry, SnapshotMeta } from '../../../src/raft/messages.ts';
+import { encodeRejoin } from '../../../src/raft/rejoin.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
 import { encodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
@@ -16,12 +17,13 @@ import { AnsweredInTime, Dedupe, OwnSessions, UnknownHasAReason } from '../../..
 import { AttemptsAreTried, NoWarningWithoutAFault, StartsInTime, WinnersAreFollowed } from '../../../sim/invariants/treatment.ts';
 import { AppliedIsCommitted, CommitNeverGoesBack, CommitsOwnTerm, CommittedIsDurable } from '../../../sim/invariants/commits.ts';
 import { ChainIsOfTheLog, LeaderAppendOnly, LogMatching, LogTimeIsSound } from '../../../sim/invariants/log.ts';
-import { DurableBeforeAcknowledged, DurableSurvives } from '../../../sim/invariants/durability.ts';
+import { DurableBeforeAcknowledged, DurableSurvives, LostDisksStayOut, SnapshotKeepsTheLog } from '../../../sim/invariants/durability.ts';
 import {
   ElectionSafety,
   LeaderCompleteness,
   MonotonicTerm,
   OneVotePerTerm,
+  OnlyVotersLead,
   SignedVotesAreDurable,
   TermsComeFromVoters,
   TransfersAreWanted,
@@ -30,7 +32,7 @@ import { LeasesHold } from '../../../sim/invariants/leases.ts';
 import { MembershipOverlap, OwnConfiguration } from '../../../sim/invariants/membership.ts';
 import { NoStaleRead, ReadsMatchLog } from '../../../sim/invariants/reads.ts';
 import { AuditsAgree, SameLogSameState, SnapshotMatchesLog, StateMachineSafety } from '../../../sim/invariants/state.ts';
-import { CompletedOnce, FencesRise, OneHolderPerFence, TaskNeverLost } from '../../../sim/invariants/tasks.ts';
+import { AttemptsAreLimited, CompletedOnce, FencesRise, OneHolderPerFence, TaskNeverLost } from '../../../sim/invariants/tasks.ts';
 import { HealedMeansEqual, NoFalseBlame, NoFalseLoss } from '../../../sim/invariants/peers.ts';
 import { Violation } from '../../../sim/violation.ts';
 import { Log, registration, submission } from '../../state/support.ts';
@@ -57,7 +59,7 @@ const log = [entry(1, 1), entry(2, 1), entry(3, 2)];
 const meta = (index: number, term: number): SnapshotMeta => ({ index, term, configuration: three, chain: new Uint8Array(32) });
 const [task, one, two] = [taskId('task'), agentId('one'), agentId('two')];
 
-const taskEvent = (index: number, state: TaskState, fence: number, agent = one): StateEvent => ({
+const taskEvent = (index: number, state: TaskState, fence: number, agent = one, attempt = 1): StateEvent => ({
   queue: 'default',
   kind: 'task',
   index,
@@ -65,7 +67,7 @@ const taskEvent = (index: number, state: TaskState, fence: number, agent = one):
   task,
   type: 'work',
   state,
-  attempt: 1,
+  attempt,
   fence,
   agent,
   reason: undefined,
@@ -281,6 +283,16 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
         }),
     },
   ],
+  'only-voters-lead': [
+    {
+      of: 'a leader after a turn',
+      good: () => new OnlyVotersLead().afterTurn(node({ role: 'leader' })),
+      bad: () => new OnlyVotersLead().afterTurn(node({ role: 'leader', configuration: configurationOf([n2, n3], [n1]) })),
+    },
+  ],
+  'snapshot-keeps-the-log': [{ of: 'a follower', good: () => installOverLog(meta(3, 3)), bad: () => installOverLog(meta(2, 1)) }],
+  'lost-disks-stay-out': [{ of: 'a leader', good: () => countAgain(true), bad: () => countAgain(false) }],
+  'attempts-are-limited': [{ of: 'a task with three attempts', good: () => assignAttempt(3), bad: () => assignAttempt(4) }],
   'own-configuration': [
     {
       of: 'a node after a turn',
@@ -685,6 +697,23 @@ function written(): ReadsMatchLog {
   const invariant = new ReadsMatchLog();
   carryOut(invariant, [put(1, 'a'), put(2, 'b')]);
   return invariant;
+}
+
+function installOverLog(snapshot: SnapshotMeta): void {
+  new SnapshotKeepsTheLog().onSaving(node({ disk: diskOf(log) }), { snapshotChunk: { snapshot, chunk: 0, chunks: 1, data: emptyBytes } });
+}
+
+/** A leader hears that n2 has lost its disk, and then counts it again. */
+function countAgain(isEnded: boolean): void {
+  const loss = 7;
+  const invariant = new LostDisksStayOut({ disks: new Map([[n2, diskOf([], hardState(1, undefined, 0, loss))]]), attackers: new Set() });
+  invariant.onMessage(node({ role: 'leader', leavesOut: true }), n2, { ...holdsUpTo(0, 1), rejoining: loss });
+  if (isEnded) invariant.onSaving(node({}), { entries: [{ ...entry(4, 1, '', 'rejoin'), data: encodeRejoin(n2, loss) }] });
+  invariant.onMessage(node({ role: 'leader' }), n2, holdsUpTo(3, 1));
+}
+
+function assignAttempt(attempt: number): void {
+  carryOut(new AttemptsAreLimited(), [deed(1, { op: 'AssignTasks', assignments: [] }, [taskEvent(1, 'assigned', 1, one, attempt)])]);
 }
 
 describe('invariants', () => {

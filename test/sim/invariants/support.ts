@@ -66,6 +66,8 @@ interface View {
   readonly appliedIndex?: LogIndex;
   readonly log?: readonly Entry[];
   readonly configuration?: Configuration;
+  /** As a leader, it doesn't count n2. */
+  readonly leavesOut?: boolean;
   readonly hash?: string;
   readonly head?: ChainHead;
   readonly differing?: readonly NodeId[];
@@ -83,14 +85,15 @@ export function node(view: View): NodeView {
     appliedIndex: view.appliedIndex ?? commitIndex,
     configuration,
     termAt: (index: LogIndex) => log.find((each) => each.index === index)?.term,
-    status: () => ({ lastIndex: log.at(-1)?.index ?? 0 }),
+    status: () => ({ lastIndex: log.at(-1)?.index ?? 0, progress: new Map([[n2, { isRejoining: view.leavesOut === true }]]) }),
   };
   const divergence = {
     log: { head: view.head ?? { index: 0, chain: new Uint8Array(32) } },
     differing: view.differing ?? [],
     audit: { result: () => view.audited && { index: 1, differing: view.audited } },
   };
-  const replica = { raft, appliedIndex: view.appliedIndex ?? commitIndex, state: { hash: () => view.hash ?? '' }, divergence };
+  const state = { hash: () => view.hash ?? '', tasks: { get: () => ({ maxAttempts: 3 }) } };
+  const replica = { raft, appliedIndex: view.appliedIndex ?? commitIndex, state, divergence };
   return { id, disk, replica, configurations: [configuration] };
 }
 
