@@ -1,10 +1,15 @@
 import { execFile } from 'node:child_process';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Client } from '@modelcontextprotocol/client';
 import { Client as OldClient } from '@modelcontextprotocol/sdk/client/index.js';
+import { StdioClientTransport as OldStdio } from '@modelcontextprotocol/sdk/client/stdio.js';
 import { StreamableHTTPClientTransport as OldHttp } from '@modelcontextprotocol/sdk/client/streamableHttp.js';
 import { expect } from 'chai';
-import { json, post, until } from '../end-to-end/dev-cluster.ts';
+import { nameFrom } from '../../src/mcp/tools/agents.ts';
+import { executable, json, post, until } from '../end-to-end/dev-cluster.ts';
 import { dataOf, joinAs, modernAt, poll, taskOf, tasksAt, type Use, useOf } from '../mcp/clients.ts';
 import { type LocalNode, localNode } from './local-node.ts';
 
@@ -508,6 +513,23 @@ describe('api: MCP', () => {
       });
 
       expect(answer.status).to.equal(401);
+    });
+
+    it("gives a bridge's name a suffix if the agent of another token has it", async () => {
+      const folder = await mkdtemp(join(tmpdir(), 'quorate-mcp-'));
+      const name = nameFrom(['editor', basename(folder)]);
+      await joinAs(await withToken({ scopes: ['work'] }), name);
+      const env = { QUORATE_TOKEN: String((await post(`${local.base}/v1/tokens`, { scopes: ['work'] }))?.['token']) };
+      const args = [executable, 'mcp', '--endpoints', `http://127.0.0.1:${port.port}`];
+      const editor = new OldClient({ name: 'editor', version: '1' });
+      await editor.connect(new OldStdio({ command: process.execPath, args, env, cwd: folder }));
+
+      const joined = await useOf(editor)('join', { capabilities: [] });
+
+      await editor.close();
+      await rm(folder, { recursive: true });
+      expect(joined.cause).to.equal(undefined);
+      expect(joined['name']).to.contain(`${name}-`);
     });
 
     it('lets the scope work do work under its names, and nothing else', async () => {

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isName, namePattern } from '../../core/ids.ts';
-import { type Asker, unless } from '../cluster.ts';
+import { type Asker, hasCode, unless } from '../cluster.ts';
 import { agentPath, heldView, holdingsOf, type Me, workPath } from '../standing.ts';
 import { counted, type McpRegistration, mcpTool, type ToolCall, toolFields } from '../tool.ts';
 import { noteAt } from './notes.ts';
@@ -46,7 +46,12 @@ export const joinTool = mcpTool({
   async run({ name: given, capabilities, swarm, note }, call) {
     const { ask, identity } = call;
     const before = (other: string) => holdingsOf(ask, other).catch(unless('unknown_agent', 'forbidden'));
-    const isTaken = async (other: string): Promise<boolean> => ((await before(other))?.state ?? 'down') !== 'down';
+    // The agent of another token can't be read.
+    const isTaken = (other: string): Promise<boolean> =>
+      holdingsOf(ask, other).then(
+        ({ state }) => state !== 'down',
+        (error: unknown) => hasCode(error, 'forbidden') || (unless('unknown_agent')(error) ?? false),
+      );
     const own = await identity.find(undefined);
     const name = given ?? own?.name ?? (await identity.nameFor(call.client, isTaken));
     if (!isName(name)) throw new QuorateError(failure('invalid_argument', `name: must match ${namePattern.source}`));
