@@ -143,7 +143,7 @@ export class QuorateClient {
      * applies to each task; while the cluster is overloaded, to the time since it took one. The first failure stops the
      * submission, once all tasks in flight are answered. `failure.data.at` is the position of the task that failed.
      * Others may have been submitted; only if none was, `isDefinite` is true. With an `idempotencyKey`, a repeat of up
-     * to 100,000 tasks submits only the missing ones.
+     * to 100,000 tasks submits only the missing ones. The keys that others have used in the last 10 minutes count too.
      */
     submitAll: (tasks: Iterable<TaskSubmission>, options: WriteOptions = {}): Promise<readonly SubmittedTask[]> =>
       submitInBulk(

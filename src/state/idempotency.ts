@@ -12,6 +12,9 @@ const maxLongFailures = 4096;
 /** A token with more than one in so many of the keys that fit has many. */
 const manyOneIn = 64;
 
+/** A key of this age may be dropped for that of any token. Otherwise old keys would leave a batch no room for a day. */
+const protectedMs = 600_000;
+
 const isLong = ({ result }: FirstAnswer): boolean => shortened(result) !== result;
 
 export interface FirstAnswer {
@@ -24,8 +27,8 @@ export interface FirstAnswer {
 
 /**
  * First answers by the idempotency key that an HTTP client set. A retry may reach another node, and so another session,
- * but must be executed only once. Limited in number and age. The token with the most keys loses its oldest, so that it
- * can't push out those of others.
+ * but must be executed only once. Limited in number and age. If all keys are recent, the token with the most loses
+ * its oldest, so that it can't push out those of others.
  */
 export class IdempotencyKeys {
   readonly #limits: StateLimits;
@@ -46,9 +49,13 @@ export class IdempotencyKeys {
   }
 
   nextDueTs(): number | undefined {
+    const ts = this.#oldestTs;
+    return ts === undefined ? undefined : ts + this.#limits.idempotencyMs;
+  }
+
+  get #oldestTs(): number | undefined {
     const { oldest } = this.#answers;
-    const answer = oldest === undefined ? undefined : this.#answers.get(oldest);
-    return answer && answer.ts + this.#limits.idempotencyMs;
+    return oldest === undefined ? undefined : this.#answers.get(oldest)?.ts;
   }
 
   [Symbol.iterator](): Iterator<[string, FirstAnswer]> {
@@ -76,7 +83,9 @@ export class IdempotencyKeys {
   remember(key: string, first: FirstAnswer, version: number): void {
     const isCrowded = version >= 5 && this.#longFailures >= maxLongFailures;
     this.restore(key, isCrowded ? { ...first, result: shortened(first.result) } : first);
-    if (this.#answers.size > this.#limits.maxIdempotencyKeys) this.#dropOldest(this.#mostKeys() ?? this.#answers);
+    if (this.#answers.size <= this.#limits.maxIdempotencyKeys) return;
+    const areRecent = first.ts - (this.#oldestTs ?? 0) < protectedMs;
+    this.#dropOldest((areRecent ? this.#mostKeys() : undefined) ?? this.#answers);
   }
 
   expire(ts: number, limit: number): void {

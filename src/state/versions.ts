@@ -55,7 +55,8 @@ import { failure, type Failure } from '../core/errors.ts';
  * `TakeTask` names the node that delivers the task. `BeginRequest`, `BeginTerm` and `RevokeJoinTokens` are new.
  * New shares of a secret replace the old ones only once 2F + 1 members have theirs, with F by all voters.
  * `RevokeAllTokens` is new. `RetryTask` notes its index, and `force` checks the `taskIndex` of its payload.
- * The token with the most idempotency keys loses its oldest. No token takes over another's agent that is not down.
+ * If all idempotency keys are recent, the token with the most loses its oldest.
+ * No token takes over another's agent that is not down.
  * The change that leaves too few voters for the guard ends all join tokens, and clears `promote` in all records.
  * The rejection of a report or of `TakeTask` hides the state of another's task from a token without `read`.
  */

@@ -201,6 +201,22 @@ describe('state: commands that tokens gave', () => {
     expect(states[0]?.hash()).to.equal(states[1]?.hash());
   });
 
+  it('have room for a whole batch of idempotency keys, if those of others are 10 minutes old', () => {
+    const log = new Log({ maxIdempotencyKeys: 4 });
+    for (const token of ['early', 'batch']) log.must(tokenCreation({ token, scopes: ['keys'] }));
+    const { state } = log;
+    const command = { op: 'PutKey', key: 'k', value: 'v', ifVersion: undefined } as const;
+    const putAll = (by: string, ts: number) =>
+      ['a', 'b', 'c', 'd'].map((key) =>
+        state.apply(state.index + 1, ts, { session: 0, seq: 0, acked: 0, by, idempotencyKey: `${by}/${key}`, command }, []),
+      );
+    putAll('early', startTs);
+
+    const first = putAll('batch', startTs + 600_000);
+
+    expect(putAll('batch', startTs + 600_000)).to.deep.equal(first);
+  });
+
   it("can't get past the rules by naming the queue default, if they are for one swarm", () => {
     const log = new Log();
     log.must(tokenCreation({ swarm: 'one' }));
