@@ -67,7 +67,8 @@ export function deedOf(machine: Machine, { payload, notAfterMs, ...approved }: G
 const restOf = (subject: string, prefix: string): string => (subject.startsWith(prefix) ? subject.slice(prefix.length) : '');
 
 function unlock({ version, secrets, ts }: Machine, name: string, payload: string, proposal: string): Deed | CommandOutcome {
-  const secret = secrets.get(name);
+  // A state from a dishonest leader may have a secret without a name, which would answer to every malformed subject.
+  const secret = name === '' ? undefined : secrets.get(name);
   if (secret === undefined) return refused('not_found', `there is no secret ${JSON.stringify(name)}; the subject is secret:NAME`);
   const terms = termsOf(payload, version);
   if (terms === undefined) {

@@ -101,11 +101,11 @@ class Holders {
   }
 
   /** Carries out an approval, as each node does after it has checked the certificate. `next` is applied in the same slice. */
-  approve(reader: SealKey, proposal: string, next?: Command): void {
+  approve(reader: SealKey, proposal: string, next?: Command, subject = 'secret:s'): void {
     const { log } = this;
     const { version, value } = this.secret;
     const payload = JSON.stringify({ version, commit: commitOf(value), to: textOfBytes(reader.publicKey) });
-    const decision = { kind: 'secret-unlock', subject: 'secret:s', payloadDigest: 'd', epoch: 0, proposer: 1, proposerSeq: 1 };
+    const decision = { kind: 'secret-unlock', subject, payloadDigest: 'd', epoch: 0, proposer: 1, proposerSeq: 1 };
     const [from, notAfterMs] = [log.events.length, startTs + 1000];
     log.index += 1;
     log.state.enact(log.index, log.ts, { ...decision, proposal, payload, notAfterMs }, log.events);
@@ -160,6 +160,23 @@ describe('node: shares of secrets', () => {
     expect(shares).to.have.length(4);
     expect(await openValue(value, place, thief, shares)).to.equal(undefined);
     expect(await openValue(value, place, reader, shares)).to.equal('hush');
+  });
+
+  it('gives nothing to an invented reader after an approval whose subject only looks like that of the secret', async () => {
+    const { secrets } = all.log.state;
+    const value = await sealValue('hush', place, secrets.holdersAmong(new Set(all.epochs[0])), 2);
+    all.log.must({ op: 'SealSecret', name: 's', after: 0, ...value });
+    const thief = await createSealKey();
+    const { secret } = all;
+    const invented = { proposal: 'p', to: textOfBytes(thief.publicKey), untilTs: startTs + 1000, shares: [] };
+    // A snapshot can have both.
+    secrets.put({ ...secret, name: '' });
+    secrets.put({ ...secret, openings: [invented] });
+
+    all.approve(await createSealKey(), 'p', undefined, 'Secret:s');
+    for (let step = 0; step < 3; step++) await all.step();
+
+    expect(await openValue(value, place, thief, all.secret.openings[0]?.shares ?? [])).to.equal(undefined);
   });
 
   it('gives no share of another value that a dishonest leader moves under the approval', async () => {
