@@ -133,6 +133,14 @@ export class RaftLog {
     return entries.at(-1)?.index ?? after.index;
   }
 
+  /** How many of a leader's entries after `index` are here already. `merge` keeps ours, whatever theirs contain. */
+  countKnown(index: LogIndex, entries: readonly Entry[]): number {
+    const from = this.#at(index + 1);
+    const isNew = (entry: Entry, own: Entry | undefined): boolean => own?.index !== entry.index || own.term !== entry.term;
+    const first = entries.findIndex((entry, at) => isNew(entry, this.#entries[from + at]));
+    return first < 0 ? entries.length : first;
+  }
+
   /** The newest entries that a leader's entries have replaced since the last call. */
   takeTruncated(): readonly Entry[] {
     const truncated = this.#truncated;
@@ -199,6 +207,11 @@ export class RaftLog {
   /** True if a change of the members up to this index was not handed out yet. */
   hasChange(index: LogIndex): boolean {
     return this.unapplied(index).some(({ kind }) => kind === 'configuration');
+  }
+
+  /** True if a configuration is committed but not applied here yet. */
+  get hasUnappliedChange(): boolean {
+    return this.hasChange(this.#committed);
   }
 
   takeCommitted(): readonly Entry[] {

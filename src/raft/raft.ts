@@ -120,6 +120,11 @@ export class Raft {
     return this.#log.termAt(index);
   }
 
+  /** How many of a leader's entries after `index` this log has already, by their indices and terms alone. */
+  countKnown(index: LogIndex, entries: readonly Entry[]): number {
+    return this.#log.countKnown(index, entries);
+  }
+
   /** The newest entries that a leader's entries have replaced since the last call. The driver tells their proposers. */
   takeTruncated(): readonly Entry[] {
     return this.#log.takeTruncated();
@@ -163,21 +168,21 @@ export class Raft {
   /** Campaigns now. Does nothing on a leader, a node that may not vote, or one with a committed change to apply. */
   campaign(): void {
     this.#timer.slacken();
-    if (this.#role === 'leader' || !this.#mayVote || this.#hasUnappliedChange) return;
+    if (this.#role === 'leader' || !this.#mayVote || this.#log.hasUnappliedChange) return;
     if (this.#options.preVote || this.#loss.awaitsFounders) this.#becomePreCandidate();
     else this.#becomeCandidate(false);
   }
 
   /** Stands again for a term above this one, as leader. A node that is in this one follows no leader of an earlier. */
   standAbove(term: Term): void {
-    if (this.#role !== 'leader' || !this.#mayVote || this.#hasUnappliedChange) return;
+    if (this.#role !== 'leader' || !this.#mayVote || this.#log.hasUnappliedChange) return;
     this.#becomeFollower(term, undefined);
     this.#becomeCandidate(true);
   }
 
   /** Campaigns if the leader asked for it. If the leader was removed, this node applies that removal first. */
   #campaignAsAsked(): void {
-    if (this.#askedTerm !== this.#term || this.#role !== 'follower' || !this.#mayVote || this.#hasUnappliedChange) return;
+    if (this.#askedTerm !== this.#term || this.#role !== 'follower' || !this.#mayVote || this.#log.hasUnappliedChange) return;
     this.#becomeCandidate(true);
   }
 
@@ -255,11 +260,6 @@ export class Raft {
     this.#log.commitTo(commitIndex);
     // It may be counting votes under a configuration that is no longer in force.
     if (this.#role !== 'follower') this.#becomeFollower(this.#term, undefined);
-  }
-
-  /** True if a configuration is committed but not applied here yet. */
-  get #hasUnappliedChange(): boolean {
-    return this.#log.hasChange(this.#log.committed);
   }
 
   #onVote(from: NodeId, message: RequestVoteResponse): void {

@@ -245,13 +245,15 @@ export class Guard {
   /** The first entry in a leader's message that must not be acknowledged. */
   flawOf(
     { prevLogIndex, prevLogTerm, entries }: AppendEntries,
-    raft: Pick<Raft, 'appliedIndex' | 'changesUpTo' | 'termAt'>,
+    raft: Pick<Raft, 'appliedIndex' | 'changesUpTo' | 'countKnown' | 'termAt'>,
   ): Breach | undefined {
     // Raft rejects the message, or already has all its entries.
     if (raft.termAt(prevLogIndex) !== prevLogTerm) return undefined;
-    let place = this.#placeAfter(raft.changesUpTo(prevLogIndex));
+    // Raft keeps the entries that it has. A liar may repeat them with other changes, so that the rest looks harmless.
+    const known = raft.countKnown(prevLogIndex, entries);
+    let place = this.#placeAfter(raft.changesUpTo(entries[known - 1]?.index ?? prevLogIndex));
     if (place === undefined) return undefined;
-    for (const entry of entries) {
+    for (const entry of entries.slice(known)) {
       if (entry.index <= raft.appliedIndex) continue;
       if (entry.kind === 'configuration') {
         const step = this.#step(place, entry);

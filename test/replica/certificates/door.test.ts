@@ -4,22 +4,24 @@ import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
 import { type NodeId, nodeId, type Term } from '../../../src/core/ids.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
 import { changeConfiguration, configurationOf } from '../../../src/raft/configuration.ts';
-import type { AppendEntries, InstallSnapshot } from '../../../src/raft/messages.ts';
+import { encodeConfigurationChange, type MemberChange } from '../../../src/raft/configuration-change.ts';
+import type { AppendEntries, Entry, InstallSnapshot } from '../../../src/raft/messages.ts';
 import { Door } from '../../../src/replica/certificates/door.ts';
 import { Elections } from '../../../src/replica/certificates/elections.ts';
+import { Guard } from '../../../src/replica/certificates/guard.ts';
 import type { SnapshotRecord } from '../../../src/state/snapshot/snapshot-fields.ts';
 import { newestVersion } from '../../../src/state/versions.ts';
 import { encodeEntry } from '../../../src/wire/commands.ts';
 import { encodeSnapshot } from '../../../src/wire/snapshot.ts';
 import { contextOf } from '../support.ts';
+import { rules } from './guarded-cluster.ts';
 
 const [self, leader, third, learner] = ['n1', 'n2', 'n3', 'n4'].map(nodeId) as [NodeId, NodeId, NodeId, NodeId];
 const three = configurationOf([self, leader, third]);
 const four = configurationOf([self, leader, third, nodeId('n5')]);
 
 /** A follower in term 2, to which the leader has proved its election. */
-function follower(configuration = three) {
-  const guard = openGuard(configuration.voters);
+function follower(configuration = three, guard = openGuard(configuration.voters)) {
   const context = contextOf({ id: self, founding: configuration, guard, keys: simulatedKeys(self) });
   guard.restore([], configuration);
   context.raft.step(leader, { type: 'Heartbeat', term: 2, leaderCommit: 0, context: 0 });
@@ -180,4 +182,35 @@ describe('replica: the word of a leader that may lie', () => {
 
     expect(changeConfiguration(four, { transition: 'auto', context: '', changes })).to.include({ ok: false });
   });
+});
+
+describe('replica: entries that a lying leader sends again, with other contents', () => {
+  const noop = (index: number, count = 1): Entry => ({ term: 2, index, count, kind: 'noop', data: new Uint8Array() });
+  const joint = (index: number, change: MemberChange): Entry => {
+    const data = encodeConfigurationChange({ transition: 'joint-explicit', context: '', changes: [change] });
+    return { ...noop(index), kind: 'configuration', data };
+  };
+  // No other change can follow this one before it is left, so Raft would skip the removal.
+  const harmless = (index: number): Entry => joint(index, { type: 'add-learner', node: learner });
+  const removal = (index: number): Entry => joint(index, { type: 'remove', node: third });
+  const lies = {
+    'that the log lacks': [[noop(1)], [harmless(1), removal(2)]],
+    'that a longer entry replaces': [
+      [harmless(1), noop(2)],
+      [noop(2, 2), removal(3)],
+    ],
+  };
+
+  for (const [name, messages] of Object.entries(lies))
+    it(`hide no removal of a voter behind a change ${name}`, () => {
+      const { founding } = openGuard(four.voters);
+      const keyOf = (node: NodeId) => founding.members.find((member) => member.nodeId === node)?.ed25519PublicKey;
+      const { door, raft } = follower(four, new Guard({ rules: { ...rules, keyOf }, founding }));
+
+      for (const entries of messages)
+        door.step(leader, { type: 'AppendEntries', term: 2, prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0, entries });
+
+      expect(raft.takeReady()?.entries).to.deep.equal(messages[0]);
+      expect(door.badGuards[0]?.detail).to.contain('it requires a certificate');
+    });
 });
