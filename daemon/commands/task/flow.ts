@@ -62,11 +62,14 @@ function tasksOf(items: readonly unknown[], prefix: string): readonly FlowTask[]
   return tasks;
 }
 
+/** A task without an id gets one from its place, so it would be submitted again from another place. */
+const againByPlace = (prefix: string): string => `${againWith(prefix)} if each keeps its place in the list`;
+
 async function submitFlow(tasks: readonly FlowTask[], prefix: string, { http, printer, context }: Session): Promise<void> {
   const request = { body: tasks, headers: traceHeaders(context), isRepeatable: true };
   const answer = await http.request('POST', '/v1/tasks', request).catch((error: unknown) => {
     if (!(error instanceof CliError)) throw error;
-    if (error.exitCode === exitCodes.timeout || error.exitCode === exitCodes.interrupted) throw withStep(error, againWith(prefix));
+    if (error.exitCode === exitCodes.timeout || error.exitCode === exitCodes.interrupted) throw withStep(error, againByPlace(prefix));
     // The node names a field by the task's place in the request.
     const why = error.message.replace(/^body (\d+)(?:\.|: )?/, (_, at) => `task ${Number(at) + 1} (${tasks[Number(at)]?.id}): `);
     throw new CliError(error.exitCode, `${why}; no task was submitted`, error.next);
@@ -82,7 +85,7 @@ async function submitFlow(tasks: readonly FlowTask[], prefix: string, { http, pr
     const mayBeTaken = items.some(
       (item) => item.id.startsWith(`${prefix}-`) && (item.code === undefined || item.code === 'outcome_unknown'),
     );
-    const next = mayBeTaken ? `${advice === undefined ? '' : `${advice}; `}${againWith(prefix)}` : advice;
+    const next = mayBeTaken ? `${advice === undefined ? '' : `${advice}; `}${againByPlace(prefix)}` : advice;
     throw new CliError(exitCodeOf(code), `${items.length - states.length} of ${count(items.length, 'task')} rejected: ${detail}`, next);
   }
   if (printer.format === 'table') printer.note(`Next: quorate task tree ${taskArgument(tasks.at(-1)?.id ?? '')}`);

@@ -17,6 +17,9 @@ const answerSchema = z.object({ items: z.array(z.looseObject({ code: z.string().
 /** The next step after a submission that failed or was cut off. */
 export const againWith = (id: string): string => `run it again with --id ${id}: no task is submitted twice`;
 
+/** The same for a file. A task that moves to another line gets another id, and would be submitted again. */
+const againByLine = (id: string): string => `${againWith(id)} if each keeps its line, so empty a line rather than delete it`;
+
 /** A task, and the number of its line in the file. */
 interface Line {
   readonly at: number;
@@ -46,7 +49,7 @@ export async function submitMany(text: string, id: string, { http, printer, cont
       const why = error.message.replace(/^body (\d+)\.?/, (_, place) => `line ${batch[Number(place)]?.at}: `);
       const isRefused = error instanceof ApiError && error.status >= 400 && error.status < 500;
       const unsure = isRefused ? '' : `, and perhaps those of lines ${batch[0]?.at} to ${batch.at(-1)?.at}`;
-      throw withStep(error, againWith(id), `${why}; ${submitted} of ${lines.length} tasks were submitted before${unsure}`);
+      throw withStep(error, againByLine(id), `${why}; ${submitted} of ${lines.length} tasks were submitted before${unsure}`);
     });
     for (const item of answerSchema.parse(answer).items) {
       if (item.code === undefined) submitted++;
@@ -63,7 +66,7 @@ export async function submitMany(text: string, id: string, { http, printer, cont
     throw new CliError(
       exitCodes.error,
       `${refused} of ${lines.length} tasks were not accepted (${firstRefusal ?? ''})`,
-      `-o ndjson shows every answer; ${againWith(id)}`,
+      `-o ndjson shows every answer; ${againByLine(id)}`,
     );
 }
 

@@ -203,6 +203,7 @@ describe('work: commands', () => {
       const second = await piped(flow, `flow submit - ${again}`.trim());
 
       expect([code, second.code]).to.deep.equal([4, 0]);
+      expect(err).to.contain('no task is submitted twice if each keeps its place in the list');
       expect(await json('queue get narrow')).to.include({ waiting: 3 });
     });
 

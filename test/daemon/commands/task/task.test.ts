@@ -34,6 +34,18 @@ describe('task: commands', () => {
     expect(tasksOf('many')).to.have.length(600);
   });
 
+  it('warns against deleting a rejected line, and submits no task twice once it is empty', async () => {
+    const submit = (second: string) => {
+      const text = ['{"type":"kept","payload":1}', second, '{"type":"kept","payload":3}'].join('\n');
+      return runWith({ readStdin: () => Promise.resolve(text) }, 'task', 'submit', '--from', '-', '--id', 'kept', ...at);
+    };
+
+    const [first, again] = [await submit('{"type":"kept","queue":"unknown"}'), await submit('')];
+
+    expect(first.err).to.include('no task is submitted twice if each keeps its line, so empty a line rather than delete it');
+    expect([again.code, tasksOf('kept').length]).to.deep.equal([0, 2]);
+  });
+
   it('submits a whole file before it prints, because its reader may go away', async () => {
     const text = Array.from({ length: 600 }, () => '{"type":"piped"}').join('\n');
     const submitted: number[] = [];
