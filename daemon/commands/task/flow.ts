@@ -78,9 +78,13 @@ async function submitFlow(tasks: readonly FlowTask[], prefix: string, { http, pr
   const states = items.flatMap(({ state }) => state ?? []);
   if (printer.format === 'ndjson') for (const item of items) printer.line(JSON.stringify(item));
   else printer.value(answer, () => `submitted ${count(states.length, 'task')}${states.length === 0 ? '' : `: ${tallyText(states)}`}`);
-  const { code, detail } = items.find((item) => item.code !== undefined) ?? {};
+  const { id, code, detail } = items.find((item) => item.code !== undefined) ?? {};
   if (code !== undefined) {
-    const advice = code === 'id_conflict' ? 'give the tasks new ids, or submit exactly the same ones' : adviceOf(code);
+    const newIds =
+      states.length === 0
+        ? 'give the tasks new ids, or submit exactly the same ones'
+        : `give new ids only to the rejected tasks, such as ${id}, or the others run twice; -o ndjson shows every answer`;
+    const advice = code === 'id_conflict' ? newIds : adviceOf(code);
     // Another run would give new ids to the tasks without one, and so submit the accepted ones twice.
     const mayBeTaken = items.some(
       (item) => item.id.startsWith(`${prefix}-`) && (item.code === undefined || item.code === 'outcome_unknown'),

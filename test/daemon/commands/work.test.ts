@@ -207,6 +207,15 @@ describe('work: commands', () => {
       expect(await json('queue get narrow')).to.include({ waiting: 3 });
     });
 
+    it('advises new ids only for the rejected tasks if others were accepted', async () => {
+      await ok('task submit other --id taken');
+
+      const { code, err } = await piped('[{ id: fresh, type: t }, { id: taken, type: t }]', 'flow submit -');
+
+      expect(code).to.equal(5);
+      expect(err).to.contain('give new ids only to the rejected tasks, such as taken');
+    });
+
     it('draws a graph, and counts what it leaves out', async () => {
       const flow = ['a', 'b, after: [a]', 'c, after: [a]', 'd, after: [b, c]', 'e, after: [d]'].map((task) => `- { type: t, id: ${task} }`);
       expect((await piped(flow.join('\n'), 'flow submit -')).out).to.equal('submitted 5 tasks: 1 pending, 4 blocked\n');
