@@ -18,6 +18,8 @@ interface Filter {
 const maxErrorShown = 60;
 /** Retries that are in flight at once. */
 const retriedAtOnce = 32;
+/** Statuses that concern one task alone: it is of another swarm, is gone, or was requeued. */
+const passedOver: ReadonlySet<number> = new Set([403, 404, 409]);
 
 const withFilter = (command: Command): Command =>
   command.option('--queue <name>', 'only those of this queue').option('--type <type>', 'only those of this type');
@@ -89,7 +91,7 @@ async function retryAll(filter: Filter, { http, printer }: Session): Promise<voi
   const ids: string[] = [];
   for await (const { id } of everyItem(() => http, '/v1/tasks', pageOf(taskSchema), { ...filter, state: 'dead' })) ids.push(id);
   if (ids.length === 0) await checkQueue(filter, http);
-  const refusals: string[] = [];
+  const refusals: { readonly id: string; readonly error: ApiError }[] = [];
   const failures: CliError[] = [];
   let retried = 0;
   const retry = async (id: string): Promise<void> => {
@@ -98,7 +100,7 @@ async function retryAll(filter: Filter, { http, printer }: Session): Promise<voi
       retried++;
     } catch (error) {
       if (!(error instanceof CliError)) throw error;
-      if (error instanceof ApiError && (error.status === 404 || error.status === 409)) refusals.push(`${id}: ${error.message}`);
+      if (error instanceof ApiError && passedOver.has(error.status)) refusals.push({ id, error });
       else failures.push(error);
     }
   };
@@ -111,5 +113,9 @@ async function retryAll(filter: Filter, { http, printer }: Session): Promise<voi
   }
   const refused = refusals.length;
   printer.value({ retried, refused }, () => `requeued ${count(retried, 'dead task')}`);
-  if (refused > 0) throw new CliError(exitCodes.error, `${refused} of ${ids.length} were rejected, such as ${refusals[0]}`);
+  const denial = refusals.find(({ error }) => error.status === 403);
+  const example = denial ?? refusals[0];
+  if (example === undefined) return;
+  const why = `${refused} of ${ids.length} were rejected, such as ${example.id}: ${example.error.message}`;
+  throw new CliError(denial?.error.exitCode ?? exitCodes.error, why, denial?.error.next);
 }

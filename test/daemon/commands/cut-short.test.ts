@@ -145,6 +145,18 @@ describe('dlq retry of many tasks', () => {
     expect(code).to.equal(4);
     expect(err).to.contain('at least 2 of 3 dead tasks were requeued');
   });
+
+  it('goes on past the tasks of other swarms', async () => {
+    const items = Array.from({ length: 41 }, (_, i) => ({ ...task, id: `t${i}`, state: 'dead' }));
+    const answer = (asked: string): Answer =>
+      asked === 'GET /v1/tasks' ? [200, { items }] : asked === 'POST /v1/tasks/t40/retry' ? [200, {}] : [403, { code: 'forbidden' }];
+
+    const { code, out, err } = await against(answer, 'dlq', 'retry', '--type', 't', '-o', 'json');
+
+    expect(code).to.equal(7);
+    expect(err).to.contain('40 of 41 were rejected');
+    expect(JSON.parse(out)).to.deep.equal({ retried: 1, refused: 40 });
+  });
 });
 
 describe('task submit --from', () => {
