@@ -66,12 +66,13 @@ describe('end to end: the dashboard in a browser', function () {
   });
 
   it('shows who works on what as it happens, by one stream of events', async () => {
+    const question = { subject: 'Which database?', details: 'We need joins.', options: ['Postgres', 'SQLite'], from: 'codex' };
     await write('tasks', [
       { id: 'fix', type: 'code', title: 'Fix the login test', leaseMs: 600_000 },
       { id: 'lint', type: 'code', title: 'Lint the shop', maxAttempts: 1 },
       { id: 'ship', type: 'code', title: 'Ship 1.4', after: ['fix'] },
       { id: 'deploy', type: 'code', title: 'Deploy 1.3', approval: 'person', payload: { to: 'production' } },
-      { id: 'ask', type: 'question', title: 'Which database?', requires: ['person'] },
+      { id: 'ask', type: 'question', title: 'Which database?', requires: ['person'], payload: question },
     ]);
     await write('tasks/lint/fail', { fence: await claim('codex', 'lint'), error: '3 warnings' });
     const fence = await claim('claude', 'fix');
@@ -80,6 +81,7 @@ describe('end to end: the dashboard in a browser', function () {
     await write('tasks/fix/heartbeat', { fence, progress: 0.5, note: 'running the tests', usage: { usd: 0.42 } });
 
     await tab.sees('50 % · running the tests', '$0.42', 'Which database?');
+    await tab.sees('codex asks · Postgres or SQLite · We need joins.');
     await tab.check('now', 'light', 'phone');
     await tab.go('/tasks', /running 1.*needs you 2.*dead 1/);
     await tab.check('tasks', 'dark');

@@ -58,12 +58,22 @@ export function WaitingNeed({ item }: { readonly item: Waiting }) {
   );
 }
 
+/** The payload of the MCP tool `ask_vote` in words. Undefined for any other, so that no field is hidden. */
+function questionIn(payload: unknown, title: string | undefined): string | undefined {
+  if (typeof payload !== 'object' || payload === null) return undefined;
+  const { subject, details = '', options, from = '', ...others }: Record<string, unknown> = { ...payload };
+  if (subject !== title || typeof details !== 'string' || typeof from !== 'string' || Object.keys(others).length > 0) return undefined;
+  if (!Array.isArray(options) || !options.every((option) => typeof option === 'string')) return undefined;
+  return [from && `${from} asks`, options.join(' or '), details].filter(Boolean).join(' · ');
+}
+
 /** Shows the payload too, because that is the question, or the thing that is approved. */
 function TaskNeed({ item: { gate, title, detail, next }, id }: { readonly item: Waiting; readonly id: string }) {
   const task = useRead(id, () => get<Task>(taskPath(id)), { on: [] }).data;
   const isVote = gate === 'approval' && task?.approval === 'vote';
   const payload = task?.payload ?? '';
-  const text = typeof payload === 'string' ? payload : JSON.stringify(payload);
+  const question = gate === 'agent' ? questionIn(payload, title) : undefined;
+  const text = question ?? (typeof payload === 'string' ? payload : JSON.stringify(payload));
   const isCut = text.length > maxShown;
   const about = (
     <>
