@@ -7,6 +7,9 @@ import type { PartitionState } from './partition-state.ts';
 const maxSplits = 100;
 const maxHappenings = 2000;
 
+/** How long the links of a returning node may take. If some are missing for longer, that is a split of its own kind. */
+const returnMs = 10_000;
+
 /** An event during a split, as one node saw it. Times are Unix milliseconds by that node's clock. */
 type Happening =
   | { readonly kind: 'state'; readonly state: PartitionState; readonly class: SplitClass; readonly degraded: boolean }
@@ -39,6 +42,8 @@ export class SplitHistory {
   readonly #splits: Split[] = [];
   #count = 0;
   #unreported: Split | undefined;
+  /** A class that counts only once it has lasted for `returnMs`. */
+  #returning: { readonly kind: SplitClass; readonly sides: Split['sides']; readonly sinceMs: number } | undefined;
 
   constructor(boot: number) {
     this.#boot = boot;
@@ -74,6 +79,7 @@ export class SplitHistory {
     };
     this.#splits.push(split);
     this.#unreported = split;
+    this.#returning = undefined;
     if (this.#splits.length > maxSplits) this.#splits.shift();
     return split;
   }
@@ -85,12 +91,24 @@ export class SplitHistory {
   classified(kind: SplitClass, sides: Split['sides'], nowMs: number): void {
     const split = this.open;
     if (split === undefined) return;
+    this.#returning = undefined;
     split.detectedMs ??= nowMs - split.startMs;
     if (rank[kind] < rank[split.class]) return;
     // The links of a returning node come back one by one. Meanwhile its side has joined another, but not fully.
-    if ((kind === 'partial' || kind === 'simplex') && sides.length < split.sides.length) return;
+    if ((kind === 'partial' || kind === 'simplex') && sides.length < split.sides.length) {
+      this.#returning = { kind, sides, sinceMs: nowMs };
+      return;
+    }
     split.class = kind;
     split.sides = sides;
+  }
+
+  /** The node still reports this class. */
+  persists(kind: SplitClass, nowMs: number): void {
+    const [split, returning] = [this.open, this.#returning];
+    if (split === undefined || returning?.kind !== kind || nowMs - returning.sinceMs < returnMs) return;
+    split.class = kind;
+    split.sides = returning.sides;
   }
 
   note(happening: Happening, atMs: number): void {

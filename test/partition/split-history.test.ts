@@ -43,6 +43,32 @@ describe('partition: the record of splits', () => {
     expect(history.open).to.deep.include({ class: 'node-loss', sides: [[n1, n2], [n3]] });
   });
 
+  it('takes the new class if a lost node has been back for 10 s without all of its links', () => {
+    const history = new SplitHistory(1);
+    history.begin(0);
+    history.classified('node-loss', [[n1, n2], [n3]], 400);
+    history.classified('partial', [[n1, n2, n3]], 9000);
+
+    history.persists('partial', 18_999);
+    expect(history.open?.class).to.equal('node-loss');
+    history.persists('partial', 19_000);
+
+    expect(history.open).to.deep.include({ class: 'partial', sides: [[n1, n2, n3]] });
+  });
+
+  it('keeps the class of a lost node during a long heal, and when it is lost again', () => {
+    const history = new SplitHistory(1);
+    history.begin(0);
+    history.classified('node-loss', [[n1, n2], [n3]], 400);
+    history.classified('partial', [[n1, n2, n3]], 9000);
+
+    history.persists('none', 30_000);
+    history.classified('node-loss', [[n1, n2], [n3]], 31_000);
+    history.persists('node-loss', 60_000);
+
+    expect(history.open).to.deep.include({ class: 'node-loss', sides: [[n1, n2], [n3]] });
+  });
+
   it('keeps no record of a refuted suspicion', () => {
     const history = new SplitHistory(1);
     history.begin(0);

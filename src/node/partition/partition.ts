@@ -351,10 +351,10 @@ export class Partition {
       this.#detector.health.onStarted();
     }
     const { clock, logger } = this.#ports;
+    this.history.persists(this.#watch.standing.class, clock.unixMs());
     if (!this.#watch.observe(view, nowMs)) return;
     const { standing } = this.#watch;
-    const isTrouble = standing.state !== 'healthy' && standing.state !== 'healing';
-    if (isTrouble && this.history.open === undefined) this.history.begin(clock.unixMs());
+    if (standing.state !== 'healthy' && standing.state !== 'healing' && this.history.open === undefined) this.history.begin(clock.unixMs());
     if (isStableSplit(standing.state)) this.history.classified(standing.class, view.sides, clock.unixMs());
     this.history.note({ kind: 'state', ...standing }, clock.unixMs());
     logger.info({ ...standing, sides: view.sides }, 'partition');

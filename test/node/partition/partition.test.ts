@@ -38,6 +38,20 @@ describe('node: partitions', () => {
     expect(network.ids.map((id) => network.of(id).history.splits.length)).to.deep.equal([0, 0, 0, 0, 0]);
   });
 
+  it('records a partial split if a lost node returns and one of its links stays down', () => {
+    const network = whole();
+    const [a, b, , , e] = idsOf(network);
+    network.hears = groups('1,2,3,4/5');
+    network.run(3000);
+
+    network.hears = (node, peer) => !([node, peer].includes(b) && [node, peer].includes(e));
+    network.run(5000);
+    expect(network.of(a).history.open).to.include({ class: 'node-loss' });
+    network.run(8000);
+
+    expect(network.of(a).history.open).to.include({ class: 'partial' });
+  });
+
   it('heals nodes on different continents', () => {
     const network = whole();
     network.delayMs = 125;
