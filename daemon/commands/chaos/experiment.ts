@@ -60,10 +60,20 @@ export async function experiment(kind: string, words: readonly string[], flags: 
     const limit = `${(allowedMs / 1000).toFixed(1)} s without writes (${percentText(flags.budget)} of a month's error budget)`;
     if (printer.format === 'table') printer.note(`For ${durationText(flags.for)}, or until ${limit}. Any key takes the fault back.`);
     const beganMs = performance.now();
-    const faults = Promise.all(targets.map((target) => inflict(target, body, takeBack.signal, session)));
+    const unconfirmed = new Set(nodes);
+    const faults = Promise.all(
+      targets.map((target) => inflict(target, body, takeBack.signal, session, () => unconfirmed.delete(target.name))),
+    );
     const ending = await endOf(faults, takeBack, () => started.figures.downMs >= allowedMs, beganMs + flags.for, context.interrupt);
     const lastedMs = Math.round(performance.now() - beganMs);
     endKeys();
+    // The figures would pass for the cost of a fault that may never have begun.
+    if (ending === 'time' && unconfirmed.size > 0)
+      throw new CliError(
+        exitCodes.unavailable,
+        `${[...unconfirmed].join(', ')} did not confirm the fault within ${(lastedMs / 1000).toFixed(1)} s, so it was taken back`,
+        'run `quorate doctor`, or try a longer --for',
+      );
     if (printer.format === 'table') printer.line(`after ${(lastedMs / 1000).toFixed(1)} s ${endings[ending]}`);
     const missing = ending === 'signal' ? null : await notReady(targets, key, session);
     const { longestMs, downMs } = started.figures;
@@ -122,7 +132,13 @@ const problemSchema = z.object({ code: z.string(), detail: z.string() });
 const maxAnswerBytes = 32 * 1024;
 
 /** Resolves when the node has ended the fault, or the connection is closed. @throws ApiError if it doesn't begin. */
-async function inflict({ name, http, voter }: MemberView, body: string, signal: AbortSignal, session: Session): Promise<void> {
+async function inflict(
+  { name, http, voter }: MemberView,
+  body: string,
+  signal: AbortSignal,
+  session: Session,
+  onBegun: () => void,
+): Promise<void> {
   const { settings, printer } = session;
   const token = (voter && !isOperatorToken(settings.token)) || settings.endpoints.includes(http) ? settings.token : undefined;
   const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
@@ -134,6 +150,7 @@ async function inflict({ name, http, voter }: MemberView, body: string, signal: 
   }).catch((error: unknown) => {
     throw new ApiError('unavailable', `${name} does not answer: ${messageOf(error)}`, 0);
   });
+  if (answer.ok) onBegun();
   let text = '';
   try {
     for await (const piece of answer.body ?? []) {
