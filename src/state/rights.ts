@@ -7,7 +7,7 @@ import type { Command } from './commands.ts';
 import { type Holding, isFenced } from './holding.ts';
 import type { Machine } from './machine.ts';
 import { scheduleOfTask } from './schedules.ts';
-import type { Token } from './tokens.ts';
+import { mayRead, type Token } from './tokens.ts';
 
 /** Everything in a request that a token can be narrowed to. */
 export interface Subject {
@@ -84,12 +84,17 @@ function holderOf(held: Holding, tasks: Tables['tasks']): AgentId | undefined {
 }
 
 /** A rejection as its token may see it. Without `read`, a worker learns the state of its own tasks only. */
-export function shownTo({ scopes }: Token, command: Command, why: Failure, { tasks, version }: Tables): Failure {
+export function shownTo(token: Token, command: Command, why: Failure, { tasks, registry, version }: Tables): Failure {
   const state = why.data?.['state'];
-  if (version < 5 || state === undefined || scopes.includes('read') || scopes.includes('admin')) return why;
+  if (version < 5 || state === undefined || mayRead(token)) return why;
   // The agent is told which gates keep it from a pending task.
   if (command.op === 'TakeTask') return state === 'pending' ? why : failure(why.code, 'the task is not pending');
-  const isOwn = (subjectOf(command).held ?? []).every((held) => holderOf(held, tasks) !== undefined);
+  const isOwn = (subjectOf(command).held ?? []).every((held) => {
+    const holder = holderOf(held, tasks);
+    // Once the holder has left, any token may use its fence, and register its name.
+    const agent = holder === undefined ? undefined : registry.get(holder);
+    return agent?.by === token.id && agent.generation === tasks.get(held.task)?.generation;
+  });
   return isOwn ? why : failure(why.code, 'the task is no longer held under this fence');
 }
 

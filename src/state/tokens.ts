@@ -101,3 +101,5 @@ export class Tokens {
     for (const { id, endTs } of this.#byId.values()) if (endTs !== undefined && endTs <= ts) this.retire(id);
   }
 }
+
+export const mayRead = (token: Token): boolean => token.scopes.includes('read') || token.scopes.includes('admin');

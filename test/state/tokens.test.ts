@@ -154,6 +154,42 @@ describe('state: commands that tokens gave', () => {
     expect(log.applyBy('theirs', { op: 'CompleteTask', task: t1, fence, result: '1' })).to.include({ ok: true });
   });
 
+  describe("for a task that another's agent has ended before it left", () => {
+    const hidden = { code: 'wrong_state', detail: 'the task is no longer held under this fence' };
+    const complete = (fence: number, result: string): Command => ({ op: 'CompleteTask', task: t1, fence, result });
+    const fail = (fence: number): Command => ({ op: 'FailTask', task: t1, fence, error: 'no', retryable: false });
+
+    function endedBy(report: (fence: number) => Command) {
+      const log = new Log();
+      for (const token of ['theirs', 'curious']) log.must(tokenCreation({ token, scopes: ['work'] }));
+      log.applyBy('theirs', registration());
+      log.must(submission());
+      const fence = log.assign();
+      log.applyBy('theirs', report(fence));
+      log.applyBy('theirs', { op: 'DeregisterAgent', agent: a1, generation: undefined });
+      return { log, fence };
+    }
+
+    it("don't tell whether a guess of its result is right", () => {
+      const { log, fence } = endedBy((held) => complete(held, 'true'));
+
+      for (const guess of ['true', 'false'])
+        expect(log.applyBy('curious', complete(fence, guess)), guess)
+          .to.have.property('failure')
+          .that.includes(hidden);
+      expect(log.applyBy('theirs', complete(fence, 'true'))).to.include({ ok: true });
+    });
+
+    it("don't tell its state, also under that agent's name", () => {
+      const { log, fence } = endedBy(fail);
+
+      const before = log.applyBy('curious', fail(fence));
+      log.applyBy('curious', registration());
+
+      for (const answer of [before, log.applyBy('curious', fail(fence))]) expect(answer).to.have.property('failure').that.includes(hidden);
+    });
+  });
+
   it('change nothing if the token was revoked while they were on their way', () => {
     const log = logWith('ci');
     log.must({ op: 'RevokeToken', token: 'ci' });

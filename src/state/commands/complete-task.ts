@@ -6,6 +6,7 @@ import { maxResultLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { since, text } from '../field.ts';
 import { holding, isFenced, staleFence } from '../holding.ts';
+import { mayRead } from '../tokens.ts';
 import { usageField } from '../work-fields.ts';
 
 /** Completes a task. If the task is being cancelled, the completion wins. */
@@ -31,6 +32,7 @@ export const completeTask = command({
         end(machine, task, 'succeeded', { result, error: undefined }, undefined);
         return taskAccepted(task);
       case 'succeeded':
+        if (isResultHidden(machine, task)) return wrongState(task);
         return task.result === result
           ? taskAccepted(task)
           : refused('already_completed', 'the task has another result', { state: task.state });
@@ -46,6 +48,12 @@ export const completeTask = command({
     }
   },
 });
+
+/** True if another token has completed the task, and this one may not read. A repeat would confirm its guess. */
+function isResultHidden({ version, tokens, by }: Machine, { history }: StoredTask): boolean {
+  const token = by === undefined ? undefined : tokens.get(by);
+  return version >= 5 && token !== undefined && !mayRead(token) && (history.at(-1)?.by ?? by) !== by;
+}
 
 /** Keeps a late result for inspection. A fence that was never issued is a caller's error, not a late result. */
 function keepOrphan({ tasks, index, ts, limits }: Machine, task: StoredTask, fence: number, result: string): void {
