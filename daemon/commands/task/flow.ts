@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
 import * as z from 'zod';
+import { failure, failureCode, isDefinite } from '../../../src/core/errors.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import type { Context } from '../../cli/context.ts';
 import { readList } from '../../cli/document.ts';
@@ -80,17 +81,17 @@ async function submitFlow(tasks: readonly FlowTask[], prefix: string, { http, pr
   else printer.value(answer, () => `submitted ${count(states.length, 'task')}${states.length === 0 ? '' : `: ${tallyText(states)}`}`);
   const { id, code, detail } = items.find((item) => item.code !== undefined) ?? {};
   if (code !== undefined) {
+    const perhapsTaken = items.filter((item) => item.code === undefined || !isDefinite(failure(failureCode(item.code), '')));
     const newIds =
-      states.length === 0
+      perhapsTaken.length === 0
         ? 'give the tasks new ids, or submit exactly the same ones'
         : `give new ids only to the rejected tasks, such as ${id}, or the others run twice; -o ndjson shows every answer`;
     const advice = code === 'id_conflict' ? newIds : adviceOf(code);
     // Another run would give new ids to the tasks without one, and so submit the accepted ones twice.
-    const mayBeTaken = items.some(
-      (item) => item.id.startsWith(`${prefix}-`) && (item.code === undefined || item.code === 'outcome_unknown'),
-    );
+    const mayBeTaken = perhapsTaken.some((item) => item.id.startsWith(`${prefix}-`));
     const next = mayBeTaken ? `${advice === undefined ? '' : `${advice}; `}${againByPlace(prefix)}` : advice;
-    throw new CliError(exitCodeOf(code), `${items.length - states.length} of ${count(items.length, 'task')} rejected: ${detail}`, next);
+    const fate = perhapsTaken.length > states.length ? 'rejected or unconfirmed' : 'rejected';
+    throw new CliError(exitCodeOf(code), `${items.length - states.length} of ${count(items.length, 'task')} ${fate}: ${detail}`, next);
   }
   if (printer.format === 'table') printer.note(`Next: quorate task tree ${taskArgument(tasks.at(-1)?.id ?? '')}`);
 }

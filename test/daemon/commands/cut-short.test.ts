@@ -35,7 +35,8 @@ async function against(answer: (asked: string, before: number, url: string, targ
   });
   const address = server.address();
   const url = `http://127.0.0.1:${typeof address === 'object' ? address?.port : ''}`;
-  const ended = await runWith({ interrupt: stop.signal, readStdin: async () => '{"type":"t"}' }, ...args, '--endpoints', url);
+  const input = args[0] === 'flow' ? '[{ id: named, type: t }, { type: t }]' : '{"type":"t"}';
+  const ended = await runWith({ interrupt: stop.signal, readStdin: async () => input }, ...args, '--endpoints', url);
   server.closeAllConnections();
   server.close();
   return ended;
@@ -164,6 +165,40 @@ describe('task submit --from', () => {
     const { err } = await against(() => 'hang', 'task', 'submit', '--from', '-', '--timeout', '300ms');
 
     expect(err).to.contain('perhaps those of lines 1 to 1');
+  });
+});
+
+describe('flow submit with a task whose outcome is unknown', () => {
+  const submit = (named: object, code: string) =>
+    against(
+      () => [
+        200,
+        {
+          items: [
+            { id: 'named', ...named },
+            { id: 'p-2', code },
+          ],
+        },
+      ],
+      'flow',
+      'submit',
+      '-',
+      '--id',
+      'p',
+    );
+
+  for (const code of ['outcome_unknown', 'timeout', 'aborted'])
+    it(`names the --id after ${code}`, async () => {
+      const { err } = await submit({ state: 'pending' }, code);
+
+      expect(err).to.contain('run it again with --id p');
+      expect(err).to.contain('1 of 2 tasks rejected or unconfirmed');
+    });
+
+  it('advises no new id for it if another task has a conflict', async () => {
+    const { err } = await submit({ code: 'id_conflict' }, 'outcome_unknown');
+
+    expect(err).to.contain('give new ids only to the rejected tasks, such as named');
   });
 });
 
