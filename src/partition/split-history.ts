@@ -103,10 +103,11 @@ export class SplitHistory {
     split.sides = sides;
   }
 
-  /** The node still reports this class. */
+  /** The node reports this class now. Another class in between ends the count towards `returnMs`. */
   persists(kind: SplitClass, nowMs: number): void {
+    if (this.#returning?.kind !== kind) this.#returning = undefined;
     const [split, returning] = [this.open, this.#returning];
-    if (split === undefined || returning?.kind !== kind || nowMs - returning.sinceMs < returnMs) return;
+    if (split === undefined || returning === undefined || nowMs - returning.sinceMs < returnMs) return;
     split.class = kind;
     split.sides = returning.sides;
   }

@@ -69,6 +69,18 @@ describe('partition: the record of splits', () => {
     expect(history.open).to.deep.include({ class: 'node-loss', sides: [[n1, n2], [n3]] });
   });
 
+  it('does not count the time in which all links worked towards the 10 s', () => {
+    const history = new SplitHistory(1);
+    history.begin(0);
+    history.classified('node-loss', [[n1, n2], [n3]], 400);
+    history.classified('partial', [[n1, n2, n3]], 9000);
+
+    history.persists('none', 10_000);
+    history.persists('partial', 30_000);
+
+    expect(history.open).to.deep.include({ class: 'node-loss', sides: [[n1, n2], [n3]] });
+  });
+
   it('keeps no record of a refuted suspicion', () => {
     const history = new SplitHistory(1);
     history.begin(0);
