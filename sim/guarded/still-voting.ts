@@ -24,22 +24,27 @@ export function voteAgain(world: World): void {
   };
   until('a member may not vote', () => honestOf(world).every(mayVote));
   let id: string | undefined;
+  let opener: Machine | undefined;
   let isOpening = false;
   until('opens no vote', () => {
     const votes = honestOf(world)[0]?.votes;
     if (id !== undefined || isOpening || votes === undefined) return id !== undefined;
     isOpening = true;
+    opener = honestOf(world)[0];
     votes.open(requestOf({ kind: 'decision', subject: 'still voting', payload: '' }, patienceUs / 1000), undefined, (answer) => {
       isOpening = false;
       if (answer.ok) id = answer.value.id;
     });
     return false;
   });
+  // A change that was approved before the healing may remove the proposer, which ends its votes.
+  const isOrphaned = (): boolean => opener !== undefined && !honestOf(world).includes(opener);
   until(`vote ${id} is not approved`, () => {
     // In the next epoch the vote has another id. Only those that heard of it before know the first one.
     id = honestOf(world)[0]?.votes?.view(id ?? '')?.id ?? id;
-    return honestOf(world).filter((machine) => !approve(machine, id ?? '')).length === 0;
+    return isOrphaned() || honestOf(world).filter((machine) => !approve(machine, id ?? '')).length === 0;
   });
+  if (isOrphaned()) voteAgain(world);
 }
 
 /** Casts the node's ballot. Returns true once it has the certificate. */

@@ -162,6 +162,13 @@ type MachineFault = Exclude<
   { readonly kind: 'members' | 'transfer' | 'lie' | keyof typeof singleLies | Manner | 'upgrade' | 'rot' | 'restore' | 'install' }
 >;
 
+/** Crashes the nodes, and damages an entry of each if the others can give it back. */
+function spoil(world: World, nodes: readonly number[]): void {
+  for (const node of nodes) world.machine(node).crash();
+  if (world.isChanging || !canRefill(world, nodes)) leaveOut(world);
+  else for (const node of nodes) world.machine(node).damage('spoil');
+}
+
 function actOn(world: World, action: MachineFault, nodes: readonly number[], forMs: number): (() => void) | undefined {
   const each = (job: (machine: Machine) => void) => (): void => {
     for (const node of nodes) job(world.machine(node));
@@ -187,9 +194,7 @@ function actOn(world: World, action: MachineFault, nodes: readonly number[], for
       each((machine) => machine.damage(action.kind))();
       return each((machine) => machine.start());
     case 'spoil':
-      each((machine) => machine.crash())();
-      if (world.isChanging || !canRefill(world, nodes)) leaveOut(world);
-      else each((machine) => machine.damage('spoil'))();
+      spoil(world, nodes);
       return each((machine) => machine.start());
     case 'rewrite':
       // A majority of the others must be able to tell which log is wrong, and to let the node rejoin.
