@@ -72,8 +72,10 @@ export class Elections {
   readonly #rotation: Rotation;
   /** The leader's permit for this node to stand for the next term. */
   #permit: Election | undefined;
-  /** The newest permit that another node has shown. */
-  #permitted: { readonly leader: NodeId; readonly term: Term } | undefined;
+  /** The newest permit that another node has shown, and the term of the leader that gave it. */
+  #permitted: { readonly leader: NodeId; readonly term: Term; readonly givenIn: Term } | undefined;
+  /** The newest term in which a permit has made this node wait for a leader. */
+  #awaitedIn: Term | undefined;
   /** The end of an election that the leader wanted. Until then this node has a leader as good as elected. */
   #decidedMs = -Infinity;
   /** The newest leader whose votes were checked. */
@@ -130,11 +132,15 @@ export class Elections {
 
   /** The message as it counts here: the leader asked for an election only if its permit says so. */
   asPermitted(from: NodeId, message: RaftMessage): RaftMessage {
-    const { id, guard } = this.#parts;
+    const { id, guard, raft } = this.#parts;
     if (!isTransfer(message) || from === id || guard === undefined) return message;
-    const transfer = this.#permitted?.leader === from && this.#permitted.term === message.term;
-    // Not again for the same term: a liar that led could go on like this.
-    if (transfer && message.term > this.#parts.raft.term) this.#awaitLeader();
+    const { leader, term, givenIn } = this.#permitted ?? {};
+    const transfer = leader === from && term === message.term && (raft.term === givenIn || raft.term === term);
+    // Only once in a term: a pre-vote doesn't end it, so a liar could repeat one and hold up all elections.
+    if (transfer && raft.term === givenIn && this.#awaitedIn !== givenIn) {
+      this.#awaitedIn = givenIn;
+      this.#awaitLeader();
+    }
     return { ...message, transfer };
   }
 
@@ -274,10 +280,12 @@ export class Elections {
     this.#shown.set(to, false);
     const { term, signatures } = this.#own;
     const known = this.#behind.get(to);
+    // Learners sign for their promotion. In a long term there may be more of them than a frame holds.
+    const ofVoters = [...signatures].filter(([node]) => guard?.hasVoted(node) === true || this.#knowsVoter(node));
     return {
       term,
       leader: id,
-      votes: [...signatures].map(([voter, signature]) => ({ voter, signature })),
+      votes: ofVoters.map(([voter, signature]) => ({ voter, signature })),
       epochs: known === undefined ? [] : (guard?.recordsAfter(known) ?? []),
     };
   }
@@ -287,7 +295,7 @@ export class Elections {
   #check(election: Election): void {
     const { term, leader } = election;
     const known = this.#proven;
-    if (this.#isPermit(election)) this.#permitted = { leader, term };
+    if (this.#isPermit(election)) this.#permitted = { leader, term, givenIn: this.#parts.raft.term };
     if (known?.term === term && known.leader === leader) this.#owesSignature = true;
     // A term has one leader (Election Safety, figure 3).
     if (term < this.#parts.raft.term || (known !== undefined && term <= known.term) || !this.#isElected(election)) return;

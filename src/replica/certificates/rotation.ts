@@ -11,6 +11,10 @@ const turnTimeouts = 8;
 /** Rounds of turns until all may stand again. With equal clocks the first honest voter's turn brings a leader. */
 const patience = 2;
 
+function mayAllStand(rounds: number, phase = patience): boolean {
+  return rounds < 2 * phase ? rounds >= phase : mayAllStand(rounds - 2 * phase, 2 * phase);
+}
+
 /** The situation in which a node asks for votes or names a later term. */
 export interface Candidacy {
   readonly raft: Pick<Raft, 'term' | 'leader'>;
@@ -26,6 +30,7 @@ export interface Candidacy {
  *
  * The time that most clocks show decides whose turn it is, so that all nodes agree without a message. If all clocks
  * differ, they may never agree. So after two rounds without a leader all may stand for as long, and then in turn again.
+ * Both phases double each time, like PBFT's timeouts, because voters may have begun at different times.
  */
 export class Rotation {
   readonly #turnMs: number;
@@ -52,8 +57,8 @@ export class Rotation {
     this.#beganMs = isFree ? undefined : (this.#beganMs ?? unixMs);
     if (this.#beganMs === undefined) return undefined;
     // The clock may have been set back.
-    const rounds = Math.floor(Math.abs(unixMs - this.#beganMs) / (this.#turnMs * voters.length));
-    return rounds % (2 * patience) >= patience ? undefined : voters[this.#turn(unixMs) % voters.length];
+    const rounds = Math.abs(unixMs - this.#beganMs) / (this.#turnMs * voters.length);
+    return mayAllStand(rounds) ? undefined : voters[this.#turn(unixMs) % voters.length];
   }
 
   /** True if a candidate may take a later term from the voter: once in its turn, because it may be behind. */

@@ -180,6 +180,46 @@ describe('replica: elections with proof', () => {
     }
   });
 
+  /** A voter of four that follows n1 in term 5, and has seen n1's permit for itself in term 10. */
+  function withPermit(clock?: Clock) {
+    const voter = member(n3, clock, { founders: [n1, n2, n3, n4] });
+    voter.raft.step(n1, heartbeat(5));
+    voter.elections.patrol();
+    const signature = simulatedKeys(n1).sign(permitMessage('c1', 10, n1, n1));
+    voter.elections.hear(n1, { term: 10, leader: n1, votes: [{ voter: n1, signature }], epochs: [] });
+    return voter;
+  }
+
+  it('waits only once for the election of a permit, however often a pre-vote repeats it', () => {
+    let nowMs = 0;
+    const { elections, raft } = withPermit({ monotonicMs: () => nowMs, unixMs: () => 2e12 });
+    const replay = () => elections.asPermitted(n1, { ...request(10), preVote: true, transfer: true });
+    replay();
+    for (let tick = 0; tick < 1000; tick++) raft.tick();
+
+    nowMs += 60_000;
+    replay();
+
+    expect(elections.mayPass(n2, request(6))).to.equal(true);
+  });
+
+  it('ignores a permit once another leader has followed the one that gave it', () => {
+    const { elections, raft } = withPermit();
+
+    raft.step(n2, heartbeat(6));
+
+    expect(elections.asPermitted(n1, { ...request(10), transfer: true })).to.include({ transfer: false });
+  });
+
+  it('shows no signatures of learners, of which a long term may have more than a frame holds', () => {
+    const { elections } = member(n1);
+    elections.mayPass(n1, answer(5));
+
+    for (const signer of [n2, n5]) elections.hear(signer, voteOf(signer, n1, 5));
+
+    expect(elections.with(n3, [heartbeat(5)])?.votes.map(({ voter }) => voter)).to.deep.equal([n1, n2]);
+  });
+
   it("believes that a leader wants an election only with the leader's permit, for that node and the next term", () => {
     const [leader, target, voter] = [member(n1), member(n2), member(n3)];
     const proof = electionOf(n1, 5, [n1, n2]);
@@ -205,6 +245,7 @@ describe('replica: elections with proof', () => {
     const voter = member(n3);
     voter.elections.hear(n1, electionOf(n1, 5, [n1, n2]));
     voter.raft.step(n1, heartbeat(5));
+    voter.elections.patrol();
     const asked = { ...request(10), transfer: true };
     const signature = simulatedKeys(n1).sign(permitMessage('c1', 10, n1, n1));
 

@@ -37,6 +37,18 @@ describe('replica: voters that stand in turn', () => {
     expect([-1, -3].map(isFreeAt)).to.deep.equal([false, true]);
   });
 
+  it('brings voters into phase that began to stand in turn at different times', () => {
+    const isInTurn = (began: number) => {
+      const rotation = new Rotation(1000, 1);
+      const at = (round: number) => rotation.candidate({ raft: { term: 9, leader: undefined }, voters, unixMs: 4 * round * turnMs });
+      at(began);
+      return (round: number) => at(round) !== undefined;
+    };
+    const [early, late] = [isInTurn(0), isInTurn(2)];
+
+    expect([2, 3, 4, 5, 6, 7].filter((round) => early(round) && late(round))).to.deep.equal([6, 7]);
+  });
+
   it('lets a candidate take a later term from each voter once in a turn', () => {
     const rotation = new Rotation(1000, 1);
 
