@@ -14,7 +14,8 @@ import { isTerminal } from '../../src/tasks/task.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { Observer } from '../invariants/observer.ts';
 import { evaluated, hold, Violation } from '../violation.ts';
-import { Customers } from './customers.ts';
+import { type CustomerPorts, Customers } from './customers.ts';
+import { Deputies } from './deputies.ts';
 import type { HttpDoor } from './http-door.ts';
 import { Lines } from './lines.ts';
 import { runPlainAgent } from './plain-agent.ts';
@@ -73,6 +74,7 @@ export class People {
   readonly #errands = new Map<string, Errand>();
   readonly #lines: Lines;
   readonly #customers: Customers;
+  readonly #deputies: Deputies;
   #workers = 0;
   #isOpen = true;
   #ids = 0;
@@ -80,12 +82,19 @@ export class People {
   constructor(parts: PeopleParts) {
     this.#parts = parts;
     this.#lines = new Lines(parts);
-    this.#customers = new Customers({
+    const ports: CustomerPorts = {
       client: () => this.#client(),
       call: (what, call) => this.#call(what, call),
       pause: (ms) => this.#pause(ms),
       fail: (violation) => this.#fail(violation),
       progress: () => ({ elections: parts.observer.elections, index: parts.observer.agreed.lastIndex }),
+    };
+    this.#customers = new Customers(ports);
+    this.#deputies = new Deputies({
+      ...ports,
+      onError: (what, error) => this.#onError(what, error),
+      below: (bound) => this.#below(bound),
+      observer: parts.observer,
     });
   }
 
@@ -96,6 +105,7 @@ export class People {
       this.#after(this.#below(500), () => void (number === 3 ? this.#workPlainly() : this.#work(number)));
     this.#after(this.#below(1000), () => this.#submit(submitter));
     this.#customers.start(this.#parts.isCalm);
+    this.#deputies.start(this.#parts.isCalm);
     if (this.#parts.isCalm) this.#look();
   }
 

@@ -1,4 +1,5 @@
 import { agentId, taskId, type AgentId, type TaskId } from '../../src/core/ids.ts';
+import { leaderLeaseMs } from '../../src/replica/leader/leader-duties.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import type { Answer } from '../../src/core/errors.ts';
 import type { HandedTask } from '../../src/replica/requests/claims.ts';
@@ -8,6 +9,10 @@ import { isTerminal } from '../../src/tasks/task.ts';
 import { type ClientHistory, taskOutput, taskRead } from './client-history.ts';
 import type { Connection, WorkloadCounts } from './clients.ts';
 import type { Observer } from '../invariants/observer.ts';
+
+const leaseMs = 2000;
+/** The leader ends a lease after this time, within the next heartbeat interval. */
+const lateUs = 1000 * leaderLeaseMs(leaseMs);
 
 /** One client submits tasks and reads them; agents claim them, and complete or fail them. */
 export class TaskClients {
@@ -59,7 +64,7 @@ export class TaskClients {
       swarm: undefined,
       priority: connection.below(10),
       maxAttempts: 100,
-      leaseMs: 2000,
+      leaseMs,
       deadlineMs: undefined,
       delayMs: 0,
       backoff: { baseMs: 100, factor: 2, maxMs: 1000 },
@@ -164,7 +169,7 @@ export class TaskClients {
     return undefined;
   }
 
-  /** Works for a long time, and renews the lease every half second. */
+  /** Works for a long time, and renews the lease every half second, or just as the leader ends it. */
   #workOn(holder: Holder, work: Work, ended: () => void): void {
     const connection = this.#connection;
     const { task, fence, renewals } = work;
@@ -172,13 +177,15 @@ export class TaskClients {
       this.#complete(holder, task, fence);
       return ended();
     }
-    const goOn = (left: number): void => connection.after(500_000, () => this.#workOn(holder, { task, fence, renewals: left }, ended));
+    const goOn = (left: number, pauseUs = 500_000): void =>
+      connection.after(pauseUs, () => this.#workOn(holder, { task, fence, renewals: left }, ended));
     const replica = connection.anyReplica(this.#homes.get(holder.number));
     if (replica === undefined) return goOn(renewals);
     const renew = (done: (answer: Answer<unknown>) => void): void =>
       replica.requests.ask({ kind: 'taskBeat', task, fence, progress: undefined }, 1000, done);
     return connection.ask(replica, renew, (answer) => {
-      if (answer.ok) goOn(renewals - 1);
+      if (answer.ok && renewals > 1 && connection.below(8) === 0) goOn(renewals - 1, lateUs + connection.below(100_000));
+      else if (answer.ok) goOn(renewals - 1);
       else if (answer.failure.code === 'stale_fence' || answer.failure.code === 'unknown_task') ended();
       else goOn(renewals);
     });

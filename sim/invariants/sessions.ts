@@ -1,7 +1,9 @@
 import type { LogIndex } from '../../src/core/ids.ts';
+import { ClusterState } from '../../src/state/state.ts';
 import type { Plan } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
 import type { Deed, Invariant, NodeView } from './invariant.ts';
+import type { TreatmentPorts } from './treatment.ts';
 
 /** The rates of the machines' monotonic clocks in a plan, as multiples of true time. */
 const ratesIn = ({ steps }: Plan): readonly number[] => [
@@ -46,6 +48,10 @@ export class SessionsLast implements Invariant {
     this.#check(key, version);
   }
 
+  promisedUntilUs(version: LogIndex): number {
+    return this.#promisedUs.get(version) ?? 0;
+  }
+
   /** A renewal found this version, or 0 for none. `known` was acknowledged before the renewal was sent. */
   found(key: string, version: LogIndex, known: LogIndex): void {
     const asOf = version === 0 ? (this.#deleted.get(key) ?? 0) : version;
@@ -55,6 +61,40 @@ export class SessionsLast implements Invariant {
   #check(key: string, version: LogIndex): void {
     const earlyUs = (this.#promisedUs.get(version) ?? 0) - (this.#expiredUs.get(version) ?? Infinity);
     hold(earlyUs <= 0, this.name, () => `version ${version} of ${key} expired ${Math.ceil(earlyUs / 1000)} ms before its time`);
+  }
+}
+
+/** Time that a session may outlast its time to live. */
+const graceUs = 1_500_000;
+
+/** Without a fault, a session ends soon after its time (docs/sessions.md). A new leader gives it its full time again. */
+export class SessionsEnd implements Invariant {
+  readonly name = 'sessions-end';
+  readonly #promises: Pick<SessionsLast, 'promisedUntilUs'>;
+  readonly #ports: Pick<TreatmentPorts, 'nowUs' | 'isCalmSince'>;
+  /** By version: when the present leader was first seen with it. */
+  readonly #seenUs = new Map<LogIndex, number>();
+
+  constructor(promises: Pick<SessionsLast, 'promisedUntilUs'>, ports: Pick<TreatmentPorts, 'nowUs' | 'isCalmSince'>) {
+    this.#promises = promises;
+    this.#ports = ports;
+  }
+
+  onElected(): void {
+    this.#seenUs.clear();
+  }
+
+  onCommitted({ replica: { raft, state } }: NodeView): void {
+    const nowUs = this.#ports.nowUs();
+    if (raft.role !== 'leader' || !(state instanceof ClusterState) || !this.#ports.isCalmSince(nowUs)) return;
+    for (const key of state.keys.expiring.keys()) {
+      const { version = 0, ttlMs = 0 } = state.keys.get(key) ?? {};
+      const seenUs = this.#seenUs.get(version) ?? nowUs;
+      this.#seenUs.set(version, seenUs);
+      const lateUs = nowUs - Math.max(seenUs + 1000 * ttlMs, this.#promises.promisedUntilUs(version));
+      const isLate = lateUs > graceUs && this.#ports.isCalmSince(nowUs - graceUs - 1000 * ttlMs);
+      hold(!isLate, this.name, () => `version ${version} of ${key} is still there ${Math.ceil(lateUs / 1000)} ms after its time`);
+    }
   }
 }
 

@@ -19,6 +19,8 @@ export interface TreatmentPorts {
   readonly madeUs: (ts: number) => number;
   /** True if no fault is left that lasts until it is repaired: a wrong wall clock, or a damaged state. */
   readonly isMended: () => boolean;
+  /** True if a node has ever sent lies. */
+  readonly hadLiars: () => boolean;
   /** State of the leader, if there is one that serves. */
   readonly leaderState: () => Pick<ClusterState, 'version' | 'registry' | 'tasks' | 'queues' | 'seats' | 'tokens' | 'ts'> | undefined;
 }
@@ -250,10 +252,30 @@ export class WinnersAreFollowed implements Invariant {
   }
 }
 
+/** Time without a fault after which a heal is over. */
+const healUs = 10_000_000;
+
+/** Without a liar, a heal doesn't outlast the faults by long (docs/partitions.md, "Healing"). */
+export class HealsInTime implements Invariant {
+  readonly name = 'heals-in-time';
+  readonly #nowUs: () => number;
+  readonly #isCalmSince: (sinceUs: number) => boolean;
+
+  constructor(nowUs: () => number, isCalmSince: (sinceUs: number) => boolean) {
+    this.#nowUs = nowUs;
+    this.#isCalmSince = isCalmSince;
+  }
+
+  onHealed({ id }: NodeView): void {
+    hold(!this.#isCalmSince(this.#nowUs() - healUs), this.name, () => `${id} reports a heal long after the last fault`);
+  }
+}
+
 /** The service that clients can expect while there is no fault (docs/simulator.md, "How clients are treated"). */
-export const treatment = ({ nowUs, madeUs, isCalmSince, isMended, leaderState }: TreatmentPorts): readonly Invariant[] => [
+export const treatment = ({ nowUs, madeUs, isCalmSince, isMended, hadLiars, leaderState }: TreatmentPorts): readonly Invariant[] => [
   new AttemptsAreTried({ nowUs, madeUs, isCalmSince, leaderState }),
   new StartsInTime({ nowUs, isCalmSince, leaderState }),
   new WinnersAreFollowed(nowUs, (sinceUs) => isMended() && isCalmSince(sinceUs)),
+  new HealsInTime(nowUs, (sinceUs) => isMended() && !hadLiars() && isCalmSince(sinceUs)),
   new NoWarningWithoutAFault(nowUs, (sinceUs) => isMended() && isCalmSince(sinceUs)),
 ];

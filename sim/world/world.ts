@@ -21,8 +21,8 @@ import { isQuorum } from '../invariants/quorums.ts';
 import { regionInvariants } from '../invariants/regions.ts';
 import { ReleaseFacts, releaseInvariants } from '../invariants/releases.ts';
 import { EndedTasksStay } from '../invariants/retention.ts';
-import { sessionChecksOf } from '../invariants/sessions.ts';
-import { treatment } from '../invariants/treatment.ts';
+import { sessionChecksOf, SessionsEnd } from '../invariants/sessions.ts';
+import { treatment, type TreatmentPorts } from '../invariants/treatment.ts';
 import { WorkIsInOrder } from '../invariants/work/all.ts';
 import { noFaults } from './fault-counts.ts';
 import { Machine, type MachineWorld } from './machine.ts';
@@ -154,20 +154,15 @@ export class World implements MachineWorld {
     const { canary, onTla, invariants = [] } = options;
     this.pilot = options.plan.autopilot && new Pilot(this, options.plan);
     const sessionChecks = sessionChecksOf(() => this.queue.nowUs, options.plan);
+    const ports = this.#treatmentPorts();
     const more = [
-      ...((options.plan.clients.sessions ?? 0) > 0 ? sessionChecks : []),
+      ...((options.plan.clients.sessions ?? 0) > 0 ? [...sessionChecks, new SessionsEnd(sessionChecks[0], ports)] : []),
       ...[retention, this.pilot, new LeasesHold(() => this.queue.nowUs)].filter((each) => each !== undefined),
       this.history,
-      ...releaseInvariants(this.releases, options.plan, () => this.observer.attackers.size > 0),
+      ...releaseInvariants(this.releases, options.plan, ports.hadLiars),
       ...((options.plan.clients.tenants ?? 0) > 0 ? [this.work] : []),
       ...(options.hasGuests === true ? [] : [new LogTimeIsSound(() => startUnixMs + this.queue.nowUs / 1000)]),
-      ...treatment({
-        nowUs: () => this.queue.nowUs,
-        madeUs: (ts) => Math.min(this.queue.nowUs, (ts - startUnixMs) * 1000),
-        isCalmSince: (sinceUs) => this.#isCalmSince(sinceUs),
-        isMended: () => !this.machines.some(({ isOff }) => isOff),
-        leaderState: () => (this.leader === undefined ? undefined : this.replica(this.leader)?.state),
-      }),
+      ...treatment(ports),
       ...regionInvariants(options.plan, ids, () => this.queue.nowUs),
       ...invariants,
       this.cues,
@@ -186,6 +181,17 @@ export class World implements MachineWorld {
     this.#operators = [operator(streams.operator), operator(streams.secondOperator)];
     if (options.plan.clients.people > 0) this.people = this.#invitePeople();
     this.workload = new Workload(this.#clientPorts(), this.stream(streams.tenants), this.stream(streams.sessions), sessionChecks);
+  }
+
+  #treatmentPorts(): TreatmentPorts {
+    return {
+      nowUs: () => this.queue.nowUs,
+      madeUs: (ts) => Math.min(this.queue.nowUs, (ts - startUnixMs) * 1000),
+      isCalmSince: (sinceUs) => this.#isCalmSince(sinceUs),
+      isMended: () => !this.machines.some(({ isOff }) => isOff),
+      hadLiars: () => this.observer.attackers.size > 0,
+      leaderState: () => (this.leader === undefined ? undefined : this.replica(this.leader)?.state),
+    };
   }
 
   #clientPorts(): ClientPorts {

@@ -1,3 +1,4 @@
+import type { TaskId } from '../../../src/core/ids.ts';
 import type { Submission } from '../../../src/state/work-fields.ts';
 import type { Rule } from '../../../src/tasks/rule.ts';
 import { isHeld, isTerminal, isWaiting } from '../../../src/tasks/task.ts';
@@ -96,6 +97,24 @@ export function datesFireOnce(): WorkInvariant {
       const isNew = !fired.has(date);
       fired.add(date);
       return unless(isNew && effects.filter(({ kind }) => kind === 'task').length <= 1, () => `${date} was fired twice`);
+    },
+  };
+}
+
+/** A task has all the time to its deadline, also after a retry (docs/http.md). */
+export function deadlinesHold(): WorkInvariant {
+  const deadlines = new Map<TaskId, { readonly sinceTs: number; readonly forMs: number }>();
+  return {
+    name: 'deadlines-hold',
+    onEvent({ tasks }, event, command) {
+      if (event.kind !== 'task') return undefined;
+      const { task: id, ts, reason } = event;
+      const last = tasks.get(id)?.last;
+      const forMs = last === undefined ? submissionsIn(command).find(({ task }) => task === id)?.deadlineMs : deadlines.get(id)?.forMs;
+      if (forMs === undefined) return undefined;
+      if (last === undefined || isTerminal(last.state)) deadlines.set(id, { sinceTs: ts, forMs });
+      const afterMs = ts - (deadlines.get(id)?.sinceTs ?? ts);
+      return unless(reason !== 'deadline' || afterMs >= forMs, () => `${id} expires after ${afterMs} of ${forMs} ms`);
     },
   };
 }

@@ -1,4 +1,4 @@
-import { type Agreement, DecidesInTime, ValidWitness } from './decisions.ts';
+import { type Agreement, DecidesInTime, SplitsAreFinal, ValidWitness } from './decisions.ts';
 import type { VoteFacts, VoteInvariant } from './invariant.ts';
 import { BoundedMemory, FairEvidence, HonestSupport, LiarsMoveNobody } from './liars.ts';
 import { DurableBeforeSent, Monotonic, OneBallot, OneVotePerPhase } from './members.ts';
@@ -17,6 +17,7 @@ export const voteInvariants = (facts: VoteFacts, agreement: Agreement): readonly
   agreement,
   new ValidWitness(facts),
   new HonestSupport(facts),
+  new SplitsAreFinal(facts),
   new FairEvidence(facts),
   new DecidesInTime(facts),
 ];

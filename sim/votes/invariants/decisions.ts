@@ -1,5 +1,5 @@
 import { faultOf } from '../../../src/byzantine/ballots/tally.ts';
-import type { Outcome, Witness } from '../../../src/byzantine/ballots/witness.ts';
+import { type Outcome, split, type Witness } from '../../../src/byzantine/ballots/witness.ts';
 import { type Certificate, checkCertificate, type Trust } from '../../../src/byzantine/certificates/certificate.ts';
 import { toHex } from '../../../src/byzantine/digest.ts';
 import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
@@ -65,6 +65,26 @@ export class ValidWitness implements VoteInvariant {
   onDecided(member: MemberIndex, witness: Witness): void {
     const fault = faultOf(this.#facts.motion, this.#facts.notary, witness);
     hold(fault === undefined, this.name, () => `member ${member} decided on an invalid witness: ${fault}`);
+  }
+}
+
+/** An item is split only if no option could win with all missing ballots (docs/byzantine.md, "Put something to the vote"). */
+export class SplitsAreFinal implements VoteInvariant {
+  readonly name = 'splits-are-final';
+  readonly #facts: VoteFacts;
+
+  constructor(facts: VoteFacts) {
+    this.#facts = facts;
+  }
+
+  onDecided(member: MemberIndex, { outcome, ballots }: Witness): void {
+    const { n, options, minSupport } = this.#facts.motion;
+    for (const [item, decided] of outcome.entries()) {
+      for (let option = 0; decided === split && option < options; option++) {
+        const against = ballots.filter(({ ballot }) => ballot.choices[item] !== option).length;
+        hold(n - against < minSupport, this.name, () => `member ${member} calls item ${item} split, but option ${option} can still win`);
+      }
+    }
   }
 }
 

@@ -14,7 +14,13 @@ import { allInvariants, Canary } from '../../../sim/invariants/all.ts';
 import { RecoveredFencesAreHigher } from '../../../sim/invariants/recovery.ts';
 import { forgedSeq } from '../../../sim/attacks/lies.ts';
 import { AnsweredInTime, Dedupe, OwnSessions, UnknownHasAReason } from '../../../sim/invariants/requests.ts';
-import { AttemptsAreTried, NoWarningWithoutAFault, StartsInTime, WinnersAreFollowed } from '../../../sim/invariants/treatment.ts';
+import {
+  AttemptsAreTried,
+  HealsInTime,
+  NoWarningWithoutAFault,
+  StartsInTime,
+  WinnersAreFollowed,
+} from '../../../sim/invariants/treatment.ts';
 import { AppliedIsCommitted, CommitNeverGoesBack, CommitsOwnTerm, CommittedIsDurable } from '../../../sim/invariants/commits.ts';
 import { ChainIsOfTheLog, LeaderAppendOnly, LogMatching, LogTimeIsSound } from '../../../sim/invariants/log.ts';
 import { DurableBeforeAcknowledged, DurableSurvives, LostDisksStayOut, SnapshotKeepsTheLog } from '../../../sim/invariants/durability.ts';
@@ -489,6 +495,7 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
     { of: 'a new leader', good: () => follow(n1, true), bad: () => follow(undefined, true) },
     { of: 'a leader that may be cut off', good: () => follow(undefined, false), bad: () => follow(n3, true) },
   ],
+  'heals-in-time': [{ of: 'a heal', good: () => heal(false), bad: () => heal(true) }],
   'no-warning-without-a-fault': [
     { of: 'a log', good: () => calm(false).onWarning(n1, 'a fire'), bad: () => calm(true).onWarning(n1, 'a fire') },
     {
@@ -712,6 +719,12 @@ function countAgain(isEnded: boolean): void {
   invariant.onMessage(node({ role: 'leader' }), n2, holdsUpTo(3, 1));
 }
 
+const heal = (isCalm: boolean): void =>
+  new HealsInTime(
+    () => 0,
+    () => isCalm,
+  ).onHealed(node({}));
+
 function assignAttempt(attempt: number): void {
   carryOut(new AttemptsAreLimited(), [deed(1, { op: 'AssignTasks', assignments: [] }, [taskEvent(1, 'assigned', 1, one, attempt)])]);
 }
@@ -735,6 +748,7 @@ describe('invariants', () => {
       'attempts-are-tried',
       'starts-in-time',
       'winners-are-followed',
+      'heals-in-time',
       'no-warning-without-a-fault',
       'canary',
     ]);

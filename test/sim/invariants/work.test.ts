@@ -120,6 +120,10 @@ const stories: Record<string, readonly [good: (story: Story) => unknown, bad: (s
   ],
   'blocked-while-closed': [(s) => s.run(t1).submit(t2, { after: [t1] }), (s) => s.forge(tick, s.event(t1, 'succeeded'))],
   'dates-fire-once': [(s) => s.forge(fire), (s) => s.forge(fire)],
+  'deadlines-hold': [
+    (s) => s.do(submission({ task: t1, deadlineMs: 5000 })),
+    (s) => s.forge(tick, Object.assign(s.event(t1, 'expired'), { reason: 'deadline' })),
+  ],
   'routed-by-the-rules': [
     (s) => s.set({}, 'other').do({ op: 'PutRoutes', rules, ifVersion: undefined }).submit(t1),
     (s) => s.forge(submission({ task: t2 }), s.event(t2, 'pending')),

@@ -6,7 +6,7 @@ import { OwnEpoch } from '../../../sim/votes/invariants/members.ts';
 import { Violation } from '../../../sim/violation.ts';
 import { emptyMemory, type Memory } from '../../../src/byzantine/ready.ts';
 import { inView, type Statement } from '../../../src/byzantine/agreement/statement.ts';
-import type { Witness } from '../../../src/byzantine/ballots/witness.ts';
+import { split, type Witness } from '../../../src/byzantine/ballots/witness.ts';
 import { maxWitnesses } from '../../../src/byzantine/agreement/witnesses.ts';
 import { nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
 import { Electorate } from '../../byzantine/electorate.ts';
@@ -26,6 +26,10 @@ const witness = (choice: number, voters = [0, 1, 2]): Witness => ({
   outcome: Uint8Array.of(choice),
   ballots: voters.map((voter) => sign.by(voter, choice)),
   expiries: [],
+});
+const splitBy = (...choices: number[]): Witness => ({
+  ...witness(split),
+  ballots: choices.map((choice, voter) => sign.by(voter, choice)),
 });
 const saves =
   (...memories: readonly Memory[]) =>
@@ -119,6 +123,7 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
     },
   ],
   'honest-support': [{ good: (it) => it.onDecided?.(0, witness(0, [0, 1, 3])), bad: (it) => it.onDecided?.(0, witness(0, [0, 3, 3])) }],
+  'splits-are-final': [{ good: (it) => it.onDecided?.(0, splitBy(0, 1, 0, 1)), bad: (it) => it.onDecided?.(0, splitBy(0, 1, 0)) }],
   'fair-evidence': [
     {
       good: (it) =>
