@@ -2,6 +2,7 @@ import { type Signable, maxBatch, signBatch } from '../byzantine/certificates/at
 import type { Ballot, Expiry } from '../byzantine/ballots/ballot.ts';
 import { encodeCertificate } from '../byzantine/certificates/certificate.ts';
 import { encodeSignedProposal } from '../byzantine/encoding/encoding.ts';
+import { byzantineQuorum } from '../byzantine/quorum.ts';
 import type { Memory, EngineReady } from '../byzantine/ready.ts';
 import { defined } from '../core/assert.ts';
 import type { Certificates, Certified } from './certificates.ts';
@@ -10,6 +11,7 @@ import type { EarlyRecords } from './early-records.ts';
 import type { EvidenceBook } from './evidence-book.ts';
 import type { Instance } from './instance.ts';
 import type { OpenVotes } from './open-votes.ts';
+import { mayBind } from './successions.ts';
 import type { VoteLinks } from './vote-links.ts';
 import { memoryChanges } from './vote-records.ts';
 
@@ -28,6 +30,8 @@ export interface EnginesParts extends VoteContext {
 const maxSpreads = 6;
 /** The most missing payloads that reminders of one proposer's votes ask for in a round. Perhaps no member has them. */
 const maxPayloadsAsked = 256;
+/** How long the others may ignore a vote whose time is up, before this node drops it. */
+const maxIgnoredMs = 600_000;
 
 interface ToSign {
   readonly instance: Instance;
@@ -81,7 +85,31 @@ export class Engines {
         open.touch(instance);
       }
       if (instance.remindAtMs <= nowMs) this.#remind(instance, nowMs);
+      instance.ignoredSinceMs = this.#isIgnored(instance, nowMs) ? (instance.ignoredSinceMs ?? nowMs) : undefined;
+      if (nowMs - (instance.ignoredSinceMs ?? nowMs) > maxIgnoredMs) this.#drop(instance);
     }
+  }
+
+  /**
+   * True if a vote's time is up, and so many running members say nothing about it that the rest are no quorum. They may
+   * have decided and forgotten it while this node was away. A vote on the members may bind this node, so it stays.
+   */
+  #isIgnored({ proposal, engine, heard }: Instance, nowMs: number): boolean {
+    if (engine === undefined || nowMs < engine.deadlineMs || mayBind(proposal.proposal)) return false;
+    const { configuration, links, isReachable } = this.#parts;
+    const { members } = configuration;
+    const silent = members.filter(({ nodeId }, member) => links.knows(member) && !heard.has(member) && isReachable(nodeId));
+    return members.length - silent.length < byzantineQuorum(members.length);
+  }
+
+  /** Frees the room of a vote that can't end here. This node never votes on it again. */
+  #drop(instance: Instance): void {
+    const { open, boot, logger } = this.#parts;
+    const { id, proposal } = instance.proposal;
+    if (!open.has(id)) return;
+    logger.warn({ vote: id }, 'dropped a vote that the other members no longer know');
+    open.end(instance);
+    boot.forget(proposal);
   }
 
   /** Ends a vote. Its certificate replaces all other records of it. */

@@ -40,6 +40,8 @@ export class Instance {
   attested: SignedAttestation | undefined;
   /** Members that sent a record of this vote, so they have the proposal. */
   readonly heard = new Set<MemberIndex>();
+  /** Since when too many members have said nothing about this vote, although its time is up. */
+  ignoredSinceMs: number | undefined;
   /** True once any member has attested an outcome. */
   hasAttestations = false;
   #decided: Witness | undefined;
