@@ -35,6 +35,7 @@ export function benchElections(voters: number): ElectionFigures {
     leader: undefined,
     configuration: configurationOf(ids),
     changesUpTo: () => [],
+    status: () => ({ commitIndex: 0, lastIndex: 0 }),
     resign() {},
     campaign() {},
     standAbove() {},

@@ -8,6 +8,7 @@ import { decodeConfigurationChange } from '../../raft/configuration-change.ts';
 import { isFromLeader, type RaftMessage, type RequestVote } from '../../raft/messages.ts';
 import { saysEmpty } from '../../raft/rejoin.ts';
 import type { Raft } from '../../raft/raft.ts';
+import type { RaftStatus } from '../../raft/status.ts';
 import type { Election } from '../../wire/frames.ts';
 import type { NodeKeys } from '../audit/log-head.ts';
 import type { LogTime } from '../log-time.ts';
@@ -24,7 +25,7 @@ export interface ElectionParts
   readonly raft: Pick<
     Raft,
     'term' | 'role' | 'leader' | 'isLed' | 'isBound' | 'configuration' | 'changesUpTo' | 'resign' | 'campaign' | 'standAbove'
-  >;
+  > & { readonly status: () => Pick<RaftStatus, 'commitIndex' | 'lastIndex'> };
   /** Asks a leader for the votes that elected it. */
   readonly ask: (leader: NodeId, epoch: number) => void;
 }
@@ -236,8 +237,9 @@ export class Elections {
    * again. It was elected before a change of the members, of which it didn't know that it was committed.
    */
   patrol(): void {
-    const { raft } = this.#parts;
+    const { raft, clock } = this.#parts;
     if (raft.leader !== undefined) this.#rotation.onLed(raft.term);
+    this.#laterTerms.watch(raft.role === 'leader' || raft.role === 'candidate' ? raft.status() : undefined, clock.monotonicMs());
     this.#unsigned = raft.role === 'leader' && !this.#hasMajority ? this.#unsigned + 1 : 0;
     if (this.#unsigned < patience) return;
     this.#unsigned = 0;

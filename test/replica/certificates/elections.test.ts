@@ -137,7 +137,8 @@ describe('replica: elections with proof', () => {
     const context = contextOf({ id: n1, founding: four, guard, keys: simulatedKeys(n1), clock });
     guard.restore([], four);
     const led = { term: 5, role: 'leader', leader: n1, configuration: four, changesUpTo: () => [], resign() {}, campaign() {} } as const;
-    const raft = { ...led, isLed: true, isBound: false, standAbove: (term: Term) => void above.push(term) };
+    const status = () => context.raft.status();
+    const raft = { ...led, status, isLed: true, isBound: false, standAbove: (term: Term) => void above.push(term) };
     const elections = new Elections({ ...context, raft, ask: () => {} });
     const name = (node: NodeId, atMs: number): boolean => {
       nowMs = atMs;

@@ -19,6 +19,20 @@ describe('replica: nodes that name later terms', () => {
     expect(dueIn(false, 1300)).to.deep.equal([600, 1200]);
   });
 
+  it('wait no longer than at first while an entry is not committed, because the leader may need them', () => {
+    const dueWith = (commitIndex: (second: number) => number, isVoter = true): number[] => {
+      const terms = new LaterTerms(1000);
+      return Array.from({ length: 12 }, (_, second) => second).filter((second) => {
+        terms.watch({ commitIndex: commitIndex(second), lastIndex: second + 1 }, second * 1000);
+        return terms.isDue(n1, isVoter, second * 1000);
+      });
+    };
+
+    expect(dueWith(() => 0)).to.deep.equal([1, 3, 5, 7, 9, 11]);
+    expect(dueWith(() => 0, false)).to.deep.equal([]);
+    expect(dueWith((second) => second)).to.deep.equal([2, 4, 8]);
+  });
+
   it('end its term if enough voters do it within an election timeout', () => {
     const terms = new LaterTerms(1000);
 

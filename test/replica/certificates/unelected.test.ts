@@ -35,6 +35,30 @@ describe('replica: a lying voter that nobody elected', () => {
     expect(world.leader).to.be.oneOf(honest);
   });
 
+  it('keeps no leader from standing again for a voter in a later term, if it acknowledges nothing', () => {
+    const cluster = new Cluster(4, 4);
+    const { leader, world } = cluster;
+    const [liar, astray] = [(leader + 1) % 4, (leader + 2) % 4];
+    const { raft } = cluster.replica(leader);
+    const send = world.network.send.bind(world.network);
+    let isAcknowledging = true;
+    // The voter is led astray in each election, so its pauses grow.
+    world.network.send = (from, to, bytes) => {
+      const frame = decodeFrame(7, bytes);
+      if (typeof frame === 'string' || frame.kind !== 'raft') return send(from, to, bytes);
+      const messages = frame.messages.filter(({ type }) => from !== liar || isAcknowledging || type !== 'AppendEntriesResponse');
+      if (from !== astray && to !== astray) return send(from, to, encodeFrame(7, { ...frame, messages }));
+      return from === leader ? askForVote(cluster, astray, leader, { term: raft.term + 1 }) : undefined;
+    };
+    cluster.pass(17);
+    const { term } = raft;
+
+    isAcknowledging = false;
+    cluster.put('key');
+
+    expect(raft.term).to.be.above(term);
+  });
+
   it('makes no former leader commit a change of the learners that no other node has', () => {
     const cluster = new Cluster(5, 4);
     const { leader, world } = cluster;
