@@ -205,7 +205,8 @@ export class Elections {
     const candidate = this.#candidate(guard);
     if (isVoter && candidate !== undefined && candidate !== from) {
       // A candidate needs only the terms of those whose votes it counts.
-      this.#isCorrected = candidate === id && this.#hasVote(from) && this.#rotation.mayCorrect(from, this.#candidacy(guard).unixMs);
+      this.#isCorrected =
+        candidate === id && !isLed && this.#hasVote(from) && this.#rotation.mayCorrect(from, this.#candidacy(guard).unixMs);
       return this.#isCorrected;
     }
     // Without a leader no voter waits, because its vote may be needed.
@@ -263,7 +264,7 @@ export class Elections {
   #collect(from: NodeId, { term, votes }: Election): void {
     const { signatures } = this.#own;
     const signature = votes.find(({ voter }) => voter === from)?.signature;
-    if (term === this.#parts.raft.term + 1 && from === this.#proven?.leader)
+    if (term === this.#parts.raft.term + 1 && from === this.#proven?.leader && term === this.#proven.term + 1)
       this.#permit = { term, leader: this.#parts.id, votes, epochs: [] };
     if (term !== this.#own.term || signature === undefined) return;
     if (!signatures.has(from)) {

@@ -212,6 +212,25 @@ describe('replica: elections with proof', () => {
     expect(elections.asPermitted(n1, { ...request(10), transfer: true })).to.include({ transfer: false });
   });
 
+  it('takes no later term from one voter in the election of a permit, even in its own turn', () => {
+    const { door, raft } = withPermit({ monotonicMs: () => 0, unixMs: () => 2e12 + 16_000 });
+    door.step(n1, { ...request(10), transfer: true });
+
+    door.step(n4, { type: 'HeartbeatResponse', term: 20, context: 0, rejoining: 0, leaseMs: 0 });
+
+    expect(raft.term).to.equal(10);
+  });
+
+  it('lets no former leader replace the permit of a later one', () => {
+    const { elections, raft } = member(n3);
+    elections.hear(n1, electionOf(n1, 5, [n1, n2]));
+    raft.step(n2, request(7));
+
+    elections.hear(n1, voteOf(n1, n3, 8));
+
+    expect(elections.with(n2, [{ ...request(8), transfer: true }])).to.equal(undefined);
+  });
+
   it('shows no signatures of learners, of which a long term may have more than a frame holds', () => {
     const { elections } = member(n1);
     elections.mayPass(n1, answer(5));
