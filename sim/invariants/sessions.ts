@@ -67,7 +67,7 @@ export class SessionsLast implements Invariant {
 /** Time that a session may outlast its time to live. */
 const graceUs = 1_500_000;
 
-/** Without a fault, a session ends soon after its time (docs/sessions.md). A new leader gives it its full time again. */
+/** Without a fault, a session ends soon after its time, which a new leader begins again (docs/sessions.md). */
 export class SessionsEnd implements Invariant {
   readonly name = 'sessions-end';
   readonly #promises: Pick<SessionsLast, 'promisedUntilUs'>;

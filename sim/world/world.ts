@@ -39,16 +39,9 @@ import { LevelDisk } from '../storage/level-disk.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';
 import { streams } from './streams.ts';
 import { TlaTrace } from './tla-trace.ts';
+import { Troubles } from './troubles.ts';
 import { type Listeners, Trace } from '../trace.ts';
 import { Workload } from '../clients/workload.ts';
-
-/** Time that the effects of a fault may outlast it. */
-const aftermathUs = 5_000_000;
-/**
- * After three losses in ten seconds, a link stays down for ten more (`src/detector/link-watch.ts`). Meanwhile leaders
- * move and clients are sent to other nodes.
- */
-const [flapFaults, flapWindowUs, flapHoldUs] = [3, 10_000_000, 10_000_000];
 
 export interface WorldOptions extends Listeners {
   readonly seed: number;
@@ -98,10 +91,7 @@ export class World implements MachineWorld {
   /** Node numbers. */
   readonly indices: readonly number[];
   isHealed = false;
-  /** End of the last fault that has begun. */
-  #troubledUntilUs = 0;
-  /** When the latest faults began. */
-  #faultsUs: readonly number[] = [];
+  readonly #troubles = new Troubles();
   /** Nodes that currently accept entries without a valid certificate. */
   readonly lying = new Set<NodeId>();
   /** Nodes that ever lied: their logs may hold entries that no honest node accepts. */
@@ -348,17 +338,14 @@ export class World implements MachineWorld {
 
   /** Records that a fault begins and lasts this long. */
   trouble(forMs: number): void {
-    const { nowUs } = this.queue;
-    this.#faultsUs = [...this.#faultsUs.filter((us) => nowUs - us < flapWindowUs), nowUs];
-    const leastUs = this.#faultsUs.length < flapFaults ? 0 : flapHoldUs;
-    this.#troubledUntilUs = Math.max(this.#troubledUntilUs, nowUs + Math.max(forMs * 1000, leastUs));
+    this.#troubles.begin(this.queue.nowUs, forMs);
   }
 
-  /** True if no fault has had an effect since then. Effects, such as an election, last for `aftermathUs`. */
+  /** True if no fault has had an effect since then. */
   #isCalmSince(sinceUs: number): boolean {
     const { lossChance, tailChance } = this.network.faults;
     if (this.#options.hasGuests === true || !isUsual(this.#options.plan)) return false;
-    return this.attackers.isIdle && lossChance === 0 && tailChance === 0 && sinceUs > this.#troubledUntilUs + aftermathUs;
+    return this.attackers.isIdle && lossChance === 0 && tailChance === 0 && this.#troubles.areOverAt(sinceUs);
   }
 
   // Operators, lies and links.
@@ -426,7 +413,7 @@ export class World implements MachineWorld {
   /** Ends all faults for these nodes and restarts them. The others are cut off. */
   heal(core: readonly number[]): void {
     this.isHealed = true;
-    this.#troubledUntilUs = core.length < this.size ? Infinity : Math.max(this.#troubledUntilUs, this.queue.nowUs);
+    this.#troubles.lastUntil(core.length < this.size ? Infinity : this.queue.nowUs);
     this.lying.clear();
     this.onElected = undefined;
     for (const operator of this.#operators) operator.want([]);

@@ -109,7 +109,8 @@ class ChaosRun {
     this.#load.writers.takeLongest();
     const leader = await this.#checks.leader();
     const round = drawRound(this.#below, nodes, leader);
-    await this.#inflict(round);
+    await inflict(this.#cluster, round, (ms) => this.#pause(ms));
+    for (const { kind } of [...round.links, ...round.nodes]) this.#counts[kind]++;
     const healMs = await this.#checks.healed();
     if (interrupt.aborted) throw interrupted();
     const number = this.#rounds.length + 1;
@@ -119,48 +120,12 @@ class ChaosRun {
       bench: 'chaos',
       round: number,
       leader,
-      faults: [...round.links, ...round.nodes].toSorted((a, b) => a.atMs - b.atMs).map(textOf),
+      faults: [...round.links, ...round.nodes].toSorted((a, b) => a.atMs - b.atMs).map(faultText),
       acknowledged: this.#acknowledged - before,
       longestMs: this.#load.writers.takeLongest().gapMs,
       healMs: healMs === undefined ? null : Math.round(healMs),
       reports,
     };
-  }
-
-  /** Applies the faults of links and, in parallel, those of nodes. If one fails, the others end first. */
-  async #inflict({ links, nodes }: Round): Promise<void> {
-    const startedMs = performance.now();
-    const each = async <Fault extends LinkFault | NodeFault>(
-      faults: readonly Fault[],
-      begin: (fault: Fault) => Promise<unknown>,
-      end: (fault: Fault) => Promise<unknown>,
-    ): Promise<void> => {
-      for (const fault of faults) {
-        await this.#pause(startedMs + fault.atMs - performance.now());
-        await begin(fault);
-        this.#counts[fault.kind]++;
-        await this.#pause(fault.forMs);
-        await end(fault);
-      }
-    };
-    const cluster = this.#cluster;
-    const ended = await Promise.allSettled([
-      each(
-        links,
-        (fault) => cluster.partition(fault.links),
-        () => cluster.partition(undefined),
-      ),
-      each(
-        nodes,
-        async (fault) => {
-          for (const node of fault.nodes) await (fault.kind === 'kill' ? cluster.kill(node) : cluster.signal(node, 'SIGSTOP'));
-        },
-        async (fault) => {
-          for (const node of fault.nodes) await (fault.kind === 'kill' ? cluster.restart(node) : cluster.signal(node, 'SIGCONT'));
-        },
-      ),
-    ]);
-    for (const outcome of ended) if (outcome.status === 'rejected') throw outcome.reason;
   }
 
   /** Every split must be in the record of a node that lived through it, and no healthy node may have an open record. */
@@ -215,7 +180,41 @@ class ChaosRun {
   }
 }
 
-const textOf = (fault: LinkFault | NodeFault): string =>
+/** Applies the faults of links and, in parallel, those of nodes. If one fails, the others end first. */
+export async function inflict(cluster: DevCluster, { links, nodes }: Round, wait: (ms: number) => Promise<void>): Promise<void> {
+  const startedMs = performance.now();
+  const each = async <Fault extends LinkFault | NodeFault>(
+    faults: readonly Fault[],
+    begin: (fault: Fault) => Promise<unknown>,
+    end: (fault: Fault) => Promise<unknown>,
+  ): Promise<void> => {
+    for (const fault of faults) {
+      await wait(startedMs + fault.atMs - performance.now());
+      await begin(fault);
+      await wait(fault.forMs);
+      await end(fault);
+    }
+  };
+  const ended = await Promise.allSettled([
+    each(
+      links,
+      (fault) => cluster.partition(fault.links),
+      () => cluster.partition(undefined),
+    ),
+    each(
+      nodes,
+      async (fault) => {
+        for (const node of fault.nodes) await (fault.kind === 'kill' ? cluster.kill(node) : cluster.signal(node, 'SIGSTOP'));
+      },
+      async (fault) => {
+        for (const node of fault.nodes) await (fault.kind === 'kill' ? cluster.restart(node) : cluster.signal(node, 'SIGCONT'));
+      },
+    ),
+  ]);
+  for (const outcome of ended) if (outcome.status === 'rejected') throw outcome.reason;
+}
+
+export const faultText = (fault: LinkFault | NodeFault): string =>
   `${fault.kind} ${'links' in fault ? fault.links : fault.nodes.join(',')} ${(fault.forMs / 1000).toFixed(1)} s`;
 
 /** Formats the result for people. */

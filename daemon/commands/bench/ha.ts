@@ -106,7 +106,11 @@ async function foundEarlier(directory: string, flags: readonly string[], { from,
     await writeFile(path, JSON.stringify(withChecksum({ ...parseGenesis(text, path), stateVersion: newestStateVersion - 1 })));
 }
 
-function stageOf(cluster: DevCluster, endpoints: readonly string[], { executable, interrupt, seconds }: HaOptions): Stage {
+export function stageOf(
+  cluster: DevCluster,
+  endpoints: readonly string[],
+  { executable, interrupt, seconds }: Pick<HaOptions, 'executable' | 'interrupt' | 'seconds'>,
+): Stage {
   const checks = new ChaosChecks(endpoints, interrupt);
   const wait = async (ms: number): Promise<void> => {
     await pause(ms, interrupt);

@@ -68,7 +68,7 @@ export class ValidWitness implements VoteInvariant {
   }
 }
 
-/** An item is split only if no option could win with all missing ballots (docs/byzantine.md, "Put something to the vote"). */
+/** An item is split only if no option could win with all missing ballots (docs/byzantine.md). */
 export class SplitsAreFinal implements VoteInvariant {
   readonly name = 'splits-are-final';
   readonly #facts: VoteFacts;

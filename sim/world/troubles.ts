@@ -1,0 +1,28 @@
+/** Time that the effects of a fault, such as an election, may outlast it. */
+const aftermathUs = 5_000_000;
+/**
+ * After three losses in ten seconds, a link stays down for ten more (`src/detector/link-watch.ts`). Meanwhile leaders
+ * move and clients are sent to other nodes.
+ */
+const [flapFaults, flapWindowUs, flapHoldUs] = [3, 10_000_000, 10_000_000];
+
+/** Knows until when the faults of a world may have an effect. */
+export class Troubles {
+  /** End of the last fault that has begun. */
+  #untilUs = 0;
+  /** When the latest faults began. */
+  #beganUs: readonly number[] = [];
+
+  begin(nowUs: number, forMs: number): void {
+    this.#beganUs = [...this.#beganUs.filter((us) => nowUs - us < flapWindowUs), nowUs];
+    this.lastUntil(nowUs + Math.max(forMs * 1000, this.#beganUs.length < flapFaults ? 0 : flapHoldUs));
+  }
+
+  lastUntil(untilUs: number): void {
+    this.#untilUs = Math.max(this.#untilUs, untilUs);
+  }
+
+  areOverAt(us: number): boolean {
+    return us > this.#untilUs + aftermathUs;
+  }
+}

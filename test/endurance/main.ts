@@ -1,0 +1,86 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { withChaosCluster } from '../../daemon/commands/bench/chaos-cluster.ts';
+import { upAndBack } from '../../daemon/commands/bench/ha-scenarios.ts';
+import { stageOf } from '../../daemon/commands/bench/ha.ts';
+import { Latencies } from '../../daemon/commands/bench/measuring.ts';
+import { SeededRandom } from '../../src/core/random.ts';
+import { executable } from '../end-to-end/dev-cluster.ts';
+import { makeLaterRelease } from '../end-to-end/later-release.ts';
+import { type Arena, faults, probe, witness } from './faults.ts';
+import { Load } from './load.ts';
+
+// Runs five real daemons under every kind of load and fault: `npm run test:endurance -- [MINUTES] [SEED]`, on Linux.
+// Before the faults all nodes are upgraded and taken back, and after them the upgrade is finished. Fails if something is
+// lost or done twice, if the cluster doesn't recover, or if the states differ in the end.
+
+const [minutes = 60, seed = 1] = process.argv.slice(2).map(Number);
+const startFlags = ['--votes-auto-approve', 'load', '--allow-chaos', '--snapshot-bytes', '2000000'];
+/** Time without a fault after each pass, in which latency is measured. */
+const calmMs = 15_000;
+const startedMs = performance.now();
+
+const print = (text: string): void => {
+  process.stdout.write(`${((performance.now() - startedMs) / 60_000).toFixed(1).padStart(5)} min  ${text}\n`);
+};
+
+/** Prints the latency of writes, and the memory of the node that is never restarted. */
+async function measure(arena: Arena, load: Load): Promise<void> {
+  const [latencies, before] = [new Latencies(), { ...load.counts }];
+  load.onWritten = (ms) => latencies.record(ms);
+  await arena.wait(calmMs);
+  load.onWritten = () => {};
+  for (const what of ['writes', 'tasks', 'votes', 'sessionCalls'] as const)
+    if (load.counts[what] === before[what]) load.violations.push(`no ${what} in ${calmMs} ms without a fault`);
+  const heldMiB = (await probe(arena, witness, 0)) / 2 ** 20;
+  const metrics = await (await fetch(`${arena.endpoints[witness - 1]}/metrics`)).text();
+  const residentMiB = Number(/^process_resident_memory_bytes (\S+)/m.exec(metrics)?.[1]) / 2 ** 20;
+  const { p50Ms, p99Ms } = latencies.figures;
+  print(
+    `CALM  p50 ${p50Ms} ms, p99 ${p99Ms} ms; holds ${heldMiB.toFixed(1)} MiB, resident ${residentMiB.toFixed(0)}; ${load.counts.tasks} tasks`,
+  );
+}
+
+async function endure(arena: Arena, load: Load): Promise<void> {
+  const happen = async (name: string, event: (arena: Arena) => Promise<string | void>): Promise<void> => {
+    const what = await event(arena);
+    const endedMs = performance.now();
+    await arena.settle();
+    print(`${name}${typeof what === 'string' ? `: ${what}` : ''}; healthy after ${Math.round(performance.now() - endedMs)} ms`);
+  };
+  const upgrades = Object.entries(upAndBack(executable));
+  await load.start();
+  for (const [name, event] of upgrades.slice(0, -1)) await happen(name, event);
+  while (performance.now() < startedMs + 60_000 * minutes && load.violations.length === 0) {
+    await measure(arena, load);
+    for (const [name, fault] of faults) await happen(name, fault);
+  }
+  await measure(arena, load);
+  for (const [name, event] of upgrades.slice(-1)) await happen(name, event);
+  await load.finish();
+  await load.close();
+  if (!(await arena.checks.haveEqualLogs())) load.violations.push('the logs of the nodes differ');
+  if (new Set((await arena.checks.states())?.hashes).size !== 1) load.violations.push('the states of the nodes differ');
+}
+
+const interrupt = new AbortController();
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => interrupt.abort());
+const releases = mkdtempSync(join(tmpdir(), 'quorate-release-'));
+try {
+  const later = await makeLaterRelease(join(releases, 'later'));
+  process.env['NODE_OPTIONS'] = `--import ${new URL('probe.js', import.meta.url).href}`;
+  const plan = { executable, interrupt: interrupt.signal, nodes: 5, startFlags };
+  const { counts, violations, directory } = await withChaosCluster(plan, async (cluster, endpoints) => {
+    const [random, load] = [new SeededRandom(seed), new Load(endpoints)];
+    const stage = stageOf(cluster, endpoints, { executable: later, interrupt: interrupt.signal, seconds: 8 });
+    await endure({ ...stage, endpoints, below: (bound) => random.below(bound) }, load).finally(() => load.close());
+    return { counts: load.counts, violations: load.violations };
+  });
+  print(`acknowledged and checked: ${JSON.stringify(counts)}`);
+  for (const text of violations) print(`WRONG: ${text}`);
+  print(directory === null ? 'nothing lost, nothing done twice, all states equal' : `the nodes' files are in ${directory}`);
+  process.exitCode = violations.length === 0 ? 0 : 1;
+} finally {
+  rmSync(releases, { recursive: true, force: true });
+}
