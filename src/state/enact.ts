@@ -86,7 +86,8 @@ function unlock({ version, secrets, ts }: Machine, name: string, payload: string
   if (isPlain(secret) && to !== undefined)
     return refused('invalid_argument', 'the secret is in clear text, and every client could read it: the payload must name no recipient');
   if (isPlain(secret)) return () => secrets.put({ ...secret, unlockedUntilTs: untilTs });
-  if (to?.length !== keyLength || commit !== commitOf(secret.value))
+  // JSON can escape half of a surrogate pair, which a snapshot would store as other characters.
+  if (to?.length !== keyLength || (version >= 5 && /\p{Cs}/u.test(to)) || commit !== commitOf(secret.value))
     return refused('invalid_argument', 'the payload must also name the public key of the recipient, "to", and the "commit" of the secret');
   if (secret.openings.length >= maxOpenings)
     return refused('overloaded', `the secret is being opened ${maxOpenings} times; try again later`);

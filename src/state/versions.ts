@@ -60,6 +60,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * The change that leaves too few voters for the guard ends all join tokens, and clears `promote` in all records.
  * The rejection of a report or of `TakeTask` hides the state of another's task from a token without `read`.
  * Such a token can't repeat the `CompleteTask` of another.
+ * The recipient of a secret can't have half of a surrogate pair.
  */
 export const newestVersion = 5;
 

@@ -8,6 +8,7 @@ import type { CommandOf } from '../../src/state/commands.ts';
 import type { GuardedCommand } from '../../src/state/enact.ts';
 import { handedText, type SecretOpening, sealKeyText, splitText, takenText } from '../../src/state/secrets.ts';
 import { ClusterState } from '../../src/state/state.ts';
+import { decodeSnapshot, encodeSnapshot } from '../../src/wire/snapshot.ts';
 import { Log, startTs } from './support.ts';
 
 const nodeOf = (number: number) => {
@@ -139,6 +140,16 @@ describe('state: sealed secrets', () => {
 
     expect(codes).to.deep.equal(['version_mismatch', 'invalid_argument', 'invalid_argument', 'invalid_argument', 'done']);
     expect(log.openings).to.have.length(1);
+  });
+
+  it('a node that reads a snapshot has the same state, also after an approval for half of a surrogate pair', () => {
+    const log = new SecretLog();
+    log.must(sealed());
+
+    log.enact(approval({ version: 1, commit: text('c'), to: text('\ud800') }));
+
+    const restored = ClusterState.restore(decodeSnapshot(encodeSnapshot(log.state.snapshot(), 4096)));
+    expect(restored.hash()).to.equal(log.state.hash());
   });
 
   it('takes one share of each holder, signed by it, until the time is up', () => {
