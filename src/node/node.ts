@@ -50,9 +50,12 @@ export async function startNode(config: NodeConfig): Promise<Node> {
   const identity = loadIdentity(config.privateKey);
   const { nodeId: id } = identity;
   checkKey(config, id);
+  const isAlone = (config.roster?.members ?? config.genesis.members).every(({ nodeId, voter = true }) => !voter || nodeId === id);
   const opened = await openNodeStore({
     dataDir: config.dataDir,
-    isAlone: (config.roster?.members ?? config.genesis.members).every(({ nodeId, voter = true }) => !voter || nodeId === id),
+    isAlone,
+    // A founder gets a roster only from a cluster that runs. As a new node, the only founder would begin it again.
+    hasRun: !isAlone && config.roster !== undefined && config.genesis.members.some(({ nodeId }) => nodeId === id),
     mayHaveRun: config.mayHaveRun,
     nonce: () => randomInt(1, 2 ** 47),
     identity: { clusterId: config.genesis.clusterId, nodeId: id },

@@ -21,6 +21,8 @@ interface NodeStoreOptions {
   readonly identity: StoreIdentity;
   /** True if this node is the cluster's only voter, so that no other node could repair it. */
   readonly isAlone: boolean;
+  /** A missing store is lost, also if no file beside it says that there was one. */
+  readonly hasRun?: boolean;
   /** Without a store, the node takes itself for new only once all other founders are. */
   readonly mayHaveRun?: boolean | undefined;
   /** Draws the number that identifies a disk loss: a positive integer below 2^47, never the same twice. */
@@ -63,7 +65,7 @@ export async function openNodeStore(options: NodeStoreOptions): Promise<OpenedSt
 }
 
 async function openLocked(
-  { dataDir, identity, isAlone, mayHaveRun, nonce, logger }: NodeStoreOptions,
+  { dataDir, identity, isAlone, hasRun = false, mayHaveRun, nonce, logger }: NodeStoreOptions,
   release: () => Promise<void>,
 ): Promise<OpenedStore> {
   const directory = join(dataDir, 'store');
@@ -71,7 +73,8 @@ async function openLocked(
   const open = async (kept?: Kept): Promise<OpenedStore> => {
     const { hadStore, last } = await readMarker(marker);
     await tryOnCopy({ directory, identity, last }, isAlone);
-    return openLevelStore({ directory, identity, logger, rejoining: lossOf(hadStore, isAlone, nonce, mayHaveRun), kept, last }, release);
+    const rejoining = lossOf(hadStore || hasRun, isAlone, nonce, mayHaveRun);
+    return openLevelStore({ directory, identity, logger, rejoining, kept, last }, release);
   };
   if (await isThere(join(directory, mountedMoving))) await moveContents(directory);
   await placeCopy(dataDir, directory, isAlone);

@@ -112,6 +112,22 @@ describe('node: without its list of members', () => {
   });
 });
 
+describe('node: the founder of a cluster that has grown, on a new disk', () => {
+  it('has lost its store, and does not begin the cluster again, if it has a list of members', async () => {
+    const config = await soleNode(await freePorts(1), () => {});
+    const other = { nodeId: (await createIdentity()).nodeId, name: 'node-2', http: '', peer: '127.0.0.1:1' };
+    const members = [...config.genesis.members, other].map((member) => ({ ...member, voter: true }));
+    const warnings: unknown[] = [];
+    const logger = { ...config.logger, warn: (_: unknown, message: unknown) => void warnings.push(message) };
+
+    const node = await startNode({ ...config, logger, mayHaveRun: true, roster: { index: 9, members } });
+
+    await node.stop();
+    rmSync(config.dataDir, { recursive: true, force: true });
+    expect(warnings.join()).to.contain('this node lost its store');
+  });
+});
+
 describe('node: an older copy of its data directory', () => {
   it('sends nothing more once another node has shown it, because it may contradict what it has forgotten', async () => {
     const port = await freePorts(2);
@@ -152,6 +168,7 @@ describe('node: a roster that a liar gave it when it joined', () => {
     const stranger = { nodeId: (await createIdentity()).nodeId, name: 'stranger', http: '', peer: '127.0.0.1:1', voter: true };
     const roster = { index: 2 ** 40, members: [...members.map((member) => ({ ...member, http: 'http://liar' })), stranger] };
     let saved: unknown;
+    await (await startNode(config)).stop();
     const node = await startNode({ ...config, roster, onRoster: (latest) => (saved = latest.members) });
 
     node.peers.hear({ by: stranger.nodeId, signature: '', roster: { ...roster, index: roster.index + 1 } });
