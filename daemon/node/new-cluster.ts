@@ -174,7 +174,7 @@ async function exchange(dataDir: string, genesis: Genesis): Promise<string> {
   // This file records the last opening of the new store. With the old file, the new store would look like an outdated
   // copy.
   await writeDurably(join(dataDir, 'started'), await readFile(join(aside, 'started')));
-  await mkdir(old, { recursive: true });
+  await mkdir(old, { recursive: true, mode: privateMode });
   const names = await readdir(fresh);
   for (const name of names) if (await isThere(join(store, name))) await rename(join(store, name), join(old, name));
   for (const directory of [old, store]) await syncPath(directory);

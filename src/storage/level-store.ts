@@ -84,6 +84,8 @@ async function openDatabase(directory: string): Promise<Database> {
   await checkTables(path);
   await checkList(path, files);
   await holdLogs(path, files);
+  // LevelDB would let all users read it.
+  await mkdir(path, { recursive: true, mode: 0o700 });
   return openLevel(path, { createIfMissing: mayBegin });
 }
 

@@ -61,6 +61,14 @@ describe('storage: a data directory', () => {
       expect(cluster.message).to.include('start it with the genesis of its cluster');
     }));
 
+  it('closes its database to other users, because it may be a volume that they can enter', () =>
+    withDirectory(async (directory) => {
+      const { store } = await openLevelStore({ directory, identity });
+      await store.close();
+
+      expect((await stat(join(directory, 'db'))).mode & 0o077).to.equal(0);
+    }));
+
   it('is open once at a time', () =>
     withDirectory(async (directory) => {
       const { store } = await openLevelStore({ directory, identity });
