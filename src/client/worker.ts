@@ -199,6 +199,7 @@ export class Worker {
       for (const stop of stops) stop();
       this.#cancelDrain();
       this.#seat.lose();
+      this.#wake();
       this.#client.closed.removeEventListener('abort', abandon);
     });
     const twins = this.#cell === undefined || this.#all.length > 1 || this.#agent.group !== undefined ? undefined : this.#startTwins();

@@ -311,6 +311,19 @@ describe('client: worker', () => {
     expect(cluster.now() - startedMs).to.be.lessThan(1000);
   });
 
+  it('ends a patient drain with a hasty one, although a handler never ends', async () => {
+    const running = worker().onTask('t', () => new Promise(() => {}));
+    await cluster.outcome(running.start());
+    await submit('a');
+    await cluster.run(500);
+    const startedMs = cluster.now();
+
+    await cluster.outcome(Promise.all([running.drain({ deadlineMs: 30_000 }), running.drain({ deadlineMs: 0 })]));
+
+    expect(cluster.now() - startedMs).to.be.lessThan(5000);
+    expect(errors).to.deep.equal([]);
+  });
+
   it('says which result came too late', async () => {
     const running = worker().onTask('t', ({ id }) => {
       if (errors.length === 0) cluster.apply({ op: 'ExpireLeases', leases: [{ task: taskId(id), fence: task(id)?.fence ?? 0 }] });
