@@ -159,6 +159,9 @@ class _Nodes:
             if url.scheme not in ("http", "https") or not url.hostname or url.port == 0:
                 raise ValueError(f"{url.geturl()} is not a URL of a node; write it like http://127.0.0.1:7401")
         token = (token or _token_of_environment() or "").strip()
+        # `http.client` would quote it in its error.
+        if not re.fullmatch("[ -~]*", token):
+            raise ValueError("the token must be one line of printable ASCII; check where it was copied from")
         self._headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {token}"} if token else {})}
         if tls is None and any(url.scheme == "https" for url in self._urls):
             tls = ssl.create_default_context(cafile=os.environ.get("QUORATE_CA") or None)

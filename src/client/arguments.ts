@@ -75,6 +75,13 @@ export function headerKey(key: string): string {
   throw new QuorateError(failure('invalid_argument', 'the idempotencyKey of this call must be printable ASCII, with no space at its ends'));
 }
 
+/** A token without the line end of its file. @throws QuorateError if no header can carry it: `fetch` would quote it. */
+export function headerToken(token: string | undefined): string | undefined {
+  const bearer = token?.trim();
+  if (/^[ -~]*$/.test(bearer ?? '')) return bearer;
+  throw new QuorateError(failure('invalid_argument', 'the token must be one line of printable ASCII; check where it was copied from'));
+}
+
 /** The query of a read. @throws QuorateError if its options contradict each other. */
 export function freshnessOf({ consistency, maxAgeMs }: ReadOptions): {
   readonly consistency: Consistency | undefined;

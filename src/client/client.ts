@@ -17,6 +17,7 @@ import {
   checkUsage,
   freshnessOf,
   headerKey,
+  headerToken,
   inPath,
   isJudge,
   jsonOf,
@@ -102,14 +103,13 @@ export class QuorateClient {
   /** @internal The heartbeats of the client's workers. */
   readonly beats: Beats;
 
-  /** @throws QuorateError if an endpoint is not a valid address. */
+  /** @throws QuorateError if an endpoint is not a valid address, or the token is malformed. */
   constructor(
     { endpoints, token, tls, timeoutMs = 10_000 }: ClientOptions,
     surroundings: Surroundings = tls === undefined ? realSurroundings : secureSurroundings(tls),
   ) {
     const urls = endpointsOf(endpoints);
-    // Files with a token end with a new line.
-    const bearer = token?.trim();
+    const bearer = headerToken(token);
     this.timeoutMs = timeoutMs;
     this.surroundings = surroundings;
     this.beats = new Beats(surroundings, (kind, args, options) => this.#request(kind, args, options));

@@ -232,6 +232,14 @@ describe('client: a call where a node cannot serve', () => {
     expect(sent).to.deep.equal([{ authorization: 'Bearer qt_1' }]);
   });
 
+  it('refuses a token that no header can carry, without showing it', () => {
+    for (const token of ['qt_secret\nqt_other', 'qt_secret…'])
+      expect(() => new QuorateClient({ endpoints: ['http://n1:7401'], token }))
+        .to.throw('invalid_argument')
+        .with.property('message')
+        .not.contain('qt_');
+  });
+
   it('says at once that a node refused its token, whichever of the others is down', async () => {
     for (const refusing of ['n1', 'n2']) {
       const cluster = new MemoryCluster(2);

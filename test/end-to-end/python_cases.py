@@ -100,6 +100,14 @@ def test_the_client_writes_keys_and_tells_refusals_apart():
         raise AssertionError(client.wait(client.submit("unwanted").id, 0.05))
 
 
+def test_a_token_that_no_header_can_carry_is_refused_and_not_shown():
+    for text in ("qt_secret\nqt_other", "qt_secret…"):
+        try:
+            raise AssertionError(Client(token=text).get("key"))
+        except ValueError as error:
+            assert "qt_" not in repr(error), repr(error)
+
+
 def read_own_key(number):
     return client.get(f"forked/{number}").value
 
