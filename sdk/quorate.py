@@ -91,7 +91,9 @@ class QuorateError(Exception):
     @property
     def is_temporary(self) -> bool:
         """True if the error says nothing about the request itself."""
-        return self.status >= 500 or self.status in (0, 408, 429) or self.code == "session_expired"
+        # A proxy that has lost its nodes may answer with any status, such as 404.
+        is_unanswered = self.code in ("unavailable", "outcome_unknown") and self.status != 413
+        return is_unanswered or self.status >= 500 or self.status in (0, 408, 429) or self.code == "session_expired"
 
     @property
     def _is_unsure(self) -> bool:

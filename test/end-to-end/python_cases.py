@@ -3,6 +3,7 @@
 import ast
 import asyncio
 import contextlib
+import http.server
 import multiprocessing
 import os
 import signal
@@ -106,6 +107,24 @@ def test_a_token_that_no_header_can_carry_is_refused_and_not_shown():
             raise AssertionError(Client(token=text).get("key"))
         except ValueError as error:
             assert "qt_" not in repr(error), repr(error)
+
+
+def test_a_client_and_a_worker_pass_over_a_proxy_that_has_no_node():
+    class Proxy(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            self.send_error(404)
+
+        do_PUT = do_POST = do_GET
+
+    proxy = http.server.HTTPServer(("127.0.0.1", 0), Proxy)
+    threading.Thread(target=proxy.serve_forever, daemon=True).start()
+    endpoints = [f"127.0.0.1:{proxy.server_port}", *ENDPOINTS]
+    worker = Worker(endpoints, name="proxied")
+    worker.on("proxied")(lambda task, ctx: "done")
+    with running(worker):
+        task = Client(endpoints).submit("proxied").id
+        equal(Client(endpoints).wait(task, 20).result, "done")
 
 
 def read_own_key(number):
