@@ -369,7 +369,8 @@ class Client:
         try:
             return self.request("GET", _path("kv", key))
         except QuorateError as error:
-            if error.code == "not_found":
+            # An endpoint with a wrong path gets the same code.
+            if error.code == "not_found" and not error.detail.startswith("unknown path"):
                 return None
             raise
 

@@ -109,6 +109,10 @@ def test_a_token_that_no_header_can_carry_is_refused_and_not_shown():
             assert "qt_" not in repr(error), repr(error)
 
 
+def test_an_endpoint_with_a_wrong_path_does_not_pass_for_a_missing_key():
+    equal(refusal(Client(f"{ENDPOINTS[0]}/v1").get, "key"), "not_found")
+
+
 def test_a_client_and_a_worker_pass_over_a_proxy_that_has_no_node():
     class Proxy(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
