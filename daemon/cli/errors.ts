@@ -107,6 +107,10 @@ const advice: Readonly<Record<string, string>> = {
   unknown_task: '`quorate task list` shows the tasks',
 };
 
+/** The next step if a majority runs, but a vote needs more. */
+export const tooFewVotersAdvice =
+  'start the voters that are down; if they are gone for good, see docs/operations.md, "When too few voters are left for a vote"';
+
 /** The next step for a failure, if there is one. */
 export const adviceOf = (code: string): string | undefined => advice[code];
 

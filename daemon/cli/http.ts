@@ -6,7 +6,7 @@ import { type HttpsOptions, secureFetch } from '../../src/client/secure-fetch.ts
 import { pause as pauseBy } from '../../src/client/timers.ts';
 import { systemTimers } from '../../src/core/system-time.ts';
 import { isDistrust } from '../../src/core/connect-errors.ts';
-import { adviceOf, CliError, exitCodeOf, exitCodes, interrupted, usageError } from './errors.ts';
+import { adviceOf, CliError, exitCodeOf, exitCodes, interrupted, tooFewVotersAdvice, usageError } from './errors.ts';
 import { argumentSchema, quoted } from './suggestions.ts';
 
 /** A failed request: an answer other than 2xx, or no answer. */
@@ -154,6 +154,7 @@ function nextStep(error: HttpError): string | undefined {
   if (error.sentCode === 'certificate_required' || kind === 'evict') return `${vote} --wait --cert FILE; then the same with --cert FILE`;
   if (error.sentCode === 'locked') return `${vote} --wait --cert FILE; then quorate vote enact FILE${asked}`;
   if (kind === 'membership') return `to void the approval, unless that vote is open: ${vote}`;
+  if (error.code === 'no_quorum' && error.failure.data?.['needed'] !== undefined) return tooFewVotersAdvice;
   // The node's own time limit has expired, which --timeout doesn't change.
   if (error.sentCode === 'timeout' && error.status === 504) return 'run `quorate doctor`, then retry';
   if (isDistrust(error)) return 'name the certificates to trust with --ca';

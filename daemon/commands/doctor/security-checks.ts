@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { certificateQuorum } from '../../../src/placement/survey.ts';
-import { exitCodes } from '../../cli/errors.ts';
+import { exitCodes, tooFewVotersAdvice } from '../../cli/errors.ts';
 import { Http } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
 import { isLoopback } from '../../node/addresses.ts';
@@ -65,7 +65,7 @@ function tooFewForVotes(voters: readonly MemberView[]): Check | undefined {
     detail: `no vote can be decided and no secret opened: ${reasons.join('; ')}; ${left} voters are left, and it takes ${needed}`,
     next:
       left + down.length >= needed
-        ? 'start the voters that are down'
+        ? tooFewVotersAdvice
         : 'if this lasts and the members are guarded, only `quorate recover` helps, which drops all sealed secrets; see docs/backup.md',
   };
 }

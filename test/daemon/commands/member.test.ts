@@ -143,6 +143,16 @@ describe('daemon: members', () => {
     expect(err).to.include(String.raw`quorate vote open ''\''; rm -r ~ #' --kind evict`);
   });
 
+  it('does not advise a majority if a vote lacks its quorum, which is more', async () => {
+    const lame = await fakeNode({ 'POST /v1/votes': [503, { code: 'no_quorum', reachable: 3, needed: 4 }] });
+
+    const { code, err } = await run('vote', 'open', 'evict:n1', '--kind', 'evict', ...lame.at);
+    lame.stop();
+
+    expect(code).to.equal(4);
+    expect(err).to.include('"When too few voters are left for a vote"').and.not.to.include('until a majority runs');
+  });
+
   it('says that a vote is open with a token that may not read the members', async () => {
     const strict = await fakeNode({ 'POST /v1/votes': [201, vote], 'GET /v1/members': [403, { code: 'forbidden' }] });
 

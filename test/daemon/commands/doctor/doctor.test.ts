@@ -140,7 +140,7 @@ describe('daemon: security of a cluster', () => {
   });
 
   for (const [how, status, advice] of [
-    ['are down', undefined, 'start the voters'],
+    ['are down', undefined, 'start the voters that are down; if they are gone for good'],
     ['lost their stores', statusOf('other', { mayVote: false }), 'quorate recover'],
   ] as const)
     it(`says that no vote can be decided if two of five voters ${how}`, () => {
