@@ -46,6 +46,15 @@ describe('package', () => {
     expect(['ci', 'pack', 'exec'].map(prepare)).to.deep.equal([127, 127, 0]);
   });
 
+  it('has the licence of each package that is bundled, in the folder of the bundle', () => {
+    const bundled = { bundle: ['fastify', 'smol-toml', 'commander'], ui: ['preact'], 'ui/sim': ['preact', 'buffer', '@noble/curves'] };
+
+    for (const [folder, names] of Object.entries(bundled)) {
+      const notices = readFileSync(join(root, 'dist', folder, 'THIRD-PARTY-NOTICES.txt'), 'utf8');
+      for (const name of names) expect(notices, name).to.include(readFileSync(join(root, 'node_modules', name, 'LICENSE'), 'utf8').trim());
+    }
+  });
+
   it('has five entries', () => {
     expect(Object.keys(exports)).to.deep.equal(['.', './node', './linearizability', './verify', './testing']);
   });

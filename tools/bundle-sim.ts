@@ -16,8 +16,8 @@ const catalog = [...scenarios].map(([name, { title }]) => {
   return { name, title, text: existsSync(file) ? readFileSync(file, 'utf8') : undefined };
 });
 
-async function bundle(options: BuildOptions): Promise<readonly OutputFile[]> {
-  const { outputFiles } = await build({
+async function bundle(name: string, options: BuildOptions): Promise<readonly OutputFile[]> {
+  const { outputFiles, metafile } = await build({
     ...options,
     bundle: true,
     minify: true,
@@ -27,14 +27,17 @@ async function bundle(options: BuildOptions): Promise<readonly OutputFile[]> {
     define: { ...options.define, builtCatalog: JSON.stringify(catalog) },
     logOverride: { 'import-is-undefined': 'error' },
     logLevel: 'warning',
+    metafile: true,
     write: false,
   });
+  mkdirSync('dist/metafiles', { recursive: true });
+  writeFileSync(`dist/metafiles/${name}.json`, JSON.stringify(metafile));
   mkdirSync(outdir, { recursive: true });
   for (const { path, contents } of outputFiles) writeFileSync(path, contents);
   return outputFiles;
 }
 
-const [worker] = await bundle({
+const [worker] = await bundle('sim-worker', {
   entryPoints: ['ui/sim/worker.ts'],
   format: 'esm',
   // All promises must be those of ui/sim/platform/promise.ts.
@@ -54,7 +57,7 @@ const [worker] = await bundle({
 const lacking = [...(worker?.text ?? '').matchAll(/\bnodeProcess\??\.(\w+)/g)].find(([, name = '']) => !ofProcess.has(name));
 if (lacking !== undefined) throw new Error(`the simulator uses process.${lacking[1]}, which ui/sim/platform/polyfill.ts lacks`);
 
-const files = await bundle({
+const files = await bundle('sim-page', {
   entryPoints: ['ui/sim/main.tsx', 'ui/sim/style.css'],
   // Not a module: a page that is opened as a file must still be able to say that it needs a server.
   format: 'iife',

@@ -3,7 +3,7 @@
 # Commands are loaded lazily, so each gets a file of its own (--splitting). Packages with native code stay outside.
 # Lines are short, because Node.js prints that of an uncaught error first, and a pipe would get nothing else.
 set -e
-rm -rf dist/bundle
+rm -rf dist/bundle dist/metafiles
 esbuild daemon/main.ts daemon/launch.ts daemon/commands/bench/gossip-hosts.ts daemon/commands/bench/idle-agents.ts \
   daemon/commands/bench/queue-worker.ts daemon/node/faults/reviver.ts \
   --bundle --splitting --format=esm --platform=node --target=node20.19 \
@@ -11,7 +11,7 @@ esbuild daemon/main.ts daemon/launch.ts daemon/commands/bench/gossip-hosts.ts da
   --minify-syntax --minify-whitespace --line-limit=200 \
   --banner:js="const require=process.getBuiltinModule('module').createRequire(import.meta.url);" \
   --sourcemap --sources-content=false \
-  --entry-names=[name] --outdir=dist/bundle --log-level=warning
+  --entry-names=[name] --outdir=dist/bundle --metafile=dist/metafiles/commands.json --log-level=warning
 # `quorate start` as one function, which daemon/launch.ts calls. Fastify's compilers and `inject` are never loaded.
 esbuild daemon/start-main.ts \
   --bundle --format=cjs --platform=node --target=node20.19 --supported:dynamic-import=false \
@@ -22,13 +22,15 @@ esbuild daemon/start-main.ts \
   --define:import.meta.url=bundleUrl --define:import.meta.resolve=resolveImport \
   --banner:js='(function(require,bundleUrl,resolveImport){' --footer:js='})' \
   --sourcemap --sources-content=false \
-  --outfile=dist/bundle/daemon.js --log-level=warning
+  --outfile=dist/bundle/daemon.js --metafile=dist/metafiles/daemon.json --log-level=warning
 # The dashboard. The names of its files have a hash of their content, so that browsers may keep them.
 rm -rf dist/ui
 esbuild ui/main.tsx ui/style.css --bundle --format=esm --target=es2023 --minify \
-  --entry-names=[name]-[hash] --outdir=dist/ui --log-level=warning
+  --entry-names=[name]-[hash] --outdir=dist/ui --metafile=dist/metafiles/dashboard.json --log-level=warning
 # The simulator's page, in dist/ui/sim.
 node dist/tools/bundle-sim.js
+# The licences of the packages that these three folders have copies of.
+node dist/tools/bundle-notices.js
 # tsc leaves the output of a deleted test behind, and mocha would run it.
 find dist -path 'dist/test/*.test.js' | while read -r built; do
   source="${built#dist/}"

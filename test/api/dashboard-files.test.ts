@@ -26,7 +26,7 @@ describe('api: the files of the dashboard, which anyone may ask for', () => {
 
     await Promise.all(Array.from({ length: 5 }, () => app.inject('/ui/sim')));
 
-    expect(reads.mock.callCount()).to.equal((await readdir(folder)).length);
+    expect(reads.mock.callCount()).to.equal((await readdir(folder)).filter((name) => !name.endsWith('.txt')).length);
   });
 
   it('are sent in pieces of 64 KiB, each in a turn, because TLS copies what is written', async () => {
