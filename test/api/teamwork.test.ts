@@ -117,9 +117,9 @@ describe('api: messages and reservations', () => {
     const { token } = await call('POST', '/v1/tokens', { scopes: ['work'] });
     const headers = { authorization: `Bearer ${token}` };
     const take = (agent: string) => call('POST', '/v1/reservations', { agent, paths: ['own.md'] }, headers);
-    await call('PUT', '/v1/agents/cat', { capabilities: [] }, headers);
+    await call('PUT', '/v1/agents/dog', { capabilities: [] }, headers);
 
-    expect(await take('cat')).to.nested.include({ status: 200, 'granted[0].agent': 'cat' });
+    expect(await take('dog')).to.nested.include({ status: 200, 'granted[0].agent': 'dog' });
     expect(await take('ann')).to.include({ code: 'forbidden' });
     expect(await take('unknown')).to.include({ code: 'unknown_agent' });
   });

@@ -16,7 +16,7 @@ import { Load } from './load.ts';
 // lost or done twice, if the cluster doesn't recover, or if the states differ in the end.
 
 const [minutes = 60, seed = 1] = process.argv.slice(2).map(Number);
-const startFlags = ['--votes-auto-approve', 'load', '--allow-chaos', '--snapshot-bytes', '2000000'];
+const startFlags = ['--votes-auto-approve', 'load', '--allow-chaos', 'true', '--snapshot-bytes', '2000000'];
 /** Time without a fault after each pass, in which latency is measured. */
 const calmMs = 15_000;
 const startedMs = performance.now();
