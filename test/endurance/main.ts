@@ -52,7 +52,8 @@ async function endure(arena: Arena, load: Load): Promise<void> {
   const upgrades = Object.entries(upAndBack(executable));
   await load.start();
   for (const [name, event] of upgrades.slice(0, -1)) await happen(name, event);
-  while (performance.now() < startedMs + 60_000 * minutes && load.violations.length === 0) {
+  const endMs = performance.now() + 60_000 * minutes;
+  while (performance.now() < endMs && load.violations.length === 0) {
     await measure(arena, load);
     for (const [name, fault] of faults) await happen(name, fault);
   }
