@@ -1,7 +1,7 @@
 import { execFile, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { drawRound } from '../../daemon/commands/bench/chaos-plan.ts';
@@ -86,6 +86,10 @@ async function attack(arena: Arena): Promise<string> {
     attacker.kill('SIGKILL');
     await exitOf(attacker);
   }
+  // The attacker has signed the numbers of other nodes' starts as its own. The node's rows count only above those.
+  const files = await Promise.all(endpoints.map(async (_, at) => join(await directoryOf(arena, at + 1), 'gossip-boot')));
+  const boots = files.map((file) => Number(readFileSync(file, 'utf8')));
+  writeFileSync(defined(files.at(-1), 'there are nodes'), `${Math.max(...boots) + 3}\n`);
   await cluster.restart(node);
   return flood;
 }
