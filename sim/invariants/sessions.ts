@@ -72,6 +72,7 @@ export class SessionsEnd implements Invariant {
   readonly name = 'sessions-end';
   readonly #promises: Pick<SessionsLast, 'promisedUntilUs'>;
   readonly #ports: Pick<TreatmentPorts, 'nowUs' | 'isCalmSince'>;
+  readonly #keys = new Set<string>();
   /** By version: when the present leader was first seen with it. */
   readonly #seenUs = new Map<LogIndex, number>();
 
@@ -84,11 +85,24 @@ export class SessionsEnd implements Invariant {
     this.#seenUs.clear();
   }
 
+  /** A new leader finds the sessions by the state's index of them. So that must equal a recount. */
+  onCommand({ replica: { state } }: NodeView, { command: { command }, effects, isFirst }: Deed): void {
+    if (!isFirst || !(state instanceof ClusterState)) return;
+    for (const event of effects) {
+      if (event.kind !== 'key') continue;
+      const isSession = event.version !== undefined && command.op === 'PutKey' && command.ttlMs !== undefined;
+      this.#keys[isSession ? 'add' : 'delete'](event.key);
+    }
+    const { size } = state.keys.expiring;
+    hold(size === this.#keys.size, this.name, () => `${size} keys are to expire, but there are ${this.#keys.size} sessions`);
+  }
+
   onCommitted({ replica: { raft, state } }: NodeView): void {
     const nowUs = this.#ports.nowUs();
     if (raft.role !== 'leader' || !(state instanceof ClusterState) || !this.#ports.isCalmSince(nowUs)) return;
-    for (const key of state.keys.expiring.keys()) {
-      const { version = 0, ttlMs = 0 } = state.keys.get(key) ?? {};
+    for (const key of this.#keys) {
+      const { version = 0, ttlMs } = state.keys.get(key) ?? {};
+      if (ttlMs === undefined) continue;
       const seenUs = this.#seenUs.get(version) ?? nowUs;
       this.#seenUs.set(version, seenUs);
       const lateUs = nowUs - Math.max(seenUs + 1000 * ttlMs, this.#promises.promisedUntilUs(version));
