@@ -78,6 +78,7 @@ export class People {
   #workers = 0;
   #isOpen = true;
   #ids = 0;
+  #nextSubmissionMs = 0;
 
   constructor(parts: PeopleParts) {
     this.#parts = parts;
@@ -142,7 +143,9 @@ export class People {
 
   #submit(client: QuorateClient): void {
     if (!this.#isOpen) return;
-    this.#after(100 + this.#below(600), () => this.#submit(client));
+    const pauseMs = 100 + this.#below(600);
+    this.#nextSubmissionMs = this.#parts.queue.nowUs / 1000 + pauseMs;
+    this.#after(pauseMs, () => this.#submit(client));
     const state = this.#anyState();
     if (state !== undefined && this.#openErrands(state).length > maxOpen * this.#workers) return;
     const errands = Array.from({ length: this.#below(10) === 0 ? 40 : 1 }, (): Errand => {
@@ -214,6 +217,8 @@ export class People {
     while (!(await this.#call(`start ${id}`, () => worker.start().then(() => true)))) await this.#pause(500);
     take(0);
     await this.#pause(5000 + this.#below(10_000));
+    // At the worst moment: the next task may be on its way to this worker.
+    await this.#pause(Math.max(0, this.#nextSubmissionMs - this.#parts.queue.nowUs / 1000) + this.#below(4000) / 1000);
     if (!this.#isOpen) return;
     isThere = false;
     take(0);

@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { CliError } from '../../daemon/cli/errors.ts';
 import { withChaosCluster } from '../../daemon/commands/bench/chaos-cluster.ts';
 import { upAndBack } from '../../daemon/commands/bench/ha-scenarios.ts';
 import { stageOf } from '../../daemon/commands/bench/ha.ts';
@@ -82,6 +83,10 @@ try {
   for (const text of violations) print(`WRONG: ${text}`);
   print(directory === null ? 'nothing lost, nothing done twice, all states equal' : `the nodes' files are in ${directory}`);
   process.exitCode = violations.length === 0 ? 0 : 1;
+} catch (error) {
+  if (!(error instanceof CliError)) throw error;
+  print([error.message, error.next ?? []].flat().join('; '));
+  process.exitCode = error.exitCode;
 } finally {
   rmSync(releases, { recursive: true, force: true });
 }
