@@ -127,7 +127,10 @@ async function examine({ origin, pathname, method }: Asked, type: string, answer
   const found = await description.catch(() => undefined);
   // That node has ended; the next one describes itself.
   if (found === undefined) description = undefined;
-  const mistake = found?.mistakeIn(method, pathname, answer.status, type, JSON.parse(text));
+  const body: unknown = await Promise.resolve(text)
+    .then(JSON.parse)
+    .catch(() => undefined);
+  const mistake = body === undefined ? 'the body is no JSON' : found?.mistakeIn(method, pathname, answer.status, type, body);
   if (mistake !== undefined) mistakes.push(`${method} ${pathname} → ${answer.status}: ${mistake}\n  ${text.slice(0, 300)}`);
 }
 

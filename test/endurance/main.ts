@@ -1,12 +1,13 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { CliError } from '../../daemon/cli/errors.ts';
+import { CliError, messageOf } from '../../daemon/cli/errors.ts';
 import { withChaosCluster } from '../../daemon/commands/bench/chaos-cluster.ts';
 import { upAndBack } from '../../daemon/commands/bench/ha-scenarios.ts';
 import { stageOf } from '../../daemon/commands/bench/ha.ts';
 import { Latencies } from '../../daemon/commands/bench/measuring.ts';
 import { SeededRandom } from '../../src/core/random.ts';
+import { expectDescribed } from '../api/described.ts';
 import { executable } from '../end-to-end/dev-cluster.ts';
 import { makeLaterRelease } from '../end-to-end/later-release.ts';
 import { type Arena, faults, probe, witness } from './faults.ts';
@@ -64,6 +65,7 @@ async function endure(arena: Arena, load: Load): Promise<void> {
   await load.close();
   if (!(await arena.checks.haveEqualLogs())) load.violations.push('the logs of the nodes differ');
   if (new Set((await arena.checks.states())?.hashes).size !== 1) load.violations.push('the states of the nodes differ');
+  await expectDescribed().catch((error: unknown) => load.violations.push(messageOf(error)));
 }
 
 const interrupt = new AbortController();
