@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CliError, messageOf } from '../../daemon/cli/errors.ts';
 import { withChaosCluster } from '../../daemon/commands/bench/chaos-cluster.ts';
-import { upAndBack } from '../../daemon/commands/bench/ha-scenarios.ts';
+import { scenarios, upAndBack } from '../../daemon/commands/bench/ha-scenarios.ts';
 import { stageOf } from '../../daemon/commands/bench/ha.ts';
 import { Latencies } from '../../daemon/commands/bench/measuring.ts';
 import { SeededRandom } from '../../src/core/random.ts';
@@ -51,16 +51,16 @@ async function endure(arena: Arena, load: Load): Promise<void> {
     await arena.settle();
     print(`${name}${typeof what === 'string' ? `: ${what}` : ''}; healthy after ${Math.round(performance.now() - endedMs)} ms`);
   };
-  const upgrades = Object.entries(upAndBack(executable));
   await load.start();
-  for (const [name, event] of upgrades.slice(0, -1)) await happen(name, event);
+  for (const [name, event] of Object.entries(upAndBack(executable)).slice(0, -1)) await happen(name, event);
   const endMs = performance.now() + 60_000 * minutes;
   while (performance.now() < endMs && load.violations.length === 0) {
     await measure(arena, load);
     for (const [name, fault] of faults) await happen(name, fault);
   }
   await measure(arena, load);
-  for (const [name, event] of upgrades.slice(-1)) await happen(name, event);
+  // Without `upgrade check`, which would rightly count the crashes of the last ten minutes.
+  for (const [name, event] of Object.entries(scenarios.upgrade)) await happen(name, event);
   await load.finish();
   await load.close();
   if (!(await arena.checks.haveEqualLogs())) load.violations.push('the logs of the nodes differ');
