@@ -132,11 +132,12 @@ export class Load {
     // Its errors come from the faults.
     const worker = createWorker({ client, agent, onError: () => {} });
     let attempts = 0;
-    worker.onTask('step', async ({ id, after, usage }, { signal, fence }) => {
+    worker.onTask('step', async (task, { signal, fence }) => {
+      const { id, after } = task;
       this.#check(this.#running.get(id)?.aborted !== false, `${id} runs at two workers`);
       for (const before of after) this.#check(before.state === 'succeeded', `${id} runs while ${before.id} is ${before.state}`);
       this.#running.set(id, signal);
-      usage({ usd: 1 });
+      task.usage({ usd: 1 });
       await pause(10 + ((37 * ++attempts) % 200), signal);
       if (this.#running.get(id) === signal) this.#running.delete(id);
       if (attempts % 40 === 0) throw new Error('fails now and then');

@@ -78,7 +78,11 @@ try {
   const { counts, violations, directory } = await withChaosCluster(plan, async (cluster, endpoints) => {
     const [random, load] = [new SeededRandom(seed), new Load(endpoints)];
     const stage = stageOf(cluster, endpoints, { executable: later, interrupt: interrupt.signal, seconds: 8 });
-    await endure({ ...stage, endpoints, below: (bound) => random.below(bound) }, load).finally(() => load.close());
+    try {
+      await endure({ ...stage, endpoints, below: (bound) => random.below(bound) }, load);
+    } finally {
+      await load.close();
+    }
     return { counts: load.counts, violations: load.violations };
   });
   print(`acknowledged and checked: ${JSON.stringify(counts)}`);

@@ -80,7 +80,8 @@ export class SplitsAreFinal implements VoteInvariant {
   onDecided(member: MemberIndex, { outcome, ballots }: Witness): void {
     const { n, options, minSupport } = this.#facts.motion;
     for (const [item, decided] of outcome.entries()) {
-      for (let option = 0; decided === split && option < options; option++) {
+      if (decided !== split) continue;
+      for (let option = 0; option < options; option++) {
         const against = ballots.filter(({ ballot }) => ballot.choices[item] !== option).length;
         hold(n - against < minSupport, this.name, () => `member ${member} calls item ${item} split, but option ${option} can still win`);
       }
