@@ -19,6 +19,8 @@ export interface TreatmentPorts {
   readonly madeUs: (ts: number) => number;
   /** True if no fault is left that lasts until it is repaired: a wrong wall clock, or a damaged state. */
   readonly isMended: () => boolean;
+  /** True once the world has ended all faults, also those that a test has made by hand. */
+  readonly isHealed: () => boolean;
   /** True if a node has ever sent lies. */
   readonly hadLiars: () => boolean;
   /** State of the leader, if there is one that serves. */
@@ -272,10 +274,18 @@ export class HealsInTime implements Invariant {
 }
 
 /** The service that clients can expect while there is no fault (docs/simulator.md, "How clients are treated"). */
-export const treatment = ({ nowUs, madeUs, isCalmSince, isMended, hadLiars, leaderState }: TreatmentPorts): readonly Invariant[] => [
+export const treatment = ({
+  nowUs,
+  madeUs,
+  isCalmSince,
+  isMended,
+  isHealed,
+  hadLiars,
+  leaderState,
+}: TreatmentPorts): readonly Invariant[] => [
   new AttemptsAreTried({ nowUs, madeUs, isCalmSince, leaderState }),
   new StartsInTime({ nowUs, isCalmSince, leaderState }),
   new WinnersAreFollowed(nowUs, (sinceUs) => isMended() && isCalmSince(sinceUs)),
-  new HealsInTime(nowUs, (sinceUs) => isMended() && !hadLiars() && isCalmSince(sinceUs)),
+  new HealsInTime(nowUs, (sinceUs) => isHealed() && isMended() && !hadLiars() && isCalmSince(sinceUs)),
   new NoWarningWithoutAFault(nowUs, (sinceUs) => isMended() && isCalmSince(sinceUs)),
 ];

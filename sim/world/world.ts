@@ -179,6 +179,7 @@ export class World implements MachineWorld {
       madeUs: (ts) => Math.min(this.queue.nowUs, (ts - startUnixMs) * 1000),
       isCalmSince: (sinceUs) => this.#isCalmSince(sinceUs),
       isMended: () => !this.machines.some(({ isOff }) => isOff),
+      isHealed: () => this.isHealed,
       hadLiars: () => this.observer.attackers.size > 0,
       leaderState: () => (this.leader === undefined ? undefined : this.replica(this.leader)?.state),
     };
