@@ -86,6 +86,8 @@ subscribe('http.client.response.finish', (message) => {
   const { remotePort = Infinity } = response.socket;
   // Daemons have ports of `freePorts`. Servers that stand for a node let the system choose a higher one.
   if (remotePort >= 32_768) return;
+  // `ws` aborts a refused handshake, and Node then drops the body of the answer.
+  if (request.hasHeader('upgrade')) return;
   const origin = `${protocol}//${host}:${remotePort}`;
   const header = (name: string): string | undefined => response.headers[name]?.toString();
   check(
