@@ -40,8 +40,8 @@ export function voteAgain(world: World): void {
   // A change that was approved before the healing may remove the proposer, which ends its votes.
   const isOrphaned = (): boolean => opener !== undefined && !honestOf(world).includes(opener);
   until(`vote ${id} is not approved`, () => {
-    // In the next epoch the vote has another id. Only those that heard of it before know the first one.
-    id = honestOf(world)[0]?.votes?.view(id ?? '')?.id ?? id;
+    // In the next epoch the vote has another id. A new voter does not know the first one, but the proposer does.
+    id = opener?.votes?.view(id ?? '')?.id ?? id;
     return isOrphaned() || honestOf(world).filter((machine) => !approve(machine, id ?? '')).length === 0;
   });
   if (isOrphaned()) voteAgain(world);

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { expect } from 'chai';
 import { run, type RunResult } from '../../../sim/run.ts';
 import { drawPlan } from '../../../sim/plan/draw-plan.ts';
+import { drawRegionsPlan } from '../../../sim/plan/draw-regions.ts';
 import { calmPlan } from '../../../sim/plan/plan.ts';
 import { World } from '../../../sim/world/world.ts';
 
@@ -46,6 +47,12 @@ describe('simulator', () => {
     const two = random(2, 3, 2_000);
 
     expect(one.traceHash).not.to.equal(two.traceHash);
+  });
+
+  it('follows a vote into an epoch with a voter that never knew its first id', () => {
+    const { verdict, violation } = run({ seed: 8542, scenario: 'regions', plan: drawRegionsPlan(8542, 10_000) });
+
+    expect(verdict, violation).to.equal('ok');
   });
 
   it('compares the states of all nodes as often as it is told to', () => {
