@@ -61,6 +61,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * The rejection of a report or of `TakeTask` hides the state of another's task from a token without `read`.
  * Such a token can't repeat the `CompleteTask` of another.
  * The recipient of a secret can't have half of a surrogate pair.
+ * No task without a swarm is assigned to an agent whose token is for one.
  */
 export const newestVersion = 5;
 

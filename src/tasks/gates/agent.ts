@@ -55,5 +55,7 @@ export const isForOther = (tables: GateTables, task: Task, { id }: Agent): boole
 export const isAgentClosed = (tables: GateTables, task: Task, agent: Agent, ts: number, isPlain: boolean): boolean =>
   roomAt(tables, agent, ts, isPlain) < 1 ||
   isForOther(tables, task, agent) ||
+  // The leader may have chosen the agent for another submission of this id, which was then rejected.
+  (tables.version >= 5 && !mayWorkIn(tables, task.swarm, agent)) ||
   !tables.registry.satisfies(agent.id, task.requires, task.swarm) ||
   (isSuspect(task) && holdsSuspect(tables, agent));

@@ -3,7 +3,7 @@ import type { Agent } from '../../registry/agent.ts';
 import { maxHeldNames } from '../limits.ts';
 import type { Queue } from '../queues.ts';
 import { isSuspect, isWaiting, namedAgentOf, type Task } from '../task.ts';
-import { holdsManyNames, holdsSuspect, isAgentClosed, isBackup, isForOther, trialTsOf } from './agent.ts';
+import { holdsManyNames, holdsSuspect, isAgentClosed, isBackup, isForOther, mayWorkIn, trialTsOf } from './agent.ts';
 import { closedGates, type GateName, queueGates, taskGates } from './all.ts';
 import { type GateReason, type GateTables, spanText } from './gate.ts';
 
@@ -55,6 +55,7 @@ export function agentReasonOf(tables: GateTables, task: Task, ts: number): reado
 
 function hindranceOf(tables: GateTables, task: Task, agent: Agent, ts: number): string {
   const trialTs = trialTsOf(tables, agent) ?? 0;
+  if (!mayWorkIn(tables, task.swarm, agent)) return 'with a token for one swarm, and the task has none';
   if (isForOther(tables, task, agent)) return `other than ${namedAgentOf(task)}, to which it was passed`;
   if (isBackup(tables, agent)) return 'as a backup';
   if (trialTs > ts) return `with an open breaker for ${spanText(trialTs - ts)} more`;
