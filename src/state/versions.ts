@@ -62,6 +62,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * Such a token can't repeat the `CompleteTask` of another.
  * The recipient of a secret can't have half of a surrogate pair.
  * No task without a swarm is assigned to an agent whose token is for one.
+ * A `PutQueue` that leaves `intake` as it is doesn't change its bucket.
  */
 export const newestVersion = 5;
 

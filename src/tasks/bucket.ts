@@ -13,6 +13,9 @@ const intervalUs = ({ count, perMs }: Rate): number => Math.ceil((perMs * 1000) 
 
 export const burstOf = ({ count, perMs, burst }: Rate): number => burst ?? Math.ceil((100 * count) / perMs);
 
+export const isSameRate = (a: Rate | undefined, b: Rate | undefined): boolean =>
+  a?.count === b?.count && a?.perMs === b?.perMs && a?.burst === b?.burst;
+
 /** How many may be taken at `ts`. */
 export const tokensIn = (rate: Rate, fullUs: number, ts: number): number =>
   burstOf(rate) - Math.ceil(Math.max(0, fullUs - ts * 1000) / intervalUs(rate));

@@ -86,6 +86,7 @@ describe('state: queues', () => {
 
     expect(log.refusal(chain(6))).to.equal('invalid_argument');
     log.must(chain(4));
+    log.must(settings('default', { weight: 2 }));
     log.later(1499);
     expect(log.apply(work('next'))).to.have.nested.property('failure.data.retryAfterMs', 1);
     log.later(1);

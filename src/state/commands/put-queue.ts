@@ -1,5 +1,5 @@
 import { isObject } from '../../core/object-of.ts';
-import { underRate } from '../../tasks/bucket.ts';
+import { isSameRate, underRate } from '../../tasks/bucket.ts';
 import { newQueue, type QueueSettings } from '../../tasks/queues.ts';
 import { emitQueue } from '../../tasks/task-machine.ts';
 import { noteFill } from '../../tasks/transitions.ts';
@@ -31,10 +31,12 @@ export const putQueue = command({
     const settings = settingsAfter(queue.settings, patch);
     if (settings instanceof Flaw) return refused('invalid_argument', settings.detail);
     const wasPaused = queue.pause !== undefined;
+    // Tasks that came together beyond the burst are still being paid off.
+    const keepsIntake = machine.version >= 5 && isSameRate(queue.settings.intake, settings.intake);
     queues.set(id, queue);
     queue.settings = settings;
     queue.rateUs = underRate(settings.rate, queue.rateUs, ts);
-    queue.intakeUs = underRate(settings.intake, queue.intakeUs, ts);
+    if (!keepsIntake) queue.intakeUs = underRate(settings.intake, queue.intakeUs, ts);
     if (paused !== undefined) queue.pause = paused ? { by: who ?? by, reason, ts } : undefined;
     emitQueue(machine, id, (paused ?? wasPaused) === wasPaused ? 'set' : wasPaused ? 'resumed' : 'paused');
     noteFill(machine, id);
