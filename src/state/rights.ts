@@ -72,8 +72,56 @@ export function subjectOf(command: Command): Subject {
   if (op === 'ReadMessages' || op === 'ReservePaths') return { agent: command.agent };
   if (op === 'ReleaseReservation') return { reservation: command.fence };
   if (op === 'ReceiveTasks') return { held: command.tasks };
-  return op === 'CompleteTask' || op === 'FailTask' || op === 'ReleaseTask' ? { held: [command] } : {};
+  return op === 'CompleteTask' || op === 'FailTask' || op === 'ReleaseTask' ? { held: [command] } : noSubject(op);
 }
+
+/** Commands that no limit of a token applies to. A new command doesn't compile until it is here or in `subjectOf`. */
+type WithoutSubject =
+  | 'AgentsDown'
+  | 'AskChange'
+  | 'AskDecision'
+  | 'AssignTasks'
+  | 'AuditState'
+  | 'BeginRequest'
+  | 'BeginTerm'
+  | 'CancelAck'
+  | 'CheckpointTask'
+  | 'CreateToken'
+  | 'DeleteQueue'
+  | 'DeleteSchedule'
+  | 'ExpireKeys'
+  | 'ExpireLeases'
+  | 'FireSchedule'
+  | 'ForgetMember'
+  | 'HandShare'
+  | 'JoinMember'
+  | 'MoveSeat'
+  | 'NameHeirs'
+  | 'OpenSession'
+  | 'PutAutopilot'
+  | 'PutHandleKey'
+  | 'PutJoinToken'
+  | 'PutLayout'
+  | 'PutMember'
+  | 'PutQueue'
+  | 'PutRoutes'
+  | 'PutSchedule'
+  | 'PutSealKey'
+  | 'PutSecret'
+  | 'RecordExchange'
+  | 'ReportCopy'
+  | 'ReportUsage'
+  | 'RequeueTasks'
+  | 'RevokeAllTokens'
+  | 'RevokeJoinTokens'
+  | 'RevokeToken'
+  | 'SetStateVersion'
+  | 'SplitShare'
+  | 'StartTask'
+  | 'TakeShare'
+  | 'Tick';
+
+const noSubject = (_op: WithoutSubject): Subject => ({});
 
 type Tables = Pick<Machine, 'tasks' | 'registry' | 'tokens' | 'queues' | 'seats' | 'schedules' | 'reservations' | 'index' | 'version'>;
 
