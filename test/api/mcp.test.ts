@@ -275,6 +275,13 @@ describe('api: MCP', () => {
       expect((await late('reserve', { paths: ['src/a.ts'] }))['held']).to.deep.equal([]);
     });
 
+    it('refuses an absolute path, which would not conflict with the same file of a colleague', async () => {
+      const agent = await able('rooted', 'v');
+
+      for (const path of ['/home/ada/shop/v.ts', 'C:\\shop\\v.ts', '~/shop/v.ts'])
+        expect((await agent('reserve', { paths: ['v.md', path] })).cause).to.contain(`${path} is absolute`);
+    });
+
     it('tells of a release between a refusal and the wait, and not of what the agent has reserved itself', async () => {
       const [owner, late] = [await able('u-owner', 'u'), await able('u-late', 'u')];
       await owner('reserve', { paths: ['u/a'] });

@@ -29,13 +29,16 @@ export const sayTool = mcpTool({
 const grantedSchema = z.array(z.object({ id: z.string(), path: z.string(), fence: z.number(), until: z.string() }));
 const reservedSchema = z.object({ granted: grantedSchema, held: z.array(z.looseObject({ path: z.string(), by: z.string() })) });
 
+/** Models name files like this. Paths are compared as text, so it misses the same file in another checkout. */
+const isAbsolute = (path: string): boolean => /^(?:~|[a-z]:)?[/\\]/i.test(path);
+
 export const reserveTool = mcpTool({
   name: 'reserve',
   description: 'Reserve files before you edit them, so that colleagues keep off. Again: renews. Tells you who has them.',
   effect: 'idempotent',
   needsAgent: true,
   input: z.strictObject({
-    paths: z.array(z.string().min(1).max(1024)).min(1).max(50).describe('globs, like src/api/**'),
+    paths: z.array(z.string().min(1).max(1024)).min(1).max(50).describe('relative globs, like src/api/**'),
     minutes: z.number().positive().max(240).optional().describe('default 60'),
     shared: z.boolean().optional(),
     release: z.boolean().optional(),
@@ -55,6 +58,9 @@ export const reserveTool = mcpTool({
       await Promise.all(own.map((each) => ask.send(z.unknown(), 'DELETE', `/v1/reservations/${each.id}`).catch(unless('not_found'))));
       return { text: `Released ${counted(own.length, 'path')}.`, data: { granted: [], held: [], released: own.map(({ path }) => path) } };
     }
+    const absolute = paths.find(isAbsolute);
+    if (absolute !== undefined)
+      throw new QuorateError(failure('invalid_argument', `${absolute} is absolute; give it from the project's root`));
     const { granted, held } = await take();
     // From before the refusal, so that a wait misses no release after it.
     const cursor = held.length === 0 ? undefined : `${index}.${Date.now()}`;
