@@ -8,6 +8,7 @@ import { bareContext } from '../../daemon/cli/context.ts';
 
 describe('daemon: mcp install', () => {
   let home: string;
+  let notes: string;
   const read = (file: string): string => readFileSync(join(home, file), 'utf8');
   const write = (file: string, text: string): void => {
     mkdirSync(dirname(join(home, file)), { recursive: true });
@@ -15,8 +16,10 @@ describe('daemon: mcp install', () => {
   };
   async function install(...flags: string[]): Promise<string> {
     let out = '';
+    notes = '';
     const args = ['mcp', 'install', ...flags];
-    const context = bareContext({ err: () => {}, env: { HOME: home, XDG_CONFIG_HOME: home }, out: (text: string) => void (out += text) });
+    const err = (text: string): void => void (notes += text);
+    const context = bareContext({ err, env: { HOME: home, XDG_CONFIG_HOME: home }, out: (text: string) => void (out += text) });
     await (await createProgram(context, args)).parseAsync(args, { from: 'user' });
     return out;
   }
@@ -73,6 +76,14 @@ describe('daemon: mcp install', () => {
 
     const args = [...bridge.args, '--name', 'bob', '--endpoints', 'http://10.0.0.1:7401'];
     expect(JSON.parse(read('.claude.json'))).to.deep.equal({ mcpServers: { quorate: { ...bridge, args } } });
+  });
+
+  it('says that a bridge with one endpoint depends on that node', async () => {
+    await install('claude', '--endpoints', '10.0.0.1:7401');
+    expect(notes).to.contain('knows only http://10.0.0.1:7401');
+
+    await install('claude', '--endpoints', '10.0.0.1:7401,10.0.0.2:7401');
+    expect(notes).not.to.contain('knows only');
   });
 
   it('keeps what a person has added to the entry', async () => {

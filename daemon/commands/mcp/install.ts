@@ -40,9 +40,12 @@ function userFile(client: Client, env: Environment): string {
 const usesToken = ({ token, origins }: Session['settings']): boolean =>
   token !== undefined && (origins['token'] !== undefined || origins['endpoints']?.startsWith('the cluster in') !== true);
 
+/** True if the endpoints go into the entry. */
+const areChosen = ({ origins }: Session['settings']): boolean => ['--endpoints', 'QUORATE_ENDPOINTS'].includes(origins['endpoints'] ?? '');
+
 /** The server's entry. It names the variable with the token, and never has the token: such files get committed. */
 function entryOf(client: Client, flags: InstallFlags, { settings, context }: Session): Entry {
-  const [{ endpoints, origins }, hasToken] = [settings, usesToken(settings)];
+  const [{ endpoints }, hasToken] = [settings, usesToken(settings)];
   if (flags.http === true) {
     if (flags.name !== undefined) throw usageError('--name is for the bridge', 'over HTTP, tell the agent its name for `join`');
     const url = `${endpoints[0]}/mcp${flags.tools === undefined ? '' : `?tools=${flags.tools.replaceAll(' ', '')}`}`;
@@ -50,9 +53,14 @@ function entryOf(client: Client, flags: InstallFlags, { settings, context }: Ses
     const headers = { Authorization: `Bearer \${${client === 'claude' ? '' : 'env:'}QUORATE_TOKEN}` };
     return { ...(client === 'cursor' ? {} : { type: 'http' }), url, ...(hasToken ? { headers } : {}) };
   }
-  const isChosen = ['--endpoints', 'QUORATE_ENDPOINTS'].includes(origins['endpoints'] ?? '');
   const { name, tools, ca } = flags;
-  const options = { name, tools, endpoints: isChosen ? endpoints.join() : undefined, context: flags.context, ca: ca && resolve(ca) };
+  const options = {
+    name,
+    tools,
+    endpoints: areChosen(settings) ? endpoints.join() : undefined,
+    context: flags.context,
+    ca: ca && resolve(ca),
+  };
   const given = Object.entries(options).flatMap(([flag, value]) => (value === undefined ? [] : [`--${flag}`, value]));
   const [command, ...start] = flags.local === true ? [process.execPath, resolve(context.executable)] : ['npx', '-y', 'quorate'];
   // Codex passes on only the variables that are named.
@@ -85,6 +93,8 @@ export async function install(client: Client, flags: InstallFlags, session: Sess
     const why = error instanceof z.ZodError ? 'it has another form' : messageOf(error).split('\n')[0];
     throw new CliError(exitCodes.error, `${named} is unchanged: ${why}`, 'add the entry above to it by hand', { cause: error });
   }
+  if (flags.http !== true && areChosen(settings) && settings.endpoints.length === 1)
+    printer.note(`The bridge knows only ${settings.endpoints.join()}. To outlast the loss of that node, name several in --endpoints.`);
   const token = usesToken(settings) ? ' with QUORATE_TOKEN set' : '';
   printer.note(`Written to ${named}. Next: start ${client}${token}, and tell it to join the swarm and take work`);
 }
