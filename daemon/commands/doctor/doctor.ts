@@ -4,7 +4,7 @@ import { secureFetch } from '../../../src/client/secure-fetch.ts';
 import type { Status } from '../../cli/answers.ts';
 import type { Context } from '../../cli/context.ts';
 import { exitCodes, interrupted } from '../../cli/errors.ts';
-import type { Http } from '../../cli/http.ts';
+import type { ApiError, Http } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { isUnguarded, secretsSchema, unguarded } from '../secret.ts';
 import { type Check, chaosChecks, failOn, healthChecks, missedRemoval, setupChecks, showChecks } from './cluster-checks.ts';
@@ -56,7 +56,7 @@ async function clusterChecks(session: Session): Promise<readonly Check[]> {
     ok: silent.length === 0 && clusters.size === 1,
     detail:
       silent.length > 0
-        ? `no answer from ${silent.join(', ')}${refusal === undefined ? '' : `: ${refusal.message}`}`
+        ? withoutStatus(silent, refusals)
         : clusters.size === 1
           ? `all ${answers.length} answer`
           : `they belong to ${clusters.size} clusters: ${[...clusters].join(', ')}`,
@@ -82,6 +82,17 @@ async function clusterChecks(session: Session): Promise<readonly Check[]> {
     ...(await secrets(http)),
     ...(await cellChecks(asked, session)),
   ];
+}
+
+/** Says why endpoints tell no status. A node that refuses the token runs, and must not pass for one that is down. */
+function withoutStatus(urls: readonly string[], refusals: readonly (ApiError | undefined)[]): string {
+  const part = (isDenied: boolean, words: string): readonly string[] => {
+    const isIn = (refusal: ApiError | undefined): boolean => (refusal?.exitCode === exitCodes.denied) === isDenied;
+    const named = urls.filter((_, i) => isIn(refusals[i]));
+    const why = refusals.find((refusal) => refusal !== undefined && isIn(refusal))?.message;
+    return named.length === 0 ? [] : [`${words} ${named.join(', ')}${why === undefined ? '' : `: ${why}`}`];
+  };
+  return [...part(false, 'no answer from'), ...part(true, 'access is denied at')].join('; ');
 }
 
 const removedEndpoint = (url: string): Check => ({

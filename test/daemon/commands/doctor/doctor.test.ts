@@ -431,12 +431,15 @@ describe('daemon: health of a node of this machine', () => {
     const [, url = ''] = node.at;
 
     const local = await check(join(folder, 'c', 'node-1'), { QUORATE_HTTP_PORT: new URL(url).port });
-    const { out } = await run('doctor', ...node.at, '-o', 'json');
+    const { out } = await run('doctor', '--endpoints', `${url},http://127.0.0.1:1`, '-o', 'json');
     node.stop();
 
     expect(failed(local)).to.deep.equal([]);
     const { checks } = JSON.parse(out) as { checks: Check[] };
-    expect(checks.find(({ name }) => name === 'endpoints')).to.deep.include({ ok: false, detail: `no answer from ${url}: ${detail}` });
+    expect(checks.find(({ name }) => name === 'endpoints')).to.deep.include({
+      ok: false,
+      detail: `no answer from http://127.0.0.1:1; access is denied at ${url}: ${detail}`,
+    });
     expect(checks.find(({ name }) => name === 'endpoints')?.next).to.contain('operator.token');
   });
 
