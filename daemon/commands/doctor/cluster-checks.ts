@@ -1,7 +1,7 @@
 import type { Status } from '../../cli/answers.ts';
 import { CliError, type ExitCode, exitCodes } from '../../cli/errors.ts';
 import type { Printer } from '../../cli/output.ts';
-import { lostStores, type MemberView } from './member-view.ts';
+import { lostStores, type MemberView, turnoutOf } from './member-view.ts';
 import { quoted } from '../../cli/suggestions.ts';
 
 /** Result of one check. */
@@ -190,6 +190,16 @@ function serviceChecks(asked: Status, views: readonly MemberView[]): readonly Ch
   ];
 }
 
+/** The next step for members that are down. A status doesn't say whether their removal needs a certificate. */
+function startOrRemove(asked: Status, views: readonly MemberView[]): string {
+  if (!canChangeMembers(asked)) return 'start them';
+  const voters = views.filter(({ voter }) => voter);
+  const { left, needed } = turnoutOf(voters);
+  return voters.length >= 4 && left < needed
+    ? 'start them; too few voters are left for the vote that a removal may need'
+    : 'start them, or remove them with `quorate member remove`';
+}
+
 /** Checks whether all members are healthy. */
 function memberChecks(asked: Status, views: readonly MemberView[]): readonly Check[] {
   const misplaced = views.flatMap((view) => view.misplaced ?? []);
@@ -216,7 +226,7 @@ function memberChecks(asked: Status, views: readonly MemberView[]): readonly Che
       next: silent.some((view) => view.isStarting === true)
         ? `wait for ${silent.flatMap((view) => (view.isStarting === true ? view.name : [])).join(', ')}: starting, which takes long with a large store`
         : heard.length === 0
-          ? `start them${canChangeMembers(asked) ? ', or remove them with `quorate member remove`' : ''}`
+          ? startOrRemove(asked, views)
           : `the cluster hears ${heard.join(', ')}: check http-host and http-port there; see docs/operations.md, "Move a node"`,
       ...(refusal?.next !== undefined && { next: refusal.next }),
     },

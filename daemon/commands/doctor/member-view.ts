@@ -1,4 +1,5 @@
 import { isDistrust, isTurnedAway } from '../../../src/core/connect-errors.ts';
+import { certificateQuorum } from '../../../src/placement/survey.ts';
 import { type Status, statusSchema } from '../../cli/answers.ts';
 import { exitCodes, isInterruption } from '../../cli/errors.ts';
 import { ApiError } from '../../cli/http.ts';
@@ -97,6 +98,14 @@ export const viewsOf = (
       return { nodeId, name, http, voter, spare, labels, status: undefined, misplaced, isStarting: isStarting(refusal), wantsToken };
     }),
   );
+
+/** Names of the voters that can't take part in a vote, and the numbers of those that are left and needed. */
+export function turnoutOf(voters: readonly MemberView[]) {
+  const heard = new Set(voters.flatMap(({ status }) => status?.partition.reachable ?? []));
+  const down = voters.filter(({ name, status }) => status === undefined && !heard.has(name)).map(({ name }) => name);
+  const barred = voters.filter(({ status }) => status?.mayVote === false).map(({ name }) => name);
+  return { down, barred, left: voters.length - down.length - barred.length, needed: certificateQuorum(voters.length) };
+}
 
 /** Members that lost their store, or only the log in it, and have not been repaired. */
 export interface LostStores {

@@ -1,11 +1,10 @@
 import * as z from 'zod';
-import { certificateQuorum } from '../../../src/placement/survey.ts';
 import { exitCodes, tooFewVotersAdvice } from '../../cli/errors.ts';
 import { Http } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
 import { isLoopback } from '../../node/addresses.ts';
 import { canChangeMembers, type Check } from './cluster-checks.ts';
-import { askStatus, type MemberView, refusalOf } from './member-view.ts';
+import { askStatus, type MemberView, refusalOf, turnoutOf } from './member-view.ts';
 
 /** A dishonest member may have any text as its address. */
 const hostOf = ({ http }: MemberView): string => (URL.canParse(http) ? new URL(http).hostname : http);
@@ -50,10 +49,7 @@ export async function tokenChecks(http: Http): Promise<readonly Check[]> {
 /** Votes need more voters than writes do. Undefined if they have enough, or if writes have stopped too. */
 function tooFewForVotes(voters: readonly MemberView[]): Check | undefined {
   if (voters.length < 4 || !voters.some(({ status }) => status !== undefined && canChangeMembers(status))) return undefined;
-  const heard = new Set(voters.flatMap(({ status }) => status?.partition.reachable ?? []));
-  const down = voters.filter(({ name, status }) => status === undefined && !heard.has(name)).map(({ name }) => name);
-  const barred = voters.filter(({ status }) => status?.mayVote === false).map(({ name }) => name);
-  const [left, needed] = [voters.length - down.length - barred.length, certificateQuorum(voters.length)];
+  const { down, barred, left, needed } = turnoutOf(voters);
   if (left >= needed) return undefined;
   const reasons = [
     ...(down.length === 0 ? [] : [`${down.join(' and ')} can't be reached`]),
