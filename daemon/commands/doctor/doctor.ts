@@ -8,6 +8,7 @@ import type { ApiError, Http } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { isUnguarded, secretsSchema, unguarded } from '../secret.ts';
 import { type Check, chaosChecks, failOn, healthChecks, missedRemoval, setupChecks, showChecks } from './cluster-checks.ts';
+import { ballotChecks } from './ballot-checks.ts';
 import { cellChecks } from './cell-checks.ts';
 import { layoutChecks } from './layout-checks.ts';
 import { runtimeCheck } from './runtime-check.ts';
@@ -77,6 +78,7 @@ async function clusterChecks(session: Session): Promise<readonly Check[]> {
     ...setupChecks(views),
     ...(await layoutChecks(http)),
     ...securityChecks(views, await openPorts(views, session)),
+    ...(await ballotChecks(views, http)),
     ...(await tokenChecks(http)),
     await clocks(views, session),
     ...(await secrets(http)),

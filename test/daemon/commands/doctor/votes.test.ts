@@ -1,6 +1,8 @@
 import { expect } from 'chai';
 import { statusSchema } from '../../../../daemon/cli/answers.ts';
 import { healthChecks } from '../../../../daemon/commands/doctor/cluster-checks.ts';
+import { run } from '../../run.ts';
+import { fakeNode } from '../fake-node.ts';
 
 const memberOf = (name: string, voter = true) => ({ nodeId: `id-${name}`, name, http: 'http://127.0.0.1:1', peer: '127.0.0.1:2', voter });
 
@@ -32,4 +34,20 @@ describe('daemon: doctor and votes on the members', () => {
       .to.contain('too few voters')
       .and.not.to.contain('quorate member remove');
   });
+
+  for (const [state, added, isNamed] of [
+    ['open', 'id-b', true],
+    ['decided', 'id-b', false],
+    ['open', 'id-other', false],
+  ] as const)
+    it(`${isNamed ? 'names' : 'does not name'} the learner b if a vote that adds ${added} is ${state}`, async () => {
+      const vote = { id: 'f'.repeat(64), state, kind: 'membership', payload: JSON.stringify({ added: [added] }) };
+      const status = statusOf([memberOf('a'), memberOf('b', false)], ['a', 'b']);
+      const node = await fakeNode({ 'GET /v1/status': [200, status], 'GET /v1/votes': [200, { items: [vote] }] });
+
+      const { out } = await run('doctor', ...node.at);
+      node.stop();
+
+      expect(/^no +ballots +a vote that would promote b waits .*vote get f{64}/m.test(out)).to.equal(isNamed);
+    });
 });
