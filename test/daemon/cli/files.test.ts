@@ -1,5 +1,6 @@
 import { expect } from 'chai';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fillDirectory } from '../../../daemon/cli/files.ts';
@@ -42,6 +43,20 @@ describe('daemon: a command that fills a directory', () => {
     expect(await failing()).to.have.property('message', `the disk of ${folder} is full`);
     expect(await fillDirectory(folder, 0o700, () => Promise.resolve('filled'))).to.equal('filled');
     expect(readdirSync(folder)).to.deep.equal(['lost+found']);
+  });
+
+  it('syncs the parent of each directory that it creates', async () => {
+    const handle = await open(folder);
+    await handle.close();
+    const handles: Pick<FileHandle, 'sync'> = Object.getPrototypeOf(handle);
+    const [original, synced] = [handles.sync, new Set<number>()];
+    handles.sync = async function (this: FileHandle) {
+      synced.add((await this.stat()).ino);
+    };
+
+    await fillDirectory(join(folder, 'a', 'b'), 0o700, () => Promise.resolve()).finally(() => (handles.sync = original));
+
+    expect([...synced]).to.include.members([statSync(folder).ino, statSync(join(folder, 'a')).ino]);
   });
 
   it('leaves existing files alone', async () => {
