@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { chmod, mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import {
   foundStore,
@@ -52,6 +52,8 @@ export async function restoreCluster(
   const addresses = advertisedAddresses(node);
   const restored = await fillDirectory(dataDir, privateMode, async () => {
     const saved = await load(file);
+    // The directory may have been there. Best effort, because a volume may be another user's; `doctor` then says so.
+    await chmod(dataDir, privateMode).catch(() => {});
     const nodeId = await createKey(join(dataDir, 'key'));
     const { configuration, leftOut = [] } = saved.header;
     const genesis = {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -59,6 +59,14 @@ describe('daemon: snapshot restore', () => {
     const { genesis } = await restoreCluster({ file, dataDir, ...node }, async () => ({ ...saved, header }));
 
     expect(genesis.votes).to.deep.equal({ guardMembership: true });
+  });
+
+  it('closes an existing directory to other users', async () => {
+    chmodSync(dataDir, 0o755);
+
+    await run('snapshot', 'restore', file, '--data-dir', dataDir);
+
+    expect(statSync(dataDir).mode & 0o777).to.equal(0o700);
   });
 
   for (const [flag, need] of Object.entries({ '--guard-membership': 'a certificate', '--no-guard-membership': 'no certificate' }))
