@@ -49,6 +49,8 @@ export interface HttpSettings {
 }
 
 const [outageMs, retryMs] = [60_000, 250];
+/** A longer timer fires at once. */
+const maxTimerMs = 2 ** 31 - 1;
 
 const missingSchema = z.object({ missingCells: z.array(z.object({ cell: z.number(), detail: z.string() })) });
 const cellsSchema = z.object({ number: z.number().optional(), endpoints: z.array(z.array(z.string())) });
@@ -111,7 +113,7 @@ export class Http {
   async download(path: string, withinMs?: number): Promise<AsyncIterable<Uint8Array>> {
     const { signal, cell } = this.#settings;
     if (cell !== undefined) return await (await this.inCell(cell)).download(path, withinMs);
-    const late = withinMs === undefined ? new AbortController().signal : AbortSignal.timeout(withinMs);
+    const late = withinMs === undefined ? new AbortController().signal : AbortSignal.timeout(Math.min(withinMs, maxTimerMs));
     const client = clientOf({ ...this.#settings, signal: anySignal(signal, late) });
     const failed = (error: unknown): never => {
       if (late.aborted) throw new ApiError('timeout', `the answer took longer than ${withinMs} ms`, 0, { cause: error });

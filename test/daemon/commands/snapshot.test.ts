@@ -30,6 +30,15 @@ describe('daemon: snapshot save', () => {
     rmSync(folder, { recursive: true });
   });
 
+  it('does not time out at once if --timeout is longer than a timer can be', async () => {
+    const node = await fakeNode({ 'GET /v1/snapshot': [503, { code: 'no_quorum' }] });
+
+    const { code } = await run('snapshot', 'save', join(tmpdir(), 'quorate-never-saved'), ...node.at, '--timeout', '30d');
+    node.stop();
+
+    expect(code).to.equal(4);
+  });
+
   for (const refusal of ['no_quorum', 'no_leader']) {
     it(`says after ${refusal} how to keep the state, and advises no local read`, async () => {
       const node = await fakeNode({ 'GET /v1/snapshot': [503, { code: refusal, detail: 'try again, or read with consistency=local' }] });
