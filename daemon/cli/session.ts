@@ -61,6 +61,8 @@ export const operatorFlag = [
   'data directory of that node, to read its operator.token (or set QUORATE_TOKEN_FILE)',
 ] as const;
 
+const tokenFileAdvice = 'name a file that this user may read, in QUORATE_TOKEN_FILE or with `quorate context add --token-file`';
+
 function sessionOf(command: Command, context: Context, ownToken?: string, only?: string): Session {
   const { env, interrupt } = context;
   const flags = command.optsWithGlobals<GlobalFlags>();
@@ -69,7 +71,10 @@ function sessionOf(command: Command, context: Context, ownToken?: string, only?:
   const given = { ...clientSettings(flags, env, cluster), ...(only !== undefined && { endpoints: [only] }) };
   const { endpoints, timeoutMs, maxAgeMs, format } = given;
   const file = env['QUORATE_TOKEN_FILE'] || cluster.tokenFile;
-  const token = ownToken ?? given.token ?? (file === undefined ? undefined : readToken(file));
+  const token = ownToken ?? given.token?.trim() ?? (file === undefined ? undefined : readToken(file, tokenFileAdvice));
+  // No request could be sent with it, and that would look like a broken connection.
+  if (token !== undefined && /[^\x20-\x7e]/.test(token))
+    throw usageError('the token has a line break, or a character that no token has', 'give one token, and nothing else');
   const isOperator = isOperatorToken(token);
   if (isOperator && endpoints.length > 1)
     throw usageError("an operator's token is for one node", 'name its URL with --endpoints; `quorate member list` shows them');

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { operatorToken } from '../../../daemon/cli/operator-token.ts';
 import { runWith } from '../run.ts';
+import { fakeNode } from '../commands/fake-node.ts';
 
 describe("daemon: a node's operator token", () => {
   let directory: string;
@@ -44,4 +45,28 @@ describe('daemon: a token in the place of its file', () => {
       expect(err).to.contain("can't be read").and.not.to.contain(secret);
     });
   }
+});
+
+describe('daemon: a token that was copied badly', () => {
+  it('is sent without the line break at its end', async () => {
+    const node = await fakeNode({});
+
+    await runWith({ env: { QUORATE_TOKEN: 'qt_one\n' } }, 'status', ...node.at);
+    node.stop();
+
+    expect(node.bearers).to.deep.equal(['Bearer qt_one']);
+  });
+
+  it('is wrong usage if no header can hold it, and not a write with an unknown outcome', async () => {
+    const { code, err } = await runWith({ env: { QUORATE_TOKEN: 'qt_one\nqt_two' } }, 'kv', 'put', 'a', 'b', '--endpoints', '127.0.0.1:1');
+
+    expect(code).to.equal(2);
+    expect(err).to.contain('line break').and.not.to.contain('qt_one');
+  });
+
+  it('is not looked for in a data directory if its file is missing', async () => {
+    const { err } = await runWith({ env: { QUORATE_TOKEN_FILE: 'missing.token' } }, 'status');
+
+    expect(err).to.contain('QUORATE_TOKEN_FILE').and.not.to.contain('data directory');
+  });
 });
