@@ -98,7 +98,7 @@ const advice: Readonly<Record<string, string>> = {
   token_refused: 'create a new one with `quorate member token`',
   operator_required: 'set --data-dir to the data directory of that node, or QUORATE_TOKEN_FILE to its operator.token',
   operator_refused: 'set --data-dir to the data directory of the node that --endpoints names',
-  would_lose_quorum: 'restart these nodes, or remove them first',
+  would_lose_quorum: 'first start the voters that are down (`quorate status` shows them), or remove those',
   byzantine_unavailable: 'votes need at least 4 voters; add some with `quorate member`',
   already_voted: 'ballots are final',
   upgrade_unfinished: '`quorate upgrade status` shows which nodes are behind',
