@@ -15,7 +15,7 @@ export { type Deed, deedsOf, startLogCheck } from './node/audited-log.ts';
 export { createClientToken } from './node/client-token.ts';
 export type { GossipSettings } from './node/gossip/driver.ts';
 export { GossipHost, type GossipHostOptions } from './node/gossip/host.ts';
-export { type Genesis, guardsMembership, type Roster } from './node/genesis.ts';
+export { type Genesis, guardsMembership, hasNoOtherVoter, type Roster } from './node/genesis.ts';
 export { joinRequest, type JoinToken, markOfCells, pinOf, readJoinToken } from './node/join-token.ts';
 export { isAnswerTo, type SignedRoster } from './node/signed-roster.ts';
 export { foundStore, readStoredLog, type StoppedLog } from './node/new-cluster.ts';

@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import {
+  hasNoOtherVoter,
   isAnswerTo,
   joinRequest,
   type JoinToken,
@@ -22,7 +23,8 @@ import { cellRecords, writeCells } from './cells.ts';
 import { settingsOf } from './config.ts';
 import { createKey, parseGenesis, privateMode } from './genesis.ts';
 import { type NodeKeys, nodeToml, withGenesis } from './keys.ts';
-import { askRoster, parseRoster, rosterFile, signedRosterSchema, writeRoster } from './roster.ts';
+import { readKey } from './node-key.ts';
+import { askRoster, parseRoster, readRoster, rosterFile, signedRosterSchema, writeRoster } from './roster.ts';
 
 export interface JoinOptions {
   /** URL of the client port of a member. */
@@ -52,10 +54,7 @@ const maxAnswerBytes = 16 * 2 ** 20;
  * @throws CliError if the cluster refuses or can't be reached.
  */
 export async function joinCluster(dataDir: string, { url, token, tls }: JoinOptions, keys: NodeKeys, context: Context): Promise<boolean> {
-  // Not `store` itself, which may be an empty volume. A founder that lost its store may know no other member, and then
-  // joins again.
-  for (const trace of [rosterFile, 'store/db', ...(token === undefined ? ['started'] : [])])
-    if (await isThere(join(dataDir, trace))) return false;
+  if (await hasJoined(dataDir, token !== undefined)) return false;
   if (token === undefined) throw usageError('a new node needs --token', 'create one with `quorate member token`');
   const joinToken = readJoinToken(token);
   if (joinToken === undefined) throw usageError('--token is not a join token', 'create one with `quorate member token`');
@@ -87,6 +86,15 @@ export async function joinCluster(dataDir: string, { url, token, tls }: JoinOpti
   // Written last: it marks the directory as complete.
   await writeRoster(join(dataDir, rosterFile), signed.roster);
   return true;
+}
+
+/** A founder that lost its store may know no other voter. With a token it then joins again. */
+async function hasJoined(dataDir: string, hasToken: boolean): Promise<boolean> {
+  // Not `store` itself, which may be an empty volume.
+  if (await isThere(join(dataDir, 'store', 'db'))) return true;
+  const roster = await readRoster(join(dataDir, rosterFile));
+  if (!hasToken) return roster !== undefined || isThere(join(dataDir, 'started'));
+  return roster !== undefined && !hasNoOtherVoter(roster.members, loadIdentity(await readKey(join(dataDir, 'key'))).nodeId);
 }
 
 const tokenOutdated = 'if the voters have changed, start again with a new token of `quorate member token`; otherwise check the URL';

@@ -73,6 +73,10 @@ export const layoutOf = ({ placement }: Pick<ClusterState, 'placement'>, genesis
 /** Converts a founder to the form of other members. */
 export const infoOf = ({ voter = true, ...member }: Founder): MemberInfo => (voter ? member : { ...member, spare: true });
 
+/** True if no member other than this node is a voter, so that none could repair it. */
+export const hasNoOtherVoter = (members: readonly Founder[], id: NodeId): boolean =>
+  members.every(({ nodeId, voter = true }) => !voter || nodeId === id);
+
 /** The configuration with which the log begins. */
 export function foundingConfiguration({ members }: Pick<Genesis, 'members'>): Configuration {
   const idsOf = (isVoter: boolean): NodeId[] => members.filter(({ voter = true }) => voter === isVoter).map(({ nodeId }) => nodeId);

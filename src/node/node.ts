@@ -20,7 +20,7 @@ import { autopilotMetrics } from './autopilot.ts';
 import { capacityMetrics } from './capacity-metrics.ts';
 import { DiskSpace, heapWatch } from './disk-space.ts';
 import { keepFounding } from './founding-file.ts';
-import { checkKey, clusterTag, foundingConfiguration, guardOf } from './genesis.ts';
+import { checkKey, clusterTag, foundingConfiguration, guardOf, hasNoOtherVoter } from './genesis.ts';
 import type { LocalService } from './local-service.ts';
 import { nodeKeys } from '../replica/audit/log-head.ts';
 import { Metrics } from './metrics.ts';
@@ -50,7 +50,7 @@ export async function startNode(config: NodeConfig): Promise<Node> {
   const identity = loadIdentity(config.privateKey);
   const { nodeId: id } = identity;
   checkKey(config, id);
-  const isAlone = (config.roster?.members ?? config.genesis.members).every(({ nodeId, voter = true }) => !voter || nodeId === id);
+  const isAlone = hasNoOtherVoter((config.roster ?? config.genesis).members, id);
   const opened = await openNodeStore({
     dataDir: config.dataDir,
     isAlone,

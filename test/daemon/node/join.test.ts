@@ -6,7 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CliError } from '../../../daemon/cli/errors.ts';
 import { mergedKeys } from '../../../daemon/node/config.ts';
+import { createKey } from '../../../daemon/node/genesis.ts';
 import { joinCluster } from '../../../daemon/node/join.ts';
+import { writeRoster } from '../../../daemon/node/roster.ts';
 import { fakeNode } from '../commands/fake-node.ts';
 import { bareContext } from '../../../daemon/cli/context.ts';
 import { joinBody } from '../../../src/api/schemas.ts';
@@ -124,6 +126,22 @@ describe('daemon: joining a cluster', () => {
     expect(asked).to.equal(undefined);
     expect(await joinCluster(lost, { url, token }, keys, context)).to.equal(true);
     expect(await joinCluster(dataDir, { url, token }, keys, context)).to.equal(true);
+  });
+
+  it('is also for a founder without a store whose list has no other voter, as after it began its cluster again', async () => {
+    const ports = { 'http-port': String(await freeRange(1)), 'peer-port': String(await freeRange(1)) };
+    const keys = mergedKeys({ env: {}, flags: { name: 'n4', genesis: 'genesis.json', ...ports } });
+    const dataDir = join(folder, 'n4');
+    mkdirSync(dataDir);
+    const own = { ...other.info, nodeId: await createKey(join(dataDir, 'key')), voter: true };
+    const joinsWith = async (members: CurrentMember[], given: string | undefined): Promise<boolean> => {
+      await writeRoster(join(dataDir, 'peers.json'), { index: 5, members });
+      return joinCluster(dataDir, { url, token: given }, keys, bareContext({ out: () => {}, err: () => {} }));
+    };
+
+    expect(await joinsWith([own, { ...member, voter: true }], token)).to.equal(false);
+    expect(await joinsWith([own], undefined)).to.equal(false);
+    expect(await joinsWith([own], token)).to.equal(true);
   });
 
   it('does not ask with an address that the others cannot call', async () => {
