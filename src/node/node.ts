@@ -55,8 +55,8 @@ export async function startNode(config: NodeConfig): Promise<Node> {
     dataDir: config.dataDir,
     isAlone,
     // A founder gets a roster only from a cluster that runs. As a new node, the only founder would begin it again.
-    hasRun: !isAlone && config.roster !== undefined && config.genesis.members.some(({ nodeId }) => nodeId === id),
-    mayHaveRun: config.mayHaveRun,
+    mustHaveStore: !isAlone && config.roster !== undefined && config.genesis.members.some(({ nodeId }) => nodeId === id),
+    awaitsFounders: config.mayHaveRun,
     nonce: () => randomInt(1, 2 ** 47),
     identity: { clusterId: config.genesis.clusterId, nodeId: id },
     logger: config.logger,

@@ -22,9 +22,9 @@ interface NodeStoreOptions {
   /** True if this node is the cluster's only voter, so that no other node could repair it. */
   readonly isAlone: boolean;
   /** A missing store is lost, also if no file beside it says that there was one. */
-  readonly hasRun?: boolean;
-  /** Without a store, the node takes itself for new only once all other founders are. */
-  readonly mayHaveRun?: boolean | undefined;
+  readonly mustHaveStore?: boolean;
+  /** If nothing says that there was a store, the node takes itself for new only once all other founders are. */
+  readonly awaitsFounders?: boolean | undefined;
   /** Draws the number that identifies a disk loss: a positive integer below 2^47, never the same twice. */
   readonly nonce: () => number;
   readonly logger?: Logger | undefined;
@@ -65,7 +65,7 @@ export async function openNodeStore(options: NodeStoreOptions): Promise<OpenedSt
 }
 
 async function openLocked(
-  { dataDir, identity, isAlone, hasRun = false, mayHaveRun, nonce, logger }: NodeStoreOptions,
+  { dataDir, identity, isAlone, mustHaveStore = false, awaitsFounders, nonce, logger }: NodeStoreOptions,
   release: () => Promise<void>,
 ): Promise<OpenedStore> {
   const directory = join(dataDir, 'store');
@@ -73,7 +73,7 @@ async function openLocked(
   const open = async (kept?: Kept): Promise<OpenedStore> => {
     const { hadStore, last } = await readMarker(marker);
     await tryOnCopy({ directory, identity, last }, isAlone);
-    const rejoining = lossOf(hadStore || hasRun, isAlone, nonce, mayHaveRun);
+    const rejoining = lossOf(hadStore || mustHaveStore, isAlone, nonce, awaitsFounders);
     return openLevelStore({ directory, identity, logger, rejoining, kept, last }, release);
   };
   if (await isThere(join(directory, mountedMoving))) await moveContents(directory);

@@ -52,11 +52,11 @@ export interface OpenOptions {
 
 /**
  * `rejoining` of a new store: a number that identifies the loss of the one before. Without a trace of one the node is
- * new, or only its key and settings were put on a new disk. A node that is alone can only be new. `mayHaveRun`:
- * nothing says that this is its first start.
+ * new, or only its key and settings were put on a new disk. A node that is alone can only be new. `awaitsFounders`:
+ * nothing says that this is its first start, so it asks the other founders.
  */
-export const lossOf = (hadStore: boolean, isAlone: boolean, nonce: () => number, mayHaveRun = false): number =>
-  hadStore ? nonce() : isAlone ? 0 : (mayHaveRun ? emptyVolume : uncertainLoss)(nonce());
+export const lossOf = (hadStore: boolean, isAlone: boolean, nonce: () => number, awaitsFounders = false): number =>
+  hadStore ? nonce() : isAlone ? 0 : (awaitsFounders ? emptyVolume : uncertainLoss)(nonce());
 
 /**
  * One opening of a node's store. Openings are ordered by `life`, which grows with each store that the node creates,
