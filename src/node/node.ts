@@ -50,12 +50,11 @@ export async function startNode(config: NodeConfig): Promise<Node> {
   const identity = loadIdentity(config.privateKey);
   const { nodeId: id } = identity;
   checkKey(config, id);
-  const isAlone = hasNoOtherVoter((config.roster ?? config.genesis).members, id);
   const opened = await openNodeStore({
     dataDir: config.dataDir,
-    isAlone,
+    isAlone: hasNoOtherVoter((config.roster ?? config.genesis).members, id),
     // A founder gets a roster only from a cluster that runs. As a new node, the only founder would begin it again.
-    mustHaveStore: !isAlone && config.roster !== undefined && config.genesis.members.some(({ nodeId }) => nodeId === id),
+    mustHaveStore: config.roster !== undefined && config.genesis.members.some(({ nodeId }) => nodeId === id),
     awaitsFounders: config.mayHaveRun,
     nonce: () => randomInt(1, 2 ** 47),
     identity: { clusterId: config.genesis.clusterId, nodeId: id },

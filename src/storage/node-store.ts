@@ -77,7 +77,7 @@ async function openLocked(
     return openLevelStore({ directory, identity, logger, rejoining, kept, last }, release);
   };
   if (await isThere(join(directory, mountedMoving))) await moveContents(directory);
-  await placeCopy(dataDir, directory, isAlone);
+  await placeCopy(dataDir, directory, { isAlone, mustHaveStore });
   const opened = await open().catch(async (error: unknown) => {
     if (!(error instanceof StorageError) || error.code !== 'damaged') throw error;
     // Frees space, because there will be two stores for a while.
@@ -144,7 +144,11 @@ async function tryOnCopy(options: OpenOptions, isAlone: boolean): Promise<void> 
 }
 
 /** Puts a complete copy in place if the last start ended after it had moved the damaged store aside. */
-async function placeCopy(dataDir: string, directory: string, isAlone: boolean): Promise<void> {
+async function placeCopy(
+  dataDir: string,
+  directory: string,
+  { isAlone, mustHaveStore }: Pick<NodeStoreOptions, 'isAlone' | 'mustHaveStore'>,
+): Promise<void> {
   for (const draft of [draftOf(directory), draftOf(directory, true)]) await rm(draft, { recursive: true, force: true });
   // Not `store` itself: a mount point is there also without its disk.
   if (await isThere(join(directory, 'db'))) {
@@ -152,7 +156,7 @@ async function placeCopy(dataDir: string, directory: string, isAlone: boolean): 
     for (const copy of [copyOf(directory), copyOf(directory, true)]) await rm(copy, { recursive: true, force: true });
   } else if (await hasCopyWithin(directory)) {
     await takeCopy(directory);
-  } else if ((await readMarker(join(dataDir, markerName))).hadStore) {
+  } else if (mustHaveStore === true || (await readMarker(join(dataDir, markerName))).hadStore) {
     await takeCopy(directory).catch((error: unknown) => {
       // An empty store would make the next start delete the copy.
       if (isFailedWrite(error) || isDiskFull(error)) throw openingError(directory, error);
@@ -362,7 +366,7 @@ function lost(dataDir: string): StorageError {
     'if the cluster has other voters, start this node with --join and a token of `quorate member token`',
     'if it has only learners, run `quorate recover` on one of them',
     `if it has no other node and a file is left in ${join(store, snapshotsDirectory)}, \`quorate recover --data-dir ${dataDir}\` saves that snapshot`,
-    `otherwise restore ${store} from a backup, or remove ${['store', ...traces].join(', ')} in ${dataDir} to start with an empty cluster`,
+    `otherwise restore ${store} from a backup, or remove ${['store', ...traces, 'peers.json'].join(', ')} in ${dataDir} to start with an empty cluster`,
   ];
   return new StorageError('damaged', `the store ${store} is lost, and ${alone}: ${steps.join('; ')}.`);
 }

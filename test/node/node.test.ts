@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { rmSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { createIdentity, type Node, type NodeConfig, startNode } from '../../src/index.ts';
@@ -46,6 +46,7 @@ describe('node: a member without a valid address', () => {
     const { nodeId } = await createIdentity();
     const members = [...config.genesis.members, { nodeId, name: 'odd', http: '', peer: 'nowhere' }];
     const roster = { index: 1, members: members.map((member, i) => ({ ...member, voter: i === 0 })) };
+    await (await startNode(config)).stop();
 
     const node = await startNode({ ...config, roster });
 
@@ -125,6 +126,19 @@ describe('node: the founder of a cluster that has grown, on a new disk', () => {
     await node.stop();
     rmSync(config.dataDir, { recursive: true, force: true });
     expect(warnings.join()).to.contain('this node lost its store');
+  });
+
+  it('refuses to start, and creates no store, if the others in that list are learners', async () => {
+    const config = await soleNode(await freePorts(1), () => {});
+    const learner = { nodeId: (await createIdentity()).nodeId, name: 'node-2', http: '', peer: '127.0.0.1:1', voter: false };
+    const members = [...config.genesis.members.map((member) => ({ ...member, voter: true })), learner];
+
+    const failure = await startNode({ ...config, roster: { index: 9, members } }).then((node) => node.stop().then(() => 'started'), String);
+
+    const hasStore = existsSync(join(config.dataDir, 'store'));
+    rmSync(config.dataDir, { recursive: true, force: true });
+    expect(failure).to.contain('is lost').and.to.contain('peers.json');
+    expect(hasStore).to.equal(false);
   });
 });
 
