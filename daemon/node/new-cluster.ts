@@ -121,6 +121,7 @@ export async function replaceCluster(
   for (const name of await readdir(home)) if (name.startsWith(asidePrefix)) await rm(join(home, name), { recursive: true });
   const aside = asideOf(home, next);
   await mkdir(aside);
+  await syncPath(home);
   await foundStore({ dataDir: aside, genesis: next, nodeId }, saved, earlierRecoveries);
   await writeDurably(join(dataDir, genesisName(next)), jsonText(next), 0o644);
   await writeDurably(tomlPath, withGenesis(text, genesisName(next)), 0o644);
