@@ -4,7 +4,7 @@ import { isOperatorToken } from '../../src/state/tokens.ts';
 import { Http as ClientHttp, HttpError, type Method, type RequestOptions, type ServerEvent } from '../../src/client/http.ts';
 import { type HttpsOptions, secureFetch } from '../../src/client/secure-fetch.ts';
 import { pause as pauseBy } from '../../src/client/timers.ts';
-import { systemTimers } from '../../src/core/system-time.ts';
+import { maxTimerMs, systemTimers } from '../../src/core/system-time.ts';
 import { isDistrust } from '../../src/core/connect-errors.ts';
 import { adviceOf, CliError, exitCodeOf, exitCodes, interrupted, tooFewVotersAdvice, usageError } from './errors.ts';
 import { argumentSchema, quoted } from './suggestions.ts';
@@ -49,8 +49,6 @@ export interface HttpSettings {
 }
 
 const [outageMs, retryMs] = [60_000, 250];
-/** A longer timer fires at once. */
-const maxTimerMs = 2 ** 31 - 1;
 
 const missingSchema = z.object({ missingCells: z.array(z.object({ cell: z.number(), detail: z.string() })) });
 const cellsSchema = z.object({ number: z.number().optional(), endpoints: z.array(z.array(z.string())) });

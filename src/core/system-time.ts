@@ -4,7 +4,7 @@ import type { Clock, Timers } from './clock.ts';
 const { performance } = globalThis;
 
 /** The longest delay of `setTimeout`, 24 days. Longer ones would fire at once. */
-const maxTimerMs = 2 ** 31 - 1;
+export const maxTimerMs = 2 ** 31 - 1;
 
 /** The timers of the event loop. */
 export const systemTimers: Timers = {
