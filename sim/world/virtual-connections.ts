@@ -62,7 +62,7 @@ export class VirtualConnections implements Connections {
   }
 
   setMembers(members: readonly TransportMember[]): void {
-    this.#members = members.map(({ nodeId }) => nodeId);
+    this.#members = members.filter(({ listenOnly }) => listenOnly !== true).map(({ nodeId }) => nodeId);
     this.#ports.defer(() => {
       for (const peer of this.#open) this.#tell(peer);
     });

@@ -177,12 +177,10 @@ export class Peers {
    * may be in flight.
    */
   #followLinks(): void {
-    const transport = this.#transport;
-    if (transport === undefined) return;
+    if (this.#transport === undefined) return;
     const peers = this.dialable();
     const leaving = this.#linked.filter(({ nodeId }) => peers.every((peer) => peer.nodeId !== nodeId));
-    this.#linked = [...peers, ...leaving];
-    transport.setMembers(this.#linked);
+    this.#link([...peers, ...leaving]);
     for (const { nodeId } of peers) {
       this.#farewells.get(nodeId)?.();
       this.#farewells.delete(nodeId);
@@ -191,17 +189,25 @@ export class Peers {
     for (const { nodeId } of leaving) if (!this.#farewells.has(nodeId)) this.#unlinkSoon(nodeId);
     this.#cancelReview();
     // Rosters lose their effect as the log passes them, which needs no change of the members.
-    this.#cancelReview = this.#ports.timers.after(this.#ports.farewellMs, () => {
-      this.#linked = this.dialable();
-      transport.setMembers(this.#linked);
-    });
+    this.#cancelReview = this.#ports.timers.after(this.#ports.farewellMs, () => this.#link(this.dialable()));
+  }
+
+  /**
+   * A removed node still lets the voters in. They may have missed or forgotten that its removal is committed, and then
+   * need its answer to elect a leader.
+   */
+  #link(linked: readonly TransportMember[]): void {
+    this.#linked = linked;
+    const awaited = (this.#isRemoved ? this.members() : [])
+      .filter(({ nodeId, voter }) => voter && this.#ports.isNodeId(nodeId) && linked.every((peer) => peer.nodeId !== nodeId))
+      .map(({ nodeId, peer }) => ({ nodeId, ...address(peer), listenOnly: true }));
+    this.#transport?.setMembers([...linked, ...awaited]);
   }
 
   #unlinkSoon(node: NodeId): void {
     const cancel = this.#ports.timers.after(this.#ports.farewellMs, () => {
       this.#farewells.delete(node);
-      this.#linked = this.#linked.filter(({ nodeId }) => nodeId !== node);
-      this.#transport?.setMembers(this.#linked);
+      this.#link(this.#linked.filter(({ nodeId }) => nodeId !== node));
     });
     this.#farewells.set(node, cancel);
   }

@@ -42,6 +42,8 @@ export interface TransportMember extends HostPort {
   readonly nodeId: NodeId;
   /** Dialled, but refused when it connects itself. */
   readonly dialOnly?: boolean;
+  /** Let in, but never dialled. */
+  readonly listenOnly?: boolean;
 }
 
 interface Libp2pTransportInit {
@@ -365,6 +367,7 @@ export class PeerTransport {
     const node = this.#node;
     assert(node !== undefined, 'members are dialled once libp2p runs');
     this.#checkUnimpaired(peer);
+    if (this.#addresses.told(peer)?.listenOnly === true) throw new Error('the peer must connect itself');
     const address = this.#addresses.next(peer, performance.now());
     // Without `force` libp2p would return an existing connection, which may be half dead.
     const connection = await node.dial(toMultiaddr(address, peer), { signal, force: true });

@@ -1,8 +1,10 @@
 import { expect } from 'chai';
+import { calmPlan } from '../../sim/plan/plan.ts';
 import { parsePlan } from '../../sim/plan/plan-text.ts';
 import { World } from '../../sim/world/world.ts';
 import { defined } from '../../src/core/assert.ts';
 import { nodeId } from '../../src/core/ids.ts';
+import type { TransportMember } from '../../src/transport/libp2p-transport.ts';
 
 describe('node: the link to a removed member', () => {
   it('stays for a moment, and ends although a voter keeps writing addresses', () => {
@@ -25,5 +27,22 @@ describe('node: the link to a removed member', () => {
 
     expect(liar.raft.configuration.learners).to.deep.equal([]);
     expect([linked[3], linked.at(-1)]).to.deep.equal([true, false]);
+  });
+
+  it('can be opened by a voter, which may need its answer to learn of the removal', () => {
+    const world = new World({ seed: 1, plan: { ...calmPlan, nodes: 2, founders: 2 } });
+    world.start();
+    world.runUntil(5_000_000);
+    const leader = defined(world.replica(world.leader ?? 0), 'a leader');
+    const { id, process } = world.machine(world.leader === 0 ? 1 : 0);
+    let linked: readonly TransportMember[] = [];
+    defined(process, 'a follower').connections.setMembers = (members) => void (linked = members);
+    const change = { transition: 'auto', changes: [{ type: 'remove', node: id }], context: '' } as const;
+
+    leader.requests.ask({ kind: 'members', change }, undefined, () => {});
+    world.runUntil(10_000_000);
+
+    expect(linked).to.have.length(1);
+    expect(linked[0]).to.include({ nodeId: leader.id, listenOnly: true });
   });
 });

@@ -253,6 +253,18 @@ describe('transport: links of libp2p', () => {
     expect(before).to.equal(false);
   });
 
+  it('come up with a node that is only let in once it dials', async () => {
+    const [first, second] = await seatsOf(2);
+    const b = await cluster.start(second, [second.member]);
+    const a = await cluster.start(first, [first.member, { ...second.member, listenOnly: true }]);
+    await eventually(() => a.log.lines.some(({ message }) => message === 'could not open a link'), 'its first try is over');
+
+    b.transport.setMembers([first.member, second.member]);
+    await eventually(() => allLinked([a, b]), 'it was let in');
+
+    expect(b.transport.stats.strangersRefused).to.equal(0);
+  });
+
   it('are not made with a node of another cluster', async () => {
     const [first, second] = await seatsOf(2);
     const members = [first.member, second.member];
