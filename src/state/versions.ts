@@ -63,6 +63,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * The recipient of a secret can't have half of a surrogate pair.
  * No task without a swarm is assigned to an agent whose token is for one.
  * A `PutQueue` that leaves `intake` as it is doesn't change its bucket.
+ * One that removes a budget's `perMs` forgets the spending of a period that has ended.
  */
 export const newestVersion = 5;
 

@@ -229,6 +229,19 @@ describe('state: the gates of a queue', () => {
     expect([spentIn(log), startAll(log)]).to.deep.equal([0, 4]);
   });
 
+  it('budget: keeps what the present period has spent when it loses its period, and nothing of one that has ended', () => {
+    const spent = [0, 86_400_000].map((ms) => {
+      const log = logWith({ budget: { perMs: 86_400_000, units: { usd: { limit: 2 } } } }, 1);
+      startAll(log);
+      log.complete('t0', { usd: 2 });
+      log.later(ms);
+      log.must(settings('default', { budget: { perMs: null } }));
+      return spentIn(log);
+    });
+
+    expect(spent).to.deep.equal([2, 0]);
+  });
+
   it('budget: an attempt without a last report costs its reserve if it had begun, and nothing if not', () => {
     const log = logWith({ budget: { units: { usd: { limit: 20, reserve: 0.5 } } } }, 3);
     startAll(log);

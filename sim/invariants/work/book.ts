@@ -125,6 +125,9 @@ export class Book {
       const queue = this.queue(command.queue);
       const { settings } = queues.of(command);
       if (JSON.stringify(settings.rate) !== JSON.stringify(queue.settings.rate)) queue.rate = { sinceTs: ts, starts: [] };
+      const { perMs = Infinity } = queue.settings.budget ?? {};
+      const hasEnded = Math.floor(ts / perMs) > Math.floor(queue.spent.ts / perMs);
+      if (version >= 5 && hasEnded && settings.budget?.perMs === undefined) queue.spent.amounts.clear();
       queue.settings = settings;
       queue.isPaused = command.paused ?? queue.isPaused;
     } else if (command.op === 'DeleteQueue') this.#queues.delete(command.queue);

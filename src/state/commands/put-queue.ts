@@ -1,5 +1,6 @@
 import { isObject } from '../../core/object-of.ts';
 import { isSameRate, underRate } from '../../tasks/bucket.ts';
+import { periodEndTs } from '../../tasks/gates/budget.ts';
 import { newQueue, type QueueSettings } from '../../tasks/queues.ts';
 import { emitQueue } from '../../tasks/task-machine.ts';
 import { noteFill } from '../../tasks/transitions.ts';
@@ -33,6 +34,9 @@ export const putQueue = command({
     const wasPaused = queue.pause !== undefined;
     // Tasks that came together beyond the burst are still being paid off.
     const keepsIntake = machine.version >= 5 && isSameRate(queue.settings.intake, settings.intake);
+    const spentUntilTs = (queue.settings.budget && periodEndTs(queue.settings.budget, queue.spentTs)) ?? Infinity;
+    // Without periods, the spending of one that has ended would count again, and forever.
+    if (machine.version >= 5 && settings.budget?.perMs === undefined && spentUntilTs <= ts) queue.spent = new Map();
     queues.set(id, queue);
     queue.settings = settings;
     queue.rateUs = underRate(settings.rate, queue.rateUs, ts);
