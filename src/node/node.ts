@@ -35,7 +35,7 @@ import { openSealKey, ShareHolder } from './share-holder.ts';
 import { loadState } from './snapshot-reading.ts';
 import { Telemetry } from './telemetry/telemetry.ts';
 
-export const version = '0.1.0';
+export const version = '1.0.0';
 const weekMs = 7 * 24 * 60 * 60 * 1000;
 const random: Random = { below: (bound) => randomInt(bound) };
 
