@@ -16,7 +16,7 @@ export const maxPayloadLength = 256 * 1024;
 /** JSON text of a result. */
 export const maxResultLength = 256 * 1024;
 export const maxErrorLength = 4 * 1024;
-/** A secret in clear text, which releases before state version 2 stored. */
+/** A secret in clear text, which release 0.1.0 stored. */
 export const maxSecretLength = 64 * 1024;
 /** A sealed value of 64 KiB with its tag, in base64url. */
 export const maxSealedLength = 87_403;

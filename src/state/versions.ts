@@ -9,10 +9,12 @@ import { failure, type Failure } from '../core/errors.ts';
  * | version | release | changes |
  * |---|---|---|
  * | 1 | 0.1.0 | |
- * | 2 | 0.2.0 | attempts, results, dead tasks, members and assignments |
- * | 3 | 0.3.0 | queues, gates, strategies, groups and schedules |
- * | 4 | 0.4.0 | messages, reservations and the handle key |
- * | 5 | 0.5.0 | keys with a time to live, and the layout of the voters |
+ * | 2 | none | attempts, results, dead tasks, members and assignments |
+ * | 3 | none | queues, gates, strategies, groups and schedules |
+ * | 4 | none | messages, reservations and the handle key |
+ * | 5 | 1.0.0 | keys with a time to live, and the layout of the voters |
+ *
+ * Only builds between 0.1.0 and 1.0.0 ended at version 2, 3 or 4. The simulator uses them as earlier releases.
  *
  * Version 2 counts an attempt only once the agent has begun. It allows results of up to 256 KiB and keeps dead tasks
  * for 7 days. It adds `PurgeTask`, `RequeueTasks`, `ReceiveTasks`, `TransactKeys`, `AuditState`, and labels and roles
