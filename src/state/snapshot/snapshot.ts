@@ -28,7 +28,7 @@ import type { Orphan, PurgedTask, TaskTable } from '../../tasks/task-table.ts';
 
 /** Raised whenever a record's fields change incompatibly. A node reads only the format that it writes. */
 const format = 2;
-const recordKinds = [
+export const recordKinds = [
   'state',
   'key',
   'member',
