@@ -932,10 +932,19 @@ async def _until_stopped(awaitable: Awaitable[Any], ctx: Context) -> Any:
         with contextlib.suppress(RuntimeError):
             loop.call_soon_threadsafe(running.cancel)
 
+    async def watch() -> None:
+        """The thread that renews the lease may still wait for a node when the lease ends."""
+        while not running.done() and not ctx.cancelled:
+            await asyncio.sleep(ctx._lease_ends - _now())
+
     ctx._on_stop = cancel
     if ctx.cancelled:
         running.cancel()
-    return await running
+    watching = loop.create_task(watch())
+    try:
+        return await running
+    finally:
+        watching.cancel()
 
 
 def _is_forgotten(error: QuorateError) -> bool:

@@ -160,6 +160,23 @@ def test_a_result_within_the_grace_counts_although_a_renewal_hangs():
     equal(client.task(task).get("result"), "paid")
 
 
+def test_an_async_handler_is_cancelled_when_its_lease_ends_although_a_renewal_hangs():
+    worker, is_cancelled = AsyncWorker(name="cut-off"), threading.Event()
+
+    @worker.on("cut-off")
+    async def handle(task, ctx):
+        ctx._renew = lambda nodes: is_cancelled.wait()
+        ctx._must_renew = True
+        try:
+            await asyncio.Event().wait()
+        finally:
+            is_cancelled.set()
+            worker.stop()
+
+    client.submit("cut-off", lease_ms=2000, max_attempts=20)
+    asyncio.run(asyncio.wait_for(worker.run(0), 40))
+
+
 def test_an_async_handler_may_exit_change_its_task_or_raise_what_has_no_text():
     class Mute(Exception):
         def __repr__(self):
