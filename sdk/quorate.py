@@ -253,7 +253,7 @@ def _answer_of(response: http.client.HTTPResponse, text: bytes, unknown: str) ->
         answer = json.loads(text)
     except ValueError:
         answer = None
-    if not isinstance(answer, dict) or (response.status >= 300 and "code" not in answer):
+    if not isinstance(answer, dict) or (response.status >= 300 and not isinstance(answer.get("code"), str)):
         raise QuorateError(unknown, f"the answer is not a node's: {response.status} {text[:80]!r}", response.status)
     if response.status < 300:
         return Record(answer)
@@ -872,7 +872,7 @@ class Worker:
                 self._nodes.ask("POST", path, body, _ANSWER, key)
                 return
             except QuorateError as error:
-                if verb == "complete" and error.status in (400, 413):
+                if verb == "complete" and error.status in (400, 413) and not error.is_temporary:
                     return self._refuse(ctx, f"the result was rejected: {error.detail}")
                 if not error.is_temporary or _now() >= end:
                     _log.warning("attempt %d of task %s doesn't count: %s", ctx.attempt, ctx._task.id, error)

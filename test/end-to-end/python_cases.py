@@ -12,6 +12,7 @@ import subprocess
 import sys
 import threading
 import time
+import types
 
 import quorate
 from quorate import AsyncClient, AsyncWorker, Client, Fatal, QuorateError, Retry, Worker
@@ -129,6 +130,22 @@ def test_a_client_and_a_worker_pass_over_a_proxy_that_has_no_node():
     with running(worker):
         task = Client(endpoints).submit("proxied").id
         equal(Client(endpoints).wait(task, 20).result, "done")
+
+
+def test_a_proxy_that_has_no_node_neither_ends_a_worker_nor_rejects_a_result():
+    worker = Worker(name="gated")
+    worker.on("gated")(lambda task, ctx: "done")
+    ask, answers = worker._nodes.ask, {"/claims": (404, b'{"code": 404}'), "/complete": (400, b"Bad Request")}
+
+    def answer_once(method, path, *rest):
+        if answer := answers.pop(path[path.rindex("/") :], None):
+            response = types.SimpleNamespace(status=answer[0], getheader=lambda name, default: default)
+            return quorate._answer_of(response, answer[1], "outcome_unknown")
+        return ask(method, path, *rest)
+
+    worker._nodes.ask = answer_once
+    with running(worker):
+        equal(client.wait(client.submit("gated").id, 20).state, "succeeded")
 
 
 def read_own_key(number):
