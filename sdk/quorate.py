@@ -44,7 +44,7 @@ from collections.abc import Awaitable, Iterable, Iterator, Sequence
 from concurrent.futures import CancelledError, ThreadPoolExecutor
 from functools import partial
 from typing import Any, Callable
-from urllib.parse import quote, urlencode, urlsplit
+from urllib.parse import SplitResult, quote, urlencode, urlsplit
 
 __all__ = ["AsyncClient", "AsyncWorker", "Client", "Context", "Fatal", "QuorateError", "Record", "Retry", "Worker"]
 
@@ -150,16 +150,25 @@ def _token_of_environment() -> str | None:
         raise
 
 
+def _url_of(text: str) -> SplitResult:
+    """Refuses what `http.client` would refuse only at the first request, which may be the move to another node."""
+    if "@" in text:
+        raise ValueError("the URL of a node takes no user or password; write it like http://127.0.0.1:7401")
+    with contextlib.suppress(ValueError):
+        url = urlsplit(text if "://" in text else f"http://{text}")
+        target = (url.hostname or "").encode("idna") + url.path.encode()
+        if url.scheme in ("http", "https") and url.hostname and url.port != 0 and re.fullmatch(b"[!-~]+", target):
+            return url
+    raise ValueError(f"{text!r} is not a URL of a node; write it like http://127.0.0.1:7401")
+
+
 class _Nodes:
     """Kept connections to the nodes, for any number of threads. It stays with one node as long as that answers."""
 
     def __init__(self, endpoints: str | Sequence[str] | None, token: str | None, tls: ssl.SSLContext | None) -> None:
         endpoints = endpoints or os.environ.get("QUORATE_ENDPOINTS") or "http://127.0.0.1:7401"
-        urls = [url.strip() for url in (endpoints.split(",") if isinstance(endpoints, str) else endpoints)]
-        self._urls = [urlsplit(url if "://" in url else f"http://{url}") for url in urls]
-        for url in self._urls:
-            if url.scheme not in ("http", "https") or not url.hostname or url.port == 0:
-                raise ValueError(f"{url.geturl()} is not a URL of a node; write it like http://127.0.0.1:7401")
+        texts = endpoints.split(",") if isinstance(endpoints, str) else endpoints
+        self._urls = [_url_of(text.strip()) for text in texts]
         token = (token or _token_of_environment() or "").strip()
         # `http.client` would quote it in its error.
         if not re.fullmatch("[ -~]*", token):

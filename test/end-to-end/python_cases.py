@@ -110,6 +110,15 @@ def test_a_token_that_no_header_can_carry_is_refused_and_not_shown():
             assert "qt_" not in repr(error), repr(error)
 
 
+def test_an_odd_endpoint_is_refused_at_once_and_its_password_is_not_shown():
+    for text in ("a..b", "x" * 70, "a b", "a/ü", "a:0", "[::1", "me:secret@a", "ftp://me:secret@a", "me:secret/x@a"):
+        try:
+            raise AssertionError(Client(text))
+        except ValueError as error:
+            assert "write it like" in str(error) and "secret" not in repr((error, error.__context__)), repr(error)
+    Client("[::1]:7401,https://bücher.example/quorate/")
+
+
 def test_an_endpoint_with_a_wrong_path_does_not_pass_for_a_missing_key():
     equal(refusal(Client(f"{ENDPOINTS[0]}/v1").get, "key"), "not_found")
 
