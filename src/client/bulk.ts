@@ -48,7 +48,8 @@ export async function submitInBulk(
     while (isCrowded() && failures.length === 0 && !isAborted()) await pause(surroundings, crowdedMs);
     if (failures.length > 0) return undefined;
     const startMs = surroundings.now();
-    const idempotencyKey = key === undefined ? undefined : `${key}/${at}`;
+    // Null means no key, and an empty one is refused. As text, they would make each batch a repeat of the first.
+    const idempotencyKey = key ? `${key}/${at}` : (key ?? undefined);
     for (let pauseMs = 100; ; pauseMs = Math.min(2 * pauseMs, 2000)) {
       try {
         return await submit(task, { idempotencyKey, timeoutMs, signal });

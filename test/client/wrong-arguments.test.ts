@@ -1,0 +1,29 @@
+import { expect } from 'chai';
+import type { QuorateClient } from '../../src/client/client.ts';
+import { MemoryCluster } from './memory-cluster.ts';
+
+/** What a program without types may pass. */
+const untyped = (value: unknown): never => value as never;
+
+describe('client: wrong arguments of a program without types', () => {
+  let cluster: MemoryCluster;
+  let client: QuorateClient;
+
+  beforeEach(() => {
+    cluster = new MemoryCluster();
+    client = cluster.client();
+  });
+
+  afterEach(() => client.close());
+
+  const errorOf = (call: Promise<unknown>): Promise<string> => cluster.outcome(call.then(() => 'no error', String));
+
+  it('takes no batch for a repeat because its idempotencyKey is null or empty', async () => {
+    const submitAll = (key: unknown) => client.tasks.submitAll([{ type: 't' }], { idempotencyKey: untyped(key) });
+
+    const [first, second] = [await cluster.outcome(submitAll(null)), await cluster.outcome(submitAll(null))];
+
+    expect(second[0]?.id).not.to.equal(first[0]?.id);
+    expect(await errorOf(submitAll(''))).to.include('the idempotency key is empty');
+  });
+});
