@@ -14,6 +14,7 @@ const sha256 = (text: string): string => hash('sha256', text);
 
 const taskFields = ['type', 'payload', 'id', 'requires', 'swarm', 'deadlineMs', 'delayMs', ...queuedFields, 'queue', ...optionNames];
 const writeFields = ['ifVersion', 'idempotencyKey', 'signal', 'timeoutMs'];
+const purgeFields = ['queue', 'type', 'idempotencyKey', 'signal', 'timeoutMs'];
 const changeFields = ['key', 'value', 'delete', 'ifVersion'];
 const agentFields = [
   'id',
@@ -55,6 +56,9 @@ export function checkUsage(usage: Usage): void {
 /** @throws QuorateError for an unknown field. */
 export const checkAgent = (agent: AgentRegistration): void => checkFields('agent', agent, agentFields);
 
+/** @throws QuorateError for a filter that would be ignored, so that all dead tasks would go. */
+export const checkPurge = (options: object): void => checkFields('purge', options, purgeFields);
+
 /** @throws QuorateError for text or null: the call would concern the agent of any process, as without a generation. */
 export function checkGeneration(generation: number | undefined): void {
   if (generation === undefined || (Number.isSafeInteger(generation) && generation >= 0)) return;
@@ -63,8 +67,8 @@ export function checkGeneration(generation: number | undefined): void {
 }
 
 /** @throws QuorateError for options of a write to a key that would drop its condition. */
-export function checkWrite(options: { readonly ifVersion?: number | undefined }): void {
-  checkFields('write', options, writeFields);
+export function checkWrite(options: { readonly ifVersion?: number | undefined }, ...more: readonly string[]): void {
+  checkFields('write', options, [...writeFields, ...more]);
   if (options.ifVersion === null)
     throw new QuorateError(failure('invalid_argument', 'ifVersion is null; use 0 for a key that must not exist'));
 }
@@ -104,6 +108,8 @@ export function checkChange(change: KeyChange): void {
 
 /** @throws QuorateError for an unknown field: untyped programs may misspell one, and would get its default. */
 function checkFields(what: string, given: object, known: readonly string[]): void {
+  if (typeof given !== 'object' || given === null)
+    throw new QuorateError(failure('invalid_argument', `the ${what} needs an object with fields; known are ${known.join(', ')}`));
   const unknown = Object.keys(given).find((field) => !known.includes(field) && Reflect.get(given, field) !== undefined);
   if (unknown === undefined) return;
   throw new QuorateError(failure('invalid_argument', `unknown field ${unknown} of the ${what}; known are ${known.join(', ')}`));

@@ -14,6 +14,7 @@ import {
   agentNamed,
   checkAgent,
   checkGeneration,
+  checkPurge,
   checkUsage,
   freshnessOf,
   headerKey,
@@ -170,8 +171,10 @@ export class QuorateClient {
     retry: (id: string, options: WriteOptions = {}): Promise<TaskAnswer> =>
       this.#change(id, (task) => ({ op: 'RetryTask', task }), options),
     /** Deletes the dead tasks, or those of one queue or type, except those that other tasks wait for. */
-    purgeDead: ({ queue, type, ...options }: WriteOptions & Pick<TaskQuery, 'queue' | 'type'> = {}): Promise<{ purged: number }> =>
-      this.#send('DELETE', '/v1/tasks', undefined, options, { state: 'dead', queue, type }),
+    purgeDead: async (options: WriteOptions & Pick<TaskQuery, 'queue' | 'type'> = {}): Promise<{ purged: number }> => {
+      checkPurge(options);
+      return await this.#send('DELETE', '/v1/tasks', undefined, options, { state: 'dead', queue: options.queue, type: options.type });
+    },
 
     /** Approves a task that waits for a person. `by` and `reason` go into its history. */
     approve: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => this.#gate(id, 'approval', true, options),

@@ -61,11 +61,11 @@ async function* watched<T extends { readonly version: number }>(
 
 export const keyCalls = ({ write, request, list, watch }: KeyPorts) => ({
   /** Writes a key. With `ifVersion`, only if that is still its version; 0 means only if the key doesn't exist. */
-  put: async (key: string, value: string, { ttlMs, ...options }: PutOptions = {}) => {
+  put: async (key: string, value: string, options: PutOptions = {}) => {
     checkKeyName(key);
     checkLength(`value of ${key}`, value, maxValueLength);
-    checkWrite(options);
-    const { index } = await write({ op: 'PutKey', key, value, ifVersion: options.ifVersion, ttlMs }, options);
+    checkWrite(options, 'ttlMs');
+    const { index } = await write({ op: 'PutKey', key, value, ifVersion: options.ifVersion, ttlMs: options.ttlMs }, options);
     return { version: index };
   },
   get: async (key: string, options: ReadOptions = {}): Promise<KeyRecord | undefined> => {

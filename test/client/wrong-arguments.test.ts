@@ -26,4 +26,13 @@ describe('client: wrong arguments of a program without types', () => {
     expect(second[0]?.id).not.to.equal(first[0]?.id);
     expect(await errorOf(submitAll(''))).to.include('the idempotency key is empty');
   });
+
+  it('refuses a purge or a write whose filter or condition would be ignored', async () => {
+    await cluster.outcome(client.kv.put('k', 'v'));
+
+    for (const options of ['mail', { queues: ['mail'] }, { id: 'a' }])
+      expect(await errorOf(client.tasks.purgeDead(untyped(options)))).to.include('known are queue, type');
+    expect(await errorOf(client.kv.put('k', 'w', untyped(77)))).to.include('known are ifVersion');
+    expect(await errorOf(client.kv.delete('k', untyped(77)))).to.include('known are ifVersion');
+  });
 });
