@@ -7,7 +7,7 @@ import { ClientSession, encoded, mayPass, type PendingWrite, type SessionReply, 
 import { SharedTimer } from './shared-timer.ts';
 import { replyOf, StreamConnection } from './stream-connection.ts';
 import type { Surroundings } from './surroundings.ts';
-import { checkSignal, limit, type Limits } from './timers.ts';
+import { checkLimits, limit, type Limits } from './timers.ts';
 
 interface PendingRequest {
   readonly kind: string;
@@ -181,7 +181,7 @@ export class ClientStream {
         settle({ ok: false, failure: this.#isClosed ? closed : unsent });
         return;
       }
-      checkSignal(limits.signal);
+      checkLimits(limits);
       const id = this.#ask(kind, args, settle);
       end = limit(this.#timer, limits, (why) => this.#giveUp(id, why));
     });

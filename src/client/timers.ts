@@ -9,10 +9,16 @@ export interface Limits {
   readonly timeoutMs: number;
 }
 
-/** @throws QuorateError if the signal is none: untyped programs may pass its controller. */
-export function checkSignal(signal: AbortSignal | undefined): void {
+/**
+ * @throws QuorateError for the mistakes of untyped programs: a controller in place of its signal, and a time that is
+ * text or NaN. That would be endless, or over at once.
+ */
+export function checkLimits({ signal, timeoutMs }: Limits, name = 'timeoutMs'): void {
   if (signal && typeof signal.addEventListener !== 'function')
     throw new QuorateError(failure('invalid_argument', 'the signal is no AbortSignal; of a controller, pass controller.signal'));
+  if (typeof timeoutMs === 'number' && !Number.isNaN(timeoutMs)) return;
+  const given = typeof timeoutMs === 'string' ? 'text' : String(timeoutMs);
+  throw new QuorateError(failure('invalid_argument', `${name} is ${given}; it must be a number of milliseconds`));
 }
 
 /**
@@ -20,7 +26,7 @@ export function checkSignal(signal: AbortSignal | undefined): void {
  * that.
  */
 export function limit(timers: Pick<Timers, 'after'>, { signal, timeoutMs }: Limits, giveUp: (why: Failure) => void): () => void {
-  checkSignal(signal);
+  checkLimits({ signal, timeoutMs });
   let end = (): void => {};
   const onAbort = (): void => {
     end();

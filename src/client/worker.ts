@@ -11,7 +11,7 @@ import type { QuorateClient } from './client.ts';
 import type { Surroundings } from './surroundings.ts';
 import type { TaskHandler } from './handler.ts';
 import { TaskRunner } from './task-runner.ts';
-import { pause } from './timers.ts';
+import { checkLimits, pause } from './timers.ts';
 import type { AgentCommand, AgentRegistration, HeartbeatAnswer, SeatState } from './types.ts';
 import { warn, type WorkerOptions } from './worker-options.ts';
 import { type StateChange, WorkerSeat } from './worker-seat.ts';
@@ -244,15 +244,15 @@ export class Worker {
 
   /**
    * Stops claiming and lets running tasks finish until the deadline or the signal. Then stops and releases the rest,
-   * and deregisters. Never rejects: errors go to `onError`.
+   * and deregisters. Rejects only for wrong options: other errors go to `onError`.
    */
   async drain({ deadlineMs = 10_000, signal }: { readonly deadlineMs?: number; readonly signal?: AbortSignal } = {}): Promise<void> {
+    checkLimits({ signal, timeoutMs: deadlineMs }, 'deadlineMs');
     await Promise.all(this.#all.map((each) => each.#drain(deadlineMs, signal)));
   }
 
   async #drain(deadlineMs: number, signal: AbortSignal | undefined): Promise<void> {
-    const [endMs, lastMs] = [this.#surroundings.now() + deadlineMs, this.#surroundings.now() + drainMs];
-    const { id } = this.#agent;
+    const [{ id }, endMs, lastMs] = [this.#agent, this.#surroundings.now() + deadlineMs, this.#surroundings.now() + drainMs];
     const wake = (): void => this.#wake();
     signal?.addEventListener('abort', wake);
     this.#seat.lose();

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import type { QuorateClient } from '../../src/client/client.ts';
+import { createWorker } from '../../src/client/worker.ts';
 import { MemoryCluster } from './memory-cluster.ts';
 
 /** What a program without types may pass. */
@@ -34,5 +35,16 @@ describe('client: wrong arguments of a program without types', () => {
       expect(await errorOf(client.tasks.purgeDead(untyped(options)))).to.include('known are queue, type');
     expect(await errorOf(client.kv.put('k', 'w', untyped(77)))).to.include('known are ifVersion');
     expect(await errorOf(client.kv.delete('k', untyped(77)))).to.include('known are ifVersion');
+  });
+
+  it('refuses a time that is no number', async () => {
+    const worker = createWorker({ client, agent: { id: 'w', capabilities: [] } });
+
+    for (const ms of [untyped('5000'), Number.NaN]) {
+      expect(await errorOf(client.kv.put('k', 'v', { timeoutMs: ms }))).to.include('invalid_argument: timeoutMs is');
+      expect(await errorOf(client.kv.get('k', { timeoutMs: ms }))).to.include('invalid_argument: timeoutMs is');
+      expect(await errorOf(worker.drain({ deadlineMs: ms }))).to.include('invalid_argument: deadlineMs is');
+    }
+    expect(await errorOf(worker.drain({ signal: untyped(new AbortController()) }))).to.include('controller.signal');
   });
 });
