@@ -53,8 +53,7 @@ export async function startNode(config: NodeConfig): Promise<Node> {
   const opened = await openNodeStore({
     dataDir: config.dataDir,
     isAlone: hasNoOtherVoter((config.roster ?? config.genesis).members, id),
-    // A founder gets a roster only from a cluster that runs. As a new node, the only founder would begin it again.
-    mustHaveStore: config.roster !== undefined && config.genesis.members.some(({ nodeId }) => nodeId === id),
+    mustHaveStore: isFounderWithPast(config, id),
     awaitsFounders: config.mayHaveRun,
     nonce: () => randomInt(1, 2 ** 47),
     identity: { clusterId: config.genesis.clusterId, nodeId: id },
@@ -77,6 +76,13 @@ export async function startNode(config: NodeConfig): Promise<Node> {
     throw error;
   }
 }
+
+/**
+ * A founder gets a roster only from a cluster that runs. A restore or a promotion writes the store before the genesis.
+ * As a new node, the only founder would begin the cluster again.
+ */
+const isFounderWithPast = ({ genesis, roster }: NodeConfig, id: NodeId): boolean =>
+  (roster !== undefined || genesis.promotions !== undefined) && genesis.members.some(({ nodeId }) => nodeId === id);
 
 /** The parts that a node is built from. */
 interface NodeOrigin extends Start {

@@ -366,7 +366,7 @@ function lost(dataDir: string): StorageError {
     'if the cluster has other voters, start this node with --join and a token of `quorate member token`',
     'if it has only learners, run `quorate recover` on one of them',
     `if it has no other node and a file is left in ${join(store, snapshotsDirectory)}, \`quorate recover --data-dir ${dataDir}\` saves that snapshot`,
-    `otherwise restore ${store} from a backup, or remove ${['store', ...traces, 'peers.json'].join(', ')} in ${dataDir} to start with an empty cluster`,
+    `otherwise restore ${store} from a backup, or, if \`cluster init\` made this node, remove ${['store', ...traces, 'peers.json'].join(', ')} in ${dataDir} to start with an empty cluster`,
   ];
   return new StorageError('damaged', `the store ${store} is lost, and ${alone}: ${steps.join('; ')}.`);
 }

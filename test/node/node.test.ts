@@ -140,6 +140,16 @@ describe('node: the founder of a cluster that has grown, on a new disk', () => {
     expect(failure).to.contain('is lost').and.to.contain('peers.json');
     expect(hasStore).to.equal(false);
   });
+
+  it('refuses to start with its key and genesis alone, if a restore or a promotion has made the cluster', async () => {
+    const config = await soleNode(await freePorts(1), () => {});
+    const genesis = { ...config.genesis, promotions: [] };
+
+    const failure = await startNode({ ...config, genesis }).then((node) => node.stop().then(() => 'started'), String);
+
+    rmSync(config.dataDir, { recursive: true, force: true });
+    expect(failure).to.contain('is lost');
+  });
 });
 
 describe('node: an older copy of its data directory', () => {
