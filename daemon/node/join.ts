@@ -23,6 +23,7 @@ import { cellRecords, writeCells } from './cells.ts';
 import { settingsOf } from './config.ts';
 import { createKey, parseGenesis, privateMode } from './genesis.ts';
 import { type NodeKeys, nodeToml, withGenesis } from './keys.ts';
+import { isInRepair } from './moved-aside.ts';
 import { readKey } from './node-key.ts';
 import { askRoster, parseRoster, readRoster, rosterFile, signedRosterSchema, writeRoster } from './roster.ts';
 
@@ -91,7 +92,7 @@ export async function joinCluster(dataDir: string, { url, token, tls }: JoinOpti
 /** A founder that lost its store may know no other voter. With a token it then joins again. */
 async function hasJoined(dataDir: string, hasToken: boolean): Promise<boolean> {
   // Not `store` itself, which may be an empty volume.
-  if (await isThere(join(dataDir, 'store', 'db'))) return true;
+  if ((await isThere(join(dataDir, 'store', 'db'))) || (await isInRepair(dataDir))) return true;
   const roster = await readRoster(join(dataDir, rosterFile));
   if (!hasToken) return roster !== undefined || isThere(join(dataDir, 'started'));
   return roster !== undefined && !hasNoOtherVoter(roster.members, loadIdentity(await readKey(join(dataDir, 'key'))).nodeId);

@@ -11,11 +11,16 @@ export const wayBack = (aside: readonly string[]): string =>
     ? `move all else in store elsewhere, move the files of ${damagedInVolume} into store`
     : `move store elsewhere, rename ${aside.join(' or ')} to store`;
 
-/** @throws CliError if a start has ended while it replaced a damaged store. Then `store` lacks files. */
-export async function checkInPlace(dataDir: string): Promise<void> {
+/** True if a start has ended while it replaced a damaged store. Then `store` lacks files. */
+export async function isInRepair(dataDir: string): Promise<boolean> {
   const has = (...names: readonly string[]): Promise<boolean> => isThere(join(dataDir, ...names));
   const hasCopy = (await has('store.repaired')) || (await has('store', 'repaired', 'db'));
-  if ((await has('store', 'damaged.moving')) || (hasCopy && !(await has('store', 'db'))))
+  return (await has('store', 'damaged.moving')) || (hasCopy && !(await has('store', 'db')));
+}
+
+/** @throws CliError if the repair of the store was interrupted. */
+export async function checkInPlace(dataDir: string): Promise<void> {
+  if (await isInRepair(dataDir))
     throw new CliError(
       exitCodes.error,
       `the repair of the store in ${dataDir} was interrupted`,

@@ -142,6 +142,8 @@ describe('daemon: joining a cluster', () => {
     expect(await joinsWith([own, { ...member, voter: true }], token)).to.equal(false);
     expect(await joinsWith([own], undefined)).to.equal(false);
     expect(await joinsWith([own], token)).to.equal(true);
+    mkdirSync(join(dataDir, 'store.repaired'));
+    expect(await joinsWith([own], token), 'its rebuilt store waits').to.equal(false);
   });
 
   it('does not ask with an address that the others cannot call', async () => {
