@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -144,6 +144,16 @@ describe('daemon: joining a cluster', () => {
     expect(await joinsWith([own], token)).to.equal(true);
     mkdirSync(join(dataDir, 'store.repaired'));
     expect(await joinsWith([own], token), 'its rebuilt store waits').to.equal(false);
+  });
+
+  it('closes an existing directory to other users', async () => {
+    const ports = { 'http-port': String(await freeRange(1)), 'peer-port': String(await freeRange(1)) };
+    const keys = mergedKeys({ env: {}, flags: { name: 'n4', genesis: 'genesis.json', ...ports } });
+    chmodSync(folder, 0o755);
+
+    await joinCluster(folder, { url, token }, keys, bareContext({ out: () => {}, err: () => {} }));
+
+    expect(statSync(folder).mode & 0o777).to.equal(0o700);
   });
 
   it('does not ask with an address that the others cannot call', async () => {
