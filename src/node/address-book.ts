@@ -101,17 +101,28 @@ export class AddressBook {
 
   /**
    * The nodes that this node connects to: the members. While its log is behind the rosters that it has heard, also the
-   * members by its log, one of which may be the leader. None once this node was removed.
+   * members by its log, one of which may be the leader.
    */
   peers(self: NodeId, own: OwnView): readonly PeerAddress[] {
     const roster = this.roster(own);
-    if (roster.members.every(({ nodeId }) => nodeId !== self)) return [];
+    if (roster.members.every(({ nodeId }) => nodeId !== self)) return this.#leavingWith(self, own, roster);
     const peers = new Map<NodeId, PeerAddress>();
     for (const { members: named } of this.#rostersAfter(own))
       for (const member of named) peers.set(member.nodeId, { ...member, dialOnly: true });
     for (const member of [...this.#ownMembers(own), ...roster.members]) peers.set(member.nodeId, { ...member, dialOnly: false });
     peers.delete(self);
     return [...peers.values()];
+  }
+
+  /**
+   * The nodes that a removed node dials: those that lost their votes in the same change, while its log is still in the
+   * joint configuration. If no node has saved the commit, one of them may have to win with the votes of the others.
+   */
+  #leavingWith(self: NodeId, own: OwnView, roster: Roster): readonly PeerAddress[] {
+    const stays = (node: NodeId): boolean => roster.members.some(({ nodeId, voter }) => voter && nodeId === node);
+    return this.#ownMembers(own)
+      .filter(({ nodeId }) => nodeId !== self && own.configuration.outgoing.includes(nodeId) && !stays(nodeId))
+      .map((member) => ({ ...member, dialOnly: false }));
   }
 
   /** Rosters that this node's log has not reached. */

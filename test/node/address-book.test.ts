@@ -126,6 +126,17 @@ describe('node: address book', () => {
     expect(book.peers(nodeId('a'), own(7, ['b']))).to.deep.equal([]);
   });
 
+  it('talks with a voter that was removed with it, until its log has left the joint configuration', () => {
+    const founders = ['a', 'b', 'c', 'd'].map((name) => info(name));
+    const book = new AddressBook(founders, { index: 6, members: [voter('c'), voter('d')] });
+    const after = own(6, ['c', 'd']);
+    const outgoing = ['a', 'b', 'c'].map((name) => nodeId(name));
+    const joint = { ...after, index: 5, configuration: { ...after.configuration, outgoing } };
+
+    expect(book.peers(nodeId('a'), joint)).to.deep.equal([{ ...info('b'), voter: false, dialOnly: false }]);
+    expect(book.peers(nodeId('a'), after)).to.deep.equal([]);
+  });
+
   it('finds a member that has moved where the log says', () => {
     const book = new AddressBook([info('a'), info('b', 1)], undefined);
 
