@@ -308,12 +308,15 @@ export class Voting {
     return instance && openView(instance, this.configuration, item, this.#ports.clock.monotonicMs());
   }
 
-  /** The vote with this id. If the vote's epoch ended, it is the vote that continues it. */
+  /**
+   * The vote with this id. If the vote's epoch ended, it is the vote that continues it. An earlier one counts only
+   * while no later one is known, because a liar can hold back its certificate and show it at any time.
+   */
   #named(id: string): VoteName | undefined {
     const name = parseVoteName(id);
     if (name === undefined) return undefined;
-    const decided = this.#renewals.chain(name.proposal).find((each) => this.#certificates.has(each));
-    const latest = decided ?? this.#renewals.latest(name.proposal);
+    const known = this.#renewals.chain(name.proposal).findLast((each) => this.#certificates.has(each) || this.#open.has(each));
+    const latest = known ?? this.#renewals.latest(name.proposal);
     return latest === 'void' ? name : { ...name, proposal: latest };
   }
 

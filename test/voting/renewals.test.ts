@@ -1,5 +1,9 @@
 import { expect } from 'chai';
+import { encodeCertificate } from '../../src/byzantine/certificates/certificate.ts';
 import { digest } from '../../src/byzantine/digest.ts';
+import { decodeSignedProposal } from '../../src/byzantine/encoding/encoding.ts';
+import { defined } from '../../src/core/assert.ts';
+import { nodeHashes } from '../../src/crypto/node.ts';
 import { renewed } from '../../src/voting/vote-epochs.ts';
 import { Renewals } from '../../src/voting/vote-records.ts';
 import { Electorate, fixedSeeds, someDigest } from '../byzantine/electorate.ts';
@@ -37,6 +41,27 @@ describe('node: votes that their epoch left undecided', () => {
     network.pass(1000);
 
     expect(network.view(3, id)).to.include({ id, outcome: 'approve' });
+  });
+
+  it('count by the later vote, if the first got a certificate of which its proposer had not heard', () => {
+    const network = new VoteNetwork(5);
+    const { heard } = network.corrupt(4);
+    const id = network.begin(0);
+    const [proposal] = heard.flatMap((record) => (record.type === 'proposal' && decodeSignedProposal(nodeHashes, record.bytes)) || []);
+    const kept = encodeCertificate(network.electorate.certificate({ proposal: defined(proposal, 'it was sent'), outcome: [0] }));
+    network.cutOff(1);
+    network.enter([]);
+    network.votes(1).seek(id);
+    network.heal();
+    network.pass(1000);
+
+    network.corrupt(4).say(1, { type: 'certificate', bytes: kept });
+    network.settle();
+    const meanwhile = network.view(1, id)?.state;
+    network.castAll([0, 1, 2, 3], id, 'reject');
+
+    expect(meanwhile).to.equal('open');
+    expect(network.outcomes(id)).to.deep.equal(['reject', 'reject', 'reject', 'reject']);
   });
 
   it('are approved again by the policies, with their payloads', () => {

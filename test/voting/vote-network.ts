@@ -88,7 +88,7 @@ export class Liar {
   readonly #authenticator: Authenticator;
 
   constructor(network: VoteNetwork, member: MemberIndex) {
-    const { configuration } = network.electorate;
+    const { configuration } = network.node(member);
     this.#network = network;
     this.#member = member;
     this.#authenticator = new Authenticator({
