@@ -4,7 +4,7 @@ import type { FrameRecord } from '../byzantine/channel/records.ts';
 import type { Digest } from '../byzantine/digest.ts';
 import { decodeSignedProposal, encodeSignedProposal } from '../byzantine/encoding/encoding.ts';
 import type { MemberIndex } from '../byzantine/epoch.ts';
-import type { ProposalId } from '../byzantine/proposal.ts';
+import type { ProposalId, SignedProposal } from '../byzantine/proposal.ts';
 import { priceOf, prices } from '../intake/budgets.ts';
 import { Admissions } from './admissions.ts';
 import type { VoteWord } from './early-records.ts';
@@ -119,17 +119,25 @@ export class Intake {
   }
 
   #onCertificate(bytes: Uint8Array): void {
-    const { trust, open, certificates, early, engines } = this.#parts;
+    const { trust, certificates, engines } = this.#parts;
     const certificate = decodeCertificate(trust.hashes, bytes);
     if (certificate === undefined) return this.#refuse();
-    const { id } = certificate.proposal;
-    // Ignores certificates of votes that this node doesn't need.
-    if (certificates.has(id) || !(open.has(id) || early.has(id) || certificates.isSought(id))) return;
+    if (certificates.has(certificate.proposal.id) || !this.#needs(certificate.proposal)) return;
     // A node that was down may still ask for a vote of an earlier epoch.
     const configuration = this.#parts.configurationOf(certificate.attestation.epoch);
     if (configuration !== undefined && checkCertificate(certificate, { ...trust, configuration }).length === 0)
       engines.end({ certificate, bytes });
     else this.#refuse();
+  }
+
+  /**
+   * True if this node has a use for the vote's certificate. Any member can send early records. So they don't count for
+   * a forgotten vote, which would displace a newer one, nor for an earlier epoch, in which liars may be a quorum.
+   */
+  #needs({ id, proposal }: SignedProposal): boolean {
+    const { configuration, boot, open, certificates, early } = this.#parts;
+    if (open.has(id) || certificates.isSought(id)) return true;
+    return early.has(id) && proposal.epoch === configuration.epoch && !boot.mayHaveForgotten(proposal);
   }
 
   /** The digest identifies a vote or a payload. */

@@ -1,11 +1,14 @@
 import { expect } from 'chai';
 import { encodeCertificate } from '../../src/byzantine/certificates/certificate.ts';
 import type { ProposalId } from '../../src/byzantine/proposal.ts';
+import { defined } from '../../src/core/assert.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
 import { Boot } from '../../src/voting/boot.ts';
 import { Certificates } from '../../src/voting/certificates.ts';
 import { Flush } from '../../src/voting/turn.ts';
+import { bootChange } from '../../src/voting/vote-records.ts';
 import { Electorate, someDigest } from '../byzantine/electorate.ts';
+import { VoteNetwork } from './vote-network.ts';
 
 describe('votes: the certificates that a node keeps', () => {
   it("leave a liar's highest number to no member that has its index in a later epoch", () => {
@@ -45,5 +48,45 @@ describe('votes: the certificates that a node keeps', () => {
     );
     const bytes = certificates.all().reduce((sum, each) => sum + each.length, 0);
     expect(bytes).to.be.within(60 * 1024 * 1024, 64 * 1024 * 1024);
+  });
+});
+
+describe('votes: a certificate that a liar sends after a record of its vote', () => {
+  /** Returns whether member 0 took it: first unasked, then for a client. */
+  function offer(network: VoteNetwork): readonly boolean[] {
+    const certificate = network.electorate.certificate();
+    const { id } = certificate.proposal;
+    const liar = network.corrupt(3);
+    return [false, true].map((isSought) => {
+      if (isSought) network.votes(0).seek(id);
+      liar.say(0, { type: 'want', proposal: id, value: someDigest(1) }, { type: 'certificate', bytes: encodeCertificate(certificate) });
+      network.settle();
+      return network.view(0, id) !== undefined;
+    });
+  }
+
+  it('is taken if it is of this epoch', () => {
+    expect(offer(new VoteNetwork(4))).to.deep.equal([true, true]);
+  });
+
+  it('is taken only for a client if it is of an earlier epoch, in which the liars may be a quorum', () => {
+    const network = new VoteNetwork(4);
+    network.enter([]);
+
+    expect(offer(network)).to.deep.equal([false, true]);
+  });
+
+  it('is taken only for a client if it was forgotten, because it would displace a newer one', () => {
+    const network = new VoteNetwork(4);
+    const boot = defined(network.votes(0).end().boot, 'it has started');
+    network.kill(0);
+    network.node(0).disk.save(
+      [bootChange({ ...boot, forgotten: [0, 9, 0, 0] })],
+      (write) => write(),
+      () => {},
+    );
+    network.start(0);
+
+    expect(offer(network)).to.deep.equal([false, true]);
   });
 });
