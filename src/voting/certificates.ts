@@ -50,7 +50,7 @@ export class Certificates {
     const found = stored.map((bytes) => {
       const certificate = decodeCertificate(hashes, bytes);
       if (certificate === undefined) throw new Error('the store has a malformed certificate');
-      this.successions.note(certificate);
+      this.#note(certificate);
       const { id, proposal } = certificate.proposal;
       return { id, proposer: this.#payerOf(certificate), order: proposal.proposerSeq, bytes };
     });
@@ -97,7 +97,7 @@ export class Certificates {
     const { id } = certificate.proposal;
     this.#sought.delete(id);
     this.#keep(id, this.#payerOf(certificate), copyBytes(bytes));
-    this.successions.note(certificate);
+    this.#note(certificate);
     this.#flush.save(certificateChange(id, bytes));
     while (this.#bytes > maxBytes && this.#forgetOldest());
     this.#flush.afterSave(() => {
@@ -141,6 +141,11 @@ export class Certificates {
     return [...this.#certificates.values()];
   }
 
+  /** Past epochs have their successors, and their former members can make up any number of others. */
+  #note(certificate: Certificate): void {
+    if (certificate.attestation.epoch >= this.#boot.record.epoch) this.successions.note(certificate);
+  }
+
   /**
    * The member whose room a certificate fills. Votes on the members fill none until their epoch has ended, so they are
    * never deleted: a member may still be bound by one. `Admissions` limits how many there are.
@@ -164,16 +169,11 @@ export class Certificates {
    * no others. False if there is none to delete.
    */
   #forgetOldest(): boolean {
-    // Keeps the certificate that approves an epoch's successor: it is needed until that epoch begins.
-    const { lasting } = this.successions;
-    for (const [proposer, { ids }] of [...this.#byProposer].toSorted(([, a], [, b]) => b.bytes - a.bytes)) {
-      for (const id of ids) {
-        if (lasting.has(id)) continue;
-        this.#forget(id, proposer);
-        return true;
-      }
-    }
-    return false;
+    const [fullest] = [...this.#byProposer].toSorted(([, a], [, b]) => b.bytes - a.bytes);
+    const [oldest] = fullest?.[1].ids ?? [];
+    if (fullest === undefined || oldest === undefined) return false;
+    this.#forget(oldest, fullest[0]);
+    return true;
   }
 
   /** Deletes a certificate to make room. Its proposal must not be voted on again if a member resends it. */

@@ -91,11 +91,6 @@ export class Successions {
     return this.#ended.get(key) ?? { rejected: false, failed: 0 };
   }
 
-  /** The votes that approved successors. */
-  get lasting(): ReadonlySet<ProposalId> {
-    return new Set([...this.#approved.values()].flatMap((ids) => [...ids.values()]));
-  }
-
   #noteFailure(epoch: number, proposal: Proposal, isRejected: boolean): void {
     if (epoch > this.#epoch) this.#ended.clear();
     this.#epoch = Math.max(this.#epoch, epoch);

@@ -49,6 +49,21 @@ describe('votes: the certificates that a node keeps', () => {
     const bytes = certificates.all().reduce((sum, each) => sum + each.length, 0);
     expect(bytes).to.be.within(60 * 1024 * 1024, 64 * 1024 * 1024);
   });
+
+  it('are not crowded out by approved changes of past epochs, which former members can make up', () => {
+    const electorate = new Electorate(4);
+    const flush = new Flush();
+    const later = new Electorate(4, { epoch: 1 });
+    const boot = new Boot(undefined, { configuration: later.configuration, from: 0, hasLostStore: false }, 0, flush);
+    const certificates = new Certificates(nodeHashes, [], boot, flush, () => {});
+    const madeUp = electorate.certificate({ proposal: electorate.proposal({ kind: 'membership', proposer: 3 }) });
+    const honest = later.certificate();
+
+    certificates.add({ certificate: madeUp, bytes: new Uint8Array(64 * 1024 * 1024) });
+    certificates.add({ certificate: honest, bytes: encodeCertificate(honest) });
+
+    expect([madeUp, honest].map(({ proposal }) => certificates.has(proposal.id))).to.deep.equal([false, true]);
+  });
 });
 
 describe('votes: a certificate that a liar sends after a record of its vote', () => {
