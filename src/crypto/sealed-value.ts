@@ -103,7 +103,7 @@ function padded(value: string): Uint8Array {
 }
 
 /** Opens a node's share. Returns `undefined` if it has none, or one that doesn't fit. */
-async function openShare(value: SealedValue, place: SealedPlace, node: NodeId, key: SealKey): Promise<Uint8Array | undefined> {
+export async function openShare(value: SealedValue, place: SealedPlace, node: NodeId, key: SealKey): Promise<Uint8Array | undefined> {
   const own = value.shares.find((share) => share.node === node);
   const share = own && (await unsealAt(place, key, own.sealed, shareContext(place, commitOf(value), node)));
   return share && isShareOf(value.commits.map(bytesOfText), node, share) ? share : undefined;

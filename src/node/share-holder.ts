@@ -6,14 +6,14 @@ import type { Timers } from '../core/clock.ts';
 import { equalBytes } from '../core/bytes.ts';
 import type { Logger } from '../core/logger.ts';
 import { commitOf } from '../crypto/sealed-records.ts';
-import { bytesOfText, type EpochVoters, handShare, textOfBytes } from '../crypto/sealed-value.ts';
+import { bytesOfText, type EpochVoters, handShare, openShare, textOfBytes } from '../crypto/sealed-value.ts';
 import { createSealKey, type SealKey } from '../crypto/sealing.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Guard } from '../replica/certificates/guard.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Requests } from '../replica/requests/requests.ts';
 import type { Command } from '../state/commands.ts';
-import { handedText, haveSameHolders, isOwnKey, sealKeyText } from '../state/secrets.ts';
+import { handedText, haveSameHolders, isOwnKey, isPlain, sealKeyText } from '../state/secrets.ts';
 import { readIfThere, writeDurably } from '../storage/files.ts';
 import { nextMove } from './moving-share.ts';
 
@@ -162,8 +162,28 @@ export class ShareHolder {
     const known = state.secrets.keyOf(node);
     const publicKey = textOfBytes(key.publicKey);
     if (state.version < 2 || raft.configuration.voters.length < minVoters || known?.key === publicKey) return;
-    const record = { node, generation: (known?.generation ?? 0) + 1, key: publicKey };
+    const record = { node, generation: known === undefined ? await this.#firstGeneration() : known.generation + 1, key: publicKey };
     await this.#submit({ op: 'PutSealKey', ...record, signature: textOfBytes(sign(sealKeyText(record))) });
+  }
+
+  /**
+   * The log forgets the key of a removed node, but shares may still name its generation. If the node returns with
+   * another key under that number, it would seem to hold them, and get no new ones.
+   */
+  async #firstGeneration(): Promise<number> {
+    const { clusterId: cluster, key, replica } = this.#parts;
+    const lost = new Set<number>();
+    const epochs = this.#epochs();
+    for (const secret of replica.state.secrets.all()) {
+      if (isPlain(secret)) continue;
+      const { name, after, value } = secret;
+      const own = value.shares.find(({ node }) => node === replica.id);
+      if (own === undefined || lost.has(own.generation)) continue;
+      if ((await openShare(value, { cluster, name, after, epochs }, replica.id, key)) === undefined) lost.add(own.generation);
+    }
+    let generation = 1;
+    while (lost.has(generation)) generation++;
+    return generation;
   }
 
   /** Hands over this node's share, also a new one that it got meanwhile. */

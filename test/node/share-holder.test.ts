@@ -208,6 +208,31 @@ describe('node: shares of secrets', () => {
     expect(all.secret.splits.map(({ commits }) => commits.length)).to.deep.equal([2, 2, 2]);
   });
 
+  it('gets a new share if it was removed, and returns with another key before the shares have moved', async () => {
+    const { secrets } = all.log.state;
+    const [node, key] = [defined(all.epochs[0]?.[0], 'a voter'), textOfBytes((await createSealKey()).publicKey)];
+    const holders = secrets.holdersAmong(new Set(all.epochs[0])).map((one) => (one.node === node ? { ...one, key } : one));
+    all.log.must({ op: 'SealSecret', name: 's', after: 0, ...(await sealValue('hush', place, holders, 2)) });
+
+    all.log.must({ op: 'ForgetMember', node });
+    for (let step = 0; step < 5; step++) await all.step();
+    all.approve(await createSealKey(), 'p');
+    await all.step();
+
+    expect(all.secret.openings[0]?.shares).to.have.length(4);
+  });
+
+  it('keeps its share if it was removed, and returns with the same key', async () => {
+    await all.seal();
+    const [first] = all.log.state.secrets.keys();
+    const { node } = defined(first, 'a key');
+
+    all.log.must({ op: 'ForgetMember', node });
+    for (let step = 0; step < 2; step++) await all.step();
+
+    expect(all.log.state.secrets.keyOf(node)?.generation).to.equal(1);
+  });
+
   it('splits no share of a later epoch for the voters of the last one that it knows', async () => {
     const holders = [...all.log.state.secrets.keys()].slice(1);
     const members = [...holders.map(({ node }) => node), nodeId('new')];
