@@ -15,8 +15,8 @@ const timeoutMs = 2000;
 const lookUs = 10_000;
 
 /**
- * Repeats the common operations in a healed cluster: write a key, transfer leadership, change members. A fault must
- * leave nothing behind that blocks them.
+ * Repeats the common operations in a healed cluster: write a key, end sessions, transfer leadership, change members. A
+ * fault must leave nothing behind that blocks them.
  *
  * @param mayChange true if the members can change without a vote.
  */
@@ -30,6 +30,11 @@ export function useAgain(world: World, mayChange: boolean): void {
       (answer) => done(answer.ok && !answer.value.ok && answer.value.failure.data?.['maxKeys'] === undefined ? answer.value : answer),
     ),
   );
+  // Their clients have stopped. Before the hand-over, because a new leader begins their time again.
+  use(world, 'end its sessions', ({ state }, done) => {
+    const [left] = state.keys.expiring.keys();
+    done(left === undefined ? { ok: true, value: 'none is left' } : { ok: false, failure: failure('internal', `${left} is still there`) });
+  });
   if (followerOf(world) === undefined) return;
   // The follower is chosen for each try, because a change that began before the healing may remove it.
   use(world, 'hand over', (replica, done) => {

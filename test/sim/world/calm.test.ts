@@ -1,0 +1,23 @@
+import { expect } from 'chai';
+import { parsePlan } from '../../../sim/plan/plan-text.ts';
+import { Violation } from '../../../sim/violation.ts';
+import { useAgain } from '../../../sim/world/still-usable.ts';
+import { World } from '../../../sim/world/world.ts';
+
+describe('a world that is never calm', () => {
+  const plan = parsePlan(
+    'nodes 3\nseconds 3\nnetwork delay 0.2..1ms loss 1%\nclients writers 0 readers 0 agents 2\nat 1s for 1s crash leader',
+  );
+
+  it('notices a session that is left after it has healed', () => {
+    const world = new World({ seed: 1, plan: { ...plan, watch: 'off' } });
+    world.start();
+    world.heal(world.indices);
+    world.runUntil(3_000_000);
+    const session = { op: 'PutKey', key: 'k', value: '', ifVersion: undefined, ttlMs: 60_000 } as const;
+    world.replica(0)?.requests.submit(session, undefined, undefined, () => {});
+    world.runUntil(3_500_000);
+
+    expect(() => useAgain(world, true)).to.throw(Violation, "can't end its sessions: k is still there");
+  });
+});
