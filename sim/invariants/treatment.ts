@@ -5,7 +5,7 @@ import { isBackup } from '../../src/tasks/gates/agent.ts';
 import { roomIn } from '../../src/tasks/gates/all.ts';
 import { mayAssign } from '../../src/tasks/scheduler.ts';
 import type { Agent } from '../../src/registry/agent.ts';
-import { hold } from '../violation.ts';
+import { hold, Violation } from '../violation.ts';
 import type { Deed, Invariant, NodeView } from './invariant.ts';
 
 export interface TreatmentPorts {
@@ -69,13 +69,9 @@ export class AttemptsAreTried implements Invariant {
       const since = this.#assigned.get(fence);
       this.#assigned.delete(fence);
       // Only the agent itself moves a task to `running`.
-      if (since === undefined || state === 'running' || explained.has(reason)) continue;
+      if (since === undefined || state === 'running' || explained.has(reason) || !this.#ports.isCalmSince(since.madeUs)) continue;
       const wasCutOff = this.#ports.nowUs() - (this.#cutOffUs.get(since.agent) ?? -Infinity) < patienceUs;
-      hold(
-        !this.#ports.isCalmSince(since.madeUs) || wasCutOff,
-        this.name,
-        () => `${task} was assigned to ${since.agent} and never reached it: ${reason}`,
-      );
+      hold(wasCutOff, this.name, () => `${task} was assigned to ${since.agent} and never reached it: ${reason}`);
     }
   }
 
@@ -165,7 +161,8 @@ export class StartsInTime implements Invariant {
       const startedUs = roomIn(state, queues.of(task), ts) < Infinity ? (this.#startedUs.get(task.queue) ?? 0) : 0;
       const sinceUs = Math.max(before.get(task.id) ?? nowUs, servedUs(idle), startedUs);
       this.#idleSinceUs.set(task.id, sinceUs);
-      const isLate = nowUs - sinceUs > patienceUs && this.#ports.isCalmSince(sinceUs);
+      if (!this.#ports.isCalmSince(sinceUs)) continue;
+      const isLate = nowUs - sinceUs > patienceUs;
       hold(!isLate, this.name, () => `${task.id} has been pending for ${(nowUs - sinceUs) / 1000} ms, although ${idle.id} asks for work`);
     }
   }
@@ -196,7 +193,7 @@ export class NoWarningWithoutAFault implements Invariant {
   }
 
   onWarning(node: NodeId, message: string): void {
-    hold(!this.#isCalmSince(this.#nowUs()), this.name, () => `${node} warns without a fault: ${message}`);
+    if (this.#isCalmSince(this.#nowUs())) throw new Violation(this.name, `${node} warns without a fault: ${message}`);
   }
 
   onCommand(_node: NodeView, { effects, isFirst }: Deed): void {
@@ -244,12 +241,11 @@ export class WinnersAreFollowed implements Invariant {
   }
 
   afterTurn({ id, replica: { raft } }: NodeView): void {
-    if (this.#newest === undefined || raft.term > this.#newest.term || raft.leader === this.#newest.leader.id) return;
+    const atUs = this.#nowUs() - followUs;
+    if (this.#newest === undefined || raft.term > this.#newest.term || this.#sinceUs >= atUs || !this.#isCalmSince(atUs)) return;
     const { leader, term } = this.#newest;
     const { role, term: now, configuration } = leader.replica.raft;
-    const isLed = role === 'leader' && now === term && members(configuration).includes(id);
-    const atUs = this.#nowUs() - followUs;
-    const isLate = isLed && this.#sinceUs < atUs && this.#isCalmSince(atUs);
+    const isLate = raft.leader !== leader.id && role === 'leader' && now === term && members(configuration).includes(id);
     hold(!isLate, this.name, () => `${id} does not follow ${leader.id}, which leads term ${term}`);
   }
 }
@@ -269,11 +265,16 @@ export class HealsInTime implements Invariant {
   }
 
   onHealed({ id }: NodeView): void {
+    // However late it came, this heal would be excused.
+    if (!this.#isCalmSince(Infinity)) return;
     hold(!this.#isCalmSince(this.#nowUs() - healUs), this.name, () => `${id} reports a heal long after the last fault`);
   }
 }
 
-/** The service that clients can expect while there is no fault (docs/simulator.md, "How clients are treated"). */
+/**
+ * The service that clients can expect while there is no fault (docs/simulator.md, "How clients are treated"). What a
+ * fault excuses doesn't count as an evaluation.
+ */
 export const treatment = ({
   nowUs,
   madeUs,
@@ -285,7 +286,7 @@ export const treatment = ({
 }: TreatmentPorts): readonly Invariant[] => [
   new AttemptsAreTried({ nowUs, madeUs, isCalmSince, leaderState }),
   new StartsInTime({ nowUs, isCalmSince, leaderState }),
-  new WinnersAreFollowed(nowUs, (sinceUs) => isMended() && isCalmSince(sinceUs)),
+  new WinnersAreFollowed(nowUs, (sinceUs) => isCalmSince(sinceUs) && isMended()),
   new HealsInTime(nowUs, (sinceUs) => isHealed() && isMended() && !hadLiars() && isCalmSince(sinceUs)),
   new NoWarningWithoutAFault(nowUs, (sinceUs) => isMended() && isCalmSince(sinceUs)),
 ];

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { parsePlan } from '../../../sim/plan/plan-text.ts';
+import { run } from '../../../sim/run.ts';
 import { Violation } from '../../../sim/violation.ts';
 import { useAgain } from '../../../sim/world/still-usable.ts';
 import { World } from '../../../sim/world/world.ts';
@@ -8,6 +9,24 @@ describe('a world that is never calm', () => {
   const plan = parsePlan(
     'nodes 3\nseconds 3\nnetwork delay 0.2..1ms loss 1%\nclients writers 0 readers 0 agents 2\nat 1s for 1s crash leader',
   );
+
+  it('counts no evaluation of the invariants that its faults excuse', () => {
+    const { verdict, evaluations } = run({ seed: 1, scenario: 'lossy', plan });
+
+    expect(verdict).to.equal('ok');
+    expect(evaluations).to.include({
+      'attempts-are-tried': 0,
+      'no-warning-without-a-fault': 0,
+      'starts-in-time': 0,
+      'winners-are-followed': 0,
+    });
+  });
+
+  it('times the heal that follows the faults', () => {
+    const split = parsePlan('nodes 3\nseconds 3\nclients writers 0 readers 0 agents 0\nat 1s for 5s split n1 | others');
+
+    expect(run({ seed: 8, scenario: 'split', plan: split }).evaluations['heals-in-time']).to.be.above(0);
+  });
 
   it('notices a session that is left after it has healed', () => {
     const world = new World({ seed: 1, plan: { ...plan, watch: 'off' } });
