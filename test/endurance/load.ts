@@ -32,6 +32,8 @@ export class Load {
   readonly #completed = new Map<string, number>();
   /** The last task of each flow that was submitted and has not been checked. */
   readonly #open = new Set<string>();
+  /** The schedule has a date each minute, and faults may hold its task up. */
+  readonly #firstDateDueMs = performance.now() + 180_000;
 
   constructor(endpoints: readonly string[]) {
     this.#endpoints = endpoints;
@@ -53,12 +55,13 @@ export class Load {
     misbehave(loops, this.#endpoints, 2000, (text) => this.violations.push(text));
   }
 
-  /** Ends the load. Every flow that was accepted must end, and no session may have been lost. */
+  /** Ends the load. Every accepted flow must end, the schedule must have fired, and no session may have been lost. */
   async finish(): Promise<void> {
     await this.#loops.stop();
     const client = this.#client();
     await client.schedules.delete('minute');
     for (const flow of this.#open) await this.#checkFlow(client, flow, AbortSignal.timeout(60_000));
+    this.#check(this.counts.dates > 0 || performance.now() < this.#firstDateDueMs, 'no task of the schedule was completed');
     await this.#sessions.verify();
     const { lost, endedEarly } = this.#sessions;
     this.#check(lost + endedEarly === 0, `${lost} sessions were lost, and ${endedEarly} ended early`);
