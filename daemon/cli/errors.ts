@@ -111,6 +111,10 @@ const advice: Readonly<Record<string, string>> = {
 export const tooFewVotersAdvice =
   'start the voters that are down; if they are gone for good, see docs/operations.md, "When too few voters are left for a vote"';
 
+/** The next step if a promotion has ended the cluster. */
+export const supersededAdvice =
+  'name nodes of the new cluster with --endpoints or `quorate context add`; the old ones join it with empty directories';
+
 /** The next step for a failure, if there is one. */
 export const adviceOf = (code: string): string | undefined => advice[code];
 

@@ -6,8 +6,14 @@ import { type HttpsOptions, secureFetch } from '../../src/client/secure-fetch.ts
 import { pause as pauseBy } from '../../src/client/timers.ts';
 import { maxTimerMs, systemTimers } from '../../src/core/system-time.ts';
 import { isDistrust } from '../../src/core/connect-errors.ts';
-import { adviceOf, CliError, exitCodeOf, exitCodes, interrupted, tooFewVotersAdvice, usageError } from './errors.ts';
+import { adviceOf, CliError, exitCodeOf, exitCodes, interrupted, supersededAdvice, tooFewVotersAdvice, usageError } from './errors.ts';
 import { argumentSchema, quoted } from './suggestions.ts';
+
+interface ApiErrorOptions {
+  readonly cause?: unknown;
+  readonly next?: string | undefined;
+  readonly isSuperseded?: boolean;
+}
 
 /** A failed request: an answer other than 2xx, or no answer. */
 export class ApiError extends CliError {
@@ -18,11 +24,14 @@ export class ApiError extends CliError {
   readonly code: string;
   /** The HTTP status; 0 without an answer. */
   readonly status: number;
+  /** A promotion has ended the cluster of the node that answered. */
+  readonly isSuperseded: boolean;
 
-  constructor(code: string, detail: string, status: number, options?: { readonly cause?: unknown; readonly next?: string | undefined }) {
+  constructor(code: string, detail: string, status: number, options?: ApiErrorOptions) {
     super(exitCodeOf(code, status), detail.replace(/\.$/, ''), options?.next ?? adviceOf(code), options);
     this.code = code;
     this.status = status;
+    this.isSuperseded = options?.isSuperseded ?? false;
   }
 }
 
@@ -144,7 +153,9 @@ const clientOf = ({ tls, ...settings }: HttpSettings): ClientHttp =>
 function fail(error: unknown, atInterrupt?: string): never {
   if (!(error instanceof HttpError)) throw error;
   if (error.code === 'aborted' && error.status === 0) throw interrupted(atInterrupt);
-  throw new ApiError(error.sentCode, error.failure.detail, error.status, { next: nextStep(error), cause: error.cause });
+  const isSuperseded = error.failure.data?.['supersededBy'] !== undefined;
+  const next = isSuperseded ? supersededAdvice : nextStep(error);
+  throw new ApiError(error.sentCode, error.failure.detail, error.status, { next, isSuperseded, cause: error.cause });
 }
 
 function nextStep(error: HttpError): string | undefined {

@@ -96,7 +96,8 @@ async function ports(
   // A certificate seldom names the address on which its node listens, such as 0.0.0.0.
   if (codeOf(refusal?.cause) === 'ERR_TLS_CERT_ALTNAME_INVALID')
     return { name: 'ports', ok: true, detail: `a node runs at ${http} and has a trusted certificate` };
-  if (isOfTls(refusal)) return { name: 'ports', ok: false, detail: refusal.message, next: refusal.next ?? '' };
+  if (refusal?.isSuperseded === true || isOfTls(refusal))
+    return { name: 'ports', ok: false, detail: refusal.message, next: refusal.next ?? '' };
   if (refusal !== undefined)
     return { name: 'ports', ok: true, detail: `a node runs at ${http} and ${isStarting(refusal) ? 'is starting' : 'asks for a token'}` };
   return look('ports', 'stop the process that uses it, or change the port in node.toml', async () => {

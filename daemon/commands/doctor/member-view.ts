@@ -37,7 +37,7 @@ export async function askStatus(endpoint: string, { at }: Pick<Session, 'at'>): 
   }
 }
 
-/** The refusal of a node that runs but is still starting, rejects the token, or wants one; or of a certificate. */
+/** The refusal of a node that is starting or superseded, rejects the token, or wants one; or of a certificate. */
 export async function refusalOf(endpoint: string, { at }: Pick<Session, 'at'>): Promise<ApiError | undefined> {
   try {
     await at(endpoint, 1_000).request('GET', '/v1/status');
@@ -45,7 +45,7 @@ export async function refusalOf(endpoint: string, { at }: Pick<Session, 'at'>): 
   } catch (error) {
     if (isInterruption(error)) throw error;
     if (!(error instanceof ApiError)) return undefined;
-    if (error.exitCode === exitCodes.denied || isStarting(error)) return error;
+    if (error.exitCode === exitCodes.denied || isStarting(error) || error.isSuperseded) return error;
     const next = endpoint.startsWith('https:') ? certificateAdvice(error) : undefined;
     return next === undefined ? undefined : new ApiError(error.code, error.message, 0, { next, cause: error.cause });
   }
@@ -60,7 +60,7 @@ function certificateAdvice(error: ApiError): string | undefined {
 export const isOfTls = (refusal: ApiError | undefined): refusal is ApiError & { readonly status: 0 } => refusal?.status === 0;
 
 /** A node that runs always tells its status, and one that starts never does. */
-export const isStarting = (refusal: ApiError | undefined): boolean => refusal?.status === 503;
+export const isStarting = (refusal: ApiError | undefined): boolean => refusal?.status === 503 && !refusal.isSuperseded;
 
 /** A node that answered, and where. */
 export interface Answer {

@@ -203,6 +203,17 @@ describe('daemon: health of a cluster', () => {
     expect(ofDoctor.find(({ name }) => name === 'endpoints')?.next).to.contain('wait');
   });
 
+  it('does not advise to wait for a node whose cluster a promotion has ended', async () => {
+    const ended = { code: 'unavailable', status: 503, detail: 'cluster old has ended', supersededBy: 'new' };
+    const node = await fakeNode({ 'GET /v1/status': [503, ended] });
+
+    const { out } = await run('doctor', ...node.at, '-o', 'json');
+    node.stop();
+
+    const { checks } = JSON.parse(out) as { checks: Check[] };
+    expect(checks.find(({ name }) => name === 'endpoints')?.next).to.contain('nodes of the new cluster');
+  });
+
   it('takes no node of another cluster for a member, and finds a member at a new address', async () => {
     const node = await fakeNode({ 'GET /v1/status': [200, statusOf('node-3', { clusterId: 'copy' })] });
     const [, http = ''] = node.at;
