@@ -69,6 +69,9 @@ export function addSnapshotCommands(program: Command, context: Context): void {
     if (printer.format !== 'table') return;
     printer.note(guardText(genesis));
     if (leftOut.length > 0) printer.note(`Not in the file: ${leftOut.join(', ')}. Store them again with \`quorate secret put\``);
+    if (genesis.recovery === undefined)
+      printer.note('It has no recovery keys, and can get none later. To have some, restore again with --recovery-keys');
+    printer.note(`It has no tokens, and asks for none. To ask for them, set auth = "token" in ${flags.dataDir}/node.toml`);
     printer.note(`Next: quorate start --data-dir ${flags.dataDir}`);
   });
 }

@@ -14,7 +14,7 @@ import {
 } from '../../src/index.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { fillDirectory, isThere } from '../cli/files.ts';
-import { advertisedAddresses } from './addresses.ts';
+import { type Addresses, advertisedAddresses } from './addresses.ts';
 import { type NodeSettings, nodeSettings } from './config.ts';
 import { createKey, privateMode, readGenesis } from './genesis.ts';
 import { nodeToml, withGenesis } from './keys.ts';
@@ -49,7 +49,7 @@ export async function restoreCluster(
   load = loadFile,
 ): Promise<Restored> {
   if (!isName(node.name)) throw usageError(`${node.name} is not a name`, 'use letters, digits and . _ : @ -');
-  const addresses = advertisedAddresses(node);
+  const addresses = addressesOf(node);
   const restored = await fillDirectory(dataDir, privateMode, async () => {
     const saved = await load(file);
     // The directory may have been there. Best effort, because a volume may be another user's; `doctor` then says so.
@@ -69,6 +69,16 @@ export async function restoreCluster(
   });
   await giveToOwner(dataDir);
   return restored;
+}
+
+/** Replaces the advice to advertise another address, because a restore has no flags for that. */
+function addressesOf(node: Pick<RestorePlan, 'httpHost' | 'httpPort' | 'peerHost' | 'peerPort'>): Addresses {
+  try {
+    return advertisedAddresses(node);
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    throw usageError(error.message, 'name the hosts and ports at which others reach the node; `quorate start` may then listen on 0.0.0.0');
+  }
 }
 
 const asidePrefix = 'recovered.';

@@ -78,6 +78,19 @@ describe('daemon: snapshot restore', () => {
     expect(statSync(dataDir).mode & 0o777).to.equal(0o700);
   });
 
+  it('says that the new cluster asks for no token and has no recovery keys', async () => {
+    const { err } = await run('snapshot', 'restore', file, '--data-dir', dataDir);
+
+    expect(err).to.contain('auth = "token"').and.to.contain('--recovery-keys');
+  });
+
+  it('refuses a host that no one can connect to, without advising a flag that it lacks', async () => {
+    const { code, err } = await run('snapshot', 'restore', file, '--data-dir', dataDir, '--http-host', '0.0.0.0');
+
+    expect(code).to.equal(2);
+    expect(err).to.contain("can't connect to 0.0.0.0").and.not.to.contain('--advertise-http');
+  });
+
   for (const [flag, need] of Object.entries({ '--guard-membership': 'a certificate', '--no-guard-membership': 'no certificate' }))
     it(`says with ${flag} that changes of the voters need ${need}`, async () => {
       const { err } = await run('snapshot', 'restore', file, '--data-dir', dataDir, flag);
