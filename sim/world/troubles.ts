@@ -12,17 +12,25 @@ export class Troubles {
   #untilUs = 0;
   /** When the latest faults began. */
   #beganUs: readonly number[] = [];
+  /** True while only a core has healed. */
+  #isCutOff = false;
 
   begin(nowUs: number, forMs: number): void {
     this.#beganUs = [...this.#beganUs.filter((us) => nowUs - us < flapWindowUs), nowUs];
-    this.lastUntil(nowUs + Math.max(forMs * 1000, this.#beganUs.length < flapFaults ? 0 : flapHoldUs));
+    this.#lastUntil(nowUs + Math.max(forMs * 1000, this.#beganUs.length < flapFaults ? 0 : flapHoldUs));
   }
 
-  lastUntil(untilUs: number): void {
-    this.#untilUs = Math.max(this.#untilUs, untilUs);
+  /** The world ends its faults, for all nodes or only for a core. */
+  heal(nowUs: number, isWhole: boolean): void {
+    this.#lastUntil(nowUs);
+    this.#isCutOff = !isWhole;
   }
 
   areOverAt(us: number): boolean {
-    return us > this.#untilUs + aftermathUs;
+    return !this.#isCutOff && us > this.#untilUs + aftermathUs;
+  }
+
+  #lastUntil(untilUs: number): void {
+    this.#untilUs = Math.max(this.#untilUs, untilUs);
   }
 }

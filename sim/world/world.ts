@@ -414,7 +414,7 @@ export class World implements MachineWorld {
   /** Ends all faults for these nodes and restarts them. The others are cut off. */
   heal(core: readonly number[]): void {
     this.isHealed = true;
-    this.#troubles.lastUntil(core.length < this.size ? Infinity : this.queue.nowUs);
+    this.#troubles.heal(this.queue.nowUs, core.length === this.size);
     this.lying.clear();
     this.onElected = undefined;
     for (const operator of this.#operators) operator.want([]);

@@ -37,8 +37,7 @@ const floors: Readonly<Record<string, number>> = {
   'fences-rise': 2000,
   'given-up-is-not-done': 4,
   'healed-means-equal': 30,
-  // Few runs end with a split and then heal all nodes at once. `test/sim/world/calm.test.ts` has one.
-  'heals-in-time': 0,
+  'heals-in-time': 10,
   'leader-append-only': 6000,
   'leader-completeness': 50,
   linearizable: 2000,
