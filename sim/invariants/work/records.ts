@@ -101,16 +101,30 @@ export function datesFireOnce(): WorkInvariant {
   };
 }
 
-/** A task has all the time to its deadline, also after a retry (docs/http.md). */
+/** A task has all the time to its deadline, also after a retry. Then it ends, a second later if held (docs/http.md). */
 export function deadlinesHold(): WorkInvariant {
   const deadlines = new Map<TaskId, { readonly sinceTs: number; readonly forMs: number }>();
+  /** A Tick that moves no task has found none due. */
+  let isIdleTick = false;
   return {
     name: 'deadlines-hold',
+    onCommand(_book, { op }, effects) {
+      isIdleTick = op === 'Tick' && effects.every(({ kind }) => kind !== 'task');
+      return undefined;
+    },
+    afterCommand: ({ live }, { ts }) =>
+      firstFlaw(isIdleTick ? live : [], ({ id, last: { state } }) => {
+        const deadline = deadlines.get(id);
+        if (deadline === undefined || state === 'cancelling') return undefined;
+        const lateMs = ts - deadline.sinceTs - deadline.forMs;
+        return unless(lateMs < (isHeld(state) ? 1000 : 0), () => `${id} is ${state} ${lateMs} ms after its deadline`);
+      }),
     onEvent({ tasks }, event, command) {
       if (event.kind !== 'task') return undefined;
       const { task: id, ts, reason } = event;
       const last = tasks.get(id)?.last;
       const forMs = last === undefined ? submissionsIn(command).find(({ task }) => task === id)?.deadlineMs : deadlines.get(id)?.forMs;
+      if (last === undefined) deadlines.delete(id);
       if (forMs === undefined) return undefined;
       if (last === undefined || isTerminal(last.state)) deadlines.set(id, { sinceTs: ts, forMs });
       const afterMs = ts - (deadlines.get(id)?.sinceTs ?? ts);
