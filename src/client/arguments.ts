@@ -6,15 +6,16 @@ import type { CommandOf } from '../state/commands.ts';
 import { Flaw } from '../state/field.ts';
 import { optionNames, submissionOf, type TaskBody } from '../state/submission.ts';
 import { queuedFields, usageField } from '../state/work-fields.ts';
-import type { AgentRegistration, Consistency, KeyChange, ReadOptions, TaskSubmission, Usage } from './types.ts';
+import type { AgentRegistration, Consistency, KeyChange, ReadOptions, TaskQuery, TaskSubmission, Usage } from './types.ts';
 
 // Checks of what callers pass. Programs without types may pass anything, and every failure is a `QuorateError`.
 
 const sha256 = (text: string): string => hash('sha256', text);
 
 const taskFields = ['type', 'payload', 'id', 'requires', 'swarm', 'deadlineMs', 'delayMs', ...queuedFields, 'queue', ...optionNames];
-const writeFields = ['ifVersion', 'idempotencyKey', 'signal', 'timeoutMs'];
-const purgeFields = ['queue', 'type', 'idempotencyKey', 'signal', 'timeoutMs'];
+const callFields = ['idempotencyKey', 'signal', 'timeoutMs', 'cell'];
+const writeFields = ['ifVersion', ...callFields];
+const purgeFields = ['queue', 'type', ...callFields];
 const changeFields = ['key', 'value', 'delete', 'ifVersion'];
 const agentFields = [
   'id',
@@ -57,7 +58,10 @@ export function checkUsage(usage: Usage): void {
 export const checkAgent = (agent: AgentRegistration): void => checkFields('agent', agent, agentFields);
 
 /** @throws QuorateError for a filter that would be ignored, so that all dead tasks would go. */
-export const checkPurge = (options: object): void => checkFields('purge', options, purgeFields);
+export function checkPurge(options: Pick<TaskQuery, 'queue' | 'type' | 'state'>): void {
+  // The query that has listed the dead tasks may also purge them.
+  checkFields('purge', options, options?.state === 'dead' ? [...purgeFields, 'state'] : purgeFields);
+}
 
 /** @throws QuorateError for text or null: the call would concern the agent of any process, as without a generation. */
 export function checkGeneration(generation: number | undefined): void {

@@ -31,10 +31,18 @@ describe('client: wrong arguments of a program without types', () => {
   it('refuses a purge or a write whose filter or condition would be ignored', async () => {
     await cluster.outcome(client.kv.put('k', 'v'));
 
-    for (const options of ['mail', { queues: ['mail'] }, { id: 'a' }])
+    for (const options of ['mail', { queues: ['mail'] }, { id: 'a' }, { state: 'pending' }])
       expect(await errorOf(client.tasks.purgeDead(untyped(options)))).to.include('known are queue, type');
     expect(await errorOf(client.kv.put('k', 'w', untyped(77)))).to.include('known are ifVersion');
     expect(await errorOf(client.kv.delete('k', untyped(77)))).to.include('known are ifVersion');
+  });
+
+  it('takes the option cell in every write, and the query of a list of dead tasks for a purge', async () => {
+    const query = { state: 'dead', queue: 'mail', cell: 0 } as const;
+
+    expect(await errorOf(client.kv.put('k', 'v', { cell: 0 }))).to.equal('no error');
+    expect(await errorOf(client.kv.delete('k', { cell: 0 }))).to.equal('no error');
+    expect(await errorOf(client.tasks.purgeDead(query))).not.to.include('invalid_argument');
   });
 
   it('refuses a time that is no number', async () => {
