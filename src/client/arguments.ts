@@ -101,6 +101,9 @@ export function freshnessOf({ consistency, maxAgeMs }: ReadOptions): {
   throw new QuorateError(failure('invalid_argument', 'maxAgeMs must be a whole number from 0, and is only for the consistency local'));
 }
 
+/** @throws QuorateError for options of a transaction that would be ignored, such as a condition. */
+export const checkTransaction = (options: object): void => checkFields('transaction', options, callFields);
+
 /** @throws QuorateError for a change of a transaction that would do something else than it says. */
 export function checkChange(change: KeyChange): void {
   const { key, value, ifVersion } = change;

@@ -4,7 +4,7 @@ import { sessionPrefix } from '../core/session-keys.ts';
 import { isReachableKey, maxValueLength } from '../state/bounds.ts';
 import type { Command } from '../state/commands.ts';
 import { orNone } from './answers.ts';
-import { checkChange, checkKeyName, checkLength, checkWrite, freshnessOf, jsonOf } from './arguments.ts';
+import { checkChange, checkKeyName, checkLength, checkTransaction, checkWrite, freshnessOf, jsonOf } from './arguments.ts';
 import type { CallOptions, KeyChange, KeyRecord, ReadOptions, WriteOptions } from './types.ts';
 import type { HttpCalls } from './work-calls.ts';
 
@@ -84,6 +84,7 @@ export const keyCalls = ({ write, request, list, watch }: KeyPorts) => ({
    * `failure.data` names the key and its version. Returns the version of all written keys.
    */
   txn: async (changes: readonly KeyChange[], options: WriteOptions = {}): Promise<{ version: number }> => {
+    checkTransaction(options);
     for (const change of changes) checkChange(change);
     const { index } = await write(
       {

@@ -35,6 +35,7 @@ describe('client: wrong arguments of a program without types', () => {
       expect(await errorOf(client.tasks.purgeDead(untyped(options)))).to.include('known are queue, type');
     expect(await errorOf(client.kv.put('k', 'w', untyped(77)))).to.include('known are ifVersion');
     expect(await errorOf(client.kv.delete('k', untyped(77)))).to.include('known are ifVersion');
+    expect(await errorOf(client.kv.txn([{ key: 'k', value: 'w' }], untyped({ ifVersion: 0 })))).to.include('unknown field ifVersion');
   });
 
   it('takes the option cell in every write, and the query of a list of dead tasks for a purge', async () => {
