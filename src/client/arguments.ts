@@ -79,7 +79,7 @@ export function checkWrite(options: { readonly ifVersion?: number | undefined },
 
 /** An idempotency key for a header. @throws QuorateError if `fetch` would change it, or fail like a lost node. */
 export function headerKey(key: string): string {
-  if (/^[!-~]([ -~]*[!-~])?$/.test(key)) return key;
+  if (typeof key === 'string' && /^[!-~]([ -~]*[!-~])?$/.test(key)) return key;
   throw new QuorateError(failure('invalid_argument', 'the idempotencyKey of this call must be printable ASCII, with no space at its ends'));
 }
 

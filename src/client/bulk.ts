@@ -48,8 +48,8 @@ export async function submitInBulk(
     while (isCrowded() && failures.length === 0 && !isAborted()) await pause(surroundings, crowdedMs);
     if (failures.length > 0) return undefined;
     const startMs = surroundings.now();
-    // Null means no key, and an empty one is refused. As text, they would make each batch a repeat of the first.
-    const idempotencyKey = key ? `${key}/${at}` : (key ?? undefined);
+    // Null means no key, and what is empty or no text is refused. As text, each batch would be a repeat of the first.
+    const idempotencyKey = typeof key === 'string' && key !== '' ? `${key}/${at}` : (key ?? undefined);
     for (let pauseMs = 100; ; pauseMs = Math.min(2 * pauseMs, 2000)) {
       try {
         return await submit(task, { idempotencyKey, timeoutMs, signal });

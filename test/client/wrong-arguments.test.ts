@@ -19,13 +19,15 @@ describe('client: wrong arguments of a program without types', () => {
 
   const errorOf = (call: Promise<unknown>): Promise<string> => cluster.outcome(call.then(() => 'no error', String));
 
-  it('takes no batch for a repeat because its idempotencyKey is null or empty', async () => {
+  it('takes no batch for a repeat because its idempotencyKey is null, empty or no text', async () => {
     const submitAll = (key: unknown) => client.tasks.submitAll([{ type: 't' }], { idempotencyKey: untyped(key) });
 
     const [first, second] = [await cluster.outcome(submitAll(null)), await cluster.outcome(submitAll(null))];
 
     expect(second[0]?.id).not.to.equal(first[0]?.id);
     expect(await errorOf(submitAll(''))).to.include('the idempotency key is empty');
+    expect(await errorOf(submitAll(Promise.resolve('k')))).to.include('invalid_argument');
+    expect(await errorOf(client.swarms.broadcast('s', 1, { idempotencyKey: untyped({}) }))).to.include('must be printable ASCII');
   });
 
   it('refuses a purge or a write whose filter or condition would be ignored', async () => {
