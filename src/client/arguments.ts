@@ -63,6 +63,15 @@ export function checkPurge(options: Pick<TaskQuery, 'queue' | 'type' | 'state'>)
   checkFields('purge', options, options?.state === 'dead' ? [...purgeFields, 'state'] : purgeFields);
 }
 
+/** @throws QuorateError for NaN or Infinity at any depth. JSON has null for them, which would reset the setting. */
+export function checkFinite(settings: object): void {
+  const checked = (name: string, value: unknown): unknown => {
+    if (typeof value !== 'number' || Number.isFinite(value)) return value;
+    throw new RangeError(`${name} is ${value}; give a finite number, or null for the default`);
+  };
+  named(() => JSON.stringify(settings, checked));
+}
+
 /** @throws QuorateError for text or null: the call would concern the agent of any process, as without a generation. */
 export function checkGeneration(generation: number | undefined): void {
   if (generation === undefined || (Number.isSafeInteger(generation) && generation >= 0)) return;

@@ -1,5 +1,5 @@
 import type { StrategyName } from '../tasks/strategies/all.ts';
-import { inPath } from './arguments.ts';
+import { checkFinite, inPath } from './arguments.ts';
 import type { Method, RequestOptions } from './http.ts';
 import type { QueueStatsRecord } from './queue-stats.ts';
 import type { CallOptions, GroupCheckpoint, ReadOptions, TaskSubmission, WaitReason, WriteOptions } from './types.ts';
@@ -104,8 +104,10 @@ export const queueCalls = ({ send, list }: HttpCalls) => ({
   /** The queue's work in the last hour. */
   stats: (name: string, options: ReadOptions = {}) => send<QueueStatsRecord>('GET', pathOf('queues', name, '/stats'), undefined, options),
   /** Creates the queue, or changes the settings that are named. */
-  set: (name: string, changes: QueueChanges = {}, options: WriteOptions = {}) =>
-    send<QueueRecord>('PUT', pathOf('queues', name), changes, options),
+  set: async (name: string, changes: QueueChanges = {}, options: WriteOptions = {}) => {
+    checkFinite(changes);
+    return await send<QueueRecord>('PUT', pathOf('queues', name), changes, options);
+  },
   delete: (name: string, options: CallOptions = {}) => send<{ index: number }>('DELETE', pathOf('queues', name), undefined, options),
 });
 

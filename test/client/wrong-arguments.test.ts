@@ -48,6 +48,11 @@ describe('client: wrong arguments of a program without types', () => {
     expect(await errorOf(client.tasks.purgeDead(query))).not.to.include('invalid_argument');
   });
 
+  it('refuses a setting of a queue that JSON would turn into null, and so into its default', async () => {
+    expect(await errorOf(client.queues.set('q', { maxRunning: Number.NaN }))).to.include('maxRunning is NaN');
+    expect(await errorOf(client.queues.set('q', { dead: { keep: Infinity } }))).to.include('keep is Infinity');
+  });
+
   it('refuses a time that is no number', async () => {
     const worker = createWorker({ client, agent: { id: 'w', capabilities: [] } });
 
