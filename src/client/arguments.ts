@@ -57,6 +57,12 @@ export function checkUsage(usage: Usage): void {
 /** @throws QuorateError for an unknown field. */
 export const checkAgent = (agent: AgentRegistration): void => checkFields('agent', agent, agentFields);
 
+/** @throws QuorateError if it is no function: the worker would claim tasks, and use up their attempts. */
+export function checkHandler(handler: unknown): void {
+  if (typeof handler !== 'function')
+    throw new QuorateError(failure('invalid_argument', "onTask takes a type and a handler: onTask('resize', async (task) => …)"));
+}
+
 /** @throws QuorateError for a filter that would be ignored, so that all dead tasks would go. */
 export function checkPurge(options: Pick<TaskQuery, 'queue' | 'type' | 'state'>): void {
   // The query that has listed the dead tasks may also purge them.
@@ -159,8 +165,11 @@ export function checkLength(what: string, text: unknown, max: number): void {
   if (halfPair.test(text)) throw new QuorateError(failure('invalid_argument', `the ${what.slice(0, 200)} has half of a surrogate pair`));
 }
 
-/** A name as a part of a URL's path. @throws QuorateError for half of a surrogate pair. */
-export const inPath = (name: string): string => named(() => encodeURIComponent(name));
+/** A name as a part of a URL's path. @throws QuorateError if it is missing, or has half of a surrogate pair. */
+export function inPath(name: string): string {
+  if (name === undefined || name === null) throw new QuorateError(failure('invalid_argument', 'the name or id is missing'));
+  return named(() => encodeURIComponent(name));
+}
 
 /** @throws QuorateError if the text is not a valid name. */
 export const taskNamed = (id: string): TaskId => named(() => taskId(id));

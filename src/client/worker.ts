@@ -4,7 +4,7 @@ import { failure, QuorateError } from '../core/errors.ts';
 import { defaultTtlMs, maxAhead, maxTags } from '../state/bounds.ts';
 import { maxClaimWaitMs } from '../wire/limits.ts';
 import { failedWith, isForgotten, isTemporary, replacement } from './answers.ts';
-import { isJudge } from './arguments.ts';
+import { checkHandler, isJudge } from './arguments.ts';
 import { ClaimTurns, turnMs } from './claim-turns.ts';
 import { ClaimWindow, slowLane } from './claim-window.ts';
 import type { QuorateClient } from './client.ts';
@@ -110,6 +110,7 @@ export class Worker {
 
   /** The type `*` handles all tasks that have no handler of their own. */
   onTask(type: string, handler: TaskHandler): this {
+    checkHandler(handler);
     this.#handlers.set(type, this.#surroundings.watched?.(handler) ?? handler);
     // The open claim doesn't ask for this type.
     this.#withdrawAll();
@@ -453,8 +454,7 @@ export class Worker {
       if (typeof drain.withinMs === 'number' && !this.#ended.signal.aborted)
         this.#cancelDrain = this.#surroundings.after(drain.withinMs, () => this.#runner.giveUpAll('released'));
     }
-    const isStale = this.#ended.signal.aborted || (this.#isDrained && seat?.isHolder === true);
-    if (isStale) this.#seat.lose();
+    if (this.#ended.signal.aborted || (this.#isDrained && seat?.isHolder === true)) this.#seat.lose();
     else if (seat !== undefined && sentMs !== undefined) this.#seat.hear(seat, sentMs, ttlMs);
     if (commands.length > 0) this.#onCommands(commands);
   }

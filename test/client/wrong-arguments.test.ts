@@ -53,6 +53,13 @@ describe('client: wrong arguments of a program without types', () => {
     expect(await errorOf(client.queues.set('q', { dead: { keep: Infinity } }))).to.include('keep is Infinity');
   });
 
+  it('refuses a handler or a name that is missing', async () => {
+    const worker = createWorker({ client, agent: { id: 'w', capabilities: [] } });
+
+    expect(() => worker.onTask('t', untyped(undefined))).to.throw('onTask takes a type and a handler');
+    expect(await errorOf(client.queues.set(untyped(undefined)))).to.include('the name or id is missing');
+  });
+
   it('refuses a time that is no number', async () => {
     const worker = createWorker({ client, agent: { id: 'w', capabilities: [] } });
 
