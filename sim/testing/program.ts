@@ -164,11 +164,11 @@ export function workerOf(
       return worker;
     },
     drain: (options) =>
-      (drained ??= new Promise((resolve) => {
+      (drained ??= new Promise((resolve, reject) => {
         program.isRetired = true;
         program.onEnded = resolve;
         if (program.life.isOver) resolve();
-        program.life.enter(() => void current?.drain(options).then(resolve));
+        program.life.enter(() => void current?.drain(options).then(resolve, reject));
       })),
   };
   return worker;
