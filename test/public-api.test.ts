@@ -21,6 +21,7 @@ describe('public API', () => {
       'deedsOf',
       'foundStore',
       'guardsMembership',
+      'hasNoOtherVoter',
       'honestPart',
       'inspectSnapshot',
       'isAnswerTo',
