@@ -38,6 +38,11 @@ describe('daemon: usage errors', () => {
     expect(await run('cluster', 'init', '--nodes', '0', '--dir', 'x')).to.include({ code: 2 });
   });
 
+  it('ends `mcp wake` with 1 for a wrong setting, because 2 would wake the session after every turn', async () => {
+    for (const env of [{ QUORATE_AGENT: 'Ada L' }, { QUORATE_TOKEN_FILE: 'missing.token' }, { QUORATE_ENDPOINTS: 'ftp://x' }])
+      expect(await runWith({ env }, 'mcp', 'wake')).to.include({ code: 1 });
+  });
+
   it('knows the bounds that the node has', async () => {
     expect((await run('agent', 'register', 'a', '--capabilities', 'x', '--ttl', '6m')).err).to.contain('Expected a duration from 1s to 5m');
     expect((await run('task', 'submit', 'x', '--max-attempts', '1001')).err).to.contain('from 1 to 1000');

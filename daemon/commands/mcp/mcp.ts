@@ -43,7 +43,7 @@ export function addMcpCommands(program: Command, context: Context): void {
   mcp
     .command('wake')
     .description('for a Stop hook of Claude Code: wait for a message or work for its agent, tell it on stderr and exit with 2')
-    .action((_flags: unknown, command: Command) => wake(command, context).catch(forPeople));
+    .action((_flags: unknown, command: Command) => wake(command, context));
 }
 
 function forPeople(error: unknown): never {
@@ -104,16 +104,29 @@ async function serve(command: Command, context: Context): Promise<void> {
   await bridge.end(context.interrupt.aborted ? 0 : graceMs);
 }
 
+/** Claude Code wakes the session at the exit code of a usage error, and shows it stderr. So only news may have it. */
 async function wake(command: Command, context: Context): Promise<void> {
+  const name = await agentWithNews(command, context)
+    .catch(forPeople)
+    .catch((error: unknown) => {
+      if (!(error instanceof CliError) || error.exitCode !== exitCodes.usage) throw error;
+      throw new CliError(exitCodes.error, error.message, error.next, { cause: error });
+    });
+  if (name !== undefined) throw new CliError(exitCodes.usage, `there is news for ${name}`, 'act on it with the tools of quorate');
+}
+
+async function agentWithNews(command: Command, context: Context): Promise<string | undefined> {
   const [{ awaitNews }, { joinedName, keptName }] = await Promise.all([import('../../../src/mcp/wake.ts'), import('./names.ts')]);
   const { settings } = openSession(command, context);
   const name = givenName(command, context) ?? joinedName('claude-code') ?? keptName('claude-code');
-  if (name === undefined) return context.err('No agent has joined from this folder, so there is nothing to wait for.\n');
+  if (name === undefined) {
+    context.err('No session of Claude Code has joined from this folder, so there is nothing to wait for. --name names another agent.\n');
+    return undefined;
+  }
   const timer = new AbortController();
   const cancel = systemTimers.after(settings.givenTimeoutMs ?? wakeMs, () => timer.abort());
   const signal = anySignal(context.interrupt, timer.signal);
   const hasNews = await awaitNews(clusterOf(settings), name, signal, (line) => context.err(`${line}\n`)).finally(cancel);
-  // Claude Code wakes the session at this exit code, and shows it stderr.
-  if (hasNews) throw new CliError(exitCodes.usage, `there is news for ${name}`, 'act on it with the tools of quorate');
-  return signal.aborted ? undefined : context.err(`Agent ${name} has no session, so there is nothing to wait for.\n`);
+  if (!hasNews && !signal.aborted) context.err(`Agent ${name} has no session, so there is nothing to wait for.\n`);
+  return hasNews ? name : undefined;
 }
