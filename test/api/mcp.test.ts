@@ -275,6 +275,16 @@ describe('api: MCP', () => {
       expect((await late('reserve', { paths: ['src/a.ts'] }))['held']).to.deep.equal([]);
     });
 
+    it('releases a pattern however it is spelled', async () => {
+      const agent = await able('speller', 'sp');
+      await agent('reserve', { paths: ['./sp/a.ts', 'sp/lib/', 'sp/b.ts'] });
+
+      expect((await agent('reserve', { paths: ['sp/a.ts', 'sp\\lib'], release: true }))['released']).to.deep.equal([
+        './sp/a.ts',
+        'sp/lib/',
+      ]);
+    });
+
     it('refuses an absolute path, which would not conflict with the same file of a colleague', async () => {
       const agent = await able('rooted', 'v');
 

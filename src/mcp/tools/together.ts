@@ -32,6 +32,16 @@ const reservedSchema = z.object({ granted: grantedSchema, held: z.array(z.looseO
 /** Models name files like this. Paths are compared as text, so it misses the same file in another checkout. */
 const isAbsolute = (path: string): boolean => /^(?:~|[a-z]:)?[/\\]/i.test(path);
 
+/** Limit of the remaining reservations that a release names. */
+const maxKept = 5;
+
+/** Equal for all spellings of one pattern, such as `./lib/` and `lib`. */
+const plainPath = (path: string): string =>
+  path
+    .split(/[/\\]/)
+    .filter((part) => part !== '' && part !== '.')
+    .join('/');
+
 export const reserveTool = mcpTool({
   name: 'reserve',
   description: 'Reserve files before you edit them, so that colleagues keep off. Again: renews. Tells you who has them.',
@@ -54,9 +64,16 @@ export const reserveTool = mcpTool({
         .get(z.object({ items: grantedSchema }), '/v1/reservations', { agent, limit: 1000 })
         .catch(unless('forbidden'));
       // A token that may not read learns the ids by a renewal.
-      const own = (listed?.items ?? (await take()).granted).filter(({ path }) => paths.includes(path));
+      const all = listed?.items ?? (await take()).granted;
+      const named = new Set(paths.map(plainPath));
+      const own = all.filter(({ path }) => named.has(plainPath(path)));
       await Promise.all(own.map((each) => ask.send(z.unknown(), 'DELETE', `/v1/reservations/${each.id}`).catch(unless('not_found'))));
-      return { text: `Released ${counted(own.length, 'path')}.`, data: { granted: [], held: [], released: own.map(({ path }) => path) } };
+      const kept = all.filter((each) => !own.includes(each)).map(({ path }) => path);
+      const rest = kept.length === 0 ? '' : ` You still have ${kept.slice(0, maxKept).join(', ')}${kept.length > maxKept ? ', …' : ''}.`;
+      return {
+        text: `Released ${counted(own.length, 'path')}.${rest}`,
+        data: { granted: [], held: [], released: own.map(({ path }) => path) },
+      };
     }
     const absolute = paths.find(isAbsolute);
     if (absolute !== undefined)
