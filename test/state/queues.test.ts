@@ -41,6 +41,18 @@ describe('state: queues', () => {
       expect(log.state.queues.has('q')).to.equal(false);
     });
 
+  // If a new strategy fails this test, see "A strategy" in CONTRIBUTING.md. Sessions store the text.
+  for (const version of [3, 4, 5])
+    it(`know the same strategies at state version ${version} in every release`, () => {
+      const names = ['round-robin', 'weighted', 'least-connections', 'least-used', 'load-aware', 'adaptive', 'learned', 'q-learning'];
+      const log = new WorkLog();
+      log.state = new ClusterState({}, version);
+
+      const result = log.apply({ ...settings('q', {}), patch: '{"strategy":"best"}' });
+
+      expect(result).to.have.nested.property('failure.detail', `strategy: text of 4 characters; expected ${names.join(' or ')}`);
+    });
+
   it('keep the period of a budget that has no unit yet, and name a missing setting', () => {
     const log = new WorkLog();
 
