@@ -55,6 +55,14 @@ describe('package', () => {
     }
   });
 
+  it('has a plugin that starts the executable beside it, and none from a registry', () => {
+    const read = (file: string): unknown => JSON.parse(readFileSync(join(root, 'plugin', file), 'utf8'));
+    const executable = `\${CLAUDE_PLUGIN_ROOT}/../bin/quorate.js`;
+
+    expect(read('.mcp.json')).to.deep.equal({ mcpServers: { quorate: { command: 'node', args: [executable, 'mcp'] } } });
+    expect(read('hooks/hooks.json')).to.have.nested.property('hooks.Stop[0].hooks[0].command', `node "${executable}" mcp wake`);
+  });
+
   it('has five entries', () => {
     expect(Object.keys(exports)).to.deep.equal(['.', './node', './linearizability', './verify', './testing']);
   });

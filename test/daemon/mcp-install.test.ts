@@ -7,6 +7,7 @@ import { createProgram } from '../../daemon/program.ts';
 import { bareContext } from '../../daemon/cli/context.ts';
 
 describe('daemon: mcp install', () => {
+  const executable = '/opt/bin/quorate';
   let home: string;
   let notes: string;
   const read = (file: string): string => readFileSync(join(home, file), 'utf8');
@@ -19,7 +20,8 @@ describe('daemon: mcp install', () => {
     notes = '';
     const args = ['mcp', 'install', ...flags];
     const err = (text: string): void => void (notes += text);
-    const context = bareContext({ err, env: { HOME: home, XDG_CONFIG_HOME: home }, out: (text: string) => void (out += text) });
+    const env = { HOME: home, XDG_CONFIG_HOME: home };
+    const context = bareContext({ executable, err, env, out: (text: string) => void (out += text) });
     await (await createProgram(context, args)).parseAsync(args, { from: 'user' });
     return out;
   }
@@ -29,7 +31,7 @@ describe('daemon: mcp install', () => {
   });
   afterEach(() => rmSync(home, { recursive: true }));
 
-  const bridge = { command: 'npx', args: ['-y', 'quorate', 'mcp'] };
+  const bridge = { command: process.execPath, args: [executable, 'mcp'] };
   for (const [client, file, written] of [
     ['claude', '.claude.json', { mcpServers: { quorate: bridge } }],
     ['cursor', '.cursor/mcp.json', { mcpServers: { quorate: bridge } }],
@@ -98,12 +100,21 @@ describe('daemon: mcp install', () => {
   for (const end of ['\n', '\r\n'])
     it(`keeps comments, strings and added settings in TOML whose lines end with ${JSON.stringify(end)}`, async () => {
       const before = ['help = """', '[mcp_servers.quorate]', 'args = []', '[x]', '"""', "[mcp_servers.'quorate'] # ours"];
-      const after = ['command = "npx"', '[mcp_servers.quorate.env]', 'A = "b"', '', '# about the next', '[next]', 'args = 1', ''];
+      const after = [
+        `command = "${bridge.command}"`,
+        '[mcp_servers.quorate.env]',
+        'A = "b"',
+        '',
+        '# about the next',
+        '[next]',
+        'args = 1',
+        '',
+      ];
       write('.codex/config.toml', [...before, 'args = [', '"#old", # why # so', ']', ...after].join(end));
 
       await install('codex');
 
-      expect(read('.codex/config.toml')).to.equal([...before, 'args = [ "-y", "quorate", "mcp" ]', '# why # so', ...after].join(end));
+      expect(read('.codex/config.toml')).to.equal([...before, `args = [ "${executable}", "mcp" ]`, '# why # so', ...after].join(end));
     });
 
   it('leaves TOML alone whose entry it cannot change without harm', async () => {

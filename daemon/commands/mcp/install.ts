@@ -15,7 +15,6 @@ type Client = 'claude' | 'codex' | 'cursor' | 'vscode';
 interface InstallFlags {
   readonly project?: boolean;
   readonly http?: boolean;
-  readonly local?: boolean;
   readonly name?: string;
   readonly tools?: string;
   readonly context?: string;
@@ -62,10 +61,11 @@ function entryOf(client: Client, flags: InstallFlags, { settings, context }: Ses
     ca: ca && resolve(ca),
   };
   const given = Object.entries(options).flatMap(([flag, value]) => (value === undefined ? [] : [`--${flag}`, value]));
-  const [command, ...start] = flags.local === true ? [process.execPath, resolve(context.executable)] : ['npx', '-y', 'quorate'];
+  // Not `npx quorate`: where the package isn't installed, that runs whatever the registry has, with the user's token.
+  const start = { command: process.execPath, args: [resolve(context.executable), 'mcp', ...given] };
   // Codex passes on only the variables that are named.
   const passed = client === 'codex' && hasToken ? { env_vars: tokenVariables } : {};
-  return { ...(client === 'vscode' ? { type: 'stdio' } : {}), command, args: [...start, 'mcp', ...given], ...passed };
+  return { ...(client === 'vscode' ? { type: 'stdio' } : {}), ...start, ...passed };
 }
 
 /** `mcp install`. */

@@ -36,7 +36,6 @@ export function addMcpCommands(program: Command, context: Context): void {
     .addArgument(new Argument('<client>').choices(['claude', 'codex', 'cursor', 'vscode']))
     .option('--project', 'for this folder only (default: for this user)')
     .option('--http', "use a node's /mcp instead of the bridge")
-    .option('--local', 'start this very executable instead of `npx -y quorate`')
     .action(async (client: 'claude' | 'codex' | 'cursor' | 'vscode', _flags: unknown, command: Command) =>
       (await import('./install.ts')).install(client, command.optsWithGlobals(), openSession(command, context)).catch(forPeople),
     );
