@@ -71,7 +71,8 @@ import { upgradeStatus } from './upgrade-status.ts';
 import { UpgradeSteps } from './upgrade-steps.ts';
 import type { OpenedVote, VoteQuestion, VoteRequest } from '../voting/vote-views.ts';
 import type { Voting } from '../voting/votes.ts';
-import { Deletions, settle, Waits, waitUntil } from './waits.ts';
+import { untilCertified } from './vote-wait.ts';
+import { Deletions, settle, Waits } from './waits.ts';
 import { workMetrics } from './work-metrics.ts';
 import { checkKnownForm } from '../state/cells.ts';
 import { doorRefusal } from './door-refusal.ts';
@@ -446,19 +447,9 @@ export class LocalService implements NodeService {
     return settle((done) => this.#voting().cast(id, option, done), options.signal, true);
   }
 
-  async waitForVote(id: string, waitMs: number, signal?: Interruption): Promise<void> {
-    const endMs = this.#parts.clock.monotonicMs() + waitMs;
-    for (let leftMs = waitMs; leftMs > 0; leftMs = endMs - this.#parts.clock.monotonicMs()) {
-      await this.#certified(id, leftMs, signal);
-      // If the vote is still open, its epoch has ended and it continues in the next one.
-      if (signal?.aborted === true || this.#voting().view(id)?.state !== 'open') return;
-    }
-  }
-
-  /** Resolves when the vote has a certificate, its epoch has ended or the time is up. */
-  #certified(id: string, waitMs: number, signal: Interruption | undefined): Promise<void> {
-    this.#voting().seek(id);
-    return waitUntil(this.#parts.timers, (end) => this.#voting().onCertified(id, end), waitMs, signal);
+  waitForVote(id: string, waitMs: number, signal?: Interruption): Promise<void> {
+    const { clock, timers } = this.#parts;
+    return untilCertified({ clock, timers, voting: () => this.#voting() }, id, waitMs, signal);
   }
 
   #voting(): Voting {
