@@ -2,15 +2,20 @@ import { isSuccession } from '../byzantine/certificates/epoch-chain.ts';
 import type { Hashes } from '../byzantine/crypto.ts';
 import { proposalId } from '../byzantine/encoding/encoding.ts';
 import type { EpochConfiguration } from '../byzantine/epoch.ts';
-import type { Proposal } from '../byzantine/proposal.ts';
+import type { Proposal, SignedProposal } from '../byzantine/proposal.ts';
 import { byzantineQuorum, faultTolerance } from '../byzantine/quorum.ts';
 import type { LogIndex, NodeId } from '../core/ids.ts';
 import { Pauses } from '../core/pauses.ts';
-import type { VoteRecord } from '../storage/store.ts';
+import type { VoteChange, VoteRecord } from '../storage/store.ts';
 import { isLost, lostRecord } from './boot.ts';
 import type { VotePorts, VotesOptions } from './context.ts';
-import { bootChange, forEpoch, forgetRenewal, type HeldVotes, openVoteStore, renewalChange } from './vote-records.ts';
+import { bootChange, forEpoch, forgetRenewal, type HeldVotes, openVoteStore, type Renewals, renewalChange } from './vote-records.ts';
 import { Voting } from './votes.ts';
+
+/** The most renewed votes that are followed into a further epoch although their proposals have not arrived. */
+const maxAwaited = 256;
+
+type Named = Pick<SignedProposal, 'id' | 'proposal'>;
 
 /** An epoch and the log index at which it began; 0 if unknown. */
 interface EpochPlace {
@@ -50,6 +55,8 @@ export class VoteEpochs {
   readonly #ports: VoteEpochsPorts;
   #held: HeldVotes;
   #votes: Voting | undefined;
+  /** The votes that other members have to open again in this epoch. It may end before they arrive. */
+  #awaited: readonly Named[] = [];
   /** A liar can pretend to lose its disk all the time, and a cluster has 10,000 epochs. */
   readonly #losses = new Pauses(10_000, 24 * 3_600_000);
   #dueEpoch: number | undefined;
@@ -82,6 +89,7 @@ export class VoteEpochs {
       this.#votes.lastsUpTo(ports.appliedIndex());
       return;
     }
+    this.#awaited = this.#awaited.filter(({ id }) => this.#votes?.view(id) === undefined);
     if (this.#votes !== undefined) this.#held = this.#votes.end();
     this.#votes = undefined;
     if (place.configuration.epoch < (this.#held.boot?.epoch ?? 0)) return;
@@ -95,12 +103,9 @@ export class VoteEpochs {
   #enter({ configuration, from }: EpochPlace): void {
     const { votes, self, autoApprove, mayBecomeVoter, approvesExchange, learners } = this.#ports;
     const configurationOf = (epoch: number) => this.#ports.configurationOf(epoch);
-    const held = renewAll(forEpoch(this.#readmitted(this.#held), configuration.epoch), {
-      self,
-      hashes: votes.hashes,
-      configuration,
-      configurationOf,
-    });
+    const successor = { self, hashes: votes.hashes, configuration, configurationOf };
+    const { held, awaited } = renewAll(forEpoch(this.#readmitted(this.#held), configuration.epoch), this.#awaited, successor);
+    this.#awaited = awaited;
     if (configuration.members.some(({ nodeId }) => nodeId === self)) {
       const hasLostStore = this.#ports.isRejoining();
       const awaitingRenewal = () => this.#awaitingRenewal(configuration.epoch);
@@ -145,31 +150,39 @@ interface Successor {
 
 /**
  * Continues the votes that earlier epochs left undecided. It records which vote continues each, and returns this node's
- * own proposals to open again.
+ * own proposals to open again, and those that it awaits from others.
  */
-function renewAll(held: HeldVotes, successor: Successor): HeldVotes {
-  const { self, hashes, configuration } = successor;
+function renewAll(held: HeldVotes, missing: readonly Named[], successor: Successor): { held: HeldVotes; awaited: readonly Named[] } {
   const changes = [...held.changes];
-  const again = held.ended.flatMap(({ proposal: { id, proposal }, payloads }) => {
-    const next = renewedNow(proposal, successor);
-    const renewal = { id, epoch: proposal.epoch, next: next && proposalId(hashes, next) };
-    const forgotten = held.renewals.add(renewal);
-    changes.push(renewalChange(renewal), ...(forgotten === undefined ? [] : [forgetRenewal(forgotten)]));
-    return next !== undefined && configuration.members[next.proposer]?.nodeId === self ? [{ proposal: next, payloads }] : [];
+  const awaited = missing.flatMap((vote) => renewUntilNow(vote, successor, held.renewals, changes) ?? []);
+  const again = held.ended.flatMap(({ proposal: vote, payloads }) => {
+    const next = renewUntilNow(vote, successor, held.renewals, changes);
+    if (next === undefined) return [];
+    if (successor.configuration.members[next.proposal.proposer]?.nodeId === successor.self) return [{ proposal: next.proposal, payloads }];
+    awaited.push(next);
+    return [];
   });
-  return { ...held, ended: [], again, changes };
+  return { held: { ...held, ended: [], again, changes }, awaited: awaited.slice(-maxAwaited) };
 }
 
-/** Applies `renewed` for each epoch since, because this node may have missed some. */
-function renewedNow(proposal: Proposal, { configuration, configurationOf }: Successor): Proposal | undefined {
-  let current: Proposal | undefined = proposal;
-  let before = configurationOf(proposal.epoch);
-  for (let epoch = proposal.epoch + 1; current !== undefined && epoch <= configuration.epoch; epoch++) {
-    const after = configurationOf(epoch);
-    current = before && after && renewed(current, before, after);
-    before = after;
+/** Records a renewal for each epoch since, because the vote may have been decided in one that this node has missed. */
+function renewUntilNow(
+  first: Named,
+  { hashes, configuration, configurationOf }: Successor,
+  renewals: Renewals,
+  changes: VoteChange[],
+): Named | undefined {
+  let vote: Named | undefined = first;
+  for (let { epoch } = first.proposal; vote !== undefined && epoch < configuration.epoch; epoch++) {
+    const { id } = vote;
+    const [before, after] = [configurationOf(epoch), configurationOf(epoch + 1)];
+    const next: Proposal | undefined = before && after && renewed(vote.proposal, before, after);
+    vote = next && { id: proposalId(hashes, next), proposal: next };
+    const renewal = { id, epoch, next: vote?.id };
+    const forgotten = renewals.add(renewal);
+    changes.push(renewalChange(renewal), ...(forgotten === undefined ? [] : [forgetRenewal(forgotten)]));
   }
-  return current;
+  return vote;
 }
 
 /**

@@ -118,6 +118,52 @@ describe('node: votes that their epoch left undecided', () => {
     expect([0, 1, 2, 3].map((member) => network.votes(member).counters.open)).to.deep.equal([1, 1, 1, 1]);
   });
 
+  for (const [what, missed, first] of [
+    ['that went through both at once', [3], [0, 1, 2, 3, 4]],
+    ['whose proposer missed both', [0], [1, 2, 3, 4]],
+  ] as const)
+    it(`keep their first id through two epochs at a member ${what}`, () => {
+      const network = new VoteNetwork(5);
+      const id = network.begin(0);
+
+      network.cutOff(...missed);
+      network.enter([], first);
+      network.enter([]);
+      network.heal();
+      network.pass(1000);
+      network.castAll([0, 1, 2, 3], id, 'approve');
+
+      expect(network.outcomes(id)).to.deep.equal(['approve', 'approve', 'approve', 'approve', 'approve']);
+    });
+
+  it('are found by a member that missed the whole epoch in which they were decided', () => {
+    const network = new VoteNetwork(5);
+    const id = network.begin(0);
+    network.kill(3);
+    network.enter([]);
+    network.pass(1000);
+    network.castAll([0, 1, 2, 4], id, 'approve');
+    network.enter([]);
+    network.start(3);
+    network.pass(1000);
+
+    network.votes(3).seek(id);
+    network.settle();
+
+    expect(network.view(3, id)).to.include({ outcome: 'approve' });
+  });
+
+  it('are void if their proposer leaves an epoch later, without having proposed them again', () => {
+    const network = new VoteNetwork(5);
+    const id = network.begin(4);
+    network.kill(4);
+
+    network.enter([]);
+    network.enter([4]);
+
+    expect(network.votes(1).isVoid(id)).to.equal(true);
+  });
+
   it('wake who waits for them', () => {
     const network = new VoteNetwork(5);
     const id = network.begin(0);
