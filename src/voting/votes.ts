@@ -109,7 +109,8 @@ export class Voting {
     const self = configuration.members.findIndex(({ nodeId }) => nodeId === node);
     assert(self >= 0, 'only a member of the epoch votes');
     const flush = this.#flush;
-    flush.save(...held.changes);
+    // There may be too many for the arguments of one call.
+    for (const change of held.changes) flush.save(change);
     for (const job of held.afterSave) flush.afterSave(job);
     const boot = new Boot(held.boot, options, clock.unixMs(), flush);
     this.#inbox = new Inbox(ports.budgets, this.#unread);

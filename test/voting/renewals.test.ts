@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { encodeCertificate } from '../../src/byzantine/certificates/certificate.ts';
-import { digest } from '../../src/byzantine/digest.ts';
-import { decodeSignedProposal } from '../../src/byzantine/encoding/encoding.ts';
+import { digest, digestOf } from '../../src/byzantine/digest.ts';
+import { decodeSignedProposal, encodeSignedProposal } from '../../src/byzantine/encoding/encoding.ts';
 import { defined } from '../../src/core/assert.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
 import { renewed } from '../../src/voting/vote-epochs.ts';
@@ -162,6 +162,27 @@ describe('node: votes that their epoch left undecided', () => {
     network.enter([4]);
 
     expect(network.votes(1).isVoid(id)).to.equal(true);
+  });
+
+  it('end no node, even if liars have filled their room with tiny payloads', function () {
+    this.timeout(60_000);
+    const network = new VoteNetwork(10);
+    for (const member of [1, 2, 3, 4, 5, 6]) network.kill(member);
+    const payloads = Array.from({ length: 900 }, (_, i) => Uint8Array.of(i >> 8, i));
+    const items = payloads.map((payload) => ({ subject: 's', payloadDigest: digestOf(nodeHashes.sha256(payload)) }));
+    for (const proposer of [7, 8, 9]) {
+      const liar = network.corrupt(proposer);
+      network.skip(1000);
+      const proposals = Array.from({ length: 55 }, (_, i) => network.electorate.proposal({ proposer, proposerSeq: i + 1, items }));
+      liar.say(0, ...proposals.map((each) => ({ type: 'proposal', bytes: encodeSignedProposal(each) }) as const));
+      liar.say(0, ...payloads.map((bytes) => ({ type: 'blob', bytes }) as const));
+      network.settle();
+    }
+
+    network.enter([7], [0]);
+
+    expect(network.votes(0).configuration.epoch).to.equal(1);
+    expect(network.fatal).to.deep.equal([]);
   });
 
   it('wake who waits for them', () => {
