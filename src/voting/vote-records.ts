@@ -350,14 +350,14 @@ export class Renewals {
    * `void` if it could not continue.
    */
   latest(id: ProposalId): ProposalId | 'void' {
-    const renewal = this.#renewals.get(id);
-    if (renewal === undefined) return id;
-    return renewal.next === undefined ? 'void' : this.latest(renewal.next);
+    const last = this.chain(id).at(-1) ?? id;
+    return this.#renewals.has(last) ? 'void' : last;
   }
 
   /** The vote, and all that continue it. */
   chain(id: ProposalId): readonly ProposalId[] {
-    const next = this.#renewals.get(id)?.next;
-    return next === undefined ? [id] : [id, ...this.chain(next)];
+    const chain: ProposalId[] = [];
+    for (let next: ProposalId | undefined = id; next !== undefined; next = this.#renewals.get(next)?.next) chain.push(next);
+    return chain;
   }
 }
