@@ -114,6 +114,12 @@ export class AddressBook {
     return [...peers.values()];
   }
 
+  /** The other voters, by the newest roster and by this node's log, which may not have reached the change yet. */
+  voters(self: NodeId, own: OwnView): readonly MemberInfo[] {
+    const voters = [...this.#ownMembers(own), ...this.roster(own).members].filter(({ nodeId, voter }) => voter && nodeId !== self);
+    return [...new Map(voters.map((member) => [member.nodeId, member])).values()];
+  }
+
   /**
    * The nodes that a removed node dials: those that lost their votes in the same change, while its log is still in the
    * joint configuration. If no node has saved the commit, one of them may have to win with the votes of the others.

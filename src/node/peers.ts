@@ -198,8 +198,8 @@ export class Peers {
    */
   #link(linked: readonly TransportMember[]): void {
     this.#linked = linked;
-    const awaited = (this.#isRemoved ? this.members() : [])
-      .filter(({ nodeId, voter }) => voter && this.#ports.isNodeId(nodeId) && linked.every((peer) => peer.nodeId !== nodeId))
+    const awaited = (this.#isRemoved ? this.#book.voters(this.#ports.replica.id, this.#ownView()) : [])
+      .filter(({ nodeId }) => this.#ports.isNodeId(nodeId) && linked.every((peer) => peer.nodeId !== nodeId))
       .map(({ nodeId, peer }) => ({ nodeId, ...address(peer), listenOnly: true }));
     this.#transport?.setMembers([...linked, ...awaited]);
   }

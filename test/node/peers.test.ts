@@ -45,4 +45,22 @@ describe('node: the link to a removed member', () => {
     expect(linked).to.have.length(1);
     expect(linked[0]).to.include({ nodeId: leader.id, listenOnly: true });
   });
+
+  it('can be opened by a voter that was removed with it, if its own log has missed the change', () => {
+    const world = new World({ seed: 1, plan: { ...calmPlan, nodes: 3, founders: 3 } });
+    world.start();
+    world.runUntil(1_000_000);
+    const { node, connections } = defined(world.machine(0).process, 'a node');
+    const answer = defined(world.machine(2).process, 'the voter that stays').node.peers.answer('');
+    let linked: readonly TransportMember[] = [];
+    connections.setMembers = (members) => void (linked = members);
+
+    node.peers.hear({ ...answer, roster: { index: 1000, members: answer.roster.members.slice(2) } });
+    world.runUntil(3_000_000);
+
+    expect(linked.map((peer) => [peer.nodeId, peer.listenOnly])).to.have.deep.members([
+      ['n2', true],
+      ['n3', true],
+    ]);
+  });
 });
