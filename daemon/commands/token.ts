@@ -77,7 +77,7 @@ export function addTokenCommands(program: Command, context: Context): void {
       if (id !== undefined)
         return printer.value(await http.request('DELETE', `/v1/tokens/${encodeURIComponent(id)}`), () => `${id} is revoked`);
       printer.value(await http.request('POST', '/v1/tokens/revoke'), () => 'all tokens of clients are revoked');
-      printer.note('Next, at a voter: quorate token create --can admin --token "$(cat DIR/operator.token)"');
+      printer.note('Next, at a voter: quorate token create --can admin --ttl 30d --token "$(cat DIR/operator.token)"');
       return printer.note('If there are several cells, give that token to the others (docs/cells.md)');
     });
 }
