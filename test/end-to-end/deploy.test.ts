@@ -155,6 +155,12 @@ describe('deployment files', () => {
       expect(tool('helm', ['template', chart, '--set', 'promote.pod=work-0']).all).to.contain('set replicas to 0');
     });
 
+    it('tells a promotion of earlier recoveries, whose fences it must not repeat', () => {
+      const job = rendered('--set', 'replicas=0,promote.pod=work-0,promote.earlierRecoveries=2').find(({ kind }) => kind === 'Job');
+
+      expect(JSON.stringify(job)).to.contain(' --earlier-recoveries 2 ');
+    });
+
     it('has a release for each region and cell, whose pods have the keys and addresses of its Secret', async () => {
       const flags = ['--regions', 'a=3,b=3,c=2', '--cells', '2', '--domain', 'nodes.example.org', '-o', 'k8s-secret'];
       const secrets = objectsIn((await runWith({}, 'cluster', 'init', ...flags)).out) as ISecret[];

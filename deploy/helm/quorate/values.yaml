@@ -91,3 +91,5 @@ promote:
   # look, request, signed or accept-lost-work.
   step: look
   force: false
+  # Promotions and restores that this pod's log doesn't know of: docs/recovery.md, "A second recovery".
+  earlierRecoveries: 0

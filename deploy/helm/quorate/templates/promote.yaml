@@ -8,6 +8,9 @@
   "signed" "--signed /etc/quorate/promotion/promotion.json"
   "accept-lost-work" "--i-accept-that-acknowledged-work-may-be-lost" }}
 {{- $flags := required "promote.step must be look, request, signed or accept-lost-work" (get $steps $.Values.promote.step) }}
+{{- with $.Values.promote.earlierRecoveries }}
+{{- $flags = printf "--earlier-recoveries %d %s" (int .) $flags }}
+{{- end }}
 apiVersion: batch/v1
 kind: Job
 metadata:
