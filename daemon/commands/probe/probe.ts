@@ -36,7 +36,11 @@ export async function probe(session: Session, flags: ProbeFlags): Promise<void> 
   const report = (round: Round, number: number, time: string): void => {
     // Later it is an outage, because clients may be refused too.
     if (number === 1 && round.result === 'refused')
-      throw new CliError(exitCodes.denied, round.error, `give it a token: quorate token create --can read,keys --keys ${flags.key}`);
+      throw new CliError(
+        exitCodes.denied,
+        round.error,
+        `give it a token: quorate token create --can read,keys --keys ${flags.key} --ttl 365d`,
+      );
     figures.count(round);
     if (flags.quiet !== true || round.result !== 'ok') printer.event({ time, round: number, ...round }, () => `${time}  ${textOf(round)}`);
   };
