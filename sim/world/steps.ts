@@ -63,11 +63,11 @@ function act(world: World, action: Action, forMs: number): (() => void) | undefi
       return cutAll(world, pairs(left, right, true));
     }
     case 'cut': {
-      const [from = [], to = []] = resolveGroups(world, action.groups);
+      const [from = [], to = []] = resolveGroups(world, action.groups, true);
       return cutAll(world, pairs(from, to, false));
     }
     case 'clog':
-      return clogAll(world, resolveGroups(world, action.groups));
+      return clogAll(world, resolveGroups(world, action.groups, true));
     case 'members':
       world.wantMembers(resolve(world, action.who, []));
       return undefined;
@@ -312,20 +312,21 @@ function between(world: World, groups: readonly (readonly Target[])[]): Link[] {
   return resolved.flatMap((group, i) => resolved.slice(i + 1).flatMap((other) => pairs(group, other, true)));
 }
 
-/** Puts each node into the first group that names it. */
-function resolveGroups(world: World, groups: readonly (readonly Target[])[]): number[][] {
+/** Unless groups may overlap, a node is in the first that names it, and `all` are those that none names. */
+function resolveGroups(world: World, groups: readonly (readonly Target[])[], mayOverlap = false): number[][] {
+  const isRest = (target: Target): boolean => target === 'others' || (target === 'all' && !mayOverlap);
   const taken = new Set<number>();
   const found = groups.map((group) => {
     const named = resolve(
       world,
-      group.filter((target) => target !== 'others'),
+      group.filter((target) => !isRest(target)),
       [...taken],
-    ).filter((node) => !taken.has(node));
+    ).filter((node) => mayOverlap || !taken.has(node));
     for (const node of named) taken.add(node);
     return named;
   });
   const rest = world.indices.filter((node) => !taken.has(node));
-  return found.map((nodes, i) => (groups[i]?.includes('others') === true ? [...nodes, ...rest] : nodes));
+  return found.map((nodes, i) => (groups[i]?.some(isRest) === true ? [...nodes, ...rest] : nodes));
 }
 
 export function resolve(world: World, targets: readonly Target[], taken: readonly number[]): number[] {
