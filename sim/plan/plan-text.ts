@@ -356,6 +356,8 @@ function readSteps(word: 'at' | 'every' | 'on', r: LineReader): (faultyMs: numbe
   const forMs = r.maybe('for') ? seconds() : 0;
   const action = readAction(r);
   if (cued === undefined && targetsOf(action).includes('it')) r.fail('`it` needs an event, as in: on election kill it');
+  if ('who' in action && action.who.includes('others'))
+    r.fail('`others` needs a fault with groups, as in: split leader | others; name the nodes');
   if (word === 'every' && firstMs < 10) r.fail('the shortest interval is 0.01s');
   return (faultyMs, room) => {
     const length = word === 'every' ? Math.ceil(faultyMs / firstMs) - 1 : 1;
