@@ -22,10 +22,11 @@ describe('a world that is never calm', () => {
     });
   });
 
-  it('times the heal that follows the faults', () => {
+  it('times the heal that follows the faults, also if a core heals first', () => {
     const split = parsePlan('nodes 3\nseconds 3\nclients writers 0 readers 0 agents 0\nat 1s for 5s split n1 | others');
 
-    expect(run({ seed: 8, scenario: 'split', plan: split }).evaluations['heals-in-time']).to.be.above(0);
+    // With the second seed a core heals first.
+    for (const seed of [8, 9]) expect(run({ seed, scenario: 'split', plan: split }).evaluations['heals-in-time']).to.be.above(0);
   });
 
   it('notices a session that is left after it has healed', () => {
