@@ -1,6 +1,7 @@
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { TaskHandler, WorkerTask } from '../../src/client/handler.ts';
 import { isTemporary } from '../../src/client/answers.ts';
+import { checkLimits } from '../../src/client/timers.ts';
 import { Worker } from '../../src/client/worker.ts';
 import { runAt, type Place } from './ambient.ts';
 import { Life, type Stage } from './life.ts';
@@ -163,13 +164,17 @@ export function workerOf(
       program.life.enter(() => current?.onTask(type, handler));
       return worker;
     },
-    drain: (options) =>
-      (drained ??= new Promise((resolve, reject) => {
+    async drain(options) {
+      // Wrong options must not retire the program.
+      checkLimits({ timeoutMs: options?.deadlineMs ?? 0 }, 'deadlineMs');
+      drained ??= new Promise((resolve, reject) => {
         program.isRetired = true;
         program.onEnded = resolve;
         if (program.life.isOver) resolve();
         program.life.enter(() => void current?.drain(options).then(resolve, reject));
-      })),
+      });
+      await drained;
+    },
   };
   return worker;
 }

@@ -71,6 +71,14 @@ describe('quorate/testing', () => {
         expect(begun).to.deep.equal(['a', 'a', 'b']);
       }));
 
+    it('drains a worker after it has refused wrong options for that', () =>
+      simulate(small, async ({ worker }) => {
+        const one = worker();
+
+        expect(await errorOf(one.drain({ deadlineMs: Number.NaN }))).to.include({ code: 'invalid_argument' });
+        await one.drain();
+      }));
+
     it('lets the calls of the test wait until the cluster can serve', () =>
       simulate({ ...small, nodes: 3, faults: 'for 1s shatter' }, async ({ client, run, now }) => {
         await run(600);
