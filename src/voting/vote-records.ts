@@ -2,7 +2,7 @@ import type { Statement } from '../byzantine/agreement/statement.ts';
 import type { SignedExpiry } from '../byzantine/ballots/ballot.ts';
 import { decodeAccusation, encodeAccusation } from '../byzantine/channel/evidence-encoding.ts';
 import { decodeRecord, encodeRecord } from '../byzantine/channel/records.ts';
-import type { Hashes } from '../byzantine/crypto.ts';
+import { hashBytes, type Hashes } from '../byzantine/crypto.ts';
 import { type Digest, digest, toHex } from '../byzantine/digest.ts';
 import { type ByteReader, type ByteWriter, decodeStrictly, digestBytes, encode } from '../byzantine/encoding/bytes.ts';
 import { decodeSignedProposal, encodeSignedProposal } from '../byzantine/encoding/encoding.ts';
@@ -257,13 +257,14 @@ export function openVoteStore(
 }
 
 function readVotes(hashes: Hashes, records: readonly VoteRecord[]): StoredVotes & { readonly renewals: readonly Renewal[] } {
-  const bytes = new Map(records.map((record) => [toHex(record.key), record.value]));
-  const of = (kind: Kind, prefix = ''): [name: string, value: Uint8Array][] => {
-    const start = toHex(encoder.encode(letters[kind])) + prefix;
-    return [...bytes].flatMap(([name, value]): [string, Uint8Array][] =>
-      name.startsWith(start) ? [[name.slice(start.length), value]] : [],
-    );
-  };
+  // By letter, and by proposal if another digest follows. Liars can leave too many to search all for each vote.
+  const groups = new Map<string, Map<string, Uint8Array>>();
+  for (const record of records) {
+    const startBytes = record.key.length > 1 + hashBytes ? 1 + hashBytes : 1;
+    const start = toHex(record.key.subarray(0, startBytes));
+    groups.set(start, (groups.get(start) ?? new Map()).set(toHex(record.key.subarray(startBytes)), record.value));
+  }
+  const of = (kind: Kind, proposal = ''): [name: string, value: Uint8Array][] => [...(groups.get(toHex(key(kind)) + proposal) ?? [])];
   const [boot] = of('boot');
   const [memories, ballots, expiries] = [new Map(of('memory')), new Map(of('ballot')), new Map(of('expiry'))];
   return {

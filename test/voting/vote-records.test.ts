@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { emptyMemory } from '../../src/byzantine/ready.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
 import type { VoteChange, VoteRecord } from '../../src/storage/store.ts';
-import { memoryChanges, openVoteStore, proposalChange, savedOf } from '../../src/voting/vote-records.ts';
+import { memoryChanges, openVoteStore, payloadChange, proposalChange, savedOf } from '../../src/voting/vote-records.ts';
 import { Electorate, someDigest } from '../byzantine/electorate.ts';
 
 describe('node: the records of a vote', () => {
@@ -27,5 +27,19 @@ describe('node: the records of a vote', () => {
     const [found] = openVoteStore(nodeHashes, disk, records).held.instances;
 
     expect(found?.memory?.expiry).to.deep.equal(expiries[1]);
+  });
+
+  it('are read in time, even if liars have filled their room with votes and tiny payloads', function () {
+    this.timeout(10_000);
+    const electorate = new Electorate(4);
+    const changes = Array.from({ length: 2000 }, (_, i) => electorate.proposal({ proposerSeq: i + 1 })).flatMap((signed) => [
+      proposalChange(signed),
+      ...Array.from({ length: 20 }, (_, i) => payloadChange(signed.id, someDigest(i), Uint8Array.of(i))),
+    ]);
+    const records = changes.flatMap(({ key, value }) => (value === undefined ? [] : [{ key, value }]));
+
+    const { instances } = openVoteStore(nodeHashes, { saveVotes: () => {} }, records).held;
+
+    expect(instances.map(({ payloads }) => payloads.size)).to.deep.equal(Array(2000).fill(20));
   });
 });
