@@ -14,6 +14,8 @@ import { Voting } from './votes.ts';
 
 /** The most renewed votes that are followed into a further epoch although their proposals have not arrived. */
 const maxAwaited = 256;
+/** The most missed epochs for which a vote's id is computed. Each costs a hash and a record for every open vote. */
+const maxMissedEpochs = 4;
 
 type Named = Pick<SignedProposal, 'id' | 'proposal'>;
 
@@ -165,22 +167,27 @@ function renewAll(held: HeldVotes, missing: readonly Named[], successor: Success
   return { held: { ...held, ended: [], again, changes }, awaited: awaited.slice(-maxAwaited) };
 }
 
-/** Records a renewal for each epoch since, because the vote may have been decided in one that this node has missed. */
+/**
+ * Records a renewal for the first epochs since, because the vote may have been decided in one that this node has
+ * missed, and one that leads to the current epoch.
+ */
 function renewUntilNow(
   first: Named,
   { hashes, configuration, configurationOf }: Successor,
   renewals: Renewals,
   changes: VoteChange[],
 ): Named | undefined {
-  let vote: Named | undefined = first;
-  for (let { epoch } = first.proposal; vote !== undefined && epoch < configuration.epoch; epoch++) {
-    const { id } = vote;
-    const [before, after] = [configurationOf(epoch), configurationOf(epoch + 1)];
-    const next: Proposal | undefined = before && after && renewed(vote.proposal, before, after);
-    vote = next && { id: proposalId(hashes, next), proposal: next };
-    const renewal = { id, epoch, next: vote?.id };
+  let vote = first;
+  let next: Proposal | undefined = first.proposal;
+  for (let epoch = first.proposal.epoch + 1; epoch <= configuration.epoch; epoch++) {
+    const [before, after] = [configurationOf(epoch - 1), configurationOf(epoch)];
+    next = before && after && renewed(next, before, after);
+    if (next !== undefined && epoch > first.proposal.epoch + maxMissedEpochs && epoch < configuration.epoch) continue;
+    const renewal = { id: vote.id, epoch: vote.proposal.epoch, next: next && proposalId(hashes, next) };
     const forgotten = renewals.add(renewal);
     changes.push(renewalChange(renewal), ...(forgotten === undefined ? [] : [forgetRenewal(forgotten)]));
+    if (next === undefined || renewal.next === undefined) return undefined;
+    vote = { id: renewal.next, proposal: next };
   }
   return vote;
 }

@@ -321,7 +321,7 @@ function found<T>(value: T | undefined): T {
 interface Renewal {
   readonly id: ProposalId;
   readonly epoch: number;
-  /** The vote that continues it in the next epoch, if there is one. */
+  /** The vote that continues it in a later epoch, if there is one. */
   readonly next: ProposalId | undefined;
 }
 

@@ -10,6 +10,15 @@ import { Electorate, fixedSeeds, someDigest } from '../byzantine/electorate.ts';
 import { asked, changeTo } from './changes.ts';
 import { VoteNetwork } from './vote-network.ts';
 
+/** Lets a liar open as many votes at member 0 as it has room for. */
+function fillRoom(network: VoteNetwork, proposer: number): void {
+  const liar = network.corrupt(proposer);
+  network.skip(1000);
+  const proposals = Array.from({ length: 256 }, (_, i) => network.electorate.proposal({ proposer, proposerSeq: i + 1 }));
+  liar.say(0, ...proposals.map((each) => ({ type: 'proposal', bytes: encodeSignedProposal(each) }) as const));
+  network.settle();
+}
+
 describe('node: votes that their epoch left undecided', () => {
   it('go on in the next under an id that everybody knows, with ballots of their own', () => {
     const network = new VoteNetwork(5);
@@ -151,6 +160,19 @@ describe('node: votes that their epoch left undecided', () => {
     network.settle();
 
     expect(network.view(3, id)).to.include({ outcome: 'approve' });
+  });
+
+  it('keep their first id at a member that missed many epochs, whatever a liar has left open', () => {
+    const network = new VoteNetwork(4);
+    const id = network.begin(0);
+    fillRoom(network, 3);
+    for (let epoch = 1; epoch < 100; epoch++) network.enter([], []);
+    network.hashed = 0;
+
+    network.enter([], [0]);
+
+    expect(network.view(0, id)).to.include({ state: 'open' });
+    expect(network.hashed).to.be.below(2000);
   });
 
   it('are void if their proposer leaves an epoch later, without having proposed them again', () => {
