@@ -13,7 +13,9 @@ import { bootChange, forEpoch, forgetRenewal, type HeldVotes, openVoteStore, typ
 import { Voting } from './votes.ts';
 
 /** The most renewed votes that are followed into a further epoch although their proposals have not arrived. */
-const maxAwaited = 256;
+const maxAwaited = 1024;
+/** A larger proposal counts as several of them. */
+const itemsPerVote = 32;
 /** The most missed epochs for which a vote's id is computed. Each costs a hash and a record for every open vote. */
 const maxMissedEpochs = 4;
 
@@ -164,7 +166,18 @@ function renewAll(held: HeldVotes, missing: readonly Named[], successor: Success
     awaited.push(next);
     return [];
   });
-  return { held: { ...held, ended: [], again, changes }, awaited: awaited.slice(-maxAwaited) };
+  return { held: { ...held, ended: [], again, changes }, awaited: withinShares(awaited, successor.configuration) };
+}
+
+/** The newest votes of each proposer that fit its share, so that a liar's don't displace those of others. */
+function withinShares(votes: readonly Named[], { members }: EpochConfiguration): readonly Named[] {
+  const used = members.map(() => 0);
+  const kept = votes.toReversed().filter(({ proposal: { proposer, items } }) => {
+    const weight = (used[proposer] ?? 0) + Math.ceil(items.length / itemsPerVote);
+    used[proposer] = weight;
+    return weight <= maxAwaited / members.length;
+  });
+  return kept.toReversed();
 }
 
 /**

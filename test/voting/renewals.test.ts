@@ -175,6 +175,18 @@ describe('node: votes that their epoch left undecided', () => {
     expect(network.hashed).to.be.below(2000);
   });
 
+  it('keep their first id while their proposer is away, whatever a liar has left open', () => {
+    const network = new VoteNetwork(4);
+    const id = network.begin(1);
+    fillRoom(network, 3);
+
+    network.enter([], [0]);
+    network.enter([], [0, 1, 2]);
+    network.pass(1000);
+
+    expect(network.view(0, id)).to.include({ state: 'open' });
+  });
+
   it('are void if their proposer leaves an epoch later, without having proposed them again', () => {
     const network = new VoteNetwork(5);
     const id = network.begin(4);
