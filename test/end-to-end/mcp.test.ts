@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -171,6 +171,19 @@ describe('end to end: MCP', function () {
     expect(woken.stderr).to.contain('Work morning (job) is yours');
     expect(await use('take_work')).to.deep.nested.include({ 'work.id': 'morning', inbox: [] });
     expect(await run('', 'wake', '--timeout', '100ms')).to.include({ code: 0, stderr: '' });
+  });
+
+  it('wakes a session that has changed to a subfolder, where Claude Code then runs the hook', async () => {
+    const { use } = await oldBridge('claude-code');
+    await use('join', { name: 'wanderer', capabilities: [] });
+    await post(`${node(1)}/v1/agents/wanderer/messages`, { text: 'come back' });
+    const cwd = join(folder, 'src');
+    mkdirSync(cwd);
+
+    const { status, stderr } = spawnSync(process.execPath, argsOf('wake'), { cwd, env: { CLAUDE_PROJECT_DIR: folder }, encoding: 'utf8' });
+
+    expect(stderr).to.contain('come back');
+    expect(status).to.equal(2);
   });
 
   it('has MCP tasks and subscriptions in the bridge too', async () => {

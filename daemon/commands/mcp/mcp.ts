@@ -116,6 +116,9 @@ async function wake(command: Command, context: Context): Promise<void> {
 
 async function agentWithNews(command: Command, context: Context): Promise<string | undefined> {
   const [{ awaitNews }, { joinedName, keptName }] = await Promise.all([import('../../../src/mcp/wake.ts'), import('./names.ts')]);
+  // Claude Code runs a hook in the folder of the session's last `cd`. The bridge stays where the session began.
+  const project = context.env['CLAUDE_PROJECT_DIR'];
+  if (project && joinedName('claude-code') === undefined) process.chdir(project);
   const { settings } = openSession(command, context);
   const name = givenName(command, context) ?? joinedName('claude-code') ?? keptName('claude-code');
   if (name === undefined) {
