@@ -279,10 +279,7 @@ describe('api: MCP', () => {
       const agent = await able('speller', 'sp');
       await agent('reserve', { paths: ['./sp/a.ts', 'sp/lib/', 'sp/b.ts'] });
 
-      expect((await agent('reserve', { paths: ['sp/a.ts', 'sp\\lib'], release: true }))['released']).to.deep.equal([
-        './sp/a.ts',
-        'sp/lib/',
-      ]);
+      expect((await agent('reserve', { paths: ['sp/a.ts', 'sp\\lib'], release: true }))['released']).to.deep.equal(['sp/a.ts', 'sp/lib']);
     });
 
     it('refuses an absolute path, which would not conflict with the same file of a colleague', async () => {
@@ -575,6 +572,15 @@ describe('api: MCP', () => {
       expect((await agent('join', { name: 'rev-2', capabilities: ['person'] })).code).to.equal('forbidden');
       expect(await worker.readResource({ uri: 'quorate://work/a1' }).catch(String)).to.contain('forbidden');
       expect(await worker.listen({ resourceSubscriptions: ['quorate://status'] }).catch(String)).to.contain('forbidden');
+    });
+
+    it('releases a pattern however it is spelled, also for a token that may not list reservations', async () => {
+      const agent = await joinAs(await withToken({ scopes: ['work'] }), 'blind-speller');
+      await agent('reserve', { paths: ['./blind/a.ts'] });
+
+      await agent('reserve', { paths: ['blind/a.ts'], release: true });
+
+      expect(await json(`${local.base}/v1/reservations?agent=blind-speller`)).to.deep.include({ items: [] });
     });
 
     it("gives no right by another token's handle, and keeps to the token's swarm and keys", async () => {

@@ -40,7 +40,7 @@ const plainPath = (path: string): string =>
   path
     .split(/[/\\]/)
     .filter((part) => part !== '' && part !== '.')
-    .join('/');
+    .join('/') || '.';
 
 export const reserveTool = mcpTool({
   name: 'reserve',
@@ -57,7 +57,9 @@ export const reserveTool = mcpTool({
   async run({ paths, minutes = 60, shared, release, why }, call) {
     const { ask } = call;
     const { name: agent, generation, index } = call.joined();
-    const body = { agent, generation, paths, ttlMs: Math.ceil(minutes * 60_000), shared, why };
+    // The cluster renews a pattern only in the same spelling.
+    const named = new Set(paths.map(plainPath));
+    const body = { agent, generation, paths: [...named], ttlMs: Math.ceil(minutes * 60_000), shared, why };
     const take = () => ask.write(reservedSchema, 'POST', '/v1/reservations', body);
     if (release === true) {
       const listed = await ask
@@ -65,7 +67,6 @@ export const reserveTool = mcpTool({
         .catch(unless('forbidden'));
       // A token that may not read learns the ids by a renewal.
       const all = listed?.items ?? (await take()).granted;
-      const named = new Set(paths.map(plainPath));
       const own = all.filter(({ path }) => named.has(plainPath(path)));
       await Promise.all(own.map((each) => ask.send(z.unknown(), 'DELETE', `/v1/reservations/${each.id}`).catch(unless('not_found'))));
       const kept = all.filter((each) => !own.includes(each)).map(({ path }) => path);
