@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect } from 'chai';
@@ -41,6 +41,18 @@ describe('daemon: mcp install', () => {
       expect(JSON.parse(await install(client))).to.deep.equal(written);
       expect(JSON.parse(read(file))).to.deep.equal(written);
     });
+
+  it('names the executable itself, and not the link to it that npx keeps in its cache', async () => {
+    const [link, target] = [join(home, 'link'), join(realpathSync(home), 'quorate.js')];
+    write('quorate.js', '');
+    symlinkSync(target, link);
+    const args = ['mcp', 'install', 'claude'];
+    const context = bareContext({ executable: link, env: { HOME: home }, out: () => {}, err: () => {} });
+
+    await (await createProgram(context, args)).parseAsync(args, { from: 'user' });
+
+    expect(JSON.parse(read('.claude.json'))).to.have.nested.property('mcpServers.quorate.args[0]', target);
+  });
 
   it('keeps other settings, and writes the name of the token but never the token', async () => {
     write('.claude.json', '{"theme": "dark", "mcpServers": {"other": {}}}');

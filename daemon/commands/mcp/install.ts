@@ -43,7 +43,7 @@ const usesToken = ({ token, origins }: Session['settings']): boolean =>
 const areChosen = ({ origins }: Session['settings']): boolean => ['--endpoints', 'QUORATE_ENDPOINTS'].includes(origins['endpoints'] ?? '');
 
 /** The server's entry. It names the variable with the token, and never has the token: such files get committed. */
-function entryOf(client: Client, flags: InstallFlags, { settings, context }: Session): Entry {
+function entryOf(client: Client, flags: InstallFlags, settings: Session['settings'], executable: string): Entry {
   const [{ endpoints }, hasToken] = [settings, usesToken(settings)];
   if (flags.http === true) {
     if (flags.name !== undefined) throw usageError('--name is for the bridge', 'over HTTP, tell the agent its name for `join`');
@@ -62,7 +62,7 @@ function entryOf(client: Client, flags: InstallFlags, { settings, context }: Ses
   };
   const given = Object.entries(options).flatMap(([flag, value]) => (value === undefined ? [] : [`--${flag}`, value]));
   // Not `npx quorate`: where the package isn't installed, that runs whatever the registry has, with the user's token.
-  const start = { command: process.execPath, args: [resolve(context.executable), 'mcp', ...given] };
+  const start = { command: process.execPath, args: [executable, 'mcp', ...given] };
   // Codex passes on only the variables that are named.
   const passed = client === 'codex' && hasToken ? { env_vars: tokenVariables } : {};
   return { ...(client === 'vscode' ? { type: 'stdio' } : {}), ...start, ...passed };
@@ -72,7 +72,9 @@ function entryOf(client: Client, flags: InstallFlags, { settings, context }: Ses
 export async function install(client: Client, flags: InstallFlags, session: Session): Promise<void> {
   const { printer, context, settings } = session;
   toolsNamed(flags.tools);
-  const entry = entryOf(client, flags, session);
+  // A link to the executable may not last: `npx` in a checkout makes one in its cache.
+  const executable = await realpath(context.executable).catch(() => resolve(context.executable));
+  const entry = entryOf(client, flags, settings, executable);
   const named = flags.project === true ? projectFiles[client] : userFile(client, context.env);
   const merged = (text: string): string =>
     client === 'codex' ? withToml(text, entry) : withJson(text, client === 'vscode' ? 'servers' : 'mcpServers', entry);
