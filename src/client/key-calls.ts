@@ -51,12 +51,12 @@ const streamFreshnessOf = (options: ReadOptions): readonly unknown[] => [
 async function* watched<T extends { readonly version: number }>(
   watch: KeyPorts['watch'],
   key: string,
-  path: string,
+  path: () => string,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<T | undefined> {
   checkKeyName(key);
   if (!isReachableKey(key)) throw new QuorateError(failure('invalid_argument', `"${key}" can't be a key`));
-  yield* watch<T>(path, signal);
+  yield* watch<T>(path(), signal);
 }
 
 export const keyCalls = ({ write, request, list, watch }: KeyPorts) => ({
@@ -102,7 +102,7 @@ export const keyCalls = ({ write, request, list, watch }: KeyPorts) => ({
    * arrive as one. Ends when the signal aborts.
    */
   watch: (key: string, options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<KeyRecord | undefined> =>
-    watched(watch, key, `/v1/kv/${encodeURIComponent(key)}`, options.signal),
+    watched(watch, key, () => `/v1/kv/${encodeURIComponent(key)}`, options.signal),
   /**
    * Gives a key with a time to live its full time again, without a write. @throws QuorateError `not_found` if it has
    * expired.
@@ -155,6 +155,6 @@ export function sessionCalls(ports: KeyPorts) {
     list: (prefix = '', options: ReadOptions = {}): AsyncGenerator<SessionRecord> => list('/v1/sessions', options, { prefix }),
     /** Yields the session now and after every write; `undefined` if it has ended. Ends when the signal aborts. */
     watch: (id: string, options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<SessionRecord | undefined> =>
-      watched(watch, keyOf(id), pathOf(id), options.signal),
+      watched(watch, keyOf(id), () => pathOf(id), options.signal),
   };
 }

@@ -60,6 +60,10 @@ describe('client: wrong arguments of a program without types', () => {
     expect(await errorOf(client.queues.set(untyped(undefined)))).to.include('the name or id is missing');
   });
 
+  it('refuses to watch a key with half of a surrogate pair', async () => {
+    expect(await errorOf(client.kv.watch('\ud83d').next())).to.include('invalid_argument: the key has half of a surrogate pair');
+  });
+
   it('refuses a time that is no number', async () => {
     const worker = createWorker({ client, agent: { id: 'w', capabilities: [] } });
 
