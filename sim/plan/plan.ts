@@ -284,6 +284,8 @@ export interface Plan {
   readonly names?: readonly string[];
   /** No crash or kill is skipped to keep a majority. A kill resets all connections, and a crash none. */
   readonly isExact?: boolean;
+  /** For a `GatedWorld`: the genesis has only the founders, and a node is told of each link that it lets in. */
+  readonly hasGates?: boolean;
   readonly expectations?: readonly Expectation[];
   /** `off`: nodes neither watch their links nor gossip. Both calm elections, and so may hide bugs of Raft. */
   readonly watch?: 'on' | 'off';

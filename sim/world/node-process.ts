@@ -42,6 +42,7 @@ export interface NodeSettings extends Timeouts, Pick<ReplicaOptions, 'snapshotBy
   readonly limits: SmallLimits;
   readonly work: WorkCosts;
   readonly isUnwatched: boolean;
+  readonly hasGates: boolean;
   readonly cell: Plan['cell'];
 }
 
@@ -69,6 +70,7 @@ export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number): N
     hasAutopilot: plan.autopilot !== undefined,
     hasVotes: clients.deciders > 0,
     isUnwatched: plan.watch === 'off',
+    hasGates: plan.hasGates === true,
     cell: plan.cell,
     ...sizes,
     ...(plan.timeouts ?? defaultTimeouts),
@@ -137,7 +139,7 @@ function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release
     genesis: {
       version: 1,
       clusterId: 'simulated',
-      members,
+      members: settings.hasGates ? members.slice(0, founding.voters.length) : members,
       cell: settings.cell,
       layout: regions?.layout,
       votes: { guardMembership: settings.hasVotes },
@@ -220,6 +222,7 @@ export class NodeProcess {
     observer?.started(id, node.replica);
     observer?.watchRenewals(node.replica.requests);
     this.connections = new VirtualConnections({
+      hasGates: settings.hasGates,
       send: (to, frame) => parts.send(to, frame),
       onLink: (peer, up) => node.onLink(peer, up),
       defer: (job) => timers.defer(job),

@@ -4,6 +4,8 @@ import type { TransportMember } from '../../src/transport/libp2p-transport.ts';
 import { isPartitionFrame } from '../../src/wire/partition.ts';
 
 interface ConnectionsPorts {
+  /** True in a world that opens only the connections which the nodes want. */
+  readonly hasGates: boolean;
   send(to: NodeId, frame: Uint8Array): void;
   onLink(peer: NodeId, up: boolean): void;
   defer(job: () => void): void;
@@ -20,7 +22,7 @@ export class VirtualConnections implements Connections {
   readonly #met = new Set<NodeId>();
   /** The links that the node knows as up. */
   readonly #told = new Set<NodeId>();
-  #members: readonly NodeId[] = [];
+  #members: readonly TransportMember[] = [];
   #greeting: Uint8Array[] | undefined;
 
   constructor(ports: ConnectionsPorts) {
@@ -33,6 +35,11 @@ export class VirtualConnections implements Connections {
 
   isOpen(peer: NodeId): boolean {
     return this.#open.has(peer);
+  }
+
+  /** Undefined for a peer that the node neither dials nor lets in. */
+  member(peer: NodeId): TransportMember | undefined {
+    return this.#members.find(({ nodeId }) => nodeId === peer);
   }
 
   get openCount(): number {
@@ -62,7 +69,7 @@ export class VirtualConnections implements Connections {
   }
 
   setMembers(members: readonly TransportMember[]): void {
-    this.#members = members.filter(({ listenOnly }) => listenOnly !== true).map(({ nodeId }) => nodeId);
+    this.#members = members.filter(({ listenOnly }) => this.#ports.hasGates || listenOnly !== true);
     this.#ports.defer(() => {
       for (const peer of this.#open) this.#tell(peer);
     });
@@ -85,7 +92,7 @@ export class VirtualConnections implements Connections {
   }
 
   #tell(peer: NodeId): void {
-    const isUp = this.#open.has(peer) && this.#members.includes(peer);
+    const isUp = this.#open.has(peer) && this.member(peer) !== undefined;
     if (isUp === this.#told.has(peer)) return;
     if (isUp) this.#told.add(peer);
     else this.#told.delete(peer);
