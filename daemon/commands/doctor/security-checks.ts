@@ -62,7 +62,7 @@ function tooFewForVotes(voters: readonly MemberView[]): Check | undefined {
     next:
       left + down.length >= needed
         ? tooFewVotersAdvice
-        : 'if this lasts and the members are guarded, only `quorate recover` helps, which drops all sealed secrets; see docs/backup.md',
+        : 'if this lasts and the members are guarded, only a new cluster helps, which drops all sealed secrets; see docs/operations.md, "When too few voters are left for a vote"',
   };
 }
 

@@ -141,7 +141,7 @@ describe('daemon: security of a cluster', () => {
 
   for (const [how, status, advice] of [
     ['are down', undefined, 'start the voters that are down; if they are gone for good'],
-    ['lost their stores', statusOf('other', { mayVote: false }), 'quorate recover'],
+    ['lost their stores', statusOf('other', { mayVote: false }), 'see docs/operations.md, "When too few voters are left for a vote"'],
   ] as const)
     it(`says that no vote can be decided if two of five voters ${how}`, () => {
       const others = ['node-4', 'node-5'].map((name) => ({ nodeId: name, name, http: `http://${name}:7401`, voter: true, status }));
