@@ -23,7 +23,7 @@ spec:
           command: [sh, -c, 'exec quorate agent run --id "$HOSTNAME" --capabilities text --concurrency 4 --exec wc']
           env:
             - { name: QUORATE_ENDPOINTS, value: 'http://quorate:7401' }
-            # quorate token create --can work --agent 'workers-*'
+            # quorate token create --can work --agent 'workers-*' --ttl 365d
             - name: QUORATE_TOKEN
               valueFrom: { secretKeyRef: { name: workers, key: token } }
 ---
