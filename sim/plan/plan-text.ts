@@ -96,6 +96,9 @@ export function parsePlan(text: string): Plan {
     const unknown = targets.find((named) => typeof named === 'number' && named >= plan.nodes);
     if (typeof unknown === 'number') throw new ScenarioError(`there is no n${unknown + 1} among ${plan.nodes} nodes`);
   }
+  // The store in memory has no data at rest, and reads nothing.
+  const ofDisk = steps.find(({ action }) => action.kind === 'rot' || action.kind === 'unreadable');
+  if (ofDisk !== undefined && plan.storage !== 'level') throw new ScenarioError(`${ofDisk.action.kind} needs the line: storage level`);
   if (plan.cells !== undefined && (plan.clients.people + plan.clients.deciders > 0 || (plan.stateVersion ?? plan.release ?? 5) < 5))
     throw new ScenarioError('cells have users of their own, and need state version 5: leave out people, deciders, state and release');
   if ((plan.stateVersion ?? 0) > (plan.release ?? newestVersion))

@@ -54,6 +54,8 @@ describe('simulator: plans as text', () => {
       ['on save after 3s kill it', 'line 1: 3s is not a number from 0 to 60000 with the unit ms'],
       ['at 1s kill it', 'line 1: `it` needs an event'],
       ['at 1s for 1s crash others', 'line 1: `others` needs a fault with groups'],
+      ['at 1s for 3s rot n1', 'rot needs the line: storage level'],
+      ['at 1s for 3s unreadable n1', 'unreadable needs the line: storage level'],
       ['mood bad', 'line 1: unknown word mood'],
     ] as const) {
       expect(() => parsePlan(text), text).to.throw(ScenarioError, message);
