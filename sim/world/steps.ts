@@ -316,11 +316,12 @@ function between(world: World, groups: readonly (readonly Target[])[]): Link[] {
 function resolveGroups(world: World, groups: readonly (readonly Target[])[], mayOverlap = false): number[][] {
   const isRest = (target: Target): boolean => target === 'others' || (target === 'all' && !mayOverlap);
   const taken = new Set<number>();
+  const numbered = groups.flat().filter((target) => typeof target === 'number');
   const found = groups.map((group) => {
     const named = resolve(
       world,
       group.filter((target) => !isRest(target)),
-      [...taken],
+      [...taken, ...numbered],
     ).filter((node) => mayOverlap || !taken.has(node));
     for (const node of named) taken.add(node);
     return named;
@@ -329,6 +330,7 @@ function resolveGroups(world: World, groups: readonly (readonly Target[])[], may
   return found.map((nodes, i) => (groups[i]?.some(isRest) === true ? [...nodes, ...rest] : nodes));
 }
 
+/** `follower` is one that is not `taken`, if there is such a one. */
 export function resolve(world: World, targets: readonly Target[], taken: readonly number[]): number[] {
   const found = new Set<number>();
   for (const target of targets) {
@@ -336,9 +338,8 @@ export function resolve(world: World, targets: readonly Target[], taken: readonl
     else if (target === 'all') for (const node of world.indices) found.add(node);
     else if (target === 'leader') found.add(world.leader ?? 0);
     else if (target === 'follower') {
-      const follower = world.indices.find(
-        (node) => node !== world.leader && !found.has(node) && !taken.includes(node) && world.machine(node).isUp,
-      );
+      const followers = world.indices.filter((node) => node !== world.leader && !found.has(node) && world.machine(node).isUp);
+      const follower = followers.find((node) => !taken.includes(node)) ?? followers[0];
       if (follower !== undefined) found.add(follower);
     }
   }

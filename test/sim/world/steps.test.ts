@@ -10,15 +10,19 @@ describe('simulator: the links that a fault closes', () => {
     ['cut n1 > all', '1>2 1>3'],
     ['clog all > n1 n2', '1>2 2>1 3>1 3>2'],
     ['cut n1 n2 > n1 n2', '1>2 2>1'],
+    ['cut all > follower', '1>2 3>2'],
+    ['cut follower > n2', '3>2'],
+    ['split follower | n2', '2>3 3>2'],
     ['split all | n1', '1>2 1>3 2>1 3>1'],
     ['split n1 | all', '1>2 1>3 2>1 3>1'],
   ] as const)
     it(`${fault}: ${links}`, () => {
-      const plan = parsePlan(`nodes 3\nat 0s for 1s ${fault}`);
+      const plan = parsePlan(`nodes 3\nat 0.4s for 1s ${fault}`);
       const world = new World({ seed: 1, plan });
 
+      world.start();
       schedule(world, plan);
-      world.runUntil(1000);
+      world.runUntil(500_000);
 
       const { indices, network } = world;
       const closed = indices.flatMap((from) => indices.filter((to) => !network.isOpen(from, to)).map((to) => `${from + 1}>${to + 1}`));
