@@ -79,14 +79,14 @@ export function scenarioOf(text: string): Scenario {
   const plan = parsePlan(text);
   return {
     title: plan.title,
-    plan: (_seed, nodes, faultyMs) =>
-      nodes === undefined && faultyMs === undefined
-        ? plan
-        : parsePlan(
-            `${text}\n`
-              .replace(/^seconds .*$/m, faultyMs === undefined ? '$&' : `seconds ${faultyMs / 1000}`)
-              .replace(/^nodes .*$/m, nodes === undefined ? '$&' : `nodes ${nodes}`),
-          ),
+    plan(_seed, nodes, faultyMs) {
+      // A later line replaces an earlier one.
+      const lines = [
+        ...(nodes === undefined ? [] : [`nodes ${nodes}${plan.founders < plan.nodes ? ` founders ${plan.founders}` : ''}`]),
+        ...(faultyMs === undefined ? [] : [`seconds ${faultyMs / 1000}`]),
+      ];
+      return lines.length === 0 ? plan : parsePlan([text, ...lines].join('\n'));
+    },
   };
 }
 

@@ -68,6 +68,9 @@ describe('simulator: plans as text', () => {
     expect(scenario.plan(1, undefined, undefined)).to.include({ nodes: 3, faultyMs: 10_000 });
     expect(scenario.plan(1, 5, 20_000)).to.include({ nodes: 5, faultyMs: 20_000 });
     expect(scenario.plan(1, 5, 20_000).steps).to.have.length(4);
+    expect(scenario.plan(1, 5, undefined)).to.include({ founders: 5 });
+    expect(scenarioOf('every 4s crash n1').plan(1, 7, 9000)).to.include({ nodes: 7, faultyMs: 9000 });
+    expect(scenarioOf('nodes 5 founders 3').plan(1, 7, undefined)).to.include({ nodes: 7, founders: 3 });
   });
 });
 
