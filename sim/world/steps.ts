@@ -205,7 +205,7 @@ function actOn(world: World, action: MachineFault, nodes: readonly number[], for
         machine.repairLog();
       });
     case 'corrupt':
-      if (!world.canSpare(nodes)) return leaveOut(world);
+      if (!world.canSpare(nodes) || nodes.some((node) => !world.machine(node).isUp)) return leaveOut(world);
       each((machine) => machine.corruptState())();
       return each((machine) => machine.checkState());
     case 'pause':

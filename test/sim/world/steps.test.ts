@@ -29,3 +29,16 @@ describe('simulator: the links that a fault closes', () => {
       expect(closed.join(' ')).to.equal(links);
     });
 });
+
+describe('simulator: a fault that finds nothing to damage', () => {
+  it('is left out: the state of a node that is down', () => {
+    const plan = parsePlan('nodes 3\nat 0.1s for 1s crash n1\nat 0.2s for 0.1s corrupt n1');
+    const world = new World({ seed: 1, plan });
+
+    world.start();
+    schedule(world, plan);
+    world.runUntil(400_000);
+
+    expect(world.counts).to.include({ crashes: 1, corruptStates: 0, faultsLeftOut: 1 });
+  });
+});
