@@ -58,7 +58,7 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
   );
   if (found.verdict !== 'stuck') attempt({ ...best, faultyMs: Math.min(best.faultyMs, result.simulatedMs + 1) });
   for (let part = best.faultyMs / 2; part >= 100; part /= 2)
-    while (best.faultyMs > part && attempt({ ...best, faultyMs: Math.round(best.faultyMs - part) }));
+    while (best.faultyMs > part && attempt({ ...best, faultyMs: Math.ceil(best.faultyMs - part) }));
   dropSteps(() => best, attempt);
   return { plan: { ...best, title: `${found.invariant ?? found.verdict}, found with seed ${found.seed}` }, result, runs };
 }
