@@ -583,6 +583,16 @@ describe('api: MCP', () => {
       expect(await json(`${local.base}/v1/reservations?agent=blind-speller`)).to.deep.include({ items: [] });
     });
 
+    it('releases a pattern that is shared with a colleague, for a token that may not list reservations', async () => {
+      const worker = await withToken({ scopes: ['work'] });
+      const [first, second] = [await joinAs(worker, 'sharer-1'), await joinAs(worker, 'sharer-2')];
+      for (const agent of [first, second]) await agent('reserve', { paths: ['shared/a.ts'], shared: true });
+
+      await first('reserve', { paths: ['shared/a.ts'], release: true });
+
+      expect(await json(`${local.base}/v1/reservations?agent=sharer-1`)).to.deep.include({ items: [] });
+    });
+
     it("gives no right by another token's handle, and keeps to the token's swarm and keys", async () => {
       const all = ['read', 'submit', 'work', 'keys'];
       const mine = await joinAs(await withToken({ scopes: all, swarm: 'm', keys: 'm/' }), 'm-1', { swarm: 'm' });

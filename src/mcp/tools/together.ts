@@ -60,13 +60,15 @@ export const reserveTool = mcpTool({
     // The cluster renews a pattern only in the same spelling.
     const named = new Set(paths.map(plainPath));
     const body = { agent, generation, paths: [...named], ttlMs: Math.ceil(minutes * 60_000), shared, why };
-    const take = () => ask.write(reservedSchema, 'POST', '/v1/reservations', body);
+    const take = (changes = {}) => ask.write(reservedSchema, 'POST', '/v1/reservations', { ...body, ...changes });
     if (release === true) {
       const listed = await ask
         .get(z.object({ items: grantedSchema }), '/v1/reservations', { agent, limit: 1000 })
         .catch(unless('forbidden'));
-      // A token that may not read learns the ids by a renewal.
-      const all = listed?.items ?? (await take()).granted;
+      // A token that may not read learns the ids by a renewal. A pattern that a colleague shares renews only as shared.
+      const renewal = listed === undefined ? await take() : { granted: listed.items, held: [] };
+      const refused = renewal.held.map(({ path }) => path);
+      const all = [...renewal.granted, ...(refused.length === 0 ? [] : (await take({ paths: refused, shared: true })).granted)];
       const own = all.filter(({ path }) => named.has(plainPath(path)));
       await Promise.all(own.map((each) => ask.send(z.unknown(), 'DELETE', `/v1/reservations/${each.id}`).catch(unless('not_found'))));
       const kept = all.filter((each) => !own.includes(each)).map(({ path }) => path);
