@@ -35,7 +35,8 @@ function reportUsage(error: CommanderError, what: string, tell: (why: string, ne
   const [why = '', suggestion] = error.message.replace(/^error: /, '').split('\n');
   const next = suggestion?.replace(/^\((.*)\)$/, '$1').replace(/^Did/, 'did') ?? `see \`quorate ${what === '' ? '' : `${what} `}--help\``;
   tell(why.replace(/\.$/, ''), next);
-  return exitCodes.usage;
+  // At the code of a usage error, this hook would wake its session after every turn.
+  return what === 'mcp wake' ? exitCodes.error : exitCodes.usage;
 }
 
 /** Returns the command that the arguments name, for example `kv get`. */

@@ -43,6 +43,11 @@ describe('daemon: usage errors', () => {
       expect(await runWith({ env }, 'mcp', 'wake')).to.include({ code: 1 });
   });
 
+  it('ends `mcp wake` with 1 for a wrong flag too', async () => {
+    for (const flags of [['--timout', '1h'], ['--timeout'], ['--cell', 'x'], ['ada']])
+      expect(await run('mcp', 'wake', ...flags)).to.include({ code: 1 });
+  });
+
   it('knows the bounds that the node has', async () => {
     expect((await run('agent', 'register', 'a', '--capabilities', 'x', '--ttl', '6m')).err).to.contain('Expected a duration from 1s to 5m');
     expect((await run('task', 'submit', 'x', '--max-attempts', '1001')).err).to.contain('from 1 to 1000');
