@@ -238,6 +238,15 @@ describe('api: MCP', () => {
   });
 
   describe('messages, notes and reservations', () => {
+    it('gives the default rules to a swarm that has none of its own', async () => {
+      await anyone('write_note', { key: 'rules/default', text: 'never push' });
+
+      const joined = await anyone('join', { name: 'unruled', capabilities: [], swarm: 'unruled-swarm' });
+      await fetch(`${local.base}/v1/kv/rules%2Fdefault`, { method: 'DELETE' });
+
+      expect(joined).to.include({ rules: 'never push' });
+    });
+
     it('puts three messages on each result, once and in order', async () => {
       const [speaker, listener] = [await able('speaker', 'f', { swarm: 'f' }), await able('listener', 'f', { swarm: 'f' })];
       for (const text of ['1', '2', '3']) await speaker('say', { to: 'listener', text });

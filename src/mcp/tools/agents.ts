@@ -88,13 +88,18 @@ async function register(
   return { name, generation };
 }
 
+async function rulesOf(ask: Asker, swarm: string | undefined) {
+  const noteOf = (name: string) => noteAt(ask, `rules/${name}`).catch(unless('forbidden'));
+  return (swarm === undefined ? undefined : await noteOf(swarm)) ?? noteOf('default');
+}
+
 async function welcome(call: ToolCall, me: Me, handle: string, swarm: string | undefined) {
   const { name } = me;
   // Only the number is kept: hundreds of lists would fill the client's room, and agents would get no handle.
   const others = agentsSchema.transform(({ items }) => items.filter((agent) => agent.id !== name && agent.status !== 'down').length);
   const [{ held }, rules, colleagues] = await Promise.all([
     call.renew(me),
-    noteAt(call.ask, `rules/${swarm ?? 'default'}`).catch(unless('forbidden')),
+    rulesOf(call.ask, swarm),
     call.ask.get(others, '/v1/agents', { swarm, limit: 1000 }).catch(unless('forbidden')),
   ]);
   const company = colleagues === undefined ? '' : `, with ${counted(colleagues, 'colleague')}`;
