@@ -602,6 +602,16 @@ describe('api: MCP', () => {
       expect(await json(`${local.base}/v1/reservations?agent=sharer-1`)).to.deep.include({ items: [] });
     });
 
+    it('warns of wider patterns at a release, for a token that may not list reservations', async () => {
+      const worker = await withToken({ scopes: ['work'] });
+      const { me } = await useOf(worker)('join', { name: 'blind-wide', capabilities: [] });
+      await useOf(worker, me)('reserve', { paths: ['wide/**'] });
+
+      const { content } = await worker.callTool({ name: 'reserve', arguments: { me, paths: ['wide/a.ts'], release: true } });
+
+      expect(JSON.stringify(content)).to.contain('If you have a wider pattern, it stays reserved');
+    });
+
     it("gives no right by another token's handle, and keeps to the token's swarm and keys", async () => {
       const all = ['read', 'submit', 'work', 'keys'];
       const mine = await joinAs(await withToken({ scopes: all, swarm: 'm', keys: 'm/' }), 'm-1', { swarm: 'm' });

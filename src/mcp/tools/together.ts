@@ -73,8 +73,10 @@ export const reserveTool = mcpTool({
       await Promise.all(own.map((each) => ask.send(z.unknown(), 'DELETE', `/v1/reservations/${each.id}`).catch(unless('not_found'))));
       const kept = all.filter((each) => !own.includes(each)).map(({ path }) => path);
       const rest = kept.length === 0 ? '' : ` You still have ${kept.slice(0, maxKept).join(', ')}${kept.length > maxKept ? ', …' : ''}.`;
+      // The renewal also grants a file of a wider pattern, which then counts as released.
+      const warning = listed === undefined ? ' If you have a wider pattern, it stays reserved until you release that.' : '';
       return {
-        text: `Released ${counted(own.length, 'path')}.${rest}`,
+        text: `Released ${counted(own.length, 'path')}.${rest}${warning}`,
         data: { granted: [], held: [], released: own.map(({ path }) => path) },
       };
     }
