@@ -87,7 +87,7 @@ export interface RunCounts {
   readonly releasesInstalled: number;
   readonly bitFlips: number;
   readonly rewrittenLogs: number;
-  /** Faults of the plan that were skipped, because the cluster could not have survived them. */
+  /** Faults of the plan that the cluster could not have survived, that touched nothing, or whose event never came. */
   readonly faultsLeftOut: number;
   /** Nodes that lost their disk, or found it damaged, and rejoined the cluster. */
   readonly repairedDisks: number;

@@ -13,13 +13,16 @@ import type { World } from './world.ts';
 export function schedule(world: World, { steps, release }: Plan): void {
   if (release !== undefined || steps.some(({ action }) => action.kind === 'install')) upgradeStragglers(world);
   for (const step of steps.map(fromItsCopy))
-    world.queue.after(step.atMs * 1000, () => (step.on === undefined ? begin(world, step) : follow(world, step, step.on)));
+    world.queue.after(step.atMs * 1000, () => (step.on === undefined ? begin(world, step) : follow(world, step, step.on, true)));
 }
 
-/** Waits for the event, and begins the fault after it. */
-function follow(world: World, step: Step, on: NonNullable<Step['on']>): void {
+/** Waits for the event, and begins the fault after it. Until its first event a step counts as left out. */
+function follow(world: World, step: Step, on: NonNullable<Step['on']>, isFirst = false): void {
+  if (world.isHealed) return;
+  if (isFirst) leaveOut(world);
   world.cues.next(on.cue, (id) => {
     if (world.isHealed) return;
+    if (isFirst) world.counts.faultsLeftOut--;
     const it = world.machines.findIndex((machine) => machine.id === id);
     // A node that has just been elected doesn't serve yet.
     const leader = on.cue === 'election' ? it : (world.leader ?? it);
@@ -39,11 +42,23 @@ function follow(world: World, step: Step, on: NonNullable<Step['on']>): void {
 function begin(world: World, { forMs, action }: Step): void {
   if (world.isHealed) return;
   world.trouble(forMs);
+  const [events, leftOut] = [world.trace.count, world.counts.faultsLeftOut];
   const end = act(world, action, forMs);
+  if (world.trace.count === events && world.counts.faultsLeftOut === leftOut && !needsNoEvent(world, action)) leaveOut(world);
   if (end === undefined) return;
   world.queue.after(Math.max(1, forMs * 1000), () => {
     if (!world.isHealed) end();
   });
+}
+
+const actingLater: ReadonlySet<Action['kind']> = new Set(['ambush', 'prefer', 'upgrade', 'restore', 'install']);
+
+/** A step that touches a node or a link is an event of the trace. True if this one counts without that. */
+function needsNoEvent(world: World, action: Action): boolean {
+  const nodes = 'who' in action ? resolve(world, action.who, []) : world.indices;
+  if (action.kind === 'transfer') return nodes.some((node) => node === world.leader);
+  if (action.kind === 'stop') return nodes.some((node) => world.machine(node).isUp);
+  return actingLater.has(action.kind) && nodes.length > 0;
 }
 
 /** Applies the fault and returns the function that ends it. */
@@ -260,7 +275,7 @@ function rotDisks(world: World, nodes: readonly number[]): (() => void) | undefi
   };
 }
 
-/** Counts a fault as skipped, because the cluster can't survive it now. */
+/** Counts a fault as skipped, because the cluster can't survive it now, or because it finds nothing to damage. */
 function leaveOut(world: World): undefined {
   world.counts.faultsLeftOut++;
 }
@@ -278,7 +293,7 @@ function ambush(world: World, leader: number, frames: number): void {
 type Link = readonly [from: number, to: number];
 
 function cutAll(world: World, links: readonly Link[]): () => void {
-  world.counts.partitions++;
+  if (links.length > 0) world.counts.partitions++;
   for (const [a, b] of links) world.cut(a, b);
   return () => {
     for (const [a, b] of links) world.join(a, b);

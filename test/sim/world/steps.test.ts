@@ -41,4 +41,29 @@ describe('simulator: a fault that finds nothing to damage', () => {
 
     expect(world.counts).to.include({ crashes: 1, corruptStates: 0, faultsLeftOut: 1 });
   });
+
+  for (const [steps, faultsLeftOut] of [
+    ['at 0.4s for 1s split n1 n2 n3 | others', 1],
+    ['at 0.4s for 1s clog n1 > n1', 1],
+    ['at 0.3s for 1s crash n3\nat 0.4s for 1s pause n3', 1],
+    ['at 0.3s for 1s crash n3\nat 0.4s for 1s stop n3', 1],
+    ['at 0.3s for 1s crash all\nat 0.4s for 1s lose follower', 1],
+    ['at 0.3s for 1s crash all\nat 0.4s transfer n2', 1],
+    ['on install for 1s kill it', 1],
+    ['on election for 1s pause it', 0],
+    ['at 0.4s transfer leader', 0],
+    ['at 0.4s for 1s stop n3', 0],
+    ['at 0.4s for 1s clog n1 > n2', 0],
+    ['at 0.4s for 1s twist n3', 0],
+  ] as const)
+    it(`${steps.replace('\n', ', ')}: ${faultsLeftOut} left out`, () => {
+      const plan = parsePlan(`nodes 3\n${steps}`);
+      const world = new World({ seed: 1, plan });
+
+      world.start();
+      schedule(world, plan);
+      world.runUntil(500_000);
+
+      expect(world.counts).to.include({ faultsLeftOut, partitions: 0 });
+    });
 });
