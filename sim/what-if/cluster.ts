@@ -173,6 +173,8 @@ export function stayCalm(plan: Plan, seed: number, simulatedMs: number): Calm {
 }
 
 export interface Relived extends Outages {
+  /** Faults that didn't happen, in all trials together. */
+  readonly faultsLeftOut: number;
   /** Each `expect` line, and the number of trials in which it held. */
   readonly expectations: readonly { readonly line: string; readonly held: number }[];
 }
@@ -184,6 +186,7 @@ export function relive(plan: Plan, seeds: Seeds): Relived {
     .map((step) => ({ ...step, forMs: Math.min(step.forMs, plan.faultyMs - step.atMs) }));
   const lastMs = steps.reduce((last, { atMs, forMs }) => Math.max(last, atMs + forMs), 0);
   const unmet = new Map<Expectation, number>();
+  let faultsLeftOut = 0;
   const outages = outagesOf(seeds, (seed) => {
     const trial = new Trial(plan, seed);
     const { world, nowMs: fromMs } = trial;
@@ -200,6 +203,7 @@ export function relive(plan: Plan, seeds: Seeds): Relived {
     trial.pass(lastMs + 1);
     const healMs = trial.timeUntil(trial.healing());
     trial.pass(Math.max(0, fromMs + plan.faultyMs - trial.nowMs));
+    faultsLeftOut += world.counts.faultsLeftOut;
     return {
       withoutLeaderMs,
       withoutWritesMs: longestGapMs(trial, fromMs),
@@ -213,5 +217,5 @@ export function relive(plan: Plan, seeds: Seeds): Relived {
     line: formatExpectation(one, plan.names),
     held: seeds.count - (unmet.get(one) ?? 0),
   }));
-  return { ...outages, expectations };
+  return { ...outages, faultsLeftOut, expectations };
 }

@@ -40,6 +40,12 @@ describe('simulator: what-if', () => {
     expect(found.asWritten.withoutLeaderMs.median).to.be.above(2800);
     expect(found.whatIf.withoutLeaderMs.median).to.be.below(2500);
   });
+
+  it('says how many faults were left out', async () => {
+    const text = 'nodes 3\nseconds 1\nat 0.1s for 0.5s crash n1\nat 0.2s for 0.1s crash n2';
+
+    expect((await whatIf<{ asWritten: Relived }>(text, '- --seeds 1')).asWritten.faultsLeftOut).to.equal(1);
+  });
 });
 
 describe('simulator: scenarios that expect', () => {

@@ -126,6 +126,7 @@ function compare(plan: Plan, flags: WhatIfFlags, printer: Printer): void {
     ['round trip', ({ settings }) => `${settings.rttMs} ms${settings.linksWithOwnDelay > 0 ? ', or by link' : ''}`],
     ['loss, fsync', ({ settings }) => `${settings.lossPercent} %, ${settings.fsyncMs} ms`],
     ...outageRows,
+    ['faults left out', ({ faultsLeftOut }) => faultsLeftOut],
     ...asWritten.expectations.map(({ line }, i): Row<Relived> => [line, (one) => `held in ${one.expectations[i]?.held} of ${one.trials}`]),
   ];
   printer.value({ title: plan.title, seed: seeds.first, asWritten, whatIf: ifChanged ?? null }, () =>
