@@ -1,6 +1,6 @@
 import { defined } from '../../src/core/assert.ts';
 import type { Random } from '../../src/core/random.ts';
-import type { Action, Plan, Step } from '../plan/plan.ts';
+import { type Action, hasDeadline, type Plan, type Step } from '../plan/plan.ts';
 
 /**
  * Faults that a cluster must survive at any time and in any number. Lies are not among them, because a plan may have
@@ -28,15 +28,12 @@ const free: ReadonlySet<string> = new Set<Action['kind']>([
   'members',
 ]);
 
-/** Faults that must be repaired when their step is over. Any other fault may prevent that. */
-const timed: ReadonlySet<string> = new Set<Action['kind']>(['rot', 'rewrite', 'corrupt', 'upgrade']);
-
 /** Keeps a plan from growing with each generation. */
 const maxSteps = 400;
 
 /** Says why a changed copy of this plan could fail without a bug. */
 export function whyUnchangeable({ steps }: Plan): string | undefined {
-  const kind = steps.find(({ action, forMs }) => timed.has(action.kind) && (forMs > 0 || action.kind !== 'upgrade'))?.action.kind;
+  const kind = steps.find(hasDeadline)?.action.kind;
   return kind === undefined ? undefined : `its step "${kind}" has a deadline that other faults would break`;
 }
 

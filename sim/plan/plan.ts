@@ -326,3 +326,7 @@ export const calmPlan: Plan = {
 /** True for the default timeouts and links, for which the bounds on how clients are treated are made. */
 export const isUsual = ({ timeouts, links, regions }: Plan): boolean =>
   timeouts === undefined && links === undefined && regions === undefined;
+
+/** True if the fault must be repaired when its step is over. Any other fault may prevent that. */
+export const hasDeadline = ({ action: { kind }, forMs }: Step): boolean =>
+  kind === 'rot' || kind === 'rewrite' || kind === 'corrupt' || (kind === 'upgrade' && forMs > 0);

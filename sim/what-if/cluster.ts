@@ -1,6 +1,6 @@
 import { ScenarioError } from '../plan/line-reader.ts';
 import { flawOfTimeouts, formatExpectation } from '../plan/plan-text.ts';
-import { calmNetwork, calmPlan, defaultTimeouts, type Expectation, type Plan } from '../plan/plan.ts';
+import { calmNetwork, calmPlan, defaultTimeouts, type Expectation, hasDeadline, type Plan } from '../plan/plan.ts';
 import { expectAll, workingLeader } from '../world/expectations.ts';
 import { schedule } from '../world/steps.ts';
 import { type Spread, spreadOf, upperMean } from './figures.ts';
@@ -183,7 +183,8 @@ export interface Relived extends Outages {
 export function relive(plan: Plan, seeds: Seeds): Relived {
   const steps = plan.steps
     .filter(({ atMs }) => atMs <= plan.faultyMs)
-    .map((step) => ({ ...step, forMs: Math.min(step.forMs, plan.faultyMs - step.atMs) }));
+    // A deadline that was brought forward would report a bug where there is none.
+    .map((step) => (hasDeadline(step) ? step : { ...step, forMs: Math.min(step.forMs, plan.faultyMs - step.atMs) }));
   const lastMs = steps.reduce((last, { atMs, forMs }) => Math.max(last, atMs + forMs), 0);
   const unmet = new Map<Expectation, number>();
   let faultsLeftOut = 0;

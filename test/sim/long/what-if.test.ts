@@ -46,6 +46,12 @@ describe('simulator: what-if', () => {
 
     expect((await whatIf<{ asWritten: Relived }>(text, '- --seeds 1')).asWritten.faultsLeftOut).to.equal(1);
   });
+
+  it('gives a repair its time, also after the end of the scenario', async () => {
+    const text = 'nodes 3\nseconds 1\naudit 0.5s\nat 0.9s for 4s corrupt follower';
+
+    expect((await whatIf<{ asWritten: Relived }>(text, '- --seeds 1')).asWritten).to.include({ unrecovered: 0, faultsLeftOut: 0 });
+  });
 });
 
 describe('simulator: scenarios that expect', () => {
