@@ -77,7 +77,7 @@ async function clusterChecks(session: Session): Promise<readonly Check[]> {
     ...healthChecks(asked, views),
     ...setupChecks(views),
     ...(await layoutChecks(http)),
-    ...securityChecks(views, await openPorts(views, session)),
+    ...securityChecks(views, await openPorts(views, session), await isUnguarded(http)),
     ...(await ballotChecks(views, http)),
     ...(await tokenChecks(http)),
     await clocks(views, session),

@@ -46,8 +46,12 @@ export async function tokenChecks(http: Http): Promise<readonly Check[]> {
   return [{ name: 'tokens', ok: later.length === 0, detail, next: 'create others with `quorate token create --ttl`, and revoke these' }];
 }
 
+/** Without a guard no leader opens a renewal, but any change of the voters begins an epoch. */
+const newEpochAdvice = (name = 'NAME'): string =>
+  `run \`quorate member demote ${name}\`, then \`quorate member promote ${name}\`, which begins a new epoch`;
+
 /** Votes need more voters than writes do. Undefined if they have enough, or if writes have stopped too. */
-function tooFewForVotes(voters: readonly MemberView[]): Check | undefined {
+function tooFewForVotes(voters: readonly MemberView[], isUnguarded: boolean): Check | undefined {
   if (voters.length < 4 || !voters.some(({ status }) => status !== undefined && canChangeMembers(status))) return undefined;
   const { down, barred, left, needed } = turnoutOf(voters);
   if (left >= needed) return undefined;
@@ -55,14 +59,14 @@ function tooFewForVotes(voters: readonly MemberView[]): Check | undefined {
     ...(down.length === 0 ? [] : [`${down.join(' and ')} can't be reached`]),
     ...(barred.length === 0 ? [] : [`${barred.join(' and ')} lost a store`]),
   ];
+  const afterLoss = isUnguarded
+    ? newEpochAdvice(barred[0])
+    : 'if this lasts and the members are guarded, only a new cluster helps, which drops all sealed secrets; see docs/operations.md, "When too few voters are left for a vote"';
   return {
     name: 'votes',
     ok: false,
     detail: `no vote can be decided and no secret opened: ${reasons.join('; ')}; ${left} voters are left, and it takes ${needed}`,
-    next:
-      left + down.length >= needed
-        ? tooFewVotersAdvice
-        : 'if this lasts and the members are guarded, only a new cluster helps, which drops all sealed secrets; see docs/operations.md, "When too few voters are left for a vote"',
+    next: left + down.length >= needed ? tooFewVotersAdvice : afterLoss,
   };
 }
 
@@ -89,13 +93,12 @@ function operatorAdmins(views: readonly MemberView[]): readonly Check[] {
 }
 
 /** Checks for what an attacker, or one lying member, could use. */
-export function securityChecks(views: readonly MemberView[], open: readonly string[]): readonly Check[] {
+export function securityChecks(views: readonly MemberView[], open: readonly string[], isUnguarded = false): readonly Check[] {
   const voters = views.filter(({ voter }) => voter);
   const barred = voters.filter(({ status }) => status?.mayVote === false).map(({ name }) => name);
-  const [first = 'NAME'] = barred;
   const renewal =
-    voters.length < 4
-      ? `run \`quorate member demote ${first}\`, then \`quorate member promote ${first}\`, which begins a new epoch`
+    voters.length < 4 || isUnguarded
+      ? newEpochAdvice(barred[0])
       : 'start the voters that are down, or approve the open `membership` vote; see docs/byzantine.md';
   const elsewhere = voters.filter((view) => !isLoopback(hostOf(view)));
   const shared = [...new Set(elsewhere.map(hostOf))].flatMap((host) => {
@@ -126,7 +129,7 @@ export function securityChecks(views: readonly MemberView[], open: readonly stri
     },
     ...operatorAdmins(views),
     ...lapsedGuard(views),
-    tooFewForVotes(voters) ?? {
+    tooFewForVotes(voters, isUnguarded) ?? {
       name: 'votes',
       ok: barred.length === 0,
       detail:

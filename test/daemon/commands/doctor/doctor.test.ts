@@ -153,6 +153,15 @@ describe('daemon: security of a cluster', () => {
       expect(votes?.next).to.contain(advice).and.not.to.contain('approve');
     });
 
+  for (const lost of [['node-4'], ['node-4', 'node-5']])
+    it(`says how to get back the votes of ${lost.join(' and ')} among five voters that are not guarded`, () => {
+      const others = ['node-4', 'node-5'].map((name) => {
+        return { nodeId: name, name, http: '', voter: true, status: statusOf(name, { mayVote: !lost.includes(name) }) };
+      });
+
+      expect(securityChecks([...views(), ...others], [], true).at(-1)?.next).to.contain('member demote node-4');
+    });
+
   it('counts voters that tell no status if the others hear them', () => {
     const partition = { ...statusOf('node-1').partition, reachable: ['node-4', 'node-5'] };
     const others = partition.reachable.map((name) => ({ nodeId: `id-${name}`, name, http: '', voter: true, status: undefined }));
