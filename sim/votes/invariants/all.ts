@@ -1,4 +1,4 @@
-import { type Agreement, DecidesInTime, SplitsAreFinal, ValidWitness } from './decisions.ts';
+import { type Agreement, DecidableValuesStay, DecidesInTime, SplitsAreFinal, ValidWitness } from './decisions.ts';
 import type { VoteFacts, VoteInvariant } from './invariant.ts';
 import { BoundedMemory, FairEvidence, HonestSupport, LiarsMoveNobody } from './liars.ts';
 import { DurableBeforeSent, Monotonic, OneBallot, OneVotePerPhase } from './members.ts';
@@ -14,6 +14,7 @@ export const voteInvariants = (facts: VoteFacts, agreement: Agreement): readonly
   new LiarsMoveNobody(facts),
   new BoundedMemory(),
   new DurableBeforeSent(),
+  new DecidableValuesStay(facts),
   agreement,
   new ValidWitness(facts),
   new HonestSupport(facts),

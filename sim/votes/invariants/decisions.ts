@@ -1,9 +1,10 @@
+import type { Vote } from '../../../src/byzantine/agreement/statement.ts';
 import { faultOf } from '../../../src/byzantine/ballots/tally.ts';
-import { type Outcome, split, type Witness } from '../../../src/byzantine/ballots/witness.ts';
+import { type Outcome, split, type Value, type Witness } from '../../../src/byzantine/ballots/witness.ts';
 import { type Certificate, checkCertificate, type Trust } from '../../../src/byzantine/certificates/certificate.ts';
 import { toHex } from '../../../src/byzantine/digest.ts';
 import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
-import { honestPart } from '../../../src/byzantine/quorum.ts';
+import { byzantineQuorum, faultTolerance, honestPart } from '../../../src/byzantine/quorum.ts';
 import type { Memory } from '../../../src/byzantine/ready.ts';
 import { hold } from '../../violation.ts';
 import type { VoteFacts, VoteInvariant } from './invariant.ts';
@@ -41,6 +42,46 @@ export class Agreement implements VoteInvariant {
   #isSame(deed: string, outcome: Outcome): void {
     const first = (this.#outcome ??= outcome);
     hold(toHex(first) === toHex(outcome), this.name, () => `${deed} ${outcome.join()}, another ${first.join()}`);
+  }
+}
+
+/**
+ * Once liars could complete the quorum of a value's last votes in a view, no honest member votes for another value in a
+ * later view (docs/byzantine-protocol.md, "How the members agree"). A bug breaks this far more often than `agreement`.
+ */
+export class DecidableValuesStay implements VoteInvariant {
+  readonly name = 'decidable-values-stay';
+  readonly #needed: number;
+  /** The honest members with a last vote, by view and value. */
+  readonly #voters = new Map<string, Set<MemberIndex>>();
+  /** The highest view with a first vote, by value. */
+  readonly #votedIn = new Map<Value, number>();
+  #decidable: Vote | undefined;
+
+  constructor({ motion, liars }: VoteFacts) {
+    // More than F liars are there to show a fork, so this doesn't end their run before it.
+    this.#needed = liars.size > faultTolerance(motion.n) ? Infinity : byzantineQuorum(motion.n) - liars.size;
+  }
+
+  onSaved(member: MemberIndex, _before: Memory | undefined, { statement: { view, current } }: Memory): void {
+    const [first, , , last] = current;
+    if (first !== undefined) this.#votedIn.set(first, Math.max(view, this.#votedIn.get(first) ?? 0));
+    if (last !== undefined) this.#count(member, { view, value: last });
+    const decidable = this.#decidable;
+    if (decidable === undefined) return;
+    for (const [value, later] of this.#votedIn)
+      hold(
+        value === decidable.value || later <= decidable.view,
+        this.name,
+        () => `a value can be decided in view ${decidable.view}, and another gets an honest vote in view ${later}`,
+      );
+  }
+
+  #count(member: MemberIndex, vote: Vote): void {
+    const key = `${vote.view} ${vote.value}`;
+    const voters = (this.#voters.get(key) ?? new Set<MemberIndex>()).add(member);
+    this.#voters.set(key, voters);
+    if (voters.size >= this.#needed && vote.view < (this.#decidable?.view ?? Infinity)) this.#decidable = vote;
   }
 }
 

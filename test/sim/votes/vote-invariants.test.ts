@@ -48,6 +48,12 @@ const says = (revision: number) => (invariant: VoteInvariant) =>
 const expires = (...items: number[]) => sign.expiryBy(0, { ...motion, items: 2 }, ...items);
 const voted = statement({ current: [x, none, none, none] });
 
+/** The voters vote for `x` in all phases of view 0. Then member 2 votes for `value` in view 1. */
+function votesAfterLastVotes(invariant: VoteInvariant, voters: readonly number[], value: typeof x): void {
+  for (const voter of voters) invariant.onSaved?.(voter, undefined, memory({ current: [x, x, x, x] }));
+  invariant.onSaved?.(2, undefined, memory({ view: 1, current: [value, none, none, none] }));
+}
+
 interface Story {
   readonly good: (invariant: VoteInvariant) => void;
   readonly bad: (invariant: VoteInvariant) => void;
@@ -123,6 +129,10 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
     },
   ],
   'honest-support': [{ good: (it) => it.onDecided?.(0, witness(0, [0, 1, 3])), bad: (it) => it.onDecided?.(0, witness(0, [0, 3, 3])) }],
+  'decidable-values-stay': [
+    { good: (it) => votesAfterLastVotes(it, [0], y), bad: (it) => votesAfterLastVotes(it, [0, 1], y) },
+    { good: (it) => votesAfterLastVotes(it, [0, 1], x), bad: (it) => votesAfterLastVotes(it, [0, 1], y) },
+  ],
   'splits-are-final': [{ good: (it) => it.onDecided?.(0, splitBy(0, 1, 0, 1)), bad: (it) => it.onDecided?.(0, splitBy(0, 1, 0)) }],
   'fair-evidence': [
     {
