@@ -298,9 +298,11 @@ class Client:
 
     def _repeat(self, ask: Callable[[float, Any], Any], key: str | None, is_write: bool, wait: float = 0) -> Any:
         end, failures, is_unsure = _now() + wait + self._timeout, 0, False
+        # A write without a key can't go on at another node, so its node gets all the time.
+        answer = self._timeout if is_write and key is None else _ANSWER
         while True:
             try:
-                return ask(wait + max(min(_ANSWER, end - _now()), 0.1), key)
+                return ask(wait + max(min(answer, end - _now()), 0.1), key)
             except QuorateError as error:
                 if not error.is_temporary:
                     raise

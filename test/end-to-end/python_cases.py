@@ -141,6 +141,20 @@ def test_a_client_and_a_worker_pass_over_a_proxy_that_has_no_node():
         equal(Client(endpoints).wait(task, 20).result, "done")
 
 
+def test_a_delete_waits_for_a_slow_node_because_it_is_not_repeated():
+    patient, timeouts = Client(timeout=60), []
+    ask = patient._nodes.ask
+
+    def note_timeout(method, path, body, timeout, key):
+        timeouts.append(timeout)
+        return ask(method, path, body, timeout, key)
+
+    version = patient.put("slow", "").version
+    patient._nodes.ask = note_timeout
+    patient.delete("slow", if_version=version)
+    assert timeouts[0] > 30, timeouts
+
+
 def test_a_proxy_that_has_no_node_neither_ends_a_worker_nor_rejects_a_result():
     worker = Worker(name="gated")
     worker.on("gated")(lambda task, ctx: "done")
