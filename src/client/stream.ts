@@ -118,6 +118,8 @@ export class ClientStream {
   #refusal: Failure | undefined;
   /** When each endpoint was last lost, or left because it couldn't serve. */
   readonly #leftMs = new Map<string, number>();
+  /** When a node that had served was last lost. A round of the endpoints begins then at the earliest. */
+  #servedMs = -Infinity;
   /** Why there is no connection; part of the error when a call times out. */
   #trouble = '';
   #nextId = 1;
@@ -305,9 +307,7 @@ export class ClientStream {
       onOpen: () => this.#onOpen(connection),
       onReply: (reply) => this.#onReply(connection, reply),
       onPush: (name, value, id) => this.#onPush(connection, name, value, id),
-      onSign: () => {
-        this.#deafLooks = 0;
-      },
+      onSign: () => void (this.#deafLooks = 0),
       onClose: (why) => this.#onLost(connection, why),
     });
     return connection;
@@ -316,9 +316,8 @@ export class ClientStream {
   #use(connection: StreamConnection): void {
     this.#connection = connection;
     this.#openedMs = this.#surroundings.now();
-    [this.#silentLooks, this.#isDoubted] = [0, false];
-    this.#deafLooks = 0;
-    this.#isLeaderless = false;
+    [this.#silentLooks, this.#deafLooks] = [0, 0];
+    [this.#isDoubted, this.#isLeaderless] = [false, false];
     this.#watch();
   }
 
@@ -362,6 +361,7 @@ export class ClientStream {
     this.#scouts.stop();
     this.#trouble = `${connection.endpoint}: ${why}`;
     this.#leftMs.set(connection.endpoint, this.#surroundings.now());
+    if (this.#failures === 0 && connection !== this.#refusing) this.#servedMs = this.#surroundings.now();
     this.#next = this.#endpoints.indexOf(connection.endpoint) + 1;
     this.#onDisconnected();
     if (this.#refusal !== undefined && (this.#failures + 1) % this.#endpoints.length === 0) this.#refuseAll(this.#refusal);
@@ -463,8 +463,8 @@ export class ClientStream {
     const others = this.#endpoints.filter((endpoint) => endpoint !== connection.endpoint);
     const isNew = this.#openedMs > nowMs - refusedMs;
     // Back at a node that was left: a round takes longer if a node hangs.
-    const roundMs = isNew && this.#isShunned(connection.endpoint) ? this.#leftMs.get(connection.endpoint) : undefined;
-    const sinceMs = Math.min(nowMs - refusedMs, (roundMs ?? Infinity) - 1);
+    const leftMs = (isNew && this.#isShunned(connection.endpoint) ? this.#leftMs.get(connection.endpoint) : undefined) ?? Infinity;
+    const sinceMs = Math.min(nowMs - refusedMs, leftMs < this.#servedMs ? Infinity : leftMs - 1);
     if (others.length === 0 ? isNew : others.every((endpoint) => (this.#leftMs.get(endpoint) ?? -Infinity) > sinceMs)) return false;
     this.#refusing = connection;
     // Not at once: without the other answers of the same message, the outcome of their writes would be unknown.

@@ -60,6 +60,24 @@ describe('client: a call where a node cannot serve', () => {
       client.close();
     });
 
+    it(`${call}: passes a refusing node again after a node that served has broken the connection`, async () => {
+      const cluster = new MemoryCluster(3);
+      const client = cluster.client();
+      const attempt = (): Promise<string> => cluster.outcome(Promise.resolve(calls[call]?.(client)).then(() => 'ok', codeOf));
+      const snap = (): void => {
+        for (const { sockets } of cluster.nodes) for (const socket of sockets.splice(0)) socket.terminate();
+      };
+      for (const node of cluster.nodes.slice(0, 1)) node.refusal = 'unavailable';
+      await attempt();
+      snap();
+      await attempt();
+      await cluster.run(1500);
+      snap();
+
+      expect(await attempt()).to.equal('ok');
+      client.close();
+    });
+
     it(`${call}: fails for certain when every node refused it for certain`, async () => {
       expect(await outcome(call, 'no_quorum', 'no_quorum')).to.equal('no_quorum');
       expect(await outcome(call, 'no_quorum')).to.equal('no_quorum');
