@@ -4,7 +4,7 @@ import type { Surroundings } from '../../src/client/surroundings.ts';
 import { Worker } from '../../src/client/worker.ts';
 import { defined } from '../../src/core/assert.ts';
 import type { Timers } from '../../src/core/clock.ts';
-import { QuorateError } from '../../src/core/errors.ts';
+import { isDefinite, QuorateError } from '../../src/core/errors.ts';
 import { agentId, taskId, type TaskId } from '../../src/core/ids.ts';
 import type { Logger } from '../../src/core/logger.ts';
 import type { Random } from '../../src/core/random.ts';
@@ -164,7 +164,9 @@ export class People {
   }
 
   async #hand(errand: Errand, client: QuorateClient, submit: () => Promise<unknown>): Promise<void> {
-    errand.isAccepted = (await this.#call(`submit ${errand.id}`, submit)) !== undefined;
+    const answer = submit();
+    errand.isAccepted = (await this.#call(`submit ${errand.id}`, () => answer)) !== undefined;
+    if (!errand.isAccepted) void answer.catch((error: unknown) => this.#checkRefusal(errand, error));
     if (!errand.isAccepted || this.#below(4) > 0) return;
     // The wait is longer than the timeout, which must not count it.
     const wait = client.tasks.get(errand.id, { waitMs: 4000, timeoutMs: 2000 });
@@ -173,6 +175,16 @@ export class People {
     evaluated('errors-are-told');
     if (why instanceof QuorateError && why.code === 'aborted')
       this.#fail(new Violation('errors-are-told', `the wait for ${errand.id} ended as aborted, although its caller didn't abort it`));
+  }
+
+  /** A task that was refused for certain must not appear, also not once a cluster has had time to commit it. */
+  #checkRefusal({ id }: Errand, error: unknown): void {
+    if (!(error instanceof QuorateError) || !isDefinite(error.failure)) return;
+    for (const afterMs of [0, 10_000])
+      this.#after(afterMs, () => {
+        const isThere = this.#anyState()?.tasks.get(id) !== undefined;
+        hold(!isThere, 'given-up-is-not-done', () => `${id} exists, although its submission failed for certain: ${error.message}`);
+      });
   }
 
   async #work(number: number): Promise<void> {
