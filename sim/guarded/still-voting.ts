@@ -25,14 +25,16 @@ export function voteAgain(world: World): void {
   until('a member may not vote', () => honestOf(world).every(mayVote));
   let id: string | undefined;
   let opener: Machine | undefined;
-  let isOpening = false;
+  /** The process that has yet to answer. It never does if it ends, as at a failed write that was due from before. */
+  let asked: Machine['replica'];
   until('opens no vote', () => {
     const votes = honestOf(world)[0]?.votes;
+    const isOpening = asked !== undefined && asked === opener?.replica;
     if (id !== undefined || isOpening || votes === undefined) return id !== undefined;
-    isOpening = true;
     opener = honestOf(world)[0];
+    asked = opener?.replica;
     votes.open(requestOf({ kind: 'decision', subject: 'still voting', payload: '' }, patienceUs / 1000), undefined, (answer) => {
-      isOpening = false;
+      asked = undefined;
       if (answer.ok) id = answer.value.id;
     });
     return false;

@@ -55,6 +55,12 @@ describe('simulator', () => {
     expect(verdict, violation).to.equal('ok');
   });
 
+  it('opens a vote again if its node restarts before it has answered', () => {
+    const { verdict, violation } = run({ seed: 20_319, scenario: 'regions', plan: drawRegionsPlan(20_319, 10_000) });
+
+    expect(verdict, violation).to.equal('ok');
+  });
+
   it('compares the states of all nodes as often as it is told to', () => {
     const world = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3, auditMs: 4000 } });
     world.start();
