@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto';
-import { mkdir, readFile } from 'node:fs/promises';
+import { chmod, mkdir, readFile } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -158,6 +158,9 @@ export interface ClusterPlan {
 
 /** Mode of a data directory, which contains keys, payloads and secrets. */
 export const privateMode = 0o700;
+
+/** For a data directory that was there before. Best effort: a volume may be another user's, and `doctor` says so. */
+export const makePrivate = (dataDir: string): Promise<void> => chmod(dataDir, privateMode).catch(() => {});
 
 /** Creates the key of a new node in a file. Returns the node's id. */
 export async function createKey(path: string): Promise<NodeId> {

@@ -1,4 +1,4 @@
-import { chmod, readFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import {
@@ -21,7 +21,7 @@ import { ApiError, Http, pause } from '../cli/http.ts';
 import { advertisedAddresses, checkFree, hostPort } from './addresses.ts';
 import { cellRecords, writeCells } from './cells.ts';
 import { settingsOf } from './config.ts';
-import { createKey, parseGenesis, privateMode } from './genesis.ts';
+import { createKey, makePrivate, parseGenesis, privateMode } from './genesis.ts';
 import { type NodeKeys, nodeToml, withGenesis } from './keys.ts';
 import { isInRepair } from './moved-aside.ts';
 import { readKey } from './node-key.ts';
@@ -78,8 +78,7 @@ export async function joinCluster(dataDir: string, { url, token, tls }: JoinOpti
     throw new CliError(exitCodes.error, `no voter that the token knows confirms the answer of ${url}`, tokenOutdated);
   if (markOfCells(founding, cells) !== joinToken.cells)
     throw new CliError(exitCodes.error, `${url} names other voters of the other cells than the token does`, tokenOutdated);
-  // The directory may have been there. Best effort, because a volume may be another user's; `doctor` then says so.
-  await chmod(dataDir, privateMode).catch(() => {});
+  await makePrivate(dataDir);
   await writeDurably(join(dataDir, joinedGenesis), genesisText, 0o644);
   const toml = join(dataDir, 'node.toml');
   if (!(await isThere(toml))) await writeDurably(toml, nodeToml(keys), 0o644);

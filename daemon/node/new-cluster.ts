@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { chmod, mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import {
   foundStore,
@@ -16,7 +16,7 @@ import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { fillDirectory, isThere } from '../cli/files.ts';
 import { type Addresses, advertisedAddresses } from './addresses.ts';
 import { type NodeSettings, nodeSettings } from './config.ts';
-import { createKey, privateMode, readGenesis } from './genesis.ts';
+import { createKey, makePrivate, privateMode, readGenesis } from './genesis.ts';
 import { nodeToml, withGenesis } from './keys.ts';
 import { supersededFile } from './moved-aside.ts';
 import { readKey } from './node-key.ts';
@@ -52,8 +52,7 @@ export async function restoreCluster(
   const addresses = addressesOf(node);
   const restored = await fillDirectory(dataDir, privateMode, async () => {
     const saved = await load(file);
-    // The directory may have been there. Best effort, because a volume may be another user's; `doctor` then says so.
-    await chmod(dataDir, privateMode).catch(() => {});
+    await makePrivate(dataDir);
     const nodeId = await createKey(join(dataDir, 'key'));
     const { configuration, leftOut = [] } = saved.header;
     const genesis = {
