@@ -11,6 +11,7 @@ import { type PlantedProgram, programWith, programWithSwitches } from './planted
 
 export interface MutantBudget {
   readonly seeds: number;
+  /** Processor time for each bug, so that a busy machine finds the same bugs. Also the time after which a run is hung. */
   readonly seconds: number;
   /** Number of processes. */
   readonly jobs: number;
@@ -51,13 +52,14 @@ class Hunter {
     this.#script = script;
   }
 
-  hunt(order: HuntOrder, signal: AbortSignal): Promise<Hunted> {
+  hunt(order: HuntOrder, signal: AbortSignal, seconds?: number): Promise<Hunted> {
     if (this.#child === undefined) this.#cpuSeconds = 0;
     const child = (this.#child ??= fork(this.#script, { execArgv: [], stdio: ['ignore', 'ignore', 'ignore', 'ipc'] }));
     const before = this.#cpuSeconds;
     let [runs, lastRun] = [0, '{}'];
     return new Promise((resolve) => {
       const end = (last: HuntNews | undefined): void => {
+        clearTimeout(hung);
         child.removeAllListeners('message').off('exit', stop);
         signal.removeEventListener('abort', stop);
         resolve({ last, lastRun, runs, cpuSeconds: this.#cpuSeconds - before });
@@ -66,11 +68,14 @@ class Hunter {
         this.stop();
         end(undefined);
       };
+      const hung = seconds === undefined ? undefined : setTimeout(stop, seconds * 1000);
       signal.addEventListener('abort', stop);
       child.on('exit', stop).on('message', (news: HuntNews) => {
         this.#cpuSeconds = news.cpuSeconds;
-        if (news.kind === 'run') [runs, lastRun] = [runs + 1, news.text];
-        else end(news);
+        if (news.kind !== 'run') return end(news);
+        [runs, lastRun] = [runs + 1, news.text];
+        hung?.refresh();
+        if (this.#cpuSeconds - before > (seconds ?? Infinity)) stop();
       });
       child.send(order, (error) => error !== null && stop());
     });
@@ -122,18 +127,14 @@ async function huntOne({ root, budget, signal }: Hunt, mutant: Mutant, warm: Hun
   const { name, title, source, scenario } = mutant;
   const { command, times } = worldOf(mutant);
   const order = { bug: name, args: [...command, '--seeds', String(budget.seeds * times), '--first-failure', '--output', 'json'] };
-  const huntIn = async (hunter: Hunter): Promise<Hunted> => {
-    const timer = setTimeout(() => hunter.stop(), budget.seconds * 1000);
-    return hunter.hunt(order, signal).finally(() => clearTimeout(timer));
-  };
   let own: PlantedProgram | undefined;
   let isKept = false;
   try {
-    let hunted = isSwitched ? await huntIn(warm) : undefined;
+    let hunted = isSwitched ? await warm.hunt(order, signal, budget.seconds) : undefined;
     if (hunted === undefined || hunted.last?.kind === 'loaded-clean') {
       own = await programWith(root, mutant);
       const cold = new Hunter(own.hunter);
-      hunted = await huntIn(cold);
+      hunted = await cold.hunt(order, signal, budget.seconds);
       cold.stop();
     }
     if (hunted.runs === 0 && hunted.last !== undefined) throw new MutantError(`${name}: ${hunted.last.text}`);
