@@ -56,6 +56,15 @@ describe('api: HTTP, as the contract says', function () {
     expect(String((await call('GET', '/metrics')).body['raw'])).to.include('quorate_raft_has_leader 1');
   });
 
+  it('says how full the room for keys is, by their text if that is fuller than their number', async () => {
+    await call('PUT', '/v1/kv/large', { value: 'x'.repeat(2 ** 19) });
+
+    const fill = /^quorate_keys_fill_ratio (.*)$/m.exec(String((await call('GET', '/metrics')).body['raw']))?.[1];
+
+    await call('DELETE', '/v1/kv/large');
+    expect(Number(fill)).to.be.closeTo(2 ** -10, 2 ** -13);
+  });
+
   it('serves other clients beside hundreds of requests whose large bodies never come', async () => {
     const generation = await register('beside-a-flood');
     const { port } = new URL(base);

@@ -20,7 +20,7 @@ export interface Assumptions {
 
 /** A resource. `factor` is the growth at which it ends: Infinity if it never does, undefined if there are no data. */
 interface Estimate {
-  readonly resource: 'event loop' | 'memory' | 'flushes' | 'bandwidth' | 'p99';
+  readonly resource: 'event loop' | 'memory' | 'keys' | 'flushes' | 'bandwidth' | 'p99';
   readonly factor: number | undefined;
   readonly detail: string;
 }
@@ -67,9 +67,10 @@ export function forecast({ scrapes, benched }: Observations, assumed: Assumption
     factor <= 1 ? 0 : assumed.weeklyGrowth > 1 ? Math.log(factor) / Math.log(assumed.weeklyGrowth) : null;
   const horizon = load > 0 ? (2 * highestLoad) / load : 2;
   const latest = highest(all, ({ ts }) => ts);
-  const estimates = [eventLoop(model, load), memory(all, latest), flushes(busiest, load, assumed), bandwidth(busiest, load, assumed)];
+  const ofState = [memory(all, latest), keys(latest)];
+  const estimates = [eventLoop(model, load), ...ofState, flushes(busiest, load, assumed), bandwidth(busiest, load, assumed)];
   const resources = [...estimates, ...p99(levels, load, assumed)].map(({ factor, ...rest }): Resource => {
-    const isBeyond = factor !== undefined && factor > (rest.resource === 'memory' ? 2 : horizon);
+    const isBeyond = factor !== undefined && factor > (ofState.some(({ resource }) => resource === rest.resource) ? 2 : horizon);
     return factor === undefined || isBeyond
       ? { ...rest, factor: null, weeks: null, isBeyond }
       : { ...rest, factor, weeks: weeksTo(factor), isBeyond };
@@ -114,6 +115,13 @@ function memory(spans: readonly Span[], latest: Span | undefined): Estimate {
   return { resource: 'memory', factor: 1 / shareOf(fullest), detail: `the state takes ${used} of ${limit} MB; twice that is in the heap` };
 }
 
+/** The limits on keys are fixed, and with the default heap they are reached long before the memory's. */
+function keys(latest: Span | undefined): Estimate {
+  const fill = latest === undefined ? Number.NaN : valueIn(latest.last, 'keys_fill_ratio');
+  if (!(fill >= 0)) return { resource: 'keys', factor: undefined, detail: 'no metrics' };
+  return { resource: 'keys', factor: 1 / fill, detail: `${rounded(100 * fill)} % of the limit on their number or their text` };
+}
+
 /** A node flushes once at a time, and its batches grow. So it needs at most one flush for each duration of one. */
 function flushes(busiest: Span | undefined, load: number, { flushesPerSecond: limit }: Assumptions): Estimate {
   if (busiest === undefined || !(busiest.flushes > 0 && busiest.load > 0))
@@ -144,6 +152,7 @@ function p99(levels: readonly Level[], load: number, { targetP99Ms: target }: As
 
 const forResource: Partial<Record<Estimate['resource'], string>> = {
   memory: 'delete keys and dead letters, or give the nodes a larger --max-old-space-size',
+  keys: 'delete keys, give them a time to live, or keep large values outside the cluster',
   flushes: 'give the nodes disks with more operations a second',
   bandwidth: 'keep large payloads outside the cluster, or give the nodes a faster network',
 };

@@ -17,6 +17,7 @@ export const metricNames = [
   'peer_bytes_sent_total',
   'state_bytes',
   'state_limit_bytes',
+  'keys_fill_ratio',
 ] as const;
 
 type MetricName = (typeof metricNames)[number];

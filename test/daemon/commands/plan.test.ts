@@ -93,6 +93,7 @@ describe('daemon: plan', () => {
 
   for (const [resource, factor, fixed, flags] of [
     ['memory', 1.25, { state_bytes: 8e8 }, []],
+    ['keys', 1.25, { keys_fill_ratio: 0.8 }, []],
     ['flushes', 1.2, {}, ['--flushes', '600']],
     ['bandwidth', 1.25, {}, ['--bandwidth', '100']],
     ['p99', 1, {}, ['--target-p99', '20ms']],
