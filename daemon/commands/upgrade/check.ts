@@ -37,7 +37,7 @@ export async function check(session: Session, { since: sinceMs = latencyMs, with
   printer.rows(answer, checks, ['CHECK', 'VERDICT', 'DETAIL'], (one) => [one.check, one.verdict, one.detail]);
   if (unseen.length > 0)
     printer.note(
-      `Not counted: ${unseen.join(', ')}. A release before 0.5 doesn't tell, and a learner gets the token only if it is in --endpoints.`,
+      `Not counted: ${unseen.join(', ')}. A build before state version 5 has no figures, and a learner gets the token only if it is in --endpoints.`,
     );
   if (failed.length > 0)
     throw new CliError(exitCodes.unhealthy, `go back: ${failed.map((one) => `${one.check}: ${one.detail}`).join('; ')}`, goBack);
