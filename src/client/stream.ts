@@ -2,6 +2,7 @@ import { failure, QuorateError, type Failure } from '../core/errors.ts';
 import { TransientMap } from '../core/transient-map.ts';
 import type { Command } from '../state/commands.ts';
 import { encodeStreamRequest, type StreamReply, type StreamRequest } from '../wire/stream.ts';
+import { EndpointRotation } from './endpoint-rotation.ts';
 import { farMs, scoutMs, Scouts } from './scouts.ts';
 import { ClientSession, encoded, mayPass, type PendingWrite, type SessionReply, type WriteDone } from './session.ts';
 import { SharedTimer } from './shared-timer.ts';
@@ -41,9 +42,6 @@ interface CellHooks {
   onUnreached?(): void;
 }
 
-/** Shortest and longest pause after all nodes have failed in turn; the pause doubles each round. */
-const minPauseMs = 100;
-const maxPauseMs = 2000;
 /** How often the client checks that the node still answers. */
 const lookMs = 500;
 /**
@@ -64,10 +62,6 @@ const maxLeaderlessLooks = 20;
 const maxQuietLooks = 6;
 /** The same for one that only waits for tasks. Longer than the usual pause between the heartbeats of an idle worker. */
 const maxClaimingLooks = 11;
-/** How long a node that was left or lost is not preferred, even if others still call it the leader. */
-const shunMs = 5000;
-/** How long a node's failure counts. If all nodes failed within this time, the callers get the error. */
-const refusedMs = 1000;
 /** Bytes of a long request, as with output, and of so many that other calls may be late behind them. */
 const [longRequest, muchBytes] = [1024, 32 * 1024];
 /** Requests that may wait at the node for as long as the caller wants. */
@@ -81,7 +75,7 @@ const cancelled = 'cancelled';
  * once (`ClientSession`); other requests are safe to repeat.
  */
 export class ClientStream {
-  #endpoints: readonly string[];
+  readonly #rotation: EndpointRotation;
   readonly #hooks: CellHooks;
   readonly #surroundings: Surroundings;
   readonly #timer: SharedTimer;
@@ -110,23 +104,15 @@ export class ClientStream {
   #leaderlessLooks = 0;
   #isLeaderless = false;
   #isClosed = false;
-  /** Index of the endpoint to try next. */
-  #next = 0;
-  /** Consecutive connections without a successful answer. */
-  #failures = 0;
-  /** The error of the last of them that a node refused because of the token. */
+  /** The error of the last node that refused the token, until a node answers successfully. */
   #refusal: Failure | undefined;
-  /** When each endpoint was last lost, or left because it couldn't serve. */
-  readonly #leftMs = new Map<string, number>();
-  /** When a node that had served was last lost. A round of the endpoints begins then at the earliest. */
-  #servedMs = -Infinity;
   /** Why there is no connection; part of the error when a call times out. */
   #trouble = '';
   #nextId = 1;
 
   constructor(endpoints: readonly string[], surroundings: Surroundings, token?: string, hooks: CellHooks = {}) {
     this.#hooks = hooks;
-    this.#endpoints = endpoints;
+    this.#rotation = new EndpointRotation(endpoints, surroundings, () => hooks.onUnreached?.());
     this.#surroundings = surroundings;
     this.#timer = new SharedTimer(surroundings);
     this.#token = token;
@@ -167,7 +153,7 @@ export class ClientStream {
 
   /** True from the loss of a node until one answers again. */
   get isCutOff(): boolean {
-    return this.#connection?.isOpen !== true || this.#failures > 0;
+    return this.#connection?.isOpen !== true || this.#rotation.isFailing;
   }
 
   /** Sends a request that is safe to repeat. */
@@ -218,7 +204,7 @@ export class ClientStream {
 
   /** For the next connections. */
   useEndpoints(endpoints: readonly string[]): void {
-    this.#endpoints = endpoints;
+    this.#rotation.use(endpoints);
   }
 
   /** With `why`, all that is pending fails with it. */
@@ -289,16 +275,9 @@ export class ClientStream {
   /** `aloneMs`: how long the next endpoint is the only one that is tried. */
   #connect(aloneMs = scoutMs): void {
     if (this.#connection !== undefined || this.#isClosed || this.#cancelConnect !== undefined) return;
-    const at = this.#next % this.#endpoints.length;
-    this.#use(this.#open(this.#endpoints[at] ?? ''));
-    const others = [...this.#endpoints.slice(at + 1), ...this.#endpoints.slice(0, at)];
-    const shunned = others.filter((endpoint) => this.#isShunned(endpoint));
-    const fresh = others.filter((endpoint) => !shunned.includes(endpoint));
+    const { first, fresh, shunned } = this.#rotation.candidates();
+    this.#use(this.#open(first));
     this.#scouts.start(fresh, aloneMs, shunned);
-  }
-
-  #isShunned(endpoint: string): boolean {
-    return this.#surroundings.now() < (this.#leftMs.get(endpoint) ?? -Infinity) + shunMs;
   }
 
   #open(endpoint: string): StreamConnection {
@@ -307,7 +286,9 @@ export class ClientStream {
       onOpen: () => this.#onOpen(connection),
       onReply: (reply) => this.#onReply(connection, reply),
       onPush: (name, value, id) => this.#onPush(connection, name, value, id),
-      onSign: () => void (this.#deafLooks = 0),
+      onSign: () => {
+        this.#deafLooks = 0;
+      },
       onClose: (why) => this.#onLost(connection, why),
     });
     return connection;
@@ -316,8 +297,10 @@ export class ClientStream {
   #use(connection: StreamConnection): void {
     this.#connection = connection;
     this.#openedMs = this.#surroundings.now();
-    [this.#silentLooks, this.#deafLooks] = [0, 0];
-    [this.#isDoubted, this.#isLeaderless] = [false, false];
+    this.#silentLooks = 0;
+    this.#deafLooks = 0;
+    this.#isDoubted = false;
+    this.#isLeaderless = false;
     this.#watch();
   }
 
@@ -340,7 +323,7 @@ export class ClientStream {
     const isCutOff = this.#leaderlessLooks > maxLeaderlessLooks;
     const nowMs = this.#surroundings.now();
     const isSilent = this.#silentLooks > (nowMs < this.#patientUntilMs ? patientLooks : maxSilentLooks);
-    if (isSilent && this.#failures === 0) this.#patientUntilMs = nowMs + trialMs;
+    if (isSilent && !this.#rotation.isFailing) this.#patientUntilMs = nowMs + trialMs;
     if (isSilent || ++this.#deafLooks > maxDeafLooks || isCutOff) this.reconnect();
   }
 
@@ -360,18 +343,11 @@ export class ClientStream {
     this.#endWatch();
     this.#scouts.stop();
     this.#trouble = `${connection.endpoint}: ${why}`;
-    this.#leftMs.set(connection.endpoint, this.#surroundings.now());
-    if (this.#failures === 0 && connection !== this.#refusing) this.#servedMs = this.#surroundings.now();
-    this.#next = this.#endpoints.indexOf(connection.endpoint) + 1;
+    this.#rotation.onLost(connection.endpoint, connection === this.#refusing);
     this.#onDisconnected();
-    if (this.#refusal !== undefined && (this.#failures + 1) % this.#endpoints.length === 0) this.#refuseAll(this.#refusal);
+    if (this.#refusal !== undefined && this.#rotation.isLastOfRound) this.#refuseAll(this.#refusal);
     if (!this.#isNeeded) return;
-    // Try each node once, then pause for a random time. Otherwise all clients of a cluster that is down would reconnect
-    // at the same moment, again and again.
-    const round = Math.floor(++this.#failures / this.#endpoints.length);
-    const isRoundOver = this.#failures % this.#endpoints.length === 0;
-    if (isRoundOver) this.#hooks.onUnreached?.();
-    const pauseMs = isRoundOver ? Math.min(minPauseMs * 2 ** (round - 1), maxPauseMs) * (0.5 + this.#surroundings.random()) : 0;
+    const pauseMs = this.#rotation.countFailure();
     this.#cancelConnect = this.#surroundings.after(pauseMs, () => {
       this.#cancelConnect = undefined;
       this.#connect();
@@ -400,8 +376,7 @@ export class ClientStream {
   #adopt(scout: StreamConnection): void {
     const [first, earlier] = [this.#connection, this.#scouts.before(scout)];
     if (first === undefined || earlier === undefined) return;
-    const nowMs = this.#surroundings.now();
-    if (nowMs >= this.#openedMs + farMs) for (const { endpoint } of [first, ...earlier]) this.#leftMs.set(endpoint, nowMs);
+    if (this.#surroundings.now() >= this.#openedMs + farMs) for (const { endpoint } of [first, ...earlier]) this.#rotation.shun(endpoint);
     this.#use(scout);
     first.drop();
   }
@@ -428,8 +403,12 @@ export class ClientStream {
     // The client has left this node and repeats its requests elsewhere.
     if (this.#connection !== connection) return;
     if (this.#silentLooks > maxSilentLooks) this.#patientUntilMs = this.#surroundings.now() + patientMs;
-    [this.#silentLooks, this.#isDoubted] = [0, false];
-    if (reply[1] === 0) [this.#failures, this.#refusal] = [0, undefined];
+    this.#silentLooks = 0;
+    this.#isDoubted = false;
+    if (reply[1] === 0) {
+      this.#rotation.onSuccess();
+      this.#refusal = undefined;
+    }
     if (this.#session.onReply(reply)) return;
     const id = Number(reply[0]);
     const request = this.#requests.get(id);
@@ -452,20 +431,11 @@ export class ClientStream {
     };
   }
 
-  /**
-   * Moves everything that is pending to another node, which may be able to serve. False if every other node was lost or
-   * left a moment ago. A single endpoint may be a load balancer, which leads to another node with the next connection.
-   */
+  /** Moves everything that is pending to another node, which may be able to serve. False if none is worth a try. */
   #moveOn(): boolean {
     const connection = this.#connection;
     if (connection === undefined || connection === this.#refusing) return true;
-    const nowMs = this.#surroundings.now();
-    const others = this.#endpoints.filter((endpoint) => endpoint !== connection.endpoint);
-    const isNew = this.#openedMs > nowMs - refusedMs;
-    // Back at a node that was left: a round takes longer if a node hangs.
-    const leftMs = (isNew && this.#isShunned(connection.endpoint) ? this.#leftMs.get(connection.endpoint) : undefined) ?? Infinity;
-    const sinceMs = Math.min(nowMs - refusedMs, leftMs < this.#servedMs ? Infinity : leftMs - 1);
-    if (others.length === 0 ? isNew : others.every((endpoint) => (this.#leftMs.get(endpoint) ?? -Infinity) > sinceMs)) return false;
+    if (!this.#rotation.hasAlternative(connection.endpoint, this.#openedMs)) return false;
     this.#refusing = connection;
     // Not at once: without the other answers of the same message, the outcome of their writes would be unknown.
     queueMicrotask(() => this.#leave(connection, 'the node was unable to serve'));
@@ -484,9 +454,7 @@ export class ClientStream {
   /** Connects to the leader if it is one of the known endpoints: this saves a hop for every write. */
   #follow(connection: StreamConnection, leader: unknown): void {
     this.#isLeaderless = leader === null;
-    const at = this.#endpoints.findIndex((endpoint) => endpoint === leader);
-    if (at < 0 || leader === connection.endpoint || this.#isShunned(String(leader))) return;
-    this.#next = at;
+    if (typeof leader !== 'string' || leader === connection.endpoint || !this.#rotation.prefer(leader)) return;
     this.#connection = undefined;
     this.#onDisconnected();
     connection.close();
