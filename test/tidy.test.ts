@@ -32,6 +32,9 @@ const narrow: Readonly<Record<string, readonly string[]>> = {
   daemon: ['src', 'src/api', 'src/client', 'src/core', 'src/mcp', 'src/placement', 'src/state', 'src/verify', 'sim'],
 };
 
+/** Files that a narrow folder may import all the same, because they load no node. */
+const lightFiles: Readonly<Record<string, readonly string[]>> = { daemon: ['src/storage/files.ts'] };
+
 /** Packages that only some folders may import. */
 const doors: Readonly<Record<string, readonly string[]>> = {
   msgpackr: ['src/wire'],
@@ -98,8 +101,11 @@ const importsOf = (file: string, text: string): Import[] =>
 function breaches(imports: readonly Import[]): string[] {
   return imports.flatMap(({ file, room, from }) => {
     if (from.startsWith('.')) {
-      const target = roomOf(relative(root, resolve(root, dirname(file), from)));
-      return mayImport(room, target) ? [] : [`${file} imports ${from}: ${room} may not import ${target}`];
+      const path = relative(root, resolve(root, dirname(file), from));
+      const target = roomOf(path);
+      return mayImport(room, target) || lightFiles[room]?.includes(path) === true
+        ? []
+        : [`${file} imports ${from}: ${room} may not import ${target}`];
     }
     const door = Object.entries(doors).find(
       ([name]) => from === name || from.startsWith(name.endsWith('/') || name.endsWith(':') ? name : `${name}/`),

@@ -1,6 +1,7 @@
-import { access, mkdir, open, readdir, rm, writeFile } from 'node:fs/promises';
+import { access, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { codeOf, isDiskFull } from '../../src/core/errors.ts';
+import { syncPath } from '../../src/storage/files.ts';
 import { CliError, exitCodes, messageOf } from './errors.ts';
 
 export const isThere = (path: string): Promise<boolean> =>
@@ -32,22 +33,13 @@ export async function makeDirectory(path: string, mode: number): Promise<void> {
   try {
     if (!(await isThere(dirname(path)))) await makeDirectory(dirname(path), mode);
     await mkdir(path, { mode });
+    // Otherwise a power failure may take the new directory with all that was synced in it.
     // Best effort: the parent may be closed to reading, and not all systems sync directories.
-    await syncDirectory(dirname(path)).catch(() => {});
+    await syncPath(dirname(path)).catch(() => {});
   } catch (error) {
     if (codeOf(error) === 'EEXIST') return;
     if (error instanceof CliError) throw error;
     throw new CliError(exitCodes.error, `${path} can't be created: ${messageOf(error)}`, 'choose a directory that this user may write');
-  }
-}
-
-/** Without this, a power failure may take a new directory with all that was synced in it. */
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, 'r');
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
   }
 }
 
