@@ -30,7 +30,7 @@ export class EndpointRotation {
   #failures = 0;
   /** When each endpoint was last lost, or left because it couldn't serve. */
   readonly #leftMs = new Map<string, number>();
-  /** When a node that had served was last lost. A round of the endpoints begins then at the earliest. */
+  /** When a node that had served was last lost or left. A round of the endpoints begins then at the earliest. */
   #servedMs = -Infinity;
 
   /** `onRoundOver`: called when all endpoints have failed in turn. */
@@ -77,10 +77,12 @@ export class EndpointRotation {
     this.#failures = 0;
   }
 
-  /** The connection has ended. `hasRefused`: it was left because its node couldn't serve. */
-  onLost(endpoint: string, hasRefused: boolean): void {
+  /** The connection that opened at `openedMs` has ended. `hasRefused`: it was left because its node couldn't serve. */
+  onLost(endpoint: string, openedMs: number, hasRefused: boolean): void {
+    const nowMs = this.#surroundings.now();
     this.shun(endpoint);
-    if (!this.isFailing && !hasRefused) this.#servedMs = this.#surroundings.now();
+    // A node that refuses at once has not served, even if it has accepted a subscription.
+    if (!this.isFailing && (!hasRefused || openedMs <= nowMs - refusedMs)) this.#servedMs = nowMs;
     this.#next = this.#endpoints.indexOf(endpoint) + 1;
   }
 

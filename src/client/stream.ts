@@ -343,7 +343,7 @@ export class ClientStream {
     this.#endWatch();
     this.#scouts.stop();
     this.#trouble = `${connection.endpoint}: ${why}`;
-    this.#rotation.onLost(connection.endpoint, connection === this.#refusing);
+    this.#rotation.onLost(connection.endpoint, this.#openedMs, connection === this.#refusing);
     this.#onDisconnected();
     if (this.#refusal !== undefined && this.#rotation.isLastOfRound) this.#refuseAll(this.#refusal);
     if (!this.#isNeeded) return;

@@ -78,6 +78,20 @@ describe('client: a call where a node cannot serve', () => {
       client.close();
     });
 
+    it(`${call}: passes a refusing node again after a node that served for a while has begun to refuse`, async () => {
+      const cluster = new MemoryCluster(3);
+      const client = cluster.client();
+      const attempt = (...manners: Manner[]): Promise<string> => {
+        for (const [i, node] of cluster.nodes.entries()) behave(node, manners[i] ?? 'ok');
+        return cluster.outcome(Promise.resolve(calls[call]?.(client)).then(() => 'ok', codeOf));
+      };
+      await attempt('unavailable', 'unavailable', 'ok');
+      await cluster.run(3000);
+
+      expect(await attempt('unavailable', 'ok', 'unavailable')).to.equal('ok');
+      client.close();
+    });
+
     it(`${call}: fails for certain when every node refused it for certain`, async () => {
       expect(await outcome(call, 'no_quorum', 'no_quorum')).to.equal('no_quorum');
       expect(await outcome(call, 'no_quorum')).to.equal('no_quorum');
