@@ -65,6 +65,8 @@ _MAX_IDLE_CONNECTIONS = 32
 _POLL = 5.0
 # Time for a node to answer, beyond what it was asked to wait.
 _ANSWER = 3.0
+# The most for a write that is not repeated. A socket takes no infinite timeout.
+_LONGEST_ANSWER = 86400.0
 # Time for which a result is offered to a cluster that doesn't answer, unless the lease is longer.
 _REPORT = 60.0
 # Time for a handler to end after it was told to. Then its task is reported without it.
@@ -299,7 +301,7 @@ class Client:
     def _repeat(self, ask: Callable[[float, Any], Any], key: str | None, is_write: bool, wait: float = 0) -> Any:
         end, failures, is_unsure = _now() + wait + self._timeout, 0, False
         # A write without a key can't go on at another node, so its node gets all the time.
-        answer = self._timeout if is_write and key is None else _ANSWER
+        answer = min(self._timeout, _LONGEST_ANSWER) if is_write and key is None else _ANSWER
         while True:
             try:
                 return ask(wait + max(min(answer, end - _now()), 0.1), key)

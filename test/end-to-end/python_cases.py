@@ -142,7 +142,7 @@ def test_a_client_and_a_worker_pass_over_a_proxy_that_has_no_node():
 
 
 def test_a_delete_waits_for_a_slow_node_because_it_is_not_repeated():
-    patient, timeouts = Client(timeout=60), []
+    patient, timeouts = Client(timeout=float("inf")), []
     ask = patient._nodes.ask
 
     def note_timeout(method, path, body, timeout, key):
