@@ -77,6 +77,7 @@ export async function foundStore(
     const chain = genesisChain(nodeHashes, genesis.clusterId);
     let first = index;
     for (let step = 0; step <= earlierRecoveries; step++) first = skipAhead(state, first);
+    state.skipTo(first);
     const snapshot = { index: first, term: firstTerm, configuration: configurationOf([nodeId]), chain };
     const hardState = { currentTerm: firstTerm, votedFor: undefined, commitIndex: snapshot.index, rejoining: 0 };
     let chunk = 0;

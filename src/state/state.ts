@@ -105,7 +105,7 @@ export class ClusterState {
     return this.#ts;
   }
 
-  /** Index of the newest applied command. */
+  /** Index of the newest applied command, or the one to which a recovery has skipped. */
   get index(): LogIndex {
     return this.#index;
   }
@@ -134,6 +134,11 @@ export class ClusterState {
     const machine = this.#machine(events);
     const moves = this.#movesOfNext;
     return this.#resultOf(machine, enact(machine, command), moves);
+  }
+
+  /** For a new cluster, whose log begins at `index`. The file of a snapshot has no other index than its state's. */
+  skipTo(index: LogIndex): void {
+    this.#index = index;
   }
 
   /** Reason why a guarded command would be rejected at present. */

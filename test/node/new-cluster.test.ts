@@ -1,4 +1,5 @@
 import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect } from 'chai';
 import { defined } from '../../src/core/assert.ts';
 import { agentId } from '../../src/core/ids.ts';
@@ -36,5 +37,18 @@ describe('node: a new cluster from a saved state', () => {
     };
 
     expect((await firstIndex(1)) - (await firstIndex(0))).to.equal(1e12);
+  });
+
+  it("keeps its index if only the file of its first snapshot is left, so that the next recovery doesn't repeat versions", async () => {
+    const log = new WorkLog();
+    log.join('a');
+    const { dataDir, genesis } = await soleNode(1, () => {});
+    const place = { dataDir, genesis, nodeId: defined(genesis.members[0], 'it has a member').nodeId };
+    await foundStore(place, { state: ClusterState.restore(log.state.snapshot()), index: log.state.index });
+    rmSync(join(dataDir, 'store', 'db'), { recursive: true });
+
+    const left = await readStoredLog(place).finally(() => rmSync(dataDir, { recursive: true }));
+
+    expect(left).to.include({ isSnapshotOnly: true, index: log.state.index + 1e12 });
   });
 });
