@@ -81,6 +81,7 @@ function addressesOf(node: Pick<RestorePlan, 'httpHost' | 'httpPort' | 'peerHost
 }
 
 const asidePrefix = 'recovered.';
+const isAside = (name: string): boolean => /^recovered\.[0-9a-f]{8}$/i.test(name);
 
 /** Directory of the old and the new store. If the store is a volume, it is the store itself, which can't be renamed. */
 async function homeOf(dataDir: string): Promise<string> {
@@ -127,7 +128,7 @@ export async function replaceCluster(
 ): Promise<string> {
   const { text, tomlPath, nodeId } = await readNode(dataDir);
   const home = await homeOf(dataDir);
-  for (const name of await readdir(home)) if (name.startsWith(asidePrefix)) await rm(join(home, name), { recursive: true });
+  for (const name of await readdir(home)) if (isAside(name)) await rm(join(home, name), { recursive: true });
   const aside = asideOf(home, next);
   await mkdir(aside);
   await syncPath(home);

@@ -312,6 +312,16 @@ describe('daemon: recover', () => {
       expect((await node.recovered()).state.tasks.get(t1)?.state).to.equal('pending');
     });
 
+  it("deletes no file of the operator's whose name begins like that of its new store", async () => {
+    const node = await StoppedNode.in(directory, 1);
+    await node.write([commandAt(1, submission())]);
+    await writeFile(join(node.dataDir, 'recovered.snap'), '');
+
+    expect((await run('recover', '--data-dir', node.dataDir, accepted)).code).to.equal(0);
+
+    expect(await readdir(node.dataDir)).to.contain('recovered.snap');
+  });
+
   it('names the file of a damaged key, and what to do', async () => {
     const node = await StoppedNode.in(directory, 1);
     await writeFile(join(node.dataDir, 'key'), 'CAES');
