@@ -143,5 +143,5 @@ const passing: ReadonlySet<string> = new Set([
 
 async function identity(path: string): Promise<ReturnType<typeof loadIdentity>> {
   if (!(await isThere(path))) await createKey(path);
-  return loadIdentity(Buffer.from(await readFile(path, 'utf8'), 'base64'));
+  return loadIdentity(await readKey(path));
 }

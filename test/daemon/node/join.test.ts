@@ -156,6 +156,15 @@ describe('daemon: joining a cluster', () => {
     expect(statSync(folder).mode & 0o777).to.equal(0o700);
   });
 
+  it('names the file of a key that is cut short', async () => {
+    const keys = mergedKeys({ env: {}, flags: { name: 'n4', 'peer-port': String(await freeRange(1)) } });
+    writeFileSync(join(folder, 'key'), 'CAES');
+
+    const refusal = await joinCluster(folder, { url, token }, keys, bareContext({ out: () => {}, err: () => {} })).catch(String);
+
+    expect(refusal).to.contain(`${join(folder, 'key')} can't be read`);
+  });
+
   it('does not ask with an address that the others cannot call', async () => {
     const keys = mergedKeys({ env: {}, flags: { name: 'n4', 'peer-host': '0.0.0.0' } });
 
