@@ -159,7 +159,7 @@ function cannotOpen(directory: string, error: unknown): StorageError {
     return new StorageError('in_use', `the data directory ${directory} is in use by another process: stop that process first.`, {
       cause: error,
     });
-  const advice = 'check that the disk works, has free space and is writable for this user, then start the node again';
+  const advice = 'check that the disk works, has free space and is writable for this user, then run the same command again';
   return new StorageError('io', `the data directory ${directory} can't be opened (${message}): ${advice}.`, { cause: error });
 }
 
