@@ -4,7 +4,7 @@ import { scopes } from '../../src/state/tokens.ts';
 import { durationFrom, someOf } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
-import { openSession } from '../cli/session.ts';
+import { openOperatorSession, openSession } from '../cli/session.ts';
 
 interface CreateFlags {
   readonly can: readonly string[];
@@ -42,8 +42,9 @@ export function addTokenCommands(program: Command, context: Context): void {
     .option('--swarm <name>', 'only for tasks and agents of this swarm')
     .option('--keys <prefix>', 'only for keys that begin with this')
     .option('--ttl <duration>', 'lifetime of the token (default: until it is revoked)', durationFrom('1s', '365d'))
+    .option('--data-dir <dir>', "if the cluster has no administrator's token: data directory of a voter, to ask as its operator")
     .action(async ({ can, agent, ttl, id, swarm, keys }: CreateFlags, command: Command) => {
-      const { http, printer } = openSession(command, context);
+      const { http, printer } = openOperatorSession(command, context);
       const answer = await http.request('POST', '/v1/tokens', { body: { scopes: can, id, agents: agent, swarm, keys, ttlMs: ttl } });
       printer.value(answer, () => z.object({ token: z.string() }).parse(answer).token);
     });
@@ -77,7 +78,7 @@ export function addTokenCommands(program: Command, context: Context): void {
       if (id !== undefined)
         return printer.value(await http.request('DELETE', `/v1/tokens/${encodeURIComponent(id)}`), () => `${id} is revoked`);
       printer.value(await http.request('POST', '/v1/tokens/revoke'), () => 'all tokens of clients are revoked');
-      printer.note('Next, at a voter: quorate token create --can admin --ttl 30d --token "$(cat DIR/operator.token)"');
+      printer.note('Next, at a voter: quorate token create --can admin --ttl 30d --data-dir DIR');
       return printer.note('If there are several cells, give that token to the others (docs/cells.md)');
     });
 }

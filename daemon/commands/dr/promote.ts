@@ -90,9 +90,7 @@ function show({ genesis, kept, end, lastWriteMs }: Recovery, dataDir: string, as
   );
   printer.note(guardText(genesis));
   if (asksTokens)
-    printer.note(
-      `The tokens of clients are lost. Once the node runs: quorate token create --can admin --ttl 30d --token "$(cat ${dataDir}/operator.token)"`,
-    );
+    printer.note(`The tokens of clients are lost. Once the node runs: quorate token create --can admin --ttl 30d --data-dir ${dataDir}`);
   printer.note(`Next: quorate start --data-dir ${dataDir}\nOthers join with empty directories: quorate member token, quorate start --join`);
 }
 

@@ -1,6 +1,10 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect } from 'chai';
 import { type LocalNode, localNode } from '../../api/local-node.ts';
-import { run } from '../run.ts';
+import { fakeNode } from './fake-node.ts';
+import { run, runWith } from '../run.ts';
 
 describe('daemon: token revoke --all', () => {
   let node: LocalNode;
@@ -20,6 +24,23 @@ describe('daemon: token revoke --all', () => {
 
     expect(code, err).to.equal(0);
     expect(await Promise.all([mine, stolen, next].map(async (token) => (await runBy(token, 'list')).code))).to.deep.equal([7, 7, 0]);
+  });
+
+  it("names a next command that sends the operator's token to its node, not to the usual endpoint", async () => {
+    const dataDir = mkdtempSync(join(tmpdir(), 'quorate-token-'));
+    writeFileSync(join(dataDir, 'operator.token'), 'qo_right\n');
+    writeFileSync(join(dataDir, 'operator.url'), `${node.base}\n`);
+    const balancer = await fakeNode({});
+    const { err } = await runBy(await adminBy('qo_right'), 'revoke', '--all');
+    const hint = /quorate (token create .*)/.exec(err)?.[1] ?? '';
+
+    const words = hint.split(' ').map((word) => (word === 'DIR' ? dataDir : word));
+    const next = await runWith({ env: { QUORATE_ENDPOINTS: balancer.at[1], QUORATE_TOKEN: 'qt_revoked' } }, ...words);
+    balancer.stop();
+    rmSync(dataDir, { recursive: true });
+
+    expect(next.out, next.err).to.match(/^qt_/);
+    expect(balancer.bearers).to.deep.equal([]);
   });
 
   it('is not what a missing id means, and takes no id', async () => {

@@ -219,7 +219,7 @@ describe('daemon: recover', () => {
 
     const { err } = await run('recover', '--data-dir', node.dataDir, accepted);
 
-    expect(err).to.contain(`quorate token create --can admin --ttl 30d --token "$(cat ${node.dataDir}/operator.token)"`);
+    expect(err).to.contain(`quorate token create --can admin --ttl 30d --data-dir ${node.dataDir}`);
   });
 
   it('keeps the guard of the members, and says so', async () => {
