@@ -1,9 +1,10 @@
 import type { Command } from 'commander';
 import * as z from 'zod';
-import { scopes } from '../../src/state/tokens.ts';
+import { isOperatorToken, scopes } from '../../src/state/tokens.ts';
 import { durationFrom, someOf } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
+import { ApiError } from '../cli/http.ts';
 import { openOperatorSession, openSession } from '../cli/session.ts';
 
 interface CreateFlags {
@@ -29,6 +30,10 @@ const tokensSchema = z.object({
   ),
 });
 
+/** An operator is an administrator only while no token is one. */
+const lockedOutAdvice =
+  "use an administrator's token; if all are lost, restart this node with --operator-admin true and retry (docs/security.md)";
+
 /** `token create`, `list`, `revoke`: who may use client ports. */
 export function addTokenCommands(program: Command, context: Context): void {
   const token = program.command('token').description('tokens of clients, for nodes with auth = "token"');
@@ -44,8 +49,12 @@ export function addTokenCommands(program: Command, context: Context): void {
     .option('--ttl <duration>', 'lifetime of the token (default: until it is revoked)', durationFrom('1s', '365d'))
     .option('--data-dir <dir>', "if the cluster has no administrator's token: data directory of a voter, to ask as its operator")
     .action(async ({ can, agent, ttl, id, swarm, keys }: CreateFlags, command: Command) => {
-      const { http, printer } = openOperatorSession(command, context);
-      const answer = await http.request('POST', '/v1/tokens', { body: { scopes: can, id, agents: agent, swarm, keys, ttlMs: ttl } });
+      const { http, printer, settings } = openOperatorSession(command, context);
+      const body = { scopes: can, id, agents: agent, swarm, keys, ttlMs: ttl };
+      const answer = await http.request('POST', '/v1/tokens', { body }).catch((error: unknown) => {
+        if (!(error instanceof ApiError && error.code === 'forbidden' && isOperatorToken(settings.token))) throw error;
+        throw new ApiError(error.code, error.message, error.status, { next: lockedOutAdvice, cause: error });
+      });
       printer.value(answer, () => z.object({ token: z.string() }).parse(answer).token);
     });
 

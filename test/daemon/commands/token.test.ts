@@ -43,6 +43,15 @@ describe('daemon: token revoke --all', () => {
     expect(balancer.bearers).to.deep.equal([]);
   });
 
+  it("is not needed if the administrator's token is lost: the operator is told of --operator-admin", async () => {
+    await adminBy('qo_right');
+
+    const { code, err } = await runBy('qo_right', 'create', '--can', 'admin');
+
+    expect(code).to.equal(7);
+    expect(err).to.contain('--operator-admin true');
+  });
+
   it('is not what a missing id means, and takes no id', async () => {
     for (const words of [[], ['ci', '--all']]) expect((await runBy('qo_right', 'revoke', ...words)).code).to.equal(2);
   });
