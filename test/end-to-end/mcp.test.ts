@@ -158,6 +158,24 @@ describe('end to end: MCP', function () {
     expect(readFileSync(join(folder, '.quorate/agent'), 'utf8')).to.equal('thinker-my-shop\n');
   });
 
+  it('makes two sessions in one folder colleagues, and gives the work of one that has ended to the next', async () => {
+    const start = async () => {
+      const session = await oldBridge('Twin');
+      return { ...session, joined: await session.use('join', { capabilities: ['twin'] }) };
+    };
+    const first = await start();
+    await submit({ id: 'shared', requires: ['twin'] });
+    await first.use('take_work');
+    await first.use('reserve', { paths: ['twin.ts'] });
+
+    const second = await start();
+
+    expect(second.joined).to.deep.include({ name: 'twin-my-shop.2', holding: [] });
+    expect(await second.use('reserve', { paths: ['twin.ts'] })).to.have.nested.property('held[0].by', 'twin-my-shop');
+    await first.client.close();
+    expect((await start()).joined).to.nested.include({ name: 'twin-my-shop', 'holding[0].id': 'shared' });
+  });
+
   it('wakes an idle session by its hook, for a message and for work', async () => {
     const { use } = await oldBridge('claude-code');
     await use('join', { name: 'sleeper', capabilities: ['wake'] });

@@ -41,17 +41,37 @@ export const rememberJoined = (name: string, client: string): void => save(chose
 export const namesOf =
   (given: string | undefined): McpIdentity['nameFor'] =>
   async (client, isTaken) => {
-    const known = given ?? keptName(client);
-    if (known !== undefined) return known;
-    const name = nameFrom([client, folder()], await isTaken(nameFrom([client, folder()])));
-    save(file, name, 'a');
-    return name;
+    if (given !== undefined) return given;
+    const kept = keptName(client);
+    const name = kept ?? nameFrom([client, folder()], await isTaken(nameFrom([client, folder()])));
+    if (kept === undefined) save(file, name, 'a');
+    return claimInFolder(name);
   };
 
-function save(path: string, name: string, flag: 'a' | 'w'): void {
+/** Has the process that last took this name here. The cluster can't tell a second session from a restarted one. */
+const pidFile = (name: string): string => `.quorate/sessions/${encodeURIComponent(name)}`;
+
+/** The name, with a number if another session in this folder has it. That one would lose its work and its files. */
+function claimInFolder(base: string): string {
+  let name = base;
+  for (let number = 2; isInUse(name); number++) name = `${base}.${number}`;
+  save(pidFile(name), String(process.pid), 'w');
+  return name;
+}
+
+function isInUse(name: string): boolean {
+  try {
+    const pid = Number(readFileSync(pidFile(name), 'utf8'));
+    return pid > 0 && pid !== process.pid && process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}
+
+function save(path: string, line: string, flag: 'a' | 'w'): void {
   try {
     mkdirSync(dirname(path), { recursive: true });
-    appendFileSync(path, `${name}\n`, { flag });
+    appendFileSync(path, `${line}\n`, { flag });
   } catch {
     // Some clients start their servers in a folder that can't be written. The name then lasts for the session.
   }
