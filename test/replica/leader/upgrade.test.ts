@@ -7,6 +7,7 @@ import { Divergence } from '../../../src/replica/audit/divergence.ts';
 import { Upgrade } from '../../../src/replica/leader/upgrade.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
+import { newestVersion } from '../../../src/state/versions.ts';
 import { decodeFrame } from '../../../src/wire/frames.ts';
 import type { Reply } from '../../../src/wire/questions.ts';
 import { contextOf, withholdEntries } from '../support.ts';
@@ -309,7 +310,7 @@ describe('replica: an upgrade that is finished through a follower', () => {
     const restore = withholdEntries(world.network, behind);
     leader?.requests.upgrade({ without: follower === undefined ? [] : [follower.id] }, 5000, () => {});
     world.runUntil(7_000_000);
-    expect([leader?.state.version, follower?.state.version]).to.deep.equal([5, 4]);
+    expect([leader?.state.version, follower?.state.version]).to.deep.equal([newestVersion, 4]);
 
     put();
     restore();

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { ArrivingState } from '../../../src/replica/certificates/arriving-state.ts';
 import type { SnapshotRecord, SnapshotValue } from '../../../src/state/snapshot/snapshot-fields.ts';
 import { ClusterState } from '../../../src/state/state.ts';
+import { newestVersion } from '../../../src/state/versions.ts';
 import { encodeSnapshot } from '../../../src/wire/snapshot.ts';
 import { Log } from '../support.ts';
 import { WorkLog } from '../work-log.ts';
@@ -52,7 +53,7 @@ describe("state: a liar's snapshot", () => {
   it('is refused if this node could not pass it on: bytes that are no UTF-8 triple', () => {
     const [data = new Uint8Array()] = encodeSnapshot(
       [
-        ['state', 2, 9, 1, 5],
+        ['state', 2, 9, 1, newestVersion],
         ['key', 'k', '~'.repeat(1_300_000), 1],
       ],
       Infinity,
@@ -84,7 +85,7 @@ describe('state: rules that may take too long to compile', () => {
     const [upgraded, other] = [new Log(), new Log()];
     upgraded.state = new ClusterState({}, 4);
     upgraded.must(put);
-    upgraded.must({ op: 'SetStateVersion', version: 5 });
+    upgraded.must({ op: 'SetStateVersion', version: newestVersion });
     const [data = new Uint8Array()] = encodeSnapshot(upgraded.state.snapshot(), Infinity);
     const flawAt = (own: ClusterState) => new ArrivingState(own, false).take(data);
 
