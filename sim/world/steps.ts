@@ -184,10 +184,21 @@ function spoil(world: World, nodes: readonly number[]): void {
   else for (const node of nodes) world.machine(node).damage('spoil');
 }
 
+/** Wraps the end of a fault that begins now, so that it leaves alone a node which another step keeps in that state. */
+function ifLast(world: World, nodes: readonly number[], state: string, forMs: number, end: (machine: Machine) => void): typeof end {
+  const { faultEndsUs, queue } = world;
+  const endUs = (node: number): number => faultEndsUs.get(`${node} ${state}`) ?? 0;
+  for (const node of nodes) faultEndsUs.set(`${node} ${state}`, Math.max(endUs(node), queue.nowUs + forMs * 1000));
+  return (machine) => (endUs(machine.index) <= queue.nowUs ? end(machine) : undefined);
+}
+
 function actOn(world: World, action: MachineFault, nodes: readonly number[], forMs: number): (() => void) | undefined {
   const each = (job: (machine: Machine) => void) => (): void => {
     for (const node of nodes) job(world.machine(node));
   };
+  const atEnd = (state: string, job: (machine: Machine) => void): (() => void) =>
+    each(world.isExact ? ifLast(world, nodes, state, forMs, job) : job);
+  const restart = (): (() => void) => atEnd('down', (machine) => machine.start());
   switch (action.kind) {
     case 'crash':
     case 'kill':
@@ -195,10 +206,10 @@ function actOn(world: World, action: MachineFault, nodes: readonly number[], for
       // because durable data must survive that.
       if (nodes.length === 1 && !world.isExact && !world.canSpare(nodes)) return leaveOut(world);
       each((machine) => machine.crash({ isPowerLost: action.kind === 'crash' }))();
-      return each((machine) => machine.start());
+      return restart();
     case 'stop':
       each(stop)();
-      return each((machine) => machine.start());
+      return restart();
     case 'lose':
     case 'wipe':
     case 'blank':
@@ -207,10 +218,10 @@ function actOn(world: World, action: MachineFault, nodes: readonly number[], for
       // Skip it if a majority would lose its votes and log: no cluster can recover from that.
       if (world.isChanging || !world.canSpare(nodes) || (action.kind !== 'wipe' && world.mayFound(nodes))) return leaveOut(world);
       each((machine) => machine.damage(action.kind))();
-      return each((machine) => machine.start());
+      return restart();
     case 'spoil':
       spoil(world, nodes);
-      return each((machine) => machine.start());
+      return restart();
     case 'rewrite':
       // A majority of the others must be able to tell which log is wrong, and to let the node rejoin.
       if (world.isChanging || !world.canSpare(nodes) || world.mayFound(nodes)) return leaveOut(world);
@@ -225,11 +236,11 @@ function actOn(world: World, action: MachineFault, nodes: readonly number[], for
       return each((machine) => machine.checkState());
     case 'pause':
       each((machine) => machine.pause())();
-      return each((machine) => machine.resume());
+      return atEnd('paused', (machine) => machine.resume());
     case 'fail':
       if (!world.canSpare(nodes)) return leaveOut(world);
       each((machine) => machine.failDisk())();
-      return each((machine) => machine.start());
+      return restart();
     case 'full':
       each((machine) => machine.failDisk('full'))();
       return each((machine) => machine.repairDisk());
@@ -244,7 +255,7 @@ function actOn(world: World, action: MachineFault, nodes: readonly number[], for
       return each((machine) => machine.restartAs(0));
     case 'slow':
       each((machine) => machine.slowDisk(action.ms))();
-      return each((machine) => machine.slowDisk(0));
+      return atEnd('slow', (machine) => machine.slowDisk(0));
     case 'clock':
       each((machine) => machine.jumpClock(action.ms))();
       return undefined;

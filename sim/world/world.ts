@@ -102,6 +102,8 @@ export class World implements MachineWorld {
   readonly #diskRandom: SeededRandom;
   readonly #crashRandom: SeededRandom;
   readonly #operatorRandom: SeededRandom;
+  /** With exact faults: until when steps keep a node down, paused or slow. */
+  readonly faultEndsUs = new Map<string, number>();
   #disks = calmDisk;
   readonly #options: WorldOptions;
   /** The node that the running event concerns. */

@@ -67,3 +67,25 @@ describe('simulator: a fault that finds nothing to damage', () => {
       expect(world.counts).to.include({ faultsLeftOut, partitions: 0 });
     });
 });
+
+describe('simulator: exact faults that overlap', () => {
+  for (const [steps, field] of [
+    ['at 0.1s for 0.5s crash n1\nat 0.2s for 0.1s kill all', 'isUp'],
+    ['at 0.1s for 0.2s stop all\nat 0.2s for 0.4s crash n1', 'isUp'],
+    ['at 0.1s for 0.5s pause n1\nat 0.2s for 0.1s pause all', 'isPaused'],
+    ['at 0.1s for 0.5s slow n1 9ms\nat 0.2s for 0.1s slow all 9ms', 'isSlow'],
+  ] as const)
+    it(`end with the last: ${steps.replace('\n', ', ')}`, () => {
+      const plan = parsePlan(`nodes 3\nexact faults\n${steps}`);
+      const world = new World({ seed: 1, plan });
+      const differsAt = (us: number): boolean => {
+        world.runUntil(us);
+        return world.machine(0)[field] !== world.machine(1)[field];
+      };
+
+      world.start();
+      schedule(world, plan);
+
+      expect([differsAt(500_000), differsAt(700_000)]).to.deep.equal([true, false]);
+    });
+});
