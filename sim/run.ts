@@ -6,7 +6,7 @@ import { Cells } from './cells.ts';
 import { Court } from './guarded/court.ts';
 import { isBetrayed, type Plan, type Step } from './plan/plan.ts';
 import type { Machine } from './world/machine.ts';
-import { expectAll, Unmet } from './world/expectations.ts';
+import { expectAll, onSkipped, Unmet } from './world/expectations.ts';
 import { watchRegionLosses } from './world/region-loss.ts';
 import { schedule } from './world/steps.ts';
 import { upgradeAll, useAgain } from './world/still-usable.ts';
@@ -149,7 +149,7 @@ export function run(options: RunOptions): RunResult {
     court?.start(plan.clients.deciders);
     watchRegionLosses(world, plan);
     cells?.start();
-    schedule(world, plan);
+    schedule(world, plan, (step, outcome) => (outcome === 'skipped' ? onSkipped(plan, step) : undefined));
     expectAll(world, plan);
     world.runUntil(plan.faultyMs * 1000);
     world.workload.drain();

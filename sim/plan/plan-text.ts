@@ -153,7 +153,7 @@ export function formatExpectation({ what, isNegated, who, afterMs, withinMs }: E
   return ['expect', ...(isNegated ? ['not'] : []), what, ...who.map((target) => nameOf(target, names)), when].join(' ');
 }
 
-function formatStep({ atMs, forMs, action, on }: Step, names?: readonly string[]): string {
+export function formatStep({ atMs, forMs, action, on }: Step, names?: readonly string[]): string {
   const at = on?.repeats === true ? '' : `at ${atMs / 1000}s `;
   const cue = on === undefined ? '' : `on ${on.cue} after ${on.afterUs / 1000}ms `;
   return `${at}${cue}for ${forMs / 1000}s ${formatAction(action, names)}`;

@@ -1,8 +1,8 @@
 import type { Answer } from '../../src/core/errors.ts';
 import { majority } from '../../src/core/quorum.ts';
 import type { Replica } from '../../src/replica/replica.ts';
-import { formatExpectation, nameOf } from '../plan/plan-text.ts';
-import type { Expectation, Plan } from '../plan/plan.ts';
+import { formatExpectation, formatStep, nameOf } from '../plan/plan-text.ts';
+import type { Expectation, Plan, Step } from '../plan/plan.ts';
 import { resolve } from './steps.ts';
 import type { World } from './world.ts';
 
@@ -23,6 +23,13 @@ export function expectAll(world: World, plan: Plan, onUnmet: (words: string, exp
     if (expectation.afterMs + expectation.withinMs <= plan.faultyMs)
       world.queue.after(expectation.afterMs * 1000, () => watch(world, plan, expectation, unmet));
   }
+}
+
+/** Fails a run with `expect` lines, because they prove nothing without the fault. */
+export function onSkipped({ expectations = [], names, isExact }: Plan, step: Step): void {
+  if (expectations.length === 0) return;
+  const hint = isExact === true ? '' : '; `exact faults` forces a crash or kill';
+  fail(`${formatStep(step, names)}: skipped, because the cluster might not survive it now${hint}`);
 }
 
 function fail(words: string): never {

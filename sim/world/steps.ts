@@ -9,15 +9,25 @@ import { beginInstall, finishUpgrade, upgradeStragglers } from './releases.ts';
 import { fromItsCopy, restoreLater } from './restore.ts';
 import type { World } from './world.ts';
 
-/** Schedules the steps of a plan. */
-export function schedule(world: World, { steps, release }: Plan): void {
+/** `skipped`: the cluster could not have survived the fault. `idle`: it touched no node or link. */
+type Outcome = 'begun' | 'skipped' | 'idle';
+
+interface Scheduled extends Step {
+  readonly isExact: boolean;
+  readonly report?: (outcome: Outcome) => void;
+}
+
+/** Schedules the steps of a plan. `onStep` is called whenever the time of one has come. */
+export function schedule(world: World, { steps, release, isExact = false }: Plan, onStep?: (step: Step, outcome: Outcome) => void): void {
   if (release !== undefined || steps.some(({ action }) => action.kind === 'install')) upgradeStragglers(world);
-  for (const step of steps.map(fromItsCopy))
+  for (const written of steps) {
+    const step: Scheduled = { ...fromItsCopy(written), isExact, report: (outcome) => onStep?.(written, outcome) };
     world.queue.after(step.atMs * 1000, () => (step.on === undefined ? begin(world, step) : follow(world, step, step.on, true)));
+  }
 }
 
 /** Waits for the event, and begins the fault after it. Until its first event a step counts as left out. */
-function follow(world: World, step: Step, on: NonNullable<Step['on']>, isFirst = false): void {
+function follow(world: World, step: Scheduled, on: NonNullable<Step['on']>, isFirst = false): void {
   if (world.isHealed) return;
   if (isFirst) leaveOut(world);
   world.cues.next(on.cue, (id) => {
@@ -39,12 +49,16 @@ function follow(world: World, step: Step, on: NonNullable<Step['on']>, isFirst =
   });
 }
 
-function begin(world: World, { forMs, action }: Step): void {
+function begin(world: World, step: Scheduled): void {
+  const { forMs, action, report } = step;
   if (world.isHealed) return;
   world.trouble(forMs);
   const [events, leftOut] = [world.trace.count, world.counts.faultsLeftOut];
-  const end = act(world, action, forMs);
-  if (world.trace.count === events && world.counts.faultsLeftOut === leftOut && !needsNoEvent(world, action)) leaveOut(world);
+  const end = act(world, step);
+  const isSkipped = world.counts.faultsLeftOut > leftOut;
+  const isIdle = !isSkipped && world.trace.count === events && !needsNoEvent(world, action);
+  if (isIdle) leaveOut(world);
+  report?.(isSkipped ? 'skipped' : isIdle ? 'idle' : 'begun');
   if (end === undefined) return;
   world.queue.after(Math.max(1, forMs * 1000), () => {
     if (!world.isHealed) end();
@@ -62,7 +76,7 @@ function needsNoEvent(world: World, action: Action): boolean {
 }
 
 /** Applies the fault and returns the function that ends it. */
-function act(world: World, action: Action, forMs: number): (() => void) | undefined {
+function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) | undefined {
   switch (action.kind) {
     case 'split':
       return cutAll(world, between(world, action.groups));
@@ -128,7 +142,7 @@ function act(world: World, action: Action, forMs: number): (() => void) | undefi
     case 'slow':
     case 'clock':
     case 'drift':
-      return actOn(world, action, resolve(world, action.who, []), forMs);
+      return actOn(world, action, resolve(world, action.who, []), forMs, isExact);
   }
 }
 
@@ -192,19 +206,19 @@ function ifLast(world: World, nodes: readonly number[], state: string, forMs: nu
   return (machine) => (endUs(machine.index) <= queue.nowUs ? end(machine) : undefined);
 }
 
-function actOn(world: World, action: MachineFault, nodes: readonly number[], forMs: number): (() => void) | undefined {
+function actOn(world: World, action: MachineFault, nodes: readonly number[], forMs: number, isExact: boolean): (() => void) | undefined {
   const each = (job: (machine: Machine) => void) => (): void => {
     for (const node of nodes) job(world.machine(node));
   };
   const atEnd = (state: string, job: (machine: Machine) => void): (() => void) =>
-    each(world.isExact ? ifLast(world, nodes, state, forMs, job) : job);
+    each(isExact ? ifLast(world, nodes, state, forMs, job) : job);
   const restart = (): (() => void) => atEnd('down', (machine) => machine.start());
   switch (action.kind) {
     case 'crash':
     case 'kill':
       // A single crash never takes away the majority: the run would only stand still. All nodes may crash at once,
       // because durable data must survive that.
-      if (nodes.length === 1 && !world.isExact && !world.canSpare(nodes)) return leaveOut(world);
+      if (nodes.length === 1 && !isExact && !world.canSpare(nodes)) return leaveOut(world);
       each((machine) => machine.crash({ isPowerLost: action.kind === 'crash' }))();
       return restart();
     case 'stop':
@@ -298,7 +312,7 @@ function ambush(world: World, leader: number, frames: number): void {
     random.below(3) > 0
       ? { atMs: 0, forMs: 1000 + random.below(2500), action: { kind: 'split', groups: [[leader], ['others']] } }
       : { atMs: 0, forMs: 50 + random.below(1500), action: { kind: 'crash', who: [leader] } };
-  world.machine(leader).limitFrames(random.below(frames + 1), () => begin(world, step));
+  world.machine(leader).limitFrames(random.below(frames + 1), () => begin(world, { ...step, isExact: world.isExact }));
 }
 
 type Link = readonly [from: number, to: number];
