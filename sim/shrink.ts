@@ -25,7 +25,7 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
     if (!mayGoOn()) return false;
     runs++;
     const again = execute(smaller);
-    if (again.verdict !== found.verdict || again.invariant !== found.invariant) return false;
+    if (again.verdict !== found.verdict || brokenIn(again) !== brokenIn(found)) return false;
     best = smaller;
     result = again;
     return true;
@@ -62,6 +62,10 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
   dropSteps(() => best, attempt);
   return { plan: { ...best, title: `${found.invariant ?? found.verdict}, found with seed ${found.seed}` }, result, runs };
 }
+
+/** The invariant that broke, or the line of the scenario that did not hold. */
+const brokenIn = ({ verdict, invariant, violation }: RunResult): string | undefined =>
+  verdict === 'unmet' ? violation?.split(': ')[0] : invariant;
 
 function dropSteps(best: () => Plan, attempt: (plan: Plan) => boolean): void {
   for (let size = Math.ceil(best().steps.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { parsePlan } from '../../../sim/plan/plan-text.ts';
 import type { Plan } from '../../../sim/plan/plan.ts';
 import { run, type RunResult } from '../../../sim/run.ts';
+import { shrink } from '../../../sim/shrink.ts';
 
 const execute = (plan: Plan): RunResult => run({ seed: 1, scenario: 'mine', plan });
 
@@ -13,4 +14,13 @@ describe('simulator: a scenario with expect lines', () => {
       expect(verdict).to.equal('unmet');
       expect(violation).to.include(`${step}: skipped`);
     });
+
+  it('shrinks to one that fails at the same line', () => {
+    const faults = 'nodes 3\nseconds 1\nclients\nat 0.5s for 0.2s crash all';
+    const plan = parsePlan(`${faults}\nexpect not leader at 0.55s\nexpect leader at 0.6s`);
+    const found = execute(plan);
+
+    expect(found.violation).to.match(/^expect leader at/);
+    expect(shrink(plan, found, execute, () => true).result.violation).to.equal(found.violation);
+  });
 });
