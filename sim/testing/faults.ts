@@ -2,7 +2,8 @@ import type { WorkerTask } from '../../src/client/handler.ts';
 import { defined } from '../../src/core/assert.ts';
 import type { Random } from '../../src/core/random.ts';
 import { ScenarioError } from '../plan/line-reader.ts';
-import { formatAction } from '../plan/plan-text.ts';
+import { formatAction, formatStep } from '../plan/plan-text.ts';
+import type { Action, Plan } from '../plan/plan.ts';
 import { schedule } from '../world/steps.ts';
 import type { World } from '../world/world.ts';
 import type { Aim, Program } from './program.ts';
@@ -35,7 +36,9 @@ export class Faults {
   /** The drawn faults that have begun. */
   readonly drawn: string[] = [];
   /** The aimed lines of the script that have not struck yet. */
-  readonly waiting = new Set<AimedBlow>();
+  readonly #waiting = new Set<AimedBlow>();
+  /** The same for its other lines. */
+  readonly #due = new Map<Action | Blow, string>();
   count = 0;
   readonly #parts: FaultsParts;
   /** Calls of handlers, by the id and by the type of their task. */
@@ -52,18 +55,23 @@ export class Faults {
     this.#parts = parts;
   }
 
-  /** Its times count from now. */
+  /** The lines of scripts that have had no effect so far, each with the likely reason. */
+  get missed(): readonly string[] {
+    return [
+      ...[...this.#waiting].map(({ line }) => `'${line}' never happened: no worker or program made that call with such a task`),
+      ...[...this.#due.values()].map(
+        (line) => `'${line}' never happened: the test ended before, or the fault found nothing that the cluster could spare`,
+      ),
+    ];
+  }
+
+  /** Adds the lines of a user. Their times count from now. */
   add({ plan, timed, aimed }: Script): void {
-    const { world, story, programs, onWrong } = this.#parts;
-    for (const { atMs, forMs, action, ...rest } of plan.steps)
-      world.queue.after(atMs * 1000, () => {
-        this.count++;
-        story.tell(
-          'cluster',
-          `fault${'on' in rest ? ', after its event' : ''}: ${formatAction(action)}${forMs === 0 ? '' : ` for ${forMs / 1000} s`}`,
-        );
-      });
-    schedule(world, plan);
+    const { world, programs, onWrong } = this.#parts;
+    // The steps of one line share their action.
+    for (const step of plan.steps) if (!this.#due.has(step.action)) this.#due.set(step.action, formatStep(step));
+    for (const blow of timed) this.#due.set(blow, blow.line);
+    this.#schedule({ ...plan, isExact: true });
     for (const blow of timed)
       world.queue.after(blow.atMs * 1000, () => {
         const program = programs.get(blow.name);
@@ -72,7 +80,7 @@ export class Faults {
         else this.#strike(program, blow);
       });
     for (const blow of aimed) {
-      this.waiting.add(blow);
+      this.#waiting.add(blow);
       this.#callsBefore.set(blow, this.#calls.get(blow.task) ?? 0);
     }
   }
@@ -89,8 +97,8 @@ export class Faults {
     if (this.#parts.programs.get(program.name) !== program) return [];
     const isDue = (blow: AimedBlow): boolean =>
       (blow.task === id || blow.task === type) && this.#calls.get(blow.task) === blow.call + (this.#callsBefore.get(blow) ?? 0);
-    const aims = [...this.waiting].filter(isDue).map((blow): Aim => {
-      this.waiting.delete(blow);
+    const aims = [...this.#waiting].filter(isDue).map((blow): Aim => {
+      this.#waiting.delete(blow);
       return { wait: blow.wait, strike: () => this.#strike(program, blow) };
     });
     const random = this.#random;
@@ -105,7 +113,19 @@ export class Faults {
     return [...aims, { wait: oneOf(random, [1, 1, 2, 2, 3, 4 + random.below(8), Infinity, Infinity]), strike }];
   }
 
+  #schedule(plan: Plan): void {
+    const { world, story } = this.#parts;
+    schedule(world, plan, ({ forMs, action, on }, outcome) => {
+      if (outcome !== 'begun') return;
+      this.#due.delete(action);
+      this.count++;
+      const length = forMs === 0 ? '' : ` for ${forMs / 1000} s`;
+      story.tell('cluster', `fault${on === undefined ? '' : ', after its event'}: ${formatAction(action)}${length}`);
+    });
+  }
+
   #strike(program: Program, blow: Blow): void {
+    this.#due.delete(blow);
     this.count++;
     program.strike(blow);
   }
@@ -139,7 +159,7 @@ export class Faults {
       const fault = `for ${forMs / 1000}s ${drawNodeFault(random, world.size)}`;
       at(atMs, (when) => {
         this.drawn.push(`${when} ${fault}`);
-        this.add(readScript([fault], world.size));
+        this.#schedule(readScript([fault], world.size).plan);
       });
       atMs += forMs + soon();
     }

@@ -63,6 +63,13 @@ export function readScript(lines: readonly string[], nodes: number): Script {
   return { plan: readPlan(others, nodes), timed, aimed };
 }
 
+/** Reads a line that is added during a run. @throws ScenarioError */
+export function readFault(line: string, nodes: number): Script {
+  const script = readScript([line], nodes);
+  if (/^\s*(at|for|every|on|after|during)\s/.test(line)) return script;
+  throw new ScenarioError(`'${line}' holds for the whole test; write it in the option faults`);
+}
+
 const msOf = (text = ''): number => Math.round(1000 * Number(text));
 const blowOf = (kind = '', length = ''): Blow => ({ kind: processFaults.find((each) => each === kind) ?? 'kill', forMs: msOf(length) });
 

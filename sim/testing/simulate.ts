@@ -45,10 +45,10 @@ export async function search(settings: Settings, test: SimulatedTest, invariants
     sums.simulatedMs += Math.round(trial.nowMs);
     sums.faults += trial.faults.count;
     sums.calls += trial.story.calls;
-    unused = [...trial.faults.waiting].map(({ line }) => line).filter((line) => unused?.includes(line) ?? true);
+    unused = trial.faults.missed.filter((words) => unused?.includes(words) ?? true);
   }
-  const [line] = unused ?? [];
-  if (line !== undefined) throw new ScenarioError(`'${line}' never happened: no worker or program made that call with such a task`);
+  const [words] = unused ?? [];
+  if (words !== undefined) throw new ScenarioError(words);
   return sums;
 }
 

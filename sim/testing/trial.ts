@@ -15,7 +15,7 @@ import type { Stage } from './life.ts';
 import { dayMs, millisecondsOf, type Settings } from './options.ts';
 import { patientLines } from './patient-lines.ts';
 import { Program, type ProgramParts, workerOf } from './program.ts';
-import { namesNodes, readScript, type Script } from './script.ts';
+import { namesNodes, readFault, readScript, type Script } from './script.ts';
 import { Story, wordsOf } from './story.ts';
 import type { Duration, SimulatedTest, Simulation } from './types.ts';
 import { Unawaited } from './unawaited.ts';
@@ -212,7 +212,7 @@ export class Trial {
           this.#until(condition, within, () => `the condition ${String(condition).slice(0, 200)} did not hold`),
         ),
       settle: (within) => this.#unawaited.watch('settle', settle(within)),
-      fault: (line) => this.faults.add(readScript([line], this.#options.nodes)),
+      fault: (line) => this.faults.add(readFault(line, this.#options.nodes)),
       real: (job) => this.#doReal(job),
       now: () => this.nowMs,
     };

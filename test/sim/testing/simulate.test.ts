@@ -88,6 +88,21 @@ describe('quorate/testing', () => {
         expect(now()).to.be.above(1000);
       }));
 
+    it('crashes a node of a script also if no majority is left', () =>
+      simulate({ ...small, faults: 'for 1s crash leader' }, async ({ client, run, now }) => {
+        await run(10);
+
+        await client.kv.put('a', 'b');
+
+        expect(now()).to.be.above(1000);
+      }));
+
+    it('refuses a setting that comes too late to have an effect', async () => {
+      const { message } = await failureOf({}, async ({ fault }) => fault('network delay 5..40ms'));
+
+      expect(message).to.include("'network delay 5..40ms' holds for the whole test");
+    });
+
     it('starts a killed program again, without its memory', async () => {
       const seen: number[] = [];
 
@@ -295,6 +310,9 @@ describe('quorate/testing', () => {
       [{ faults: 'at 1s for 1s corrupt n1' }, 'corrupt is not for tests of workers'],
       [{ faults: 'at 0s for 1s kill wroker' }, 'names no worker or program'],
       [{ faults: 'after jbo for 1s kill worker' }, 'never happened'],
+      [{ faults: 'at 2s for 1s crash leader' }, "'at 2s for 1s crash leader' never happened"],
+      [{ faults: 'at 2s for 1s kill worker-1' }, "'at 2s for 1s kill worker-1' never happened"],
+      [{ faults: 'for 1s lose leader' }, "'at 0s for 1s lose leader' never happened"],
     ] as const)
       it(`are refused: ${words}`, async () => {
         expect(String(await errorOf(simulate({ ...small, ...options } as SimulateOptions, ({ run }) => run(1))))).to.include(words);
