@@ -198,21 +198,24 @@ function spoil(world: World, nodes: readonly number[]): void {
   else for (const node of nodes) world.machine(node).damage('spoil');
 }
 
-/** Wraps the end of a fault that begins now, so that it leaves alone a node which another step keeps in that state. */
-function ifLast(world: World, nodes: readonly number[], state: string, forMs: number, end: (machine: Machine) => void): typeof end {
+/** Makes the jobs that begin and end a fault of these nodes. */
+function jobsOn(world: World, nodes: readonly number[], forMs: number, isExact: boolean) {
   const { faultEndsUs, queue } = world;
-  const endUs = (node: number): number => faultEndsUs.get(`${node} ${state}`) ?? 0;
-  for (const node of nodes) faultEndsUs.set(`${node} ${state}`, Math.max(endUs(node), queue.nowUs + forMs * 1000));
-  return (machine) => (endUs(machine.index) <= queue.nowUs ? end(machine) : undefined);
-}
-
-function actOn(world: World, action: MachineFault, nodes: readonly number[], forMs: number, isExact: boolean): (() => void) | undefined {
   const each = (job: (machine: Machine) => void) => (): void => {
     for (const node of nodes) job(world.machine(node));
   };
-  const atEnd = (state: string, job: (machine: Machine) => void): (() => void) =>
-    each(isExact ? ifLast(world, nodes, state, forMs, job) : job);
-  const restart = (): (() => void) => atEnd('down', (machine) => machine.start());
+  // The end of an exact fault leaves alone a node which another step keeps in that state.
+  const atEnd = (state: 'down' | 'paused' | 'slow', job: (machine: Machine) => void): (() => void) => {
+    if (!isExact) return each(job);
+    const endUs = (node: number): number => faultEndsUs.get(`${node} ${state}`) ?? 0;
+    for (const node of nodes) faultEndsUs.set(`${node} ${state}`, Math.max(endUs(node), queue.nowUs + forMs * 1000));
+    return each((machine) => (endUs(machine.index) <= queue.nowUs ? job(machine) : undefined));
+  };
+  return { each, atEnd, restart: () => atEnd('down', (machine) => machine.start()) };
+}
+
+function actOn(world: World, action: MachineFault, nodes: readonly number[], forMs: number, isExact: boolean): (() => void) | undefined {
+  const { each, atEnd, restart } = jobsOn(world, nodes, forMs, isExact);
   switch (action.kind) {
     case 'crash':
     case 'kill':
