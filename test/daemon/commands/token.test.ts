@@ -1,6 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { type LocalNode, localNode } from '../../api/local-node.ts';
 import { fakeNode } from './fake-node.ts';
@@ -50,6 +52,28 @@ describe('daemon: token revoke --all', () => {
 
     expect(code).to.equal(7);
     expect(err).to.contain('--operator-admin true');
+  });
+
+  it("is not needed after the handbook's replacement of a token, also the second time", async function () {
+    this.timeout(30_000);
+    const section = /## Replace a client's token[\s\S]*?```sh\n([\s\S]*?)```/;
+    const [, recipe = 'false'] = section.exec(readFileSync('docs/operations.md', 'utf8')) ?? [];
+    const cwd = mkdtempSync(join(tmpdir(), 'quorate-token-'));
+    writeFileSync(join(cwd, 'FILE'), (await runBy('qo_right', 'create', '--can', 'admin', '--id', 'admin')).out);
+    const script = [
+      `quorate() { "${process.execPath}" "${resolve('bin/quorate.js')}" "$@"; }`,
+      'for month in 1 2; do',
+      'id=$(cut -d_ -f2 "$QUORATE_TOKEN_FILE")',
+      recipe.replace(/revoke \w+/, 'revoke "$id"'),
+      'done; cat "$QUORATE_TOKEN_FILE"',
+    ];
+
+    const env = { PATH: process.env['PATH'], QUORATE_ENDPOINTS: node.base, QUORATE_TOKEN_FILE: 'FILE' };
+    const { stdout } = await promisify(execFile)('sh', ['-ec', script.join('\n')], { cwd, env }).finally(() =>
+      rmSync(cwd, { recursive: true }),
+    );
+
+    expect((await runBy(stdout.trim().split('\n').at(-1) ?? '', 'list', '-o', 'json')).out.match(/"id"/g)).to.have.length(1);
   });
 
   it('is not what a missing id means, and takes no id', async () => {
