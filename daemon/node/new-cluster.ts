@@ -81,7 +81,13 @@ function addressesOf(node: Pick<RestorePlan, 'httpHost' | 'httpPort' | 'peerHost
 }
 
 const asidePrefix = 'recovered.';
-const isAside = (name: string): boolean => /^recovered\.[0-9a-f]{8}$/i.test(name);
+
+/** True for what an interrupted recovery has left. The name isn't enough, because an operator's may end in a date. */
+async function isAside(home: string, name: string): Promise<boolean> {
+  if (!/^recovered\.[0-9a-f]{8}$/i.test(name)) return false;
+  const inside = await readdir(join(home, name)).catch(() => undefined);
+  return inside?.every((each) => /^(store|old|lock|started(\.new)?)$/.test(each)) ?? false;
+}
 
 /** Directory of the old and the new store. If the store is a volume, it is the store itself, which can't be renamed. */
 async function homeOf(dataDir: string): Promise<string> {
@@ -128,7 +134,7 @@ export async function replaceCluster(
 ): Promise<string> {
   const { text, tomlPath, nodeId } = await readNode(dataDir);
   const home = await homeOf(dataDir);
-  for (const name of await readdir(home)) if (isAside(name)) await rm(join(home, name), { recursive: true });
+  for (const name of await readdir(home)) if (await isAside(home, name)) await rm(join(home, name), { recursive: true });
   const aside = asideOf(home, next);
   await mkdir(aside);
   await syncPath(home);

@@ -315,11 +315,14 @@ describe('daemon: recover', () => {
   it("deletes no file of the operator's whose name begins like that of its new store", async () => {
     const node = await StoppedNode.in(directory, 1);
     await node.write([commandAt(1, submission())]);
-    await writeFile(join(node.dataDir, 'recovered.snap'), '');
+    // A date looks like the beginning of a cluster's id.
+    const [files, folder] = [['recovered.snap', 'recovered.20260101'], 'recovered.20260102'];
+    await mkdir(join(node.dataDir, folder));
+    for (const name of [...files, join(folder, 'copy.snap')]) await writeFile(join(node.dataDir, name), '');
 
     expect((await run('recover', '--data-dir', node.dataDir, accepted)).code).to.equal(0);
 
-    expect(await readdir(node.dataDir)).to.contain('recovered.snap');
+    expect(await readdir(node.dataDir)).to.include.members([...files, folder]);
   });
 
   it('names the file of a damaged key, and what to do', async () => {
