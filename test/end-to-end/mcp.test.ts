@@ -176,6 +176,15 @@ describe('end to end: MCP', function () {
     expect((await start()).joined).to.nested.include({ name: 'twin-my-shop', 'holding[0].id': 'shared' });
   });
 
+  it('leaves its name to a session that has named it in join, as a model does after its bridge was restarted', async () => {
+    const [ended, restarted, next] = await Promise.all([oldBridge('Again'), oldBridge('Again'), oldBridge('Again')]);
+    await ended.use('join', { capabilities: [] });
+    await ended.client.close();
+    await restarted.use('join', { name: 'again-my-shop', capabilities: [] });
+
+    expect(await next.use('join', { capabilities: [] })).to.include({ name: 'again-my-shop.2' });
+  });
+
   it('wakes an idle session by its hook, for a message and for work', async () => {
     const { use } = await oldBridge('claude-code');
     await use('join', { name: 'sleeper', capabilities: ['wake'] });

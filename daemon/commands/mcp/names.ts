@@ -35,7 +35,11 @@ export function joinedName(client: string): string | undefined {
   }
 }
 
-export const rememberJoined = (name: string, client: string): void => save(chosenFile(client), name, 'w');
+export function rememberJoined(name: string, client: string): void {
+  save(chosenFile(client), name, 'w');
+  // A name that was given has not passed `claimInFolder`.
+  markInUse(name);
+}
 
 /** The given name, the kept one, or client and folder. That gets a suffix if an agent of another machine has it. */
 export const namesOf =
@@ -51,11 +55,13 @@ export const namesOf =
 /** Has the process that last took this name here. The cluster can't tell a second session from a restarted one. */
 const pidFile = (name: string): string => `.quorate/sessions/${encodeURIComponent(name)}`;
 
+const markInUse = (name: string): void => save(pidFile(name), String(process.pid), 'w');
+
 /** The name, with a number if another session in this folder has it. That one would lose its work and its files. */
 function claimInFolder(base: string): string {
   let name = base;
   for (let number = 2; isInUse(name); number++) name = `${base}.${number}`;
-  save(pidFile(name), String(process.pid), 'w');
+  markInUse(name);
   return name;
 }
 
