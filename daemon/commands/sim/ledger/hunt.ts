@@ -11,7 +11,7 @@ import { type PlantedProgram, programWith, programWithSwitches } from './planted
 
 export interface MutantBudget {
   readonly seeds: number;
-  /** Processor time for each bug, so that a busy machine finds the same bugs. Also the time after which a run is hung. */
+  /** Processor time for each bug, so that a busy machine finds the same bugs. A run that takes longer is hung. */
   readonly seconds: number;
   /** Number of processes. */
   readonly jobs: number;
