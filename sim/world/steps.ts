@@ -54,14 +54,25 @@ function begin(world: World, step: Scheduled): void {
   if (world.isHealed) return;
   world.trouble(forMs);
   const [events, leftOut] = [world.trace.count, world.counts.faultsLeftOut];
+  const isProlonging = prolongs(world, step);
   const end = act(world, step);
   const isSkipped = world.counts.faultsLeftOut > leftOut;
-  const isIdle = !isSkipped && world.trace.count === events && !needsNoEvent(world, action);
+  const isIdle = !isSkipped && !isProlonging && world.trace.count === events && !needsNoEvent(world, action);
   if (isIdle) leaveOut(world);
   report?.(isSkipped ? 'skipped' : isIdle ? 'idle' : 'begun');
   if (end === undefined) return;
   world.queue.after(Math.max(1, forMs * 1000), () => {
     if (!world.isHealed) end();
+  });
+}
+
+/** True if an exact step finds a node down or paused, and keeps it so for longer than the earlier steps. */
+function prolongs(world: World, { action, forMs, isExact }: Scheduled): boolean {
+  if (!isExact || !('who' in action) || !['crash', 'kill', 'stop', 'pause'].includes(action.kind)) return false;
+  return resolve(world, action.who, []).some((node) => {
+    const { isUp, isPaused } = world.machine(node);
+    const [state, isSo] = action.kind === 'pause' ? ['paused', isPaused] : ['down', !isUp];
+    return isSo && (world.faultEndsUs.get(`${node} ${state}`) ?? 0) < world.queue.nowUs + forMs * 1000;
   });
 }
 

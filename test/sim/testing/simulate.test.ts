@@ -97,6 +97,13 @@ describe('quorate/testing', () => {
         expect(now()).to.be.above(1000);
       }));
 
+    for (const kind of ['crash', 'pause'])
+      it(`counts a ${kind} that makes another last longer`, async () => {
+        const faults = [`for 0.1s ${kind} n1`, `at 0.05s for 0.2s ${kind} n1`];
+
+        expect(await simulate({ ...small, seeds: 1, faults }, ({ run }) => run(100))).to.include({ faults: 2 });
+      });
+
     it('refuses a setting that comes too late to have an effect', async () => {
       const { message } = await failureOf({}, async ({ fault }) => fault('network delay 5..40ms'));
 
