@@ -15,19 +15,22 @@ const lookUs = 10_000;
 /** Looks between two writes to each node. */
 const looksPerWrite = 5;
 
+/** A shrunk plan may end before some of its `expect` lines. */
+const dueIn = ({ expectations = [], faultyMs }: Plan): readonly Expectation[] =>
+  expectations.filter(({ afterMs, withinMs }) => afterMs + withinMs <= faultyMs);
+
 /** Schedules the checks of a plan's `expect` lines. `onUnmet` gets the line and what happened instead. */
 export function expectAll(world: World, plan: Plan, onUnmet: (words: string, expectation: Expectation) => void = fail): void {
-  for (const expectation of plan.expectations ?? []) {
+  for (const expectation of dueIn(plan)) {
     const unmet = (instead: string): void => onUnmet(`${formatExpectation(expectation, plan.names)}: ${instead}`, expectation);
-    // A shrunk plan may end earlier.
-    if (expectation.afterMs + expectation.withinMs <= plan.faultyMs)
-      world.queue.after(expectation.afterMs * 1000, () => watch(world, plan, expectation, unmet));
+    world.queue.after(expectation.afterMs * 1000, () => watch(world, plan, expectation, unmet));
   }
 }
 
 /** Fails a run with `expect` lines, because they prove nothing without the fault. */
-export function onSkipped({ expectations = [], names, isExact }: Plan, step: Step): void {
-  if (expectations.length === 0) return;
+export function onSkipped(plan: Plan, step: Step): void {
+  const { names, isExact } = plan;
+  if (dueIn(plan).length === 0) return;
   const hint = isExact === true ? '' : '; `exact faults` forces a crash or kill';
   fail(`${formatStep(step, names)}: skipped, because the cluster might not survive it now${hint}`);
 }

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { parsePlan } from '../../../sim/plan/plan-text.ts';
 import type { Plan } from '../../../sim/plan/plan.ts';
 import { run, type RunResult } from '../../../sim/run.ts';
-import { shrink } from '../../../sim/shrink.ts';
+import { scenarioFile, shrink } from '../../../sim/shrink.ts';
 
 const execute = (plan: Plan): RunResult => run({ seed: 1, scenario: 'mine', plan });
 
@@ -14,6 +14,14 @@ describe('simulator: a scenario with expect lines', () => {
       expect(verdict).to.equal('unmet');
       expect(violation).to.include(`${step}: skipped`);
     });
+
+  it('shrinks to a file in which the skipped fault still fails', () => {
+    const plan = parsePlan('nodes 3\nseconds 1\nclients\nat 0.1s for 1s crash n1\nat 0.2s for 1s crash n2\nexpect leader');
+    const found = execute(plan);
+    const file = scenarioFile(shrink(plan, found, execute, () => true));
+
+    expect(execute(parsePlan(file)).violation).to.include('crash n2: skipped');
+  });
 
   it('shrinks to one that fails at the same line', () => {
     const faults = 'nodes 3\nseconds 1\nclients\nat 0.5s for 0.2s crash all';
