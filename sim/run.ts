@@ -162,7 +162,7 @@ export function run(options: RunOptions): RunResult {
       world.endAttacks();
       world.pilot?.share();
       if (verdict === 'stuck') invariant = 'liveness';
-      else if (verdict === 'ok') useAgain(world, court === undefined);
+      else if (verdict === 'ok') useAgain(world, court === undefined, plan.timeouts);
       if (verdict === 'ok' && plan.release !== undefined) upgradeAll(world);
     }
     world.observer.end();

@@ -3,6 +3,7 @@ import type { Replica } from '../../src/replica/replica.ts';
 import { type Answer, failure } from '../../src/core/errors.ts';
 import type { MemberChange } from '../../src/raft/configuration-change.ts';
 import { newestVersion } from '../../src/state/versions.ts';
+import { defaultTimeouts } from '../plan/plan.ts';
 import { install } from './releases.ts';
 import type { World } from './world.ts';
 import { hold } from '../violation.ts';
@@ -20,7 +21,7 @@ const lookUs = 10_000;
  *
  * @param mayChange true if the members can change without a vote.
  */
-export function useAgain(world: World, mayChange: boolean): void {
+export function useAgain(world: World, mayChange: boolean, { electionTimeoutMs } = defaultTimeouts): void {
   use(world, 'write a key', (replica, done) =>
     replica.requests.submit(
       { op: 'PutKey', key: 'still usable', value: 'yes', ifVersion: undefined },
@@ -36,12 +37,8 @@ export function useAgain(world: World, mayChange: boolean): void {
     done(left === undefined ? { ok: true, value: 'none is left' } : { ok: false, failure: failure('internal', `${left} is still there`) });
   });
   if (followerOf(world) === undefined) return;
-  // The follower is chosen for each try, because a change that began before the healing may remove it.
-  use(world, 'hand over', (replica, done) => {
-    const to = followerOf(world);
-    if (to === undefined) done({ ok: true, value: 'no other voter is left' });
-    else replica.requests.ask({ kind: 'transfer', from: replica.id, to }, timeoutMs, done);
-  });
+  // A hand-over takes two round trips, and the leader gives it up after an election timeout.
+  if (4 * slowestUs(world) < electionTimeoutMs * 1000) handOver(world, Math.max(timeoutMs, 2 * electionTimeoutMs));
   const changed = followerOf(world);
   if (!mayChange || changed === undefined) return;
   for (const type of ['add-learner', 'add-voter'] as const) change(world, { type, node: changed });
@@ -60,6 +57,18 @@ export function upgradeAll(world: World): void {
       else done({ ok: false, failure: failure('upgrade_unfinished', `the state version is ${leader.state.version}`) });
     }),
   );
+}
+
+const slowestUs = ({ indices, network }: World): number =>
+  Math.max(...indices.flatMap((from) => indices.filter((to) => to !== from).map((to) => network.delayUs(from, to))));
+
+function handOver(world: World, withinMs: number): void {
+  // The follower is chosen for each try, because a change that began before the healing may remove it.
+  use(world, 'hand over', (replica, done) => {
+    const to = followerOf(world);
+    if (to === undefined) done({ ok: true, value: 'no other voter is left' });
+    else replica.requests.ask({ kind: 'transfer', from: replica.id, to }, withinMs, done);
+  });
 }
 
 function change(world: World, one: MemberChange): void {

@@ -41,3 +41,12 @@ describe('a world that is never calm', () => {
     expect(() => useAgain(world, true)).to.throw(Violation, "can't end its sessions: k is still there");
   });
 });
+
+describe('a slow world without faults', () => {
+  for (const line of ['network delay 250..300ms', 'network delay 500..600ms\ntimeouts heartbeat 1s election 10s'])
+    it(`passes: ${line.replace('\n', ', ')}`, () => {
+      const plan = parsePlan(`nodes 3\nseconds 1\nclients\n${line}`);
+
+      expect(run({ seed: 1, scenario: 'slow', plan })).to.include({ verdict: 'ok', violation: undefined });
+    });
+});
