@@ -76,7 +76,8 @@ export const nodeKeys = z.strictObject({
   zone: z.string().max(maxLabel),
   lead: z.enum(['normal', 'last'], 'must be normal or last'),
   role: z.enum(['voter', 'spare', 'learner']),
-  heartbeat: duration(10, 60_000),
+  // A node ticks five times in a heartbeat, and its peers take a row of links for stale after a second.
+  heartbeat: duration(10, 2000),
   'election-timeout': duration(50, 600_000),
   'request-timeout': duration(100, 600_000),
   'snapshot-bytes': whole(65_536),
@@ -171,7 +172,7 @@ export const keyHelp: Readonly<Record<NodeKey, readonly [value: string, help: st
   zone: ['name', 'zone of this node within its region, stored in the same way'],
   lead: ['when', 'normal, or last: it stands last in elections, and hands over as soon as another voter has caught up'],
   role: ['role', 'role to join with: voter, learner, or spare (a learner that may replace a lost voter)'],
-  heartbeat: ['duration', "interval of the leader's heartbeats; shorter detects a lost leader sooner and costs traffic"],
+  heartbeat: ['duration', "interval of the leader's heartbeats, at most 2 s; shorter detects a lost leader sooner and costs traffic"],
   'election-timeout': ['duration', 'time without a heartbeat until an election; at least 5 heartbeats, the same on all nodes'],
   'request-timeout': ['duration', 'time limit of a request of a client'],
   'snapshot-bytes': ['n', 'size of the log that triggers a snapshot; larger means fewer snapshots and slower restarts'],

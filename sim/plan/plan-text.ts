@@ -291,7 +291,7 @@ function readSurroundings(word: string, r: LineReader): Partial<Plan> {
 
 /** The reason why a node would not start with these timeouts, if any. */
 export function flawOfTimeouts({ heartbeatMs, electionTimeoutMs }: Timeouts): string | undefined {
-  if (heartbeatMs < 10 || heartbeatMs > 60_000) return `the heartbeat is ${heartbeatMs} ms; it must be from 10 ms to 60 s`;
+  if (heartbeatMs < 10 || heartbeatMs > 2000) return `the heartbeat is ${heartbeatMs} ms; it must be from 10 ms to 2 s`;
   if (electionTimeoutMs >= 5 * heartbeatMs && electionTimeoutMs <= 600_000) return undefined;
   return `the election timeout is ${electionTimeoutMs} ms; it must be from 5 heartbeats (${5 * heartbeatMs} ms) to 600 s`;
 }

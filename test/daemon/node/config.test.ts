@@ -65,6 +65,12 @@ describe('daemon: configuration of a node', () => {
     expect(() => nodeSettings({ file: file(''), env, flags: {} })).not.to.throw();
   });
 
+  it('refuses a heartbeat so long that the rows of connected nodes would go stale', () => {
+    const flags = { heartbeat: '10s', 'election-timeout': '100s' };
+
+    expect(failureOf(() => nodeSettings({ file: file(''), env: {}, flags })).message).to.contain('heartbeat');
+  });
+
   for (const [flag, value] of [
     ['http-port', 'seven'],
     ['http-port', '65536'],
