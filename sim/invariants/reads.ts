@@ -1,5 +1,7 @@
-import type { LogIndex } from '../../src/core/ids.ts';
+import type { LogIndex, NodeId, Term } from '../../src/core/ids.ts';
+import type { RaftMessage } from '../../src/raft/messages.ts';
 import type { ClusterState } from '../../src/state/state.ts';
+import { defaultTimeouts, type Plan } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
 import type { Deed, Invariant, KeyRead, NodeView } from './invariant.ts';
 
@@ -15,6 +17,37 @@ export class NoStaleRead implements Invariant {
     hold(index >= after, this.name, () => `${key} was read as of index ${index} after ${after} had been acknowledged`);
   }
 }
+
+/**
+ * With leases, a node that has heard a leader's heartbeat votes for no successor for an election timeout, also if it
+ * restarts. A hand-over is the exception (thesis §6.4.1). Half of the time is left for clocks that drift.
+ */
+export class PromisesHold implements Invariant {
+  readonly name = 'promises-hold';
+  readonly #nowUs: () => number;
+  readonly #boundMs: number;
+  readonly #heard = new Map<NodeId, { readonly term: Term; readonly atUs: number }>();
+
+  constructor(nowUs: () => number, electionTimeoutMs: number) {
+    this.#nowUs = nowUs;
+    this.#boundMs = electionTimeoutMs / 2;
+  }
+
+  onMessage({ id, replica: { raft } }: NodeView, from: NodeId, message: RaftMessage): void {
+    if (message.term !== raft.term) return;
+    if (message.type === 'Heartbeat' && raft.leader === from) this.#heard.set(id, { term: raft.term, atUs: this.#nowUs() });
+    if (message.type !== 'RequestVote' || message.preVote) return;
+    const heard = this.#heard.get(id);
+    if (heard === undefined || heard.term >= raft.term || raft.status().votedFor !== from) return;
+    this.#heard.delete(id);
+    if (message.transfer) return;
+    const afterMs = (this.#nowUs() - heard.atUs) / 1000;
+    hold(afterMs >= this.#boundMs, this.name, () => `${id} votes for ${from} ${afterMs} ms after a heartbeat of term ${heard.term}`);
+  }
+}
+
+export const promiseInvariants = ({ reads, timeouts = defaultTimeouts }: Plan, nowUs: () => number): readonly Invariant[] =>
+  reads === 'lease' ? [new PromisesHold(nowUs, timeouts.electionTimeoutMs)] : [];
 
 /** The value of a key from an index on. */
 interface KeyVersion {

@@ -27,6 +27,7 @@ export const workInvariants = (): readonly WorkInvariant[] => [
   records.predecessorsStay,
   records.blockedWhileClosed,
   records.datesFireOnce(),
+  records.datesDontOverlap(),
   records.deadlinesHold(),
   records.routedByTheRules,
   records.onlyHoldersGiveBack,

@@ -101,6 +101,28 @@ export function datesFireOnce(): WorkInvariant {
   };
 }
 
+/** With `overlap: skip`, a date makes no task while the last one of its schedule is unfinished ("Schedules"). */
+export function datesDontOverlap(): WorkInvariant {
+  const skipping = new Set<string>();
+  const lastTasks = new Map<string, TaskId>();
+  return {
+    name: 'dates-dont-overlap',
+    onCommand(_book, command) {
+      if (command.op === 'PutSchedule') skipping[command.overlap === 'skip' ? 'add' : 'delete'](command.name);
+      if (command.op === 'DeleteSchedule') lastTasks.delete(command.schedule);
+      return undefined;
+    },
+    onEvent({ tasks }, event, command) {
+      if (command.op !== 'FireSchedule' || event.kind !== 'task' || tasks.has(event.task)) return undefined;
+      const last = lastTasks.get(command.schedule);
+      const state = last === undefined ? undefined : tasks.get(last)?.last.state;
+      lastTasks.set(command.schedule, event.task);
+      const isFree = !skipping.has(command.schedule) || state === undefined || isTerminal(state);
+      return unless(isFree, () => `${event.task} is submitted while ${last} is ${state}`);
+    },
+  };
+}
+
 /** A task has all the time to its deadline, also after a retry. Then it ends, a second later if held (docs/http.md). */
 export function deadlinesHold(): WorkInvariant {
   const deadlines = new Map<TaskId, { readonly sinceTs: number; readonly forMs: number }>();

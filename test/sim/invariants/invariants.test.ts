@@ -36,7 +36,7 @@ import {
 } from '../../../sim/invariants/elections.ts';
 import { LeasesHold } from '../../../sim/invariants/leases.ts';
 import { MembershipOverlap, OwnConfiguration } from '../../../sim/invariants/membership.ts';
-import { NoStaleRead, ReadsMatchLog } from '../../../sim/invariants/reads.ts';
+import { NoStaleRead, PromisesHold, ReadsMatchLog } from '../../../sim/invariants/reads.ts';
 import { AuditsAgree, SameLogSameState, SnapshotMatchesLog, StateMachineSafety } from '../../../sim/invariants/state.ts';
 import { AttemptsAreLimited, CompletedOnce, FencesRise, OneHolderPerFence, TaskNeverLost } from '../../../sim/invariants/tasks.ts';
 import { HealedMeansEqual, NoFalseBlame, NoFalseLoss } from '../../../sim/invariants/peers.ts';
@@ -50,6 +50,16 @@ function forget(value: string): void {
   const command = encodeSessionCommand(put(1, 'a').command);
   invariant.onSaving(node({ role: 'leader' }), { entries: [{ ...entry(1, 1), data: encodeEntry(0, [command]) }] });
   invariant.onUnknown(`put ${value}`);
+}
+
+/** A node hears its leader, and this much later votes for another node. */
+function voteAfter(ms: number): void {
+  let nowUs = 0;
+  const invariant = new PromisesHold(() => nowUs, 1000);
+  invariant.onMessage(node({ leader: n2 }), n2, { type: 'Heartbeat', term: 1, leaderCommit: 0, context: 0 });
+  nowUs = 1000 * ms;
+  const emptyLog = { lastLogIndex: 0, lastLogTerm: 0, commitIndex: 0, commitTerm: 0 };
+  invariant.onMessage(node({ term: 2, votedFor: n3 }), n3, { type: 'RequestVote', term: 2, preVote: false, transfer: false, ...emptyLog });
 }
 
 const stamped = (ts: number): Entry => ({ ...entry(1, 1), data: encodeEntry(ts, []) });
@@ -406,6 +416,7 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
     { of: 'assignments on their way', good: () => stayAssigned(2_000_000), bad: () => stayAssigned(2_000_001) },
     { of: 'assignments without a leader', good: () => stayAssigned(2_000_001, false), bad: () => stayAssigned(2_000_001, true) },
   ],
+  'promises-hold': [{ of: 'a vote after a heartbeat', good: () => voteAfter(500), bad: () => voteAfter(499) }],
   'leases-hold': [{ of: 'an expiry', good: () => expireAfter(900), bad: () => expireAfter(899) }],
   'fences-rise': [
     {
@@ -744,6 +755,7 @@ describe('invariants', () => {
     expect(Object.keys(stories)).to.have.members([
       ...allInvariants(factsOf([], [])).map(({ name }) => name),
       'leases-hold',
+      'promises-hold',
       'log-time-is-sound',
       'attempts-are-tried',
       'starts-in-time',

@@ -62,6 +62,7 @@ interface View {
   readonly role?: Role;
   readonly term?: Term;
   readonly leader?: NodeId;
+  readonly votedFor?: NodeId;
   readonly commitIndex?: LogIndex;
   readonly appliedIndex?: LogIndex;
   readonly log?: readonly Entry[];
@@ -85,7 +86,11 @@ export function node(view: View): NodeView {
     appliedIndex: view.appliedIndex ?? commitIndex,
     configuration,
     termAt: (index: LogIndex) => log.find((each) => each.index === index)?.term,
-    status: () => ({ lastIndex: log.at(-1)?.index ?? 0, progress: new Map([[n2, { isRejoining: view.leavesOut === true }]]) }),
+    status: () => ({
+      lastIndex: log.at(-1)?.index ?? 0,
+      votedFor: view.votedFor,
+      progress: new Map([[n2, { isRejoining: view.leavesOut === true }]]),
+    }),
   };
   const divergence = {
     log: { head: view.head ?? { index: 0, chain: new Uint8Array(32) } },

@@ -59,6 +59,17 @@ const tick = { op: 'Tick' } as const;
 const start = (story: Story, agent = a1): Story => story.forge(tick, story.event(t2, 'assigned', agent));
 const drop = (story: Story): Story => story.forge(tick, story.dropped(t1));
 const fire = { op: 'FireSchedule', schedule: 'nightly', atTs: 1, dateTs: 1, nextTs: 2 } as const;
+const { op: _op, ...dated } = submission();
+const nightly = {
+  op: 'PutSchedule',
+  name: 'nightly',
+  cron: '0 0 * * *',
+  tz: 'UTC',
+  overlap: 'skip',
+  missed: 'last',
+  tasks: [dated],
+  nextTs: 1,
+} as const;
 const rules = [{ id: 'all', when: { type: 'b*' }, to: 'other', by: undefined }];
 
 const reserve = { op: 'ReservePaths', agent: a1, generation: 1, paths: ['lib/*'], ttlMs: 1000, isShared: false, why: undefined } as const;
@@ -120,6 +131,14 @@ const stories: Record<string, readonly [good: (story: Story) => unknown, bad: (s
   ],
   'blocked-while-closed': [(s) => s.run(t1).submit(t2, { after: [t1] }), (s) => s.forge(tick, s.event(t1, 'succeeded'))],
   'dates-fire-once': [(s) => s.forge(fire), (s) => s.forge(fire)],
+  'dates-dont-overlap': [
+    (s) =>
+      s
+        .do(nightly)
+        .do(fire)
+        .do({ ...fire, atTs: 2, dateTs: 2, nextTs: 3 }),
+    (s) => s.forge(fire, s.event(t2, 'pending')),
+  ],
   'deadlines-hold': [
     (s) => s.do(submission({ task: t1, deadlineMs: 5000 })),
     (s) => s.forge(tick, Object.assign(s.event(t1, 'expired'), { reason: 'deadline' })),
