@@ -1,7 +1,7 @@
 import type { LogIndex, NodeId, Term } from '../../src/core/ids.ts';
 import type { RaftMessage } from '../../src/raft/messages.ts';
 import type { ClusterState } from '../../src/state/state.ts';
-import { defaultTimeouts, type Plan } from '../plan/plan.ts';
+import { defaultTimeouts, type Plan, type Timeouts } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
 import type { Deed, Invariant, KeyRead, NodeView } from './invariant.ts';
 
@@ -20,7 +20,8 @@ export class NoStaleRead implements Invariant {
 
 /**
  * With leases, a node that has heard a leader's heartbeat votes for no successor for an election timeout, also if it
- * restarts. A hand-over is the exception (thesis §6.4.1). Half of the time is left for clocks that drift.
+ * restarts. A hand-over is the exception (thesis §6.4.1). A heartbeat is left because the node counts whole ticks, and
+ * half of the rest for clocks that drift.
  */
 export class PromisesHold implements Invariant {
   readonly name = 'promises-hold';
@@ -28,9 +29,9 @@ export class PromisesHold implements Invariant {
   readonly #boundMs: number;
   readonly #heard = new Map<NodeId, { readonly term: Term; readonly atUs: number }>();
 
-  constructor(nowUs: () => number, electionTimeoutMs: number) {
+  constructor(nowUs: () => number, { heartbeatMs, electionTimeoutMs }: Timeouts) {
     this.#nowUs = nowUs;
-    this.#boundMs = electionTimeoutMs / 2;
+    this.#boundMs = (electionTimeoutMs - heartbeatMs) / 2;
   }
 
   onMessage({ id, replica: { raft } }: NodeView, from: NodeId, message: RaftMessage): void {
@@ -47,7 +48,7 @@ export class PromisesHold implements Invariant {
 }
 
 export const promiseInvariants = ({ reads, timeouts = defaultTimeouts }: Plan, nowUs: () => number): readonly Invariant[] =>
-  reads === 'lease' ? [new PromisesHold(nowUs, timeouts.electionTimeoutMs)] : [];
+  reads === 'lease' ? [new PromisesHold(nowUs, timeouts)] : [];
 
 /** The value of a key from an index on. */
 interface KeyVersion {

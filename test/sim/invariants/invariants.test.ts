@@ -55,7 +55,7 @@ function forget(value: string): void {
 /** A node hears its leader, and this much later votes for another node. */
 function voteAfter(ms: number): void {
   let nowUs = 0;
-  const invariant = new PromisesHold(() => nowUs, 1000);
+  const invariant = new PromisesHold(() => nowUs, { heartbeatMs: 100, electionTimeoutMs: 1000 });
   invariant.onMessage(node({ leader: n2 }), n2, { type: 'Heartbeat', term: 1, leaderCommit: 0, context: 0 });
   nowUs = 1000 * ms;
   const emptyLog = { lastLogIndex: 0, lastLogTerm: 0, commitIndex: 0, commitTerm: 0 };
@@ -416,7 +416,7 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
     { of: 'assignments on their way', good: () => stayAssigned(2_000_000), bad: () => stayAssigned(2_000_001) },
     { of: 'assignments without a leader', good: () => stayAssigned(2_000_001, false), bad: () => stayAssigned(2_000_001, true) },
   ],
-  'promises-hold': [{ of: 'a vote after a heartbeat', good: () => voteAfter(500), bad: () => voteAfter(499) }],
+  'promises-hold': [{ of: 'a vote after a heartbeat', good: () => voteAfter(450), bad: () => voteAfter(449) }],
   'leases-hold': [{ of: 'an expiry', good: () => expireAfter(900), bad: () => expireAfter(899) }],
   'fences-rise': [
     {
