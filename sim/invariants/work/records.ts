@@ -107,7 +107,9 @@ export function datesDontOverlap(): WorkInvariant {
   const lastTasks = new Map<string, TaskId>();
   return {
     name: 'dates-dont-overlap',
-    onCommand(_book, command) {
+    onCommand(_book, command, effects) {
+      // A date whose task is there already has no event, and that task becomes the last one.
+      if (command.op === 'FireSchedule' && effects.length === 0) lastTasks.delete(command.schedule);
       if (command.op === 'PutSchedule') skipping[command.overlap === 'skip' ? 'add' : 'delete'](command.name);
       if (command.op === 'DeleteSchedule') lastTasks.delete(command.schedule);
       return undefined;

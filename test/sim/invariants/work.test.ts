@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { taskOfDate } from '../../../src/state/schedules.ts';
 import { type AgentId, type TaskId, taskId } from '../../../src/core/ids.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
@@ -197,6 +198,24 @@ describe('invariants of queues, gates and groups', () => {
       expect(tell(bad)).to.throw(Violation).with.property('invariant', name);
     });
   }
+
+  it('dates-dont-overlap takes a date whose task is there already as the last one', () => {
+    const fireAt = (second: number): Command => ({ ...fire, atTs: 1000 * second, dateTs: 1000 * second, nextTs: 1000 * (second + 1) });
+    const story = new Story('dates-dont-overlap');
+    const cancel = (second: number): Command => ({ op: 'CancelTask', task: taskOfDate('nightly', 1000 * second) });
+    story
+      .do({ ...nightly, nextTs: 2000 })
+      .do(fireAt(2))
+      .do(cancel(2))
+      .do({ op: 'DeleteSchedule', schedule: 'nightly' });
+    story
+      .do({ ...nightly, overlap: 'queue', nextTs: 1000 })
+      .do(fireAt(1))
+      .do(fireAt(2))
+      .do(nightly);
+
+    expect(() => story.do(fireAt(3))).not.to.throw();
+  });
 
   it('are all told here', () => {
     expect(Object.keys(stories)).to.have.members(workInvariants().map(({ name }) => name));
