@@ -10,9 +10,8 @@ import { hold } from '../violation.ts';
 
 type Done = (answer: Answer<unknown>) => void;
 
-/** An operation that is rejected is retried for this long. */
-const patienceUs = 10_000_000;
-const timeoutMs = 2000;
+/** An operation that is rejected is retried for this many of its timeouts. */
+const patience = 5;
 const lookUs = 10_000;
 
 /**
@@ -26,7 +25,7 @@ export function useAgain(world: World, mayChange: boolean, { electionTimeoutMs }
     replica.requests.submit(
       { op: 'PutKey', key: 'still usable', value: 'yes', ifVersion: undefined },
       'still usable',
-      timeoutMs,
+      timeoutOf(world),
       // With small limits the keys may fill their room.
       (answer) => done(answer.ok && !answer.value.ok && answer.value.failure.data?.['maxKeys'] === undefined ? answer.value : answer),
     ),
@@ -38,9 +37,10 @@ export function useAgain(world: World, mayChange: boolean, { electionTimeoutMs }
   });
   if (followerOf(world) === undefined) return;
   // A hand-over takes two round trips, and the leader gives it up after an election timeout.
-  if (4 * slowestUs(world) < electionTimeoutMs * 1000) handOver(world, Math.max(timeoutMs, 2 * electionTimeoutMs));
+  if (4 * slowestUs(world) < electionTimeoutMs * 1000) handOver(world, Math.max(timeoutOf(world), 2 * electionTimeoutMs));
   const changed = followerOf(world);
-  if (!mayChange || changed === undefined) return;
+  // A leader takes a voter whose answers need an election timeout for unreachable, and refuses the change.
+  if (!mayChange || changed === undefined || 2 * slowestUs(world) >= electionTimeoutMs * 1000) return;
   for (const type of ['add-learner', 'add-voter'] as const) change(world, { type, node: changed });
 }
 
@@ -52,7 +52,7 @@ export function upgradeAll(world: World): void {
     machine.start();
   }
   use(world, 'finish the upgrade', (leader, done) =>
-    leader.requests.upgrade({ without: [] }, timeoutMs, (answer) => {
+    leader.requests.upgrade({ without: [] }, timeoutOf(world), (answer) => {
       if (!answer.ok || leader.state.version === newestVersion) done(answer);
       else done({ ok: false, failure: failure('upgrade_unfinished', `the state version is ${leader.state.version}`) });
     }),
@@ -61,6 +61,9 @@ export function upgradeAll(world: World): void {
 
 const slowestUs = ({ indices, network }: World): number =>
   Math.max(...indices.flatMap((from) => indices.filter((to) => to !== from).map((to) => network.delayUs(from, to))));
+
+/** In milliseconds: 2 s, or two round trips. */
+const timeoutOf = (world: World): number => Math.max(2000, Math.ceil((4 * slowestUs(world)) / 1000));
 
 function handOver(world: World, withinMs: number): void {
   // The follower is chosen for each try, because a change that began before the healing may remove it.
@@ -73,7 +76,7 @@ function handOver(world: World, withinMs: number): void {
 
 function change(world: World, one: MemberChange): void {
   use(world, `${one.type} ${one.node}`, (replica, done) =>
-    replica.requests.ask({ kind: 'members', change: { transition: 'auto', changes: [one], context: '' } }, timeoutMs, done),
+    replica.requests.ask({ kind: 'members', change: { transition: 'auto', changes: [one], context: '' } }, timeoutOf(world), done),
   );
 }
 
@@ -87,6 +90,7 @@ const leaderOf = (world: World): Replica | undefined => (world.leader === undefi
 function use(world: World, what: string, ask: (replica: Replica, done: Done) => void): void {
   const { queue } = world;
   const fromUs = queue.nowUs;
+  const patienceUs = patience * timeoutOf(world) * 1000;
   const failures = ['no answer'];
   let asked: Replica | undefined;
   const again = (): void => {

@@ -43,7 +43,11 @@ describe('a world that is never calm', () => {
 });
 
 describe('a slow world without faults', () => {
-  for (const line of ['network delay 250..300ms', 'network delay 500..600ms\ntimeouts heartbeat 1s election 10s'])
+  for (const line of [
+    'network delay 250..300ms',
+    'network delay 600..700ms',
+    'network delay 1500..1600ms\ntimeouts heartbeat 1s election 10s',
+  ])
     it(`passes: ${line.replace('\n', ', ')}`, () => {
       const plan = parsePlan(`nodes 3\nseconds 1\nclients\n${line}`);
 
