@@ -68,7 +68,7 @@ describe('daemon: token revoke --all', () => {
       'done; cat "$QUORATE_TOKEN_FILE"',
     ];
 
-    const env = { PATH: process.env['PATH'], QUORATE_ENDPOINTS: node.base, QUORATE_TOKEN_FILE: 'FILE' };
+    const env = { PATH: process.env['PATH'], QUORATE_ENDPOINTS: node.base, QUORATE_TOKEN_FILE: 'FILE', QUORATE_OUTPUT: 'json' };
     const { stdout } = await promisify(execFile)('sh', ['-ec', script.join('\n')], { cwd, env }).finally(() =>
       rmSync(cwd, { recursive: true }),
     );
