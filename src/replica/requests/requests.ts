@@ -237,9 +237,16 @@ export class Requests {
     const { claims, reads } = this.#queues;
     if (claims.isBehind) reads.add(this.#deadline(undefined), (answer) => this.#onCompared(answer));
     this.#tellWaiting(leader.id, nowMs);
+    this.#tellVersion(nowMs);
+  }
+
+  #tellVersion(nowMs: number): void {
     if (nowMs < this.#tellVersionMs) return;
     this.#tellVersionMs = nowMs + tellVersionEveryMs;
-    this.#queues.questions.ask(this.#aboutUpgrade(undefined), () => {});
+    this.#queues.questions.ask(this.#aboutUpgrade(undefined), ({ kind }) => {
+      // A node that has just been cut off fails its questions for a moment longer.
+      if (kind === 'failure') this.#tellVersionMs = Math.min(this.#tellVersionMs, nowMs + this.#context.electionTimeoutMs);
+    });
   }
 
   /**

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { calmPlan } from '../../../sim/plan/plan.ts';
 import { World } from '../../../sim/world/world.ts';
+import { defined } from '../../../src/core/assert.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
 import { Divergence } from '../../../src/replica/audit/divergence.ts';
@@ -292,6 +293,24 @@ describe('replica: an upgrade that is finished through a follower', () => {
     world.runUntil(9_000_000);
 
     expect(codes).to.deep.equal(['upgrade_unfinished']);
+  });
+
+  it('soon has the word of a node that took itself for a minority when the leader changed', () => {
+    const world = new World({ seed: 7, plan: { ...calmPlan, nodes: 3, founders: 3, stateVersion: 4 } });
+    const codes: string[] = [];
+    world.trouble(Infinity);
+    world.start();
+    world.runUntil(3_000_000);
+    const [next = 0, doubter = 0] = world.indices.filter((node) => node !== world.leader);
+    const { links } = defined(world.replica(doubter), 'all nodes run');
+    links.isMinority = () => world.queue.nowUs < 3_500_000;
+
+    world.transfer([next]);
+    world.runUntil(5_000_000);
+    world.replica(next)?.requests.upgrade({ without: [] }, 2000, (answer) => void codes.push(answer.ok ? 'ok' : answer.failure.detail));
+    world.runUntil(7_000_000);
+
+    expect(codes).to.deep.equal(['ok']);
   });
 
   it('is not called unfinished by a node that has only missed its end', () => {
