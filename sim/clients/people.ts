@@ -5,7 +5,7 @@ import { Worker } from '../../src/client/worker.ts';
 import { defined } from '../../src/core/assert.ts';
 import type { Timers } from '../../src/core/clock.ts';
 import { isDefinite, QuorateError } from '../../src/core/errors.ts';
-import { agentId, taskId, type TaskId } from '../../src/core/ids.ts';
+import { type AgentId, agentId, taskId, type TaskId } from '../../src/core/ids.ts';
 import type { Logger } from '../../src/core/logger.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { Replica } from '../../src/replica/replica.ts';
@@ -19,6 +19,7 @@ import { Deputies } from './deputies.ts';
 import type { HttpDoor } from './http-door.ts';
 import { Lines } from './lines.ts';
 import { runPlainAgent } from './plain-agent.ts';
+import { Uplink } from './uplink.ts';
 import type { VirtualSocket } from './virtual-socket.ts';
 
 /** The interface of one life of a node for its clients. */
@@ -39,6 +40,8 @@ export interface PeopleParts {
   readonly observer: Observer;
   /** True in a world without faults: every call must succeed, and every task must start soon. */
   readonly isCalm: boolean;
+  /** Reports a fault that begins now. */
+  trouble(forMs: number): void;
 }
 
 /** Maximum number of open tasks for each worker. With more, nothing new is submitted. */
@@ -48,6 +51,8 @@ const timeoutMs = 5000;
 const graceMs = 1000;
 /** Time within which a watcher must get an event in a world without faults. */
 const toldWithinMs = 1000;
+/** How long the network of a worker is down: twice its time to live. */
+const outageMs = 6000;
 
 interface Errand {
   readonly id: TaskId;
@@ -192,8 +197,8 @@ export class People {
     // Some users know only the node beside them. After faults it may reject them for ten seconds, while others still
     // count its links as flapping.
     const isLocal = this.#parts.isCalm && number % 3 === 2;
-    let line: VirtualSocket | undefined;
-    const client = this.#client(isLocal ? [number % this.#parts.nodes] : this.#allNodes(), (socket) => (line = socket));
+    const uplink = new Uplink(this.#parts.queue);
+    const client = this.#client(isLocal ? [number % this.#parts.nodes] : this.#allNodes(), (socket) => uplink.add(socket));
     const id = agentId(`person-${number}`);
     const agent = { id, capabilities: ['people'], concurrency: slots, ttlMs: 3000 };
     const worker = new Worker({ client, agent, onError: (error) => this.#onError(`worker ${id}`, error) });
@@ -215,12 +220,8 @@ export class People {
     worker.onTask('errand', async (task, { signal }) => {
       const errand = this.#begin(id, task.id, signal);
       take(1);
-      // At the worst moment: the cluster must not take the task for lost.
-      if (!this.#parts.isCalm && this.#below(20) === 0) {
-        this.#parts.observer.cutOff(id);
-        line?.snap();
-      }
-      await this.#pause(this.#below(20) === 0 ? 5000 : 10 + this.#below(800), signal);
+      const downMs = this.#disturb(id, uplink);
+      await this.#pause(downMs + (this.#below(20) === 0 ? 5000 : 10 + this.#below(800)), signal);
       take(-1);
       if (errand.signal === signal) errand.signal = undefined;
       if (this.#below(10) === 0) throw new Error('the handler failed');
@@ -237,6 +238,19 @@ export class People {
     await worker.drain({ deadlineMs: 1000 + this.#below(4000) });
     client.close();
     this.#after(this.#below(2000), () => void this.#work(number));
+  }
+
+  /**
+   * Breaks the connection at times, just as a handler begins. After a short break the cluster must not take the task
+   * for lost. In an outage the handler must stop before another begins. Returns how long the network is down.
+   */
+  #disturb(agent: AgentId, uplink: Uplink): number {
+    if (this.#parts.isCalm || this.#below(20) > 0) return 0;
+    const downMs = this.#isOpen && this.#below(3) === 0 ? outageMs : 0;
+    if (downMs > 0) this.#parts.trouble(downMs);
+    this.#parts.observer.cutOff(agent);
+    uplink.breakFor(downMs);
+    return downMs;
   }
 
   #workPlainly(): Promise<never> {

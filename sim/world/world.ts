@@ -217,6 +217,7 @@ export class World implements MachineWorld {
       doorOf: (node) => (this.machine(node).isRewritten ? undefined : this.machine(node).door),
       observer: this.observer,
       isCalm: this.isCalm,
+      trouble: (forMs) => this.trouble(forMs),
     });
   }
 
