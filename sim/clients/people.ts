@@ -40,8 +40,8 @@ export interface PeopleParts {
   readonly observer: Observer;
   /** True in a world without faults: every call must succeed, and every task must start soon. */
   readonly isCalm: boolean;
-  /** Reports a fault that begins now. */
-  trouble(forMs: number): void;
+  /** Reports a fault that begins now. Undefined if the plan has no steps, so that the checks of a calm world apply. */
+  readonly trouble: ((forMs: number) => void) | undefined;
 }
 
 /** Maximum number of open tasks for each worker. With more, nothing new is submitted. */
@@ -51,8 +51,11 @@ const timeoutMs = 5000;
 const graceMs = 1000;
 /** Time within which a watcher must get an event in a world without faults. */
 const toldWithinMs = 1000;
-/** How long the network of a worker is down: twice its time to live. */
-const outageMs = 6000;
+/** A worker's time to live, and how long its network is down in an outage. */
+const [ttlMs, outageMs] = [3000, 6000];
+
+/** A lease just below the time to live allows for clocks that drift by a tenth. Drawn ones drift by up to a fifth. */
+const apartFromTtl = (leaseMs: number): number => (leaseMs > 0.9 * ttlMs && leaseMs <= ttlMs ? ttlMs + 1 : leaseMs);
 
 interface Errand {
   readonly id: TaskId;
@@ -162,7 +165,7 @@ export class People {
     for (const errand of errands) {
       const { id, maxAttempts } = errand;
       // With a long lease, a task that no worker has would not come back in time.
-      const leaseMs = this.#below(3) === 0 ? 3_600_000 : 2000 + this.#below(6000);
+      const leaseMs = this.#below(3) === 0 ? 3_600_000 : apartFromTtl(2000 + this.#below(6000));
       const task = { id, type: 'errand', requires: ['people'], maxAttempts, leaseMs, backoff: { baseMs: 100, factor: 2, maxMs: 1000 } };
       void this.#hand(errand, client, () => client.tasks.submit(task, { timeoutMs }));
     }
@@ -200,7 +203,7 @@ export class People {
     const uplink = new Uplink(this.#parts.queue);
     const client = this.#client(isLocal ? [number % this.#parts.nodes] : this.#allNodes(), (socket) => uplink.add(socket));
     const id = agentId(`person-${number}`);
-    const agent = { id, capabilities: ['people'], concurrency: slots, ttlMs: 3000 };
+    const agent = { id, capabilities: ['people'], concurrency: slots, ttlMs };
     const worker = new Worker({ client, agent, onError: (error) => this.#onError(`worker ${id}`, error) });
     let free = slots;
     let isThere = true;
@@ -246,8 +249,9 @@ export class People {
    */
   #disturb(agent: AgentId, uplink: Uplink): number {
     if (this.#parts.isCalm || this.#below(20) > 0) return 0;
-    const downMs = this.#isOpen && this.#below(3) === 0 ? outageMs : 0;
-    if (downMs > 0) this.#parts.trouble(downMs);
+    const { trouble } = this.#parts;
+    const downMs = trouble !== undefined && this.#isOpen && this.#below(3) === 0 ? outageMs : 0;
+    if (downMs > 0) trouble?.(downMs);
     this.#parts.observer.cutOff(agent);
     uplink.breakFor(downMs);
     return downMs;

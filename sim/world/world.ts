@@ -209,7 +209,7 @@ export class World implements MachineWorld {
 
   #invitePeople(): People {
     assertMicrotasksRun();
-    const { nodes } = this.#options.plan;
+    const { nodes, steps } = this.#options.plan;
     return new People({
       queue: this.queue,
       random: this.stream(streams.people),
@@ -217,7 +217,7 @@ export class World implements MachineWorld {
       doorOf: (node) => (this.machine(node).isRewritten ? undefined : this.machine(node).door),
       observer: this.observer,
       isCalm: this.isCalm,
-      trouble: (forMs) => this.trouble(forMs),
+      trouble: steps.length === 0 ? undefined : (forMs) => this.trouble(forMs),
     });
   }
 
