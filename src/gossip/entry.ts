@@ -1,3 +1,4 @@
+import { copyBytes } from '../core/bytes.ts';
 import type { NodeId } from '../core/ids.ts';
 import { covers, type Dot, isSameDot, joinVectors, type VersionVector } from './dot.ts';
 import { latestStamp } from './hybrid-clock.ts';
@@ -44,7 +45,8 @@ export interface GossipEntry {
 /** Creates the entry for a write by a node that has seen `seen`. It replaces all values there. */
 export const write = (seen: GossipEntry | undefined, sibling: Sibling): GossipEntry => ({
   vector: joinVectors(seen?.vector ?? [], [sibling.dot]),
-  siblings: [sibling],
+  // The value may be part of a large buffer, which would stay as long as the key.
+  siblings: [{ ...sibling, value: sibling.value && copyBytes(sibling.value) }],
 });
 
 /**

@@ -19,7 +19,7 @@ export interface GuardedEntry {
 }
 
 export const encodeGuarded = ({ ts, certificate, kind, subject, payload }: GuardedEntry): Uint8Array =>
-  pack([ts, certificate, kind, subject, payload]);
+  copyBytes(pack([ts, certificate, kind, subject, payload]));
 
 /** Decodes an untrusted guarded entry. Returns `undefined` if it is malformed. The certificate is not verified here. */
 export function decodeGuarded(data: Uint8Array): GuardedEntry | undefined {

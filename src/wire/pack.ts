@@ -6,8 +6,8 @@ import { readPlain } from './read-plain.ts';
 const packr = new Packr({ useRecords: false, moreTypes: false, useToJSON: false, mapsAsObjects: true, int64AsType: 'number' });
 
 /**
- * Encodes plain data: null, booleans, numbers, strings, bytes, arrays, and objects with string keys. The caller may
- * keep the result.
+ * Encodes plain data: null, booleans, numbers, strings, bytes, arrays, and objects with string keys. The result stays
+ * valid, but is part of a buffer of up to megabytes. So copy what you keep for long.
  */
 export const pack = (value: unknown): Uint8Array => packr.pack(value);
 

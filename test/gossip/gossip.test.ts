@@ -19,6 +19,14 @@ describe('gossip: batches', () => {
     expect(circle.read(n2, 'a')).to.equal('one');
   });
 
+  it('keeps a value without the buffer of which it is a part', () => {
+    const circle = new Circle([n1]);
+
+    circle.node(n1).write('a', new Uint8Array(2 ** 20).subarray(5, 6), { generation: 1, role: 'owner' }, circle.now);
+
+    expect(circle.node(n1).get('a')?.siblings[0]?.value?.buffer.byteLength).to.equal(1);
+  });
+
   it('sends only the newest of several writes of a key', () => {
     const circle = new Circle([n1, n2]);
     for (const value of ['one', 'two', 'three']) circle.write(n1, 'a', value);
