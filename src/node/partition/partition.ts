@@ -88,8 +88,7 @@ export class Partition {
     // Before any promise, so that the peer remembers this start even if it ends at once.
     const own = this.#matrix.row(this.#options.self);
     if (own !== undefined) this.#send(peer, { kind: 'rows', rows: [own] });
-    const last = this.#rows.lastOf(peer);
-    if (last !== undefined) this.#send(peer, { kind: 'own', ...last });
+    for (const last of this.#rows.lastOf(peer)) this.#send(peer, { kind: 'own', ...last });
     return undefined;
   }
 

@@ -124,12 +124,13 @@ export class Rows {
   }
 
   /**
-   * Shows a peer whose files were put back from a copy how far it was. A row that came through others may already be of
-   * the start from that copy.
+   * Shows a peer whose files were put back from a copy how far it was. A row of another start that came through others
+   * may be of a forgotten one, or already of the start from that copy. So it is shown too, but not alone.
    */
-  lastOf(peer: NodeId): OwnRow | undefined {
-    const row = this.matrix.row(peer);
-    return this.#direct.get(peer) ?? (row && { members: this.#places.members, row });
+  lastOf(peer: NodeId): readonly OwnRow[] {
+    const [direct, row] = [this.#direct.get(peer), this.matrix.row(peer)];
+    const passedOn = row === undefined || row.boot === direct?.row.boot ? undefined : { members: this.#places.members, row };
+    return [direct, passedOn].filter((each) => each !== undefined);
   }
 
   /**

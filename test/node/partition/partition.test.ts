@@ -592,6 +592,22 @@ describe('node: partitions', () => {
     expect(network.olderCopies).to.deep.equal([n1]);
   });
 
+  it('learns the same at once from a node that has heard of the forgotten start only through a third one', () => {
+    const network = whole();
+    const [n1, , n3] = idsOf(network);
+    network.hears = (a, b) => ![a, b].includes(n1) || (a !== n3 && b !== n3);
+    network.start(n1);
+    network.run(3000);
+    network.hears = (a, b) => ![a, b].includes(n1) || [a, b].includes(n3);
+
+    network.boots.set(n1, 1);
+    network.start(n1);
+    meet(network, n1, n3);
+    network.run(5);
+
+    expect(network.olderCopies).to.deep.equal([n1]);
+  });
+
   it("in a large cluster, believes no report that its subject could not refute, and takes no one's word for a death", () => {
     const network = new PartitionNetwork(65);
     const [reader, subject, liar] = idsOf(network);
