@@ -88,8 +88,10 @@ export class CommittedIsDurable implements Invariant {
     if (from >= disk.lastIndex || from >= agreed.lastIndex) return;
     // The first entry to be replaced. If it was not committed, none after it was.
     const replaced = agreed.covering(from + 1);
+    // A deposed leader may replace it at a node outside the quorum that has committed it in a later term.
+    const isDeposed = replaced !== undefined && (entries?.at(-1)?.term ?? 0) < replaced.appliedIn;
     hold(
-      replaced === undefined || disk.termAt(replaced.index) !== replaced.term,
+      replaced === undefined || isDeposed || disk.termAt(replaced.index) !== replaced.term,
       this.name,
       () => `${id} drops its log after ${from}, but entry ${replaced?.index} is committed`,
     );

@@ -76,7 +76,10 @@ function handOver(world: World, withinMs: number): void {
 
 function change(world: World, one: MemberChange): void {
   use(world, `${one.type} ${one.node}`, (replica, done) =>
-    replica.requests.ask({ kind: 'members', change: { transition: 'auto', changes: [one], context: '' } }, timeoutOf(world), done),
+    // A change that began before the healing may have made this node the only voter.
+    one.type === 'add-learner' && replica.raft.configuration.voters.every((voter) => voter === one.node)
+      ? done({ ok: true, value: 'no other voter is left' })
+      : replica.requests.ask({ kind: 'members', change: { transition: 'auto', changes: [one], context: '' } }, timeoutOf(world), done),
   );
 }
 

@@ -261,6 +261,11 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
       bad: () => new CommittedIsDurable(factsOf(log, [n2, n3])).onCommitted(node({ log, configuration: joint }), 3),
     },
     {
+      of: 'a log that a deposed leader cuts',
+      good: () => new CommittedIsDurable(factsOf(log, [], 4)).onSaving(node({ disk: diskOf(log) }), { entries: [entry(3, 3)] }),
+      bad: () => new CommittedIsDurable(factsOf(log, [], 4)).onSaving(node({ disk: diskOf(log) }), { entries: [entry(3, 4)] }),
+    },
+    {
       of: 'a log that is cut',
       good: () =>
         new CommittedIsDurable(factsOf(log, [])).onSaving(node({ disk: diskOf([...log, entry(4, 2)]) }), { entries: [entry(4, 3)] }),
