@@ -433,6 +433,22 @@ describe('node: leases at the leader', () => {
     expect(proposed.map(({ op }) => op)).to.deep.equal(['RequeueTasks', 'ExpireLeases']);
   });
 
+  it('a new leader has a lease for a task that is being cancelled, and tells its agent', () => {
+    const log = new Log();
+    log.must(registration());
+    log.must(submission({ task: t1 }));
+    const fence = log.assign(t1);
+    log.must({ op: 'StartTask', task: t1, fence });
+    log.must({ op: 'CancelTask', task: t1 });
+    const duties = new LeaderDuties(dutiesParts({}));
+    const replies: unknown[] = [];
+
+    duties.begin(log.state, 0);
+    duties.answer({ kind: 'taskBeat', task: t1, fence, progress: undefined }, n1, 1, log.state, 0, (reply) => replies.push(reply));
+
+    expect(replies[0]).to.include({ kind: 'taskBeat', cancelRequested: true });
+  });
+
   it('a new leader requeues what a lost node was to deliver, unless the agent shows that it has it', () => {
     const log = new Log();
     log.must(registration());
