@@ -460,7 +460,7 @@ describe('daemon: health of a node of this machine', () => {
       ok: false,
       detail: `no answer from http://127.0.0.1:1; access is denied at ${url}: ${detail}`,
     });
-    expect(checks.find(({ name }) => name === 'endpoints')?.next).to.contain('operator.token');
+    expect(checks.find(({ name }) => name === 'endpoints')?.next).to.contain('token create --can admin --ttl 30d --data-dir DIR');
   });
 
   it('is good as the node was made', async () => {
