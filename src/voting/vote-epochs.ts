@@ -117,12 +117,16 @@ export class VoteEpochs {
       this.#votes = new Voting({ ...options, approvesExchange }, votes, held);
       return;
     }
+    // Its votes of the old epoch are deleted. So a start whose log is still in that epoch must not vote there.
+    const isLeaving = held.boot !== undefined && held.boot.epoch < configuration.epoch;
+    const boot = isLeaving ? { ...held.boot, epoch: configuration.epoch } : held.boot;
+    const changes = isLeaving && boot !== undefined ? [...held.changes, bootChange(boot)] : held.changes;
     // Saves the pending changes and answers the requests that wait for them. The next epoch in which this node is a
     // member reads them.
-    this.#held = { ...held, changes: [], afterSave: [] };
+    this.#held = { ...held, boot, changes: [], afterSave: [] };
     // A learner gets here at each tick. Behind a stalled write, empty ones would fill the store's queue.
-    if (held.changes.length + held.afterSave.length === 0) return;
-    votes.store.saveVotes(held.changes, (error) => {
+    if (changes.length + held.afterSave.length === 0) return;
+    votes.store.saveVotes(changes, (error) => {
       if (error !== undefined) return votes.onFatal(error);
       for (const job of held.afterSave) job();
       return undefined;

@@ -213,6 +213,16 @@ describe('node: votes from one epoch to the next', () => {
     expect(node.mayVote).to.equal(true);
   });
 
+  it('never goes back either if it is no member of the next epoch, because it has deleted its votes', () => {
+    const node = new OneNode();
+
+    node.enter({ ...next, members: next.members.slice(1) }, 10);
+    node.place = { configuration: founding.configuration, from: 0 };
+    node.restart();
+
+    expect(node.votes).to.equal(undefined);
+  });
+
   it('takes no part in an epoch of which it is no member', () => {
     const node = new OneNode();
 
