@@ -144,7 +144,7 @@ export function encodeVote(key: Uint8Array, value: Uint8Array): Uint8Array {
 /** The value, as a copy; undefined if it is corrupt. */
 export function decodeVote(key: Uint8Array, record: Uint8Array): Uint8Array | undefined {
   if (record.length < 4 || checksumOf(record) !== crc32(record.subarray(4), crc32(key, seeds.vote))) return undefined;
-  return record.slice(4);
+  return copyBytes(record.subarray(4));
 }
 
 export function encodeHead(head: Head): Uint8Array {

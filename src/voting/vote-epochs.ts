@@ -118,12 +118,11 @@ export class VoteEpochs {
       return;
     }
     // Its votes of the old epoch are deleted. So a start whose log is still in that epoch must not vote there.
-    const isLeaving = held.boot !== undefined && held.boot.epoch < configuration.epoch;
-    const boot = isLeaving ? { ...held.boot, epoch: configuration.epoch } : held.boot;
-    const changes = isLeaving && boot !== undefined ? [...held.changes, bootChange(boot)] : held.changes;
+    const next = held.boot && held.boot.epoch < configuration.epoch ? { ...held.boot, epoch: configuration.epoch } : undefined;
+    const changes = next === undefined ? held.changes : [...held.changes, bootChange(next)];
     // Saves the pending changes and answers the requests that wait for them. The next epoch in which this node is a
     // member reads them.
-    this.#held = { ...held, boot, changes: [], afterSave: [] };
+    this.#held = { ...held, boot: next ?? held.boot, changes: [], afterSave: [] };
     // A learner gets here at each tick. Behind a stalled write, empty ones would fill the store's queue.
     if (changes.length + held.afterSave.length === 0) return;
     votes.store.saveVotes(changes, (error) => {

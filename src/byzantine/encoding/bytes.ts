@@ -1,5 +1,5 @@
 import { assert } from '../../core/assert.ts';
-import { concatBytes, emptyBytes, equalBytes } from '../../core/bytes.ts';
+import { concatBytes, copyBytes, emptyBytes, equalBytes } from '../../core/bytes.ts';
 import { hashBytes } from '../crypto.ts';
 import { type Digest, digest, digestOf } from '../digest.ts';
 
@@ -206,7 +206,7 @@ export class ByteReader {
   /** Returns a copy, so that a stored value doesn't keep the whole frame in memory. */
   fixed(length: number): Uint8Array {
     const at = this.#take(length);
-    return at === undefined ? emptyBytes : this.#bytes.slice(at, at + length);
+    return at === undefined ? emptyBytes : copyBytes(this.#bytes.subarray(at, at + length));
   }
 
   digest(): Digest {
