@@ -250,8 +250,9 @@ export class People {
   #disturb(agent: AgentId, uplink: Uplink): number {
     if (this.#parts.isCalm || this.#below(20) > 0) return 0;
     const { trouble } = this.#parts;
-    const downMs = trouble !== undefined && this.#isOpen && this.#below(3) === 0 ? outageMs : 0;
-    if (downMs > 0) trouble?.(downMs);
+    const isOutage = trouble !== undefined && this.#isOpen && this.#below(3) === 0;
+    const downMs = isOutage ? outageMs : 0;
+    if (isOutage) trouble(downMs);
     this.#parts.observer.cutOff(agent);
     uplink.breakFor(downMs);
     return downMs;

@@ -12,6 +12,7 @@ import type { Proposal } from '../../src/byzantine/proposal.ts';
 import { emptyBytes, equalBytes } from '../../src/core/bytes.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
+import { changeKey } from '../../src/voting/successions.ts';
 import type { Voting } from '../../src/voting/votes.ts';
 import type { Approvals, Approved } from '../invariants/approvals.ts';
 import { hold } from '../violation.ts';
@@ -31,12 +32,14 @@ export interface SeenVote {
 
 /**
  * Reads the frames of votes as the nodes send them, and so knows what the members have really approved. It checks that
- * no honest member casts two ballots in a vote or is accused, that no vote has two outcomes, and that no approved
- * change lists a member twice.
+ * no honest member casts two ballots in a vote or is accused, that no vote has two outcomes and no epoch two
+ * successors, and that no approved change lists a member twice.
  */
 export class Minutes implements Approvals {
   readonly votes = new Map<string, SeenVote>();
   readonly #isAttacker: (node: NodeId) => boolean;
+  /** The `changeKey` of the approved change of the members, by epoch. */
+  readonly #successors = new Map<number, string>();
   readonly #payloads = new Map([[digestOf(nodeHashes.sha256(emptyBytes)), '']]);
 
   constructor(isAttacker: (node: NodeId) => boolean) {
@@ -91,6 +94,11 @@ export class Minutes implements Approvals {
       'agreement',
       () => `vote ${id} has the outcome ${outcome.join()} at ${node}, and ${first.join()} elsewhere`,
     );
+    const { proposal } = vote;
+    if (!isSuccession(proposal.kind) || proposal.options[outcome[0] ?? -1] !== approval) return;
+    const successor = this.#successors.get(proposal.epoch) ?? changeKey(proposal);
+    this.#successors.set(proposal.epoch, successor);
+    hold(successor === changeKey(proposal), 'one-successor', () => `vote ${id} approves a second change in epoch ${proposal.epoch}`);
   }
 
   get(id: string): Approved | undefined {

@@ -13,7 +13,7 @@ import {
 } from './elections.ts';
 import type { Facts, Invariant } from './invariant.ts';
 import { ChainIsOfTheLog, LeaderAppendOnly, LogMatching } from './log.ts';
-import { MembershipOverlap, OwnConfiguration } from './membership.ts';
+import { MembershipOverlap, OneChangeAhead, OwnConfiguration } from './membership.ts';
 import { HealedMeansEqual, NoFalseBlame, NoFalseLoss } from './peers.ts';
 import { NoStaleRead, ReadsMatchLog } from './reads.ts';
 import { RecoveredFencesAreHigher } from './recovery.ts';
@@ -43,6 +43,7 @@ export const allInvariants = (facts: Facts): readonly Invariant[] => [
   new AppliedIsCommitted(),
   new StateMachineSafety(facts),
   new MembershipOverlap(facts),
+  new OneChangeAhead(),
   new OwnConfiguration(facts),
   new ChainIsOfTheLog(facts),
   new SnapshotMatchesLog(facts),

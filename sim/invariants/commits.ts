@@ -89,7 +89,7 @@ export class CommittedIsDurable implements Invariant {
     // The first entry to be replaced. If it was not committed, none after it was.
     const replaced = agreed.covering(from + 1);
     // A deposed leader may replace it at a node outside the quorum that has committed it in a later term.
-    const isDeposed = replaced !== undefined && (entries?.at(-1)?.term ?? 0) < replaced.appliedIn;
+    const isDeposed = replaced !== undefined && Math.max(disk.hardState.currentTerm, entries?.at(-1)?.term ?? 0) < replaced.appliedIn;
     hold(
       replaced === undefined || isDeposed || disk.termAt(replaced.index) !== replaced.term,
       this.name,

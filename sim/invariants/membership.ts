@@ -1,6 +1,6 @@
 import type { LogIndex, NodeId } from '../../src/core/ids.ts';
 import { isJoint } from '../../src/raft/configuration.ts';
-import type { Configuration, SnapshotMeta } from '../../src/raft/messages.ts';
+import type { Configuration, Entry, SnapshotMeta } from '../../src/raft/messages.ts';
 import type { SaveBatch } from '../../src/storage/store.ts';
 import { hold } from '../violation.ts';
 import type { Facts, Invariant, NodeView } from './invariant.ts';
@@ -56,6 +56,28 @@ export class MembershipOverlap implements Invariant {
       this.name,
       () => `${id} has ${named(configuration)} at ${index}, where others have ${named(known)}`,
     );
+  }
+}
+
+/**
+ * A change of the members is saved with a commit index that covers the change before it. Otherwise a node that restarts
+ * could be two configurations behind, and win an election among voters that have left (Raft §6; etcd #12359).
+ */
+export class OneChangeAhead implements Invariant {
+  readonly name = 'one-change-ahead';
+  readonly #saved = new Map<NodeId, Entry>();
+
+  onSaving({ id, disk }: NodeView, { entries = [], hardState = disk.hardState }: SaveBatch): void {
+    for (const change of entries) {
+      if (change.kind !== 'configuration') continue;
+      const before = this.#saved.get(id);
+      this.#saved.set(id, change);
+      if (before === undefined) continue;
+      const isKept = before.index < (entries[0]?.index ?? 0) ? disk.termAt(before.index) === before.term : entries.includes(before);
+      if (!isKept || before.index >= change.index) continue;
+      const known = Math.max(hardState.commitIndex, disk.snapshotIndex);
+      hold(known >= before.index, this.name, () => `${id} saves changes at ${before.index} and ${change.index} with commit index ${known}`);
+    }
   }
 }
 

@@ -60,11 +60,19 @@ class Hand {
       this.#generation = result.value.generation;
       this.#beat();
       this.#claim();
-      this.#after(2000 + office.below(8000), () => this.#end(office.isOpen ? office.pick(['dies', 'restarts', 'leaves']) : 'restarts'));
+      this.#after(2000 + office.below(8000), () => this.#retire());
       // Agents of a machine die together.
       office.onBlackout(() => this.#end('dies'));
       return undefined;
     });
+  }
+
+  /** After the faults only a drained agent starts again. A restart would free a task that the cluster has forgotten. */
+  #retire(): void {
+    const office = this.#office;
+    if (office.isOpen) this.#end(office.pick(['dies', 'restarts', 'leaves']));
+    else if (office.state?.registry.get(this.#agent)?.state === 'draining') this.#end('restarts');
+    else this.#after(500, () => this.#retire());
   }
 
   #end(how: 'dies' | 'restarts' | 'leaves'): void {
@@ -151,7 +159,7 @@ class Hand {
     const [office, { taskId: task, fence }] = [this.#office, held];
     if (office.hasQueues && office.oneIn(4)) office.send({ op: 'ReportUsage', task, fence, usage: { usd } });
     return this.#ask({ kind: 'taskBeat', task, fence, progress: undefined, ...this.#usage(usd) }, (answer) => {
-      if (!answer.ok && answer.failure.code === 'stale_fence') return this.#finish(held, usd);
+      if (!answer.ok && answer.failure.code === 'stale_fence') return office.oneIn(2) ? this.#finish(held, usd) : this.#report(undefined);
       const isCancelled = answer.ok && answer.value.kind === 'taskBeat' && answer.value.cancelRequested;
       if (isCancelled && office.oneIn(3)) return this.#report({ op: 'CancelAck', task, fence });
       return this.#after(250, () => this.#renew(held, left - 1, usd + office.below(2) / 4));

@@ -35,7 +35,7 @@ import {
   TransfersAreWanted,
 } from '../../../sim/invariants/elections.ts';
 import { LeasesHold } from '../../../sim/invariants/leases.ts';
-import { MembershipOverlap, OwnConfiguration } from '../../../sim/invariants/membership.ts';
+import { MembershipOverlap, OneChangeAhead, OwnConfiguration } from '../../../sim/invariants/membership.ts';
 import { NoStaleRead, PromisesHold, ReadsMatchLog } from '../../../sim/invariants/reads.ts';
 import { AuditsAgree, SameLogSameState, SnapshotMatchesLog, StateMachineSafety } from '../../../sim/invariants/state.ts';
 import { AttemptsAreLimited, CompletedOnce, FencesRise, OneHolderPerFence, TaskNeverLost } from '../../../sim/invariants/tasks.ts';
@@ -266,6 +266,13 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
       bad: () => new CommittedIsDurable(factsOf(log, [], 4)).onSaving(node({ disk: diskOf(log) }), { entries: [entry(3, 4)] }),
     },
     {
+      of: 'a log that a leader cuts whose end the node knows of',
+      good: () =>
+        new CommittedIsDurable(factsOf(log, [], 4)).onSaving(node({ disk: diskOf(log, hardState(3)) }), { entries: [entry(3, 3)] }),
+      bad: () =>
+        new CommittedIsDurable(factsOf(log, [], 4)).onSaving(node({ disk: diskOf(log, hardState(4)) }), { entries: [entry(3, 3)] }),
+    },
+    {
       of: 'a log that is cut',
       good: () =>
         new CommittedIsDurable(factsOf(log, [])).onSaving(node({ disk: diskOf([...log, entry(4, 2)]) }), { entries: [entry(4, 3)] }),
@@ -304,6 +311,7 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
         }),
     },
   ],
+  'one-change-ahead': [{ of: 'two changes', good: () => saveTwoChanges(1), bad: () => saveTwoChanges(0) }],
   'only-voters-lead': [
     {
       of: 'a leader after a turn',
@@ -607,6 +615,11 @@ function change(configuration: typeof three): void {
   const facts = factsOf(log, []);
   facts.agreed.change(4, configuration);
   new MembershipOverlap(facts).onConfiguration(node({}), 4, configuration, true);
+}
+
+function saveTwoChanges(commitIndex: number): void {
+  const entries = [entry(1, 1, '', 'configuration'), entry(2, 1, '', 'configuration')];
+  new OneChangeAhead().onSaving(node({}), { entries, hardState: hardState(1, undefined, commitIndex) });
 }
 
 function writeTwo(...prints: readonly number[]): void {
