@@ -5,8 +5,8 @@ export interface Mutant {
   readonly title: string;
   /** The origin of the bug. */
   readonly source: string;
-  /** The scenario that must find it. */
-  readonly scenario: string;
+  /** The scenario that must find it. Without one the hunt chooses (`groundsOf`). */
+  readonly scenario: string | undefined;
   readonly changes: readonly Change[];
 }
 
@@ -49,7 +49,7 @@ export function parseMutant(name: string, text: string): Mutant {
   const source = fields.get('source');
   if (title === undefined || source === undefined || changes.length === 0)
     throw new MutantError(`${name}: needs title, source and a change`);
-  return { name, title, source, scenario: fields.get('scenario') ?? 'random', changes };
+  return { name, title, source, scenario: fields.get('scenario'), changes };
 }
 
 /**

@@ -59,7 +59,7 @@ async function mutants({ context, printer }: Session, names: readonly string[], 
   }
   const results: MutantResult[] = [];
   const { huntAll } = await import('./hunt.ts');
-  await huntAll({ root: checkout, budget: flags, signal: context.interrupt }, chosen, (result) => {
+  await huntAll({ root: checkout, ledger: all, budget: flags, signal: context.interrupt }, chosen, (result) => {
     results.push(result);
     if (json) context.out(`${JSON.stringify(result)}\n`);
     else context.err(`${outcomeOf(result)}\n`);

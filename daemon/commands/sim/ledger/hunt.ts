@@ -3,6 +3,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { anySignal } from '../../../../src/core/any-signal.ts';
+import { type Grounds, groundsOf } from '../../../../sim/mutants/grounds.ts';
 import { type Mutant, MutantError } from '../../../../sim/mutants/mutant.ts';
 import { parsePlan } from '../../../../sim/plan/plan-text.ts';
 import type { MutantResult } from '../mutants.ts';
@@ -33,7 +34,7 @@ const worlds: ReadonlyMap<string, { readonly command: readonly string[]; readonl
   ['probes', { command: ['sim', 'gossip', '--nodes', '65'], times: 1 }],
 ]);
 
-const worldOf = ({ scenario }: Mutant) => worlds.get(scenario) ?? { command: ['sim', 'run', scenario], times: 1 };
+const worldOf = (scenario: string) => worlds.get(scenario) ?? { command: ['sim', 'run', scenario], times: 1 };
 
 interface Hunted {
   readonly last: HuntNews | undefined;
@@ -89,6 +90,8 @@ class Hunter {
 
 interface Hunt {
   readonly root: string;
+  /** All planted bugs. */
+  readonly ledger: readonly Mutant[];
   readonly budget: MutantBudget;
   readonly signal: AbortSignal;
 }
@@ -96,7 +99,7 @@ interface Hunt {
 /**
  * Runs seeds with each bug until one fails. Each process takes the next bug when it is done with one.
  *
- * @throws MutantError if a bug doesn't fit the sources, or names no scenario.
+ * @throws MutantError if a bug doesn't fit the sources, or its scenario doesn't exist.
  */
 export async function huntAll(hunt: Hunt, mutants: readonly Mutant[], report: (result: MutantResult) => void): Promise<void> {
   const shared = await programWithSwitches(hunt.root, mutants);
@@ -123,21 +126,22 @@ export async function huntAll(hunt: Hunt, mutants: readonly Mutant[], report: (r
 }
 
 /** @param isSwitched true if `warm` has a switch for the bug. Without one, the bug gets its own program and process. */
-async function huntOne({ root, budget, signal }: Hunt, mutant: Mutant, warm: Hunter, isSwitched: boolean): Promise<MutantResult> {
-  const { name, title, source, scenario } = mutant;
-  const { command, times } = worldOf(mutant);
-  const order = { bug: name, args: [...command, '--seeds', String(budget.seeds * times), '--first-failure', '--output', 'json'] };
+async function huntOne(hunt: Hunt, mutant: Mutant, warm: Hunter, isSwitched: boolean): Promise<MutantResult> {
+  const { root, budget, signal } = hunt;
+  const { name, title, source } = mutant;
+  const grounds = groundsOf(mutant, hunt.ledger);
   let own: PlantedProgram | undefined;
   let isKept = false;
   try {
-    let hunted = isSwitched ? await warm.hunt(order, signal, budget.seconds) : undefined;
+    let hunted = isSwitched ? await roam(hunt, warm, name, grounds) : undefined;
     if (hunted === undefined || hunted.last?.kind === 'loaded-clean') {
       own = await programWith(root, mutant);
       const cold = new Hunter(own.hunter);
-      hunted = await cold.hunt(order, signal, budget.seconds);
+      hunted = await roam(hunt, cold, name, grounds);
       cold.stop();
     }
-    if (hunted.runs === 0 && hunted.last !== undefined) throw new MutantError(`${name}: ${hunted.last.text}`);
+    const { scenario } = hunted;
+    const { command } = worldOf(scenario);
     const { verdict = 'ok', invariant = verdict, seed = 0 } = runSchema.parse(JSON.parse(hunted.lastRun));
     const result = { mutant: name, title, source, scenario, seeds: hunted.runs, seconds: Number(hunted.cpuSeconds.toFixed(1)) };
     if (!isFailed(hunted)) return { ...result, caught: false };
@@ -155,6 +159,25 @@ async function huntOne({ root, budget, signal }: Hunt, mutant: Mutant, warm: Hun
     return { ...found, ...shrunk, ...(isKept ? { again: `node ${own.main} ${command.join(' ')} --seeds 1 --seed ${seed} --trace` } : {}) };
   } finally {
     if (own !== undefined && !isKept) rmSync(own.folder, { recursive: true });
+  }
+}
+
+/** The scenarios take turns until a run fails. Next is the one that has had the least time for its share. */
+async function roam({ budget, signal }: Hunt, hunter: Hunter, bug: string, grounds: Grounds): Promise<Hunted & { scenario: string }> {
+  const all = [...grounds].map(([scenario, share]) => ({ scenario, share, seeds: 0, cpuSeconds: 0, ...worldOf(scenario) }));
+  let sum: Hunted & { scenario: string } = { scenario: '', last: undefined, lastRun: '{}', runs: 0, cpuSeconds: 0 };
+  for (;;) {
+    const open = all.filter(({ seeds, times }) => seeds < budget.seeds * times);
+    const [next] = open.toSorted((a, b) => (a.cpuSeconds + 1) / a.share - (b.cpuSeconds + 1) / b.share);
+    if (next === undefined) return sum;
+    const seeds = Math.min(budget.seeds * next.times - next.seeds, open.length === 1 ? Infinity : Math.ceil((next.seeds + 1) / 2));
+    const args = [...next.command, '--seed', String(next.seeds + 1), '--seeds', String(seeds), '--first-failure', '--output', 'json'];
+    const turn = await hunter.hunt({ bug, args }, signal, budget.seconds - sum.cpuSeconds);
+    if (turn.runs === 0 && turn.last?.kind === 'end') throw new MutantError(`${bug}: ${turn.last.text}`);
+    next.seeds += seeds;
+    next.cpuSeconds += turn.cpuSeconds;
+    sum = { ...turn, scenario: next.scenario, runs: sum.runs + turn.runs, cpuSeconds: sum.cpuSeconds + turn.cpuSeconds };
+    if (turn.last?.kind !== 'end' || isFailed(turn) || sum.cpuSeconds >= budget.seconds) return sum;
   }
 }
 
