@@ -1,6 +1,6 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -173,6 +173,7 @@ describe('end to end: MCP', function () {
     expect(second.joined).to.deep.include({ name: 'twin-my-shop.2', holding: [] });
     expect(await second.use('reserve', { paths: ['twin.ts'] })).to.have.nested.property('held[0].by', 'twin-my-shop');
     await first.client.close();
+    expect(existsSync(join(folder, '.quorate/sessions/twin-my-shop'))).to.equal(false);
     expect((await start()).joined).to.nested.include({ name: 'twin-my-shop', 'holding[0].id': 'shared' });
   });
 

@@ -80,7 +80,7 @@ function givenName(command: Command, { env }: Context): string | undefined {
 }
 
 async function serve(command: Command, context: Context): Promise<void> {
-  const [{ Bridge }, { toolsNamed }, { namesOf, rememberJoined }] = await Promise.all([
+  const [{ Bridge }, { toolsNamed }, { namesOf, releaseNames, rememberJoined }] = await Promise.all([
     import('../../../src/mcp/bridge.ts'),
     import('../../../src/mcp/tools.ts'),
     import('./names.ts'),
@@ -101,6 +101,7 @@ async function serve(command: Command, context: Context): Promise<void> {
     context.interrupt.addEventListener('abort', () => resolve());
   });
   await bridge.end(context.interrupt.aborted ? 0 : graceMs);
+  releaseNames();
 }
 
 /** Claude Code wakes the session at the exit code of a usage error, and shows it stderr. So only news may have it. */

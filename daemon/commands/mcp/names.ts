@@ -1,4 +1,4 @@
-import { appendFileSync, mkdirSync, readFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import type { McpIdentity } from '../../../src/mcp/tool.ts';
 import { nameFrom } from '../../../src/mcp/tools/agents.ts';
@@ -55,7 +55,25 @@ export const namesOf =
 /** Has the process that last took this name here. The cluster can't tell a second session from a restarted one. */
 const pidFile = (name: string): string => `.quorate/sessions/${encodeURIComponent(name)}`;
 
-const markInUse = (name: string): void => save(pidFile(name), String(process.pid), 'w');
+const marked = new Set<string>();
+
+function markInUse(name: string): void {
+  save(pidFile(name), String(process.pid), 'w');
+  marked.add(name);
+}
+
+/** Another program may get this process's number, and would then seem to have its names. */
+export function releaseNames(): void {
+  for (const name of marked) if (userOf(name) === process.pid) rmSync(pidFile(name), { force: true });
+}
+
+function userOf(name: string): number {
+  try {
+    return Number(readFileSync(pidFile(name), 'utf8'));
+  } catch {
+    return 0;
+  }
+}
 
 /** The name, with a number if another session in this folder has it. That one would lose its work and its files. */
 function claimInFolder(base: string): string {
@@ -66,8 +84,8 @@ function claimInFolder(base: string): string {
 }
 
 function isInUse(name: string): boolean {
+  const pid = userOf(name);
   try {
-    const pid = Number(readFileSync(pidFile(name), 'utf8'));
     return pid > 0 && pid !== process.pid && process.kill(pid, 0);
   } catch {
     return false;
