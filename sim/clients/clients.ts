@@ -50,6 +50,10 @@ export class Connection {
     return this.#acknowledged;
   }
 
+  get nowUs(): number {
+    return this.#ports.queue.nowUs;
+  }
+
   after(delayUs: number, job: () => void): void {
     this.#ports.queue.after(delayUs, job);
   }

@@ -57,7 +57,7 @@ export class KeyClients {
     const { pair } = this.#pick();
     const kind = connection.below(10);
     const consistency: ReadConsistency = kind === 0 ? 'local' : kind === 1 ? 'leader' : 'linearizable';
-    const after = connection.acknowledged;
+    const [after, beganUs] = [connection.acknowledged, connection.nowUs];
     const input = Object.fromEntries(pair.map((key) => [key, { kind: 'get' } as const]));
     const open = consistency === 'linearizable' ? this.#history.keys(client, pair, input, undefined) : undefined;
     const ask = (done: (answer: Answer<ReadPoint>) => void): void => replica.requests.read(consistency, 2000, done);
@@ -68,7 +68,7 @@ export class KeyClients {
         for (const key of pair) {
           const found = replica.state.keys.get(key);
           this.#versions.set(key, found?.version ?? 0);
-          this.#observer.read({ consistency, key, found, index: answer.value.index, after });
+          this.#observer.read({ consistency, key, found, index: answer.value.index, after, beganUs });
         }
       }
       again();

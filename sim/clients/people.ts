@@ -216,6 +216,14 @@ export class People {
       });
       return answer;
     };
+    const { heartbeat } = client.tasks;
+    client.tasks.heartbeat = async (...renewal) => {
+      const answer = await heartbeat(...renewal);
+      this.#disturb(id, uplink);
+      // The last answer before an outage is slow.
+      if (uplink.downMs > 0) await this.#pause(this.#below(ttlMs / 3));
+      return answer;
+    };
     const take = (more: number): void => {
       free -= more;
       this.#parts.observer.asking(id, isThere && free > 0);
@@ -223,8 +231,9 @@ export class People {
     worker.onTask('errand', async (task, { signal }) => {
       const errand = this.#begin(id, task.id, signal);
       take(1);
-      const downMs = this.#disturb(id, uplink);
-      await this.#pause(downMs + (this.#below(20) === 0 ? 5000 : 10 + this.#below(800)), signal);
+      this.#disturb(id, uplink);
+      await this.#pause(this.#below(20) === 0 ? 5000 : 10 + this.#below(800), signal);
+      if (uplink.downMs > 0) await this.#pause(uplink.downMs, signal);
       take(-1);
       if (errand.signal === signal) errand.signal = undefined;
       if (this.#below(10) === 0) throw new Error('the handler failed');
@@ -244,18 +253,16 @@ export class People {
   }
 
   /**
-   * Breaks the connection at times, just as a handler begins. After a short break the cluster must not take the task
-   * for lost. In an outage the handler must stop before another begins. Returns how long the network is down.
+   * Breaks the connection at times, just as a handler begins or a lease is renewed. After a short break the cluster
+   * must not take the task for lost. A handler works until an outage is over, but must stop before another begins.
    */
-  #disturb(agent: AgentId, uplink: Uplink): number {
-    if (this.#parts.isCalm || this.#below(20) > 0) return 0;
+  #disturb(agent: AgentId, uplink: Uplink): void {
+    if (this.#parts.isCalm || this.#below(30) > 0) return;
     const { trouble } = this.#parts;
     const isOutage = trouble !== undefined && this.#isOpen && this.#below(3) === 0;
-    const downMs = isOutage ? outageMs : 0;
-    if (isOutage) trouble(downMs);
+    if (isOutage) trouble(outageMs);
     this.#parts.observer.cutOff(agent);
-    uplink.breakFor(downMs);
-    return downMs;
+    uplink.breakFor(isOutage ? outageMs : 0);
   }
 
   #workPlainly(): Promise<never> {

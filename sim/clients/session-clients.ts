@@ -101,7 +101,7 @@ export class SessionClients {
       (answer) => {
         if (!answer.ok) return;
         ages.read(answer.value.index, beganUs, maxAgeMs);
-        observer.read({ consistency: 'local', key, found: replica.state.keys.get(key), index: answer.value.index, after: 0 });
+        observer.read({ consistency: 'local', key, found: replica.state.keys.get(key), index: answer.value.index, after: 0, beganUs });
       },
     );
   }

@@ -11,6 +11,11 @@ export class Uplink {
     this.#queue = queue;
   }
 
+  /** How much longer the network is down. */
+  get downMs(): number {
+    return Math.max(0, this.#downUntilUs - this.#queue.nowUs) / 1000;
+  }
+
   /** Takes a socket that begins to connect. It reaches no node while the network is down. */
   add(socket: VirtualSocket): void {
     if (this.#queue.nowUs < this.#downUntilUs) socket.isCut = true;

@@ -80,6 +80,7 @@ export interface KeyRead {
   readonly index: LogIndex;
   /** The newest index that had been acknowledged to any client when the read began. */
   readonly after: LogIndex;
+  readonly beganUs: number;
 }
 
 /**
@@ -159,6 +160,8 @@ export interface Invariant {
   onClaimed?(agent: AgentId, task: TaskId, fence: number): void;
   /** A node is asked to renew a lease. Returns what to call if it acknowledges that, and the agent may work on. */
   onRenewing?(fence: number): (leaseMs: number) => void;
+  /** A node gets a heartbeat. Returns what to call if it answers that the agent holds its group's seat. */
+  onBeating?(agent: AgentId): (fence: number, ttlMs: number) => void;
   onCompleted?(task: TaskId, result: string): void;
 
   /** Faults are over, and this is the state of a node that has applied all committed entries. */

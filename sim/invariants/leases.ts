@@ -50,3 +50,48 @@ export class LeasesHold implements Invariant {
     return hold(afterMs >= safeMs, this.name, () => `${loss.what} ${afterMs} ms after a renewal that was good for ${safeMs} ms`);
   }
 }
+
+/**
+ * An agent that is told that it holds a seat isn't marked down within its time to live from then (docs/work.md,
+ * "Groups"). That is shortened by as much as a leader's clock may be fast.
+ */
+export class SeatsHold implements Invariant {
+  readonly name = 'seats-hold';
+  readonly #nowUs: () => number;
+  /** By holder and fence: until when the seat is promised, and when the holder was marked down. */
+  readonly #promisedUs = new Map<string, number>();
+  readonly #lostUs = new Map<string, number>();
+  readonly #fences = new Map<AgentId | undefined, number>();
+
+  constructor(nowUs: () => number) {
+    this.#nowUs = nowUs;
+  }
+
+  onBeating(agent: AgentId): (fence: number, ttlMs: number) => void {
+    const sentUs = this.#nowUs();
+    return (fence, ttlMs) => {
+      const seat = `${agent} under fence ${fence}`;
+      this.#promisedUs.set(seat, Math.max(this.#promisedUs.get(seat) ?? 0, sentUs + 800 * ttlMs));
+      this.#check(seat);
+    };
+  }
+
+  onCommand(_node: NodeView, { command: { command }, effects, isFirst }: Deed): void {
+    if (!isFirst) return;
+    for (const event of effects) {
+      if (event.kind !== 'seat') continue;
+      const seat = `${event.former} under fence ${this.#fences.get(event.former)}`;
+      this.#fences.set(event.holder, event.fence);
+      if (command.op !== 'AgentsDown' || !command.agents.some(({ agent }) => agent === event.former)) continue;
+      this.#lostUs.set(seat, this.#nowUs());
+      this.#check(seat);
+    }
+  }
+
+  #check(seat: string): void {
+    const earlyUs = (this.#promisedUs.get(seat) ?? 0) - (this.#lostUs.get(seat) ?? Infinity);
+    hold(earlyUs <= 0, this.name, () => `${seat} lost its seat ${earlyUs / 1000} ms before the promised time`);
+  }
+}
+
+export const leaseInvariants = (nowUs: () => number): readonly Invariant[] => [new LeasesHold(nowUs), new SeatsHold(nowUs)];

@@ -294,15 +294,18 @@ export class Observer {
     for (const each of this.#tell.onClaimed) each.onClaimed?.(agent, task, fence);
   }
 
-  /** Reports the renewals of leases that a node is asked for, by any kind of client. */
+  /** Reports the renewals of leases and seats that a node is asked for, by any kind of client. */
   watchRenewals(requests: Pick<Requests, 'ask'>): void {
     const ask = requests.ask.bind(requests);
     requests.ask = (question, timeoutMs, done, by) => {
       const asked: Question = question;
       const waiting = asked.kind === 'taskBeat' ? this.#tell.onRenewing.map((each) => each.onRenewing?.(asked.fence)) : [];
+      const seated = asked.kind === 'beat' ? this.#tell.onBeating.map((each) => each.onBeating?.(asked.agent)) : [];
       const answered: typeof done = (answer) => {
         const reply: Reply | undefined = answer.ok ? answer.value : undefined;
         if (reply?.kind === 'taskBeat' && !reply.cancelRequested) for (const renewed of waiting) renewed?.(reply.leaseMs);
+        if (asked.kind === 'beat' && reply?.kind === 'beat' && reply.seat?.holder === asked.agent)
+          for (const confirmed of seated) confirmed?.(reply.seat.fence, reply.ttlMs);
         done(answer);
       };
       ask(question, timeoutMs, answered, by);
@@ -365,6 +368,7 @@ function audiences(all: readonly Invariant[]) {
     onStopped: of('onStopped'),
     onClaimed: of('onClaimed'),
     onRenewing: of('onRenewing'),
+    onBeating: of('onBeating'),
     onCompleted: of('onCompleted'),
     onWhole: of('onWhole'),
     atEnd: of('atEnd'),

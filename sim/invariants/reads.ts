@@ -4,6 +4,7 @@ import type { ClusterState } from '../../src/state/state.ts';
 import { defaultTimeouts, type Plan, type Timeouts } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
 import type { Deed, Invariant, KeyRead, NodeView } from './invariant.ts';
+import { isQuorum } from './quorums.ts';
 
 /**
  * A linearizable read is never older than the newest write that was acknowledged when the read began (Herlihy & Wing
@@ -47,8 +48,59 @@ export class PromisesHold implements Invariant {
   }
 }
 
-export const promiseInvariants = ({ reads, timeouts = defaultTimeouts }: Plan, nowUs: () => number): readonly Invariant[] =>
-  reads === 'lease' ? [new PromisesHold(nowUs, timeouts)] : [];
+/**
+ * Without leases, a linearizable read is answered only once a quorum of voters has answered a heartbeat that it got
+ * after the read began (thesis §6.4). A stale read needs a rare history, but a missing confirmation shows at once.
+ */
+export class ReadsAreConfirmed implements Invariant {
+  readonly name = 'reads-are-confirmed';
+  readonly #nowUs: () => number;
+  readonly #isAttacker: (node: NodeId) => boolean;
+  /** When each node last got a heartbeat, and the same as of its last answer that reached a leader. */
+  readonly #heardUs = new Map<NodeId, number>();
+  readonly #answeredUs = new Map<NodeId, number>();
+  /** By leader: reads that began up to this time are confirmed. */
+  readonly #confirmedUs = new Map<NodeId, number>();
+
+  constructor(nowUs: () => number, isAttacker: (node: NodeId) => boolean) {
+    this.#nowUs = nowUs;
+    this.#isAttacker = isAttacker;
+  }
+
+  onMessage(node: NodeView, from: NodeId, { type }: RaftMessage): void {
+    if (type === 'Heartbeat') this.#heardUs.set(node.id, this.#nowUs());
+    if (type !== 'HeartbeatResponse') return;
+    this.#answeredUs.set(from, this.#heardUs.get(from) ?? 0);
+    this.#confirm(node);
+  }
+
+  onElected(node: NodeView): void {
+    this.#confirm(node);
+  }
+
+  onConfiguration(node: NodeView): void {
+    this.#confirm(node);
+  }
+
+  onRead({ consistency, key, beganUs }: KeyRead): void {
+    if (consistency !== 'linearizable') return;
+    const isConfirmed = Math.max(...this.#confirmedUs.values()) >= beganUs;
+    hold(isConfirmed, this.name, () => `${key} was read, although no quorum has confirmed a leader since the read began`);
+  }
+
+  #confirm({ id, replica, configurations }: NodeView): void {
+    if (replica.raft.role !== 'leader') return;
+    const timeOf = (voter: NodeId): number => (voter === id || this.#isAttacker(voter) ? Infinity : (this.#answeredUs.get(voter) ?? 0));
+    let newestUs = Math.min(this.#confirmedUs.get(id) ?? 0, this.#nowUs());
+    for (const atUs of [Infinity, ...this.#answeredUs.values()])
+      if (atUs > newestUs && configurations.some((each) => isQuorum(each, (voter) => timeOf(voter) >= atUs))) newestUs = atUs;
+    this.#confirmedUs.set(id, newestUs);
+  }
+}
+
+/** Checks what the plan's linearizable reads rest on. */
+export const readInvariant = (plan: Plan, nowUs: () => number, isAttacker: (node: NodeId) => boolean): Invariant =>
+  plan.reads === 'lease' ? new PromisesHold(nowUs, plan.timeouts ?? defaultTimeouts) : new ReadsAreConfirmed(nowUs, isAttacker);
 
 /** The value of a key from an index on. */
 interface KeyVersion {

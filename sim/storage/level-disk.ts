@@ -1,5 +1,5 @@
 import type { NodeId } from '../../src/core/ids.ts';
-import type { SeededRandom } from '../../src/core/random.ts';
+import { SeededRandom } from '../../src/core/random.ts';
 import { decodeSlots } from '../../src/storage/guard.ts';
 import { entryIndex, entryKey, headKey, kinds } from '../../src/storage/keys.ts';
 import { emptyDisk } from '../../src/storage/memory-store.ts';
@@ -14,6 +14,8 @@ import { SideFiles } from './side-files.ts';
 import type { Durable, OpenedDisk, SimulatedDisk } from './simulated-disk.ts';
 import { VirtualDisk } from './virtual-disk.ts';
 import { type Timing, VirtualEngine } from './virtual-engine.ts';
+
+const atOnce: Timing = { later: (job) => job(), soon: (job) => job() };
 
 /** Damage to a disk that has not been opened since. */
 interface UnseenDamage {
@@ -31,6 +33,8 @@ export class LevelDisk implements SimulatedDisk {
   readonly files = new SideFiles();
   readonly #node: NodeId;
   readonly #random: SeededRandom;
+  /** Apart from `#random`, so that rehearsals don't change the run. */
+  readonly #rehearsals = new SeededRandom(1);
   #disk = new VirtualDisk();
   /** The disk when the process last ended, and before the last opening. */
   #stopped: VirtualDisk | undefined;
@@ -191,9 +195,8 @@ export class LevelDisk implements SimulatedDisk {
 
   rewrite(random: SeededRandom): boolean {
     if (this.#damage !== undefined || this.#head()?.hardState.rejoining !== 0) return false;
-    const atOnce = (job: () => void): void => job();
     let isRewritten = false;
-    runRoutine(this.#openStore(new VirtualEngine(this.#disk, { later: atOnce, soon: atOnce })), (outcome) => {
+    runRoutine(this.#openStore(new VirtualEngine(this.#disk, atOnce)), (outcome) => {
       if (!('value' in outcome)) throw outcome.error;
       const { store, state } = outcome.value;
       const entries = rewriteOne(state, random);
@@ -220,7 +223,25 @@ export class LevelDisk implements SimulatedDisk {
       chunks.push(data);
     }
     this.#damage = undefined;
+    engine.onChanged = (what) => {
+      if (this.#rehearsals.below(what === 'file' ? 4 : 256) === 0) this.#rehearsePowerLoss();
+    };
     return { store, state, chunks, votes };
+  }
+
+  /** A copy of the disk loses power, and its store must open. True crashes seldom meet a step of one millisecond. */
+  #rehearsePowerLoss(): void {
+    const copy = this.#disk.copy();
+    copy.crash(this.#rehearsals);
+    copy.mount();
+    const options = { ...this.#names, last: openingIn(this.#marker) };
+    runRoutine(openStore(new VirtualEngine(copy, atOnce), options), (outcome) =>
+      hold('value' in outcome, 'power-may-fail', () => `after a power loss now, ${this.#node} would find: ${String(outcome.error)}`),
+    );
+  }
+
+  get #names(): Pick<Parameters<typeof openStore>[1], 'directory' | 'identity'> {
+    return { directory: `of ${this.#node}`, identity: { clusterId: 'simulated', nodeId: this.#node } };
   }
 
   /** Opens the store, or starts with an empty one, like `openNodeStore` with a directory. */
@@ -254,8 +275,7 @@ export class LevelDisk implements SimulatedDisk {
     this.#disk.mount();
     const nonce = (): number => 1 + this.#random.below(2 ** 31);
     return yield* openStore(engine, {
-      directory: `of ${this.#node}`,
-      identity: { clusterId: 'simulated', nodeId: this.#node },
+      ...this.#names,
       rejoining: lossOf(this.files.texts.has(markerName), false, nonce, !this.#isUnused),
       kept,
       last: openingIn(this.files.texts.get(markerName)),

@@ -184,7 +184,7 @@ export class VirtualDisk {
     return true;
   }
 
-  /** Copies the disk while it isn't open. The copies share their bytes, which never change. */
+  /** Copies the disk, with its writes in flight. The copies share their bytes, which never change. */
   copy(): VirtualDisk {
     const copy = new VirtualDisk(this.files.copy());
     for (const [name, value] of this.#tables) copy.#tables.set(name, value);

@@ -16,6 +16,8 @@ export interface Timing {
  * runs.
  */
 export class VirtualEngine implements StorageEngine {
+  /** Called when the disk has changed. Files change far less often than records. */
+  onChanged: (what: 'record' | 'file') => void = () => {};
   readonly #disk: VirtualDisk;
   readonly #timing: Timing;
   #nextError: Error | undefined;
@@ -38,12 +40,14 @@ export class VirtualEngine implements StorageEngine {
 
   write(operations: readonly Operation[], { sync }: { readonly sync: boolean }, done: Done): void {
     const end = this.#disk.append(operations);
+    this.onChanged('record');
     if (sync) this.#sync(() => this.#disk.sync(end), done);
     else this.defer(() => done(undefined));
   }
 
   writeSlot(slot: SlotNumber, parts: readonly Uint8Array[], done: Done): void {
     this.#disk.beginSlot(slot, parts);
+    this.onChanged('record');
     this.#sync(() => this.#disk.syncSlot(slot), done);
   }
 
@@ -94,6 +98,7 @@ export class VirtualEngine implements StorageEngine {
 
   removeFile(name: string, done: Done): void {
     this.#disk.files.remove(name);
+    this.onChanged('file');
     this.defer(() => done(undefined));
   }
 

@@ -13,12 +13,12 @@ import type { ClientPorts } from '../clients/clients.ts';
 import { EventQueue } from '../event-queue.ts';
 import { Canary } from '../invariants/all.ts';
 import type { Invariant } from '../invariants/invariant.ts';
-import { LeasesHold } from '../invariants/leases.ts';
+import { leaseInvariants } from '../invariants/leases.ts';
 import { LogTimeIsSound } from '../invariants/log.ts';
 import { Observer } from '../invariants/observer.ts';
 import { majority } from '../../src/core/quorum.ts';
 import { isQuorum } from '../invariants/quorums.ts';
-import { promiseInvariants } from '../invariants/reads.ts';
+import { readInvariant } from '../invariants/reads.ts';
 import { regionInvariants } from '../invariants/regions.ts';
 import { ReleaseFacts, releaseInvariants } from '../invariants/releases.ts';
 import { EndedTasksStay } from '../invariants/retention.ts';
@@ -150,13 +150,13 @@ export class World implements MachineWorld {
     const ports = this.#treatmentPorts();
     const more = [
       ...((options.plan.clients.sessions ?? 0) > 0 ? [...sessionChecks, new SessionsEnd(sessionChecks[0], ports)] : []),
-      ...[retention, this.pilot, new LeasesHold(() => this.queue.nowUs)].filter((each) => each !== undefined),
+      ...[retention, this.pilot, ...leaseInvariants(ports.nowUs)].filter((each) => each !== undefined),
       this.history,
       ...releaseInvariants(this.releases, options.plan, ports.hadLiars),
       ...((options.plan.clients.tenants ?? 0) > 0 ? [this.work] : []),
       ...(options.hasGuests === true ? [] : [new LogTimeIsSound(() => startUnixMs + this.queue.nowUs / 1000)]),
       ...treatment(ports),
-      ...promiseInvariants(options.plan, () => this.queue.nowUs),
+      readInvariant(options.plan, ports.nowUs, (id) => this.observer.attackers.has(id)),
       ...regionInvariants(options.plan, ids, () => this.queue.nowUs),
       ...invariants,
       this.cues,

@@ -18,6 +18,8 @@ const staff = [
   { capabilities: ['job', 'db'], group: 'db', role: 'backup', concurrency: 1, ahead: 0 },
 ] as const;
 
+const ttlMs = 2000;
+
 export const handOf = (number: number): AgentId => agentId(`hand-${number}`);
 export const hands = staff.length;
 
@@ -54,7 +56,7 @@ class Hand {
 
   register(): void {
     const [office, agent] = [this.#office, this.#agent];
-    const fields = { agent, swarms: [crew], weight: 1 + office.below(3), labels: {}, ttlMs: 2000, node: '' };
+    const fields = { agent, swarms: [crew], weight: 1 + office.below(3), labels: {}, ttlMs, node: '' };
     office.send({ op: 'RegisterAgent', ...this.#post, ...fields }, (result) => {
       if (result?.ok !== true || result.value.kind !== 'agent') return office.within(400, () => this.register());
       this.#generation = result.value.generation;
@@ -82,6 +84,8 @@ class Hand {
     this.#withdraw();
     office.observer.asking(agent, false);
     office.observer.stopped(agent, this.#generation);
+    // Its last heartbeat is delayed until the leader is about to mark it down.
+    if (how === 'dies') for (const ms of [1, ttlMs + office.below(120)]) office.after(ms, () => this.#sendBeat(() => {}));
     if (how === 'leaves') office.send({ op: 'DeregisterAgent', agent, generation: this.#generation });
     office.after(how === 'dies' ? 2500 + office.below(1000) : 50 + office.below(300), () => new Hand(office, agent, this.#post).register());
   }
@@ -89,12 +93,17 @@ class Hand {
   #beat(): void {
     const office = this.#office;
     this.#after(500, () => this.#beat());
-    const report = { status: 'busy', load: this.#running, latencyMs: office.below(2000), successRate: office.below(11) / 10 } as const;
-    this.#ask({ kind: 'beat', agent: this.#agent, generation: this.#generation, report, seq: office.below(3) }, (answer) => {
+    this.#sendBeat((answer) => {
       if (!answer.ok && isReplaced(answer.failure.code)) this.#end('restarts');
     });
     if (office.oneIn(3) && this.#running === 0) this.#takeOne();
     cooperate(office, this.#agent, this.#generation);
+  }
+
+  #sendBeat(done: (answer: Answer<Reply>) => void): void {
+    const office = this.#office;
+    const report = { status: 'busy', load: this.#running, latencyMs: office.below(2000), successRate: office.below(11) / 10 } as const;
+    this.#ask({ kind: 'beat', agent: this.#agent, generation: this.#generation, report, seq: office.below(3) }, done);
   }
 
   /** Asks for a task out of turn. The leader doesn't look at its gates, so only `apply` does. */

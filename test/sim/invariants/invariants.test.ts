@@ -36,12 +36,13 @@ import {
 } from '../../../sim/invariants/elections.ts';
 import { LeasesHold } from '../../../sim/invariants/leases.ts';
 import { MembershipOverlap, OneChangeAhead, OwnConfiguration } from '../../../sim/invariants/membership.ts';
-import { NoStaleRead, PromisesHold, ReadsMatchLog } from '../../../sim/invariants/reads.ts';
+import { NoStaleRead, ReadsMatchLog } from '../../../sim/invariants/reads.ts';
 import { AuditsAgree, SameLogSameState, SnapshotMatchesLog, StateMachineSafety } from '../../../sim/invariants/state.ts';
 import { AttemptsAreLimited, CompletedOnce, FencesRise, OneHolderPerFence, TaskNeverLost } from '../../../sim/invariants/tasks.ts';
 import { HealedMeansEqual, NoFalseBlame, NoFalseLoss } from '../../../sim/invariants/peers.ts';
 import { Violation } from '../../../sim/violation.ts';
 import { Log, registration, submission } from '../../state/support.ts';
+import { readAfterAnswer, unseatAfter, voteAfter } from './promises.ts';
 import { deed, diskOf, entry, factsOf, grantedVote, hardState, holdsUpTo, n1, n2, n3, n4, node, stored, three } from './support.ts';
 
 /** A leader writes a command, and answers `outcome_unknown` to another command or to this one. */
@@ -50,16 +51,6 @@ function forget(value: string): void {
   const command = encodeSessionCommand(put(1, 'a').command);
   invariant.onSaving(node({ role: 'leader' }), { entries: [{ ...entry(1, 1), data: encodeEntry(0, [command]) }] });
   invariant.onUnknown(`put ${value}`);
-}
-
-/** A node hears its leader, and this much later votes for another node. */
-function voteAfter(ms: number): void {
-  let nowUs = 0;
-  const invariant = new PromisesHold(() => nowUs, { heartbeatMs: 100, electionTimeoutMs: 1000 });
-  invariant.onMessage(node({ leader: n2 }), n2, { type: 'Heartbeat', term: 1, leaderCommit: 0, context: 0 });
-  nowUs = 1000 * ms;
-  const emptyLog = { lastLogIndex: 0, lastLogTerm: 0, commitIndex: 0, commitTerm: 0 };
-  invariant.onMessage(node({ term: 2, votedFor: n3 }), n3, { type: 'RequestVote', term: 2, preVote: false, transfer: false, ...emptyLog });
 }
 
 const stamped = (ts: number): Entry => ({ ...entry(1, 1), data: encodeEntry(ts, []) });
@@ -429,6 +420,11 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
     { of: 'assignments on their way', good: () => stayAssigned(2_000_000), bad: () => stayAssigned(2_000_001) },
     { of: 'assignments without a leader', good: () => stayAssigned(2_000_001, false), bad: () => stayAssigned(2_000_001, true) },
   ],
+  'reads-are-confirmed': [
+    { of: 'the answer of a voter, and of another node', good: () => readAfterAnswer(n2, 5), bad: () => readAfterAnswer(n4, 5) },
+    { of: 'an answer to an earlier heartbeat', good: () => readAfterAnswer(n2, 5), bad: () => readAfterAnswer(n2, 6) },
+  ],
+  'seats-hold': [{ of: 'a holder that is marked down', good: () => unseatAfter(800), bad: () => unseatAfter(799) }],
   'promises-hold': [{ of: 'a vote after a heartbeat', good: () => voteAfter(450), bad: () => voteAfter(449) }],
   'leases-hold': [{ of: 'an expiry', good: () => expireAfter(900), bad: () => expireAfter(899) }],
   'fences-rise': [
@@ -460,8 +456,10 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
   'reads-match-log': [
     {
       of: 'the moment that it names',
-      good: () => written().onRead({ consistency: 'local', key: 'k', found: { key: 'k', value: 'a', version: 1 }, index: 1, after: 9 }),
-      bad: () => written().onRead({ consistency: 'local', key: 'k', found: { key: 'k', value: 'a', version: 1 }, index: 2, after: 0 }),
+      good: () =>
+        written().onRead({ consistency: 'local', key: 'k', found: { key: 'k', value: 'a', version: 1 }, index: 1, after: 9, beganUs: 0 }),
+      bad: () =>
+        written().onRead({ consistency: 'local', key: 'k', found: { key: 'k', value: 'a', version: 1 }, index: 2, after: 0, beganUs: 0 }),
     },
     {
       of: 'the healed state',
@@ -727,7 +725,7 @@ function expireAfter(ms: number): void {
 }
 
 const readAt = (index: number, after: number): void =>
-  new NoStaleRead().onRead({ consistency: 'linearizable', key: 'k', found: undefined, index, after });
+  new NoStaleRead().onRead({ consistency: 'linearizable', key: 'k', found: undefined, index, after, beganUs: 0 });
 
 function written(): ReadsMatchLog {
   const invariant = new ReadsMatchLog();
@@ -773,7 +771,9 @@ describe('invariants', () => {
     expect(Object.keys(stories)).to.have.members([
       ...allInvariants(factsOf([], [])).map(({ name }) => name),
       'leases-hold',
+      'seats-hold',
       'promises-hold',
+      'reads-are-confirmed',
       'log-time-is-sound',
       'attempts-are-tried',
       'starts-in-time',

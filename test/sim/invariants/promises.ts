@@ -1,0 +1,41 @@
+import { SeatsHold } from '../../../sim/invariants/leases.ts';
+import { PromisesHold, ReadsAreConfirmed } from '../../../sim/invariants/reads.ts';
+import { agentId, type NodeId } from '../../../src/core/ids.ts';
+import { deed, n1, n2, n3, node } from './support.ts';
+
+// Stories for the invariants that depend on when something happens.
+
+/** A node hears its leader, and this much later votes for another node. */
+export function voteAfter(ms: number): void {
+  let nowUs = 0;
+  const invariant = new PromisesHold(() => nowUs, { heartbeatMs: 100, electionTimeoutMs: 1000 });
+  invariant.onMessage(node({ leader: n2 }), n2, { type: 'Heartbeat', term: 1, leaderCommit: 0, context: 0 });
+  nowUs = 1000 * ms;
+  const emptyLog = { lastLogIndex: 0, lastLogTerm: 0, commitIndex: 0, commitTerm: 0 };
+  invariant.onMessage(node({ term: 2, votedFor: n3 }), n3, { type: 'RequestVote', term: 2, preVote: false, transfer: false, ...emptyLog });
+}
+
+/** The follower gets a heartbeat at 5 µs, and its answer reaches the leader at 9 µs. */
+export function readAfterAnswer(follower: NodeId, beganUs: number): void {
+  let nowUs = 5;
+  const invariant = new ReadsAreConfirmed(
+    () => nowUs,
+    () => false,
+  );
+  invariant.onMessage(node({ id: follower }), n1, { type: 'Heartbeat', term: 1, leaderCommit: 0, context: 0 });
+  nowUs = 9;
+  invariant.onMessage(node({ role: 'leader' }), follower, { type: 'HeartbeatResponse', term: 1, context: 0, rejoining: 0, leaseMs: 0 });
+  invariant.onRead({ consistency: 'linearizable', key: 'k', found: undefined, index: 0, after: 0, beganUs });
+}
+
+/** A holder with a time to live of one second is confirmed, and marked down after this time. */
+export function unseatAfter(ms: number): void {
+  let nowUs = 0;
+  const [invariant, agent] = [new SeatsHold(() => nowUs), agentId('a')];
+  const seat = { kind: 'seat', index: 1, ts: 0, group: 'g' } as const;
+  invariant.onCommand(node({}), deed(1, { op: 'Tick' }, [{ ...seat, holder: agent, fence: 1, former: undefined }]));
+  invariant.onBeating(agent)(1, 1000);
+  nowUs = ms * 1000;
+  const down = { op: 'AgentsDown', agents: [{ agent, generation: 1 }] } as const;
+  invariant.onCommand(node({}), deed(2, down, [{ ...seat, holder: undefined, fence: 2, former: agent }]));
+}
