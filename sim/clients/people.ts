@@ -233,7 +233,7 @@ export class People {
       take(1);
       this.#disturb(id, uplink);
       await this.#pause(this.#below(20) === 0 ? 5000 : 10 + this.#below(800), signal);
-      if (uplink.downMs > 0) await this.#pause(uplink.downMs, signal);
+      if (uplink.downMs > 0 && !signal.aborted) await this.#pause(uplink.downMs, signal);
       take(-1);
       if (errand.signal === signal) errand.signal = undefined;
       if (this.#below(10) === 0) throw new Error('the handler failed');

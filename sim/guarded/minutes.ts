@@ -96,6 +96,7 @@ export class Minutes implements Approvals {
     );
     const { proposal } = vote;
     if (!isSuccession(proposal.kind) || proposal.options[outcome[0] ?? -1] !== approval) return;
+    // A person may void an approved addition by a renewal (docs/decisions/0023). No simulated client does.
     const successor = this.#successors.get(proposal.epoch) ?? changeKey(proposal);
     this.#successors.set(proposal.epoch, successor);
     hold(successor === changeKey(proposal), 'one-successor', () => `vote ${id} approves a second change in epoch ${proposal.epoch}`);

@@ -137,6 +137,8 @@ export interface Invariant {
   onHealed?(node: NodeView, index: LogIndex, voters: readonly NodeView[]): void;
   /** A leader asks a voter to take over, because that one should lead. */
   onPreferred?(leader: NodeId, to: NodeId): void;
+  /** A node's monotonic clock runs faster by this percentage from now on. */
+  onDrift?(percent: number): void;
   /** The node has logged a warning or an error. */
   onWarning?(node: NodeId, message: string): void;
   /** An event in which the node was active is over. */

@@ -3,6 +3,9 @@ import type { Command } from '../../src/state/commands.ts';
 import { evaluated, hold } from '../violation.ts';
 import type { Deed, Invariant, NodeView } from './invariant.ts';
 
+/** A leader whose clock is faster than this may end leases and seats early. The docs promise nothing then. */
+const maxDriftPercent = 20;
+
 /** True if the cluster takes tasks from their agents by this command, although no one has asked for that. */
 const isTaking = (command: Command): boolean =>
   command.op === 'ReleaseTask' ? command.unsent !== undefined : ['ExpireLeases', 'AgentsDown', 'RequeueTasks'].includes(command.op);
@@ -18,9 +21,14 @@ export class LeasesHold implements Invariant {
   /** By fence: the acknowledged renewal that was sent last. */
   readonly #renewals = new Map<number, { readonly sentUs: number; readonly leaseMs: number }>();
   readonly #losses = new Map<number, { readonly atUs: number; readonly ttlMs: number; readonly what: string }>();
+  #isExcused = false;
 
   constructor(nowUs: () => number) {
     this.#nowUs = nowUs;
+  }
+
+  onDrift(percent: number): void {
+    this.#isExcused ||= percent > maxDriftPercent;
   }
 
   onRenewing(fence: number): (leaseMs: number) => void {
@@ -44,7 +52,7 @@ export class LeasesHold implements Invariant {
 
   #check(fence: number): void {
     const [renewal, loss] = [this.#renewals.get(fence), this.#losses.get(fence)];
-    if (renewal === undefined) return;
+    if (renewal === undefined || this.#isExcused) return;
     if (loss === undefined) return evaluated(this.name);
     const [afterMs, safeMs] = [(loss.atUs - renewal.sentUs) / 1000, Math.min(0.9 * renewal.leaseMs, 0.8 * loss.ttlMs)];
     return hold(afterMs >= safeMs, this.name, () => `${loss.what} ${afterMs} ms after a renewal that was good for ${safeMs} ms`);
@@ -62,9 +70,14 @@ export class SeatsHold implements Invariant {
   readonly #promisedUs = new Map<string, number>();
   readonly #lostUs = new Map<string, number>();
   readonly #fences = new Map<AgentId | undefined, number>();
+  #isExcused = false;
 
   constructor(nowUs: () => number) {
     this.#nowUs = nowUs;
+  }
+
+  onDrift(percent: number): void {
+    this.#isExcused ||= percent > maxDriftPercent;
   }
 
   onBeating(agent: AgentId): (fence: number, ttlMs: number) => void {
@@ -89,6 +102,7 @@ export class SeatsHold implements Invariant {
   }
 
   #check(seat: string): void {
+    if (this.#isExcused) return;
     const earlyUs = (this.#promisedUs.get(seat) ?? 0) - (this.#lostUs.get(seat) ?? Infinity);
     hold(earlyUs <= 0, this.name, () => `${seat} lost its seat ${earlyUs / 1000} ms before the promised time`);
   }

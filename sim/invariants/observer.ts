@@ -98,6 +98,10 @@ export class Observer {
     this.#at(id).isRewritten = false;
   }
 
+  drifted(percent: number): void {
+    for (const each of this.#tell.onDrift) each.onDrift?.(percent);
+  }
+
   /** A process is about to start. */
   starting(id: NodeId, found: StoredState): void {
     const node = this.#at(id);
@@ -356,6 +360,7 @@ function audiences(all: readonly Invariant[]) {
     onGossip: of('onGossip'),
     onHealed: of('onHealed'),
     onPreferred: of('onPreferred'),
+    onDrift: of('onDrift'),
     onWarning: of('onWarning'),
     afterTurn: of('afterTurn'),
     onAcknowledged: of('onAcknowledged'),

@@ -5,7 +5,7 @@ export interface Mutant {
   readonly title: string;
   /** The origin of the bug. */
   readonly source: string;
-  /** The scenario that must find it. Without one the hunt chooses (`groundsOf`). */
+  /** The scenario that must find it. Without one the hunt chooses (`scenarioSharesOf`). */
   readonly scenario: string | undefined;
   readonly changes: readonly Change[];
 }

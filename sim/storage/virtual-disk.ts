@@ -194,6 +194,7 @@ export class VirtualDisk {
     copy.#isReadable = this.#isReadable;
     for (const slot of [0, 1] as const) {
       copy.#slots[slot] = this.#slots[slot];
+      copy.#slotsInFlight[slot] = this.#slotsInFlight[slot];
       copy.#durableSlots[slot] = this.#durableSlots[slot];
     }
     return copy;

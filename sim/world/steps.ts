@@ -288,6 +288,7 @@ function actOn(world: World, action: MachineFault, nodes: readonly number[], for
       each((machine) => machine.jumpClock(action.ms))();
       return undefined;
     case 'drift':
+      world.observer.drifted(action.percent);
       each((machine) => machine.drift(action.percent))();
       return forMs === 0 ? undefined : each((machine) => machine.drift(0));
   }

@@ -424,7 +424,10 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
     { of: 'the answer of a voter, and of another node', good: () => readAfterAnswer(n2, 5), bad: () => readAfterAnswer(n4, 5) },
     { of: 'an answer to an earlier heartbeat', good: () => readAfterAnswer(n2, 5), bad: () => readAfterAnswer(n2, 6) },
   ],
-  'seats-hold': [{ of: 'a holder that is marked down', good: () => unseatAfter(800), bad: () => unseatAfter(799) }],
+  'seats-hold': [
+    { of: 'a holder that is marked down', good: () => unseatAfter(800), bad: () => unseatAfter(799) },
+    { of: 'a fast clock', good: () => unseatAfter(500, 21), bad: () => unseatAfter(500, 20) },
+  ],
   'promises-hold': [{ of: 'a vote after a heartbeat', good: () => voteAfter(450), bad: () => voteAfter(449) }],
   'leases-hold': [{ of: 'an expiry', good: () => expireAfter(900), bad: () => expireAfter(899) }],
   'fences-rise': [

@@ -29,11 +29,12 @@ export function readAfterAnswer(follower: NodeId, beganUs: number): void {
 }
 
 /** A holder with a time to live of one second is confirmed, and marked down after this time. */
-export function unseatAfter(ms: number): void {
+export function unseatAfter(ms: number, driftPercent = 0): void {
   let nowUs = 0;
   const [invariant, agent] = [new SeatsHold(() => nowUs), agentId('a')];
   const seat = { kind: 'seat', index: 1, ts: 0, group: 'g' } as const;
   invariant.onCommand(node({}), deed(1, { op: 'Tick' }, [{ ...seat, holder: agent, fence: 1, former: undefined }]));
+  invariant.onDrift(driftPercent);
   invariant.onBeating(agent)(1, 1000);
   nowUs = ms * 1000;
   const down = { op: 'AgentsDown', agents: [{ agent, generation: 1 }] } as const;

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { plantIn, readMutants } from '../../../daemon/commands/sim/mutants.ts';
-import { groundsOf } from '../../../sim/mutants/grounds.ts';
+import { scenarioSharesOf } from '../../../sim/mutants/scenario-shares.ts';
 import { MutantError, parseMutant, plant } from '../../../sim/mutants/mutant.ts';
 
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
@@ -27,9 +27,9 @@ describe('planted bugs', () => {
       parseMutant('x', `title t\nsource s\n${scenario === undefined ? '' : `scenario ${scenario}`}\nin ${file}\n- a\n+ b`);
     const ledger = [bugIn('src/a/b/c.ts', 'file'), bugIn('src/a/b/d.ts', 'folder'), bugIn('src/a/e.ts', 'part'), bugIn('src/f.ts', 'far')];
 
-    expect(Object.fromEntries(groundsOf(bugIn('src/a/b/c.ts'), ledger))).to.deep.equal({ file: 16, folder: 4, part: 1, random: 7 });
-    expect([...groundsOf(bugIn('src/g/h.ts'), ledger).keys()]).to.deep.equal(['random']);
-    expect([...groundsOf(bugIn('src/a/b/c.ts', 'named'), ledger).keys()]).to.deep.equal(['named']);
+    expect(Object.fromEntries(scenarioSharesOf(bugIn('src/a/b/c.ts'), ledger))).to.deep.equal({ file: 16, folder: 4, part: 1, random: 7 });
+    expect([...scenarioSharesOf(bugIn('src/g/h.ts'), ledger).keys()]).to.deep.equal(['random']);
+    expect([...scenarioSharesOf(bugIn('src/a/b/c.ts', 'named'), ledger).keys()]).to.deep.equal(['named']);
   });
 
   it('changes lines however they are indented, whatever comments are between them', () => {

@@ -25,7 +25,7 @@ export function addMutantsCommand(sim: Command, context: Context): void {
     .argument('[names...]', 'names of the bugs (default: all)')
     .description('plant known bugs in a copy of the program, and measure the CPU seconds until the simulator finds each')
     .option('--every <n>', 'take an even sample: every nth bug by name', wholeNumber(1, 1000), 1)
-    .option('--seeds <n>', 'maximum number of seeds for each bug', wholeNumber(1, 1_000_000), 2000)
+    .option('--seeds <n>', 'maximum number of seeds for each bug in each scenario', wholeNumber(1, 1_000_000), 2000)
     .option('--seconds <n>', 'processor time for each bug', durationInSeconds, 120)
     .addOption(
       new Option('--jobs <n>', 'number of bugs at a time').argParser(processes).default(availableParallelism(), 'one per processor'),

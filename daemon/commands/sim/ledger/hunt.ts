@@ -3,7 +3,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { anySignal } from '../../../../src/core/any-signal.ts';
-import { type Grounds, groundsOf } from '../../../../sim/mutants/grounds.ts';
+import { type ScenarioShares, scenarioSharesOf } from '../../../../sim/mutants/scenario-shares.ts';
 import { type Mutant, MutantError } from '../../../../sim/mutants/mutant.ts';
 import { parsePlan } from '../../../../sim/plan/plan-text.ts';
 import type { MutantResult } from '../mutants.ts';
@@ -130,15 +130,15 @@ export async function huntAll(hunt: Hunt, mutants: readonly Mutant[], report: (r
 async function huntOne(hunt: Hunt, mutant: Mutant, warm: Hunter, isSwitched: boolean): Promise<MutantResult> {
   const { root, budget, signal } = hunt;
   const { name, title, source } = mutant;
-  const grounds = groundsOf(mutant, hunt.ledger);
+  const shares = scenarioSharesOf(mutant, hunt.ledger);
   let own: PlantedProgram | undefined;
   let isKept = false;
   try {
-    let hunted = isSwitched ? await roam(hunt, warm, name, grounds) : undefined;
+    let hunted = isSwitched ? await huntInTurns(hunt, warm, name, shares) : undefined;
     if (hunted === undefined || hunted.last?.kind === 'loaded-clean') {
       own = await programWith(root, mutant);
       const cold = new Hunter(own.hunter);
-      hunted = await roam(hunt, cold, name, grounds);
+      hunted = await huntInTurns(hunt, cold, name, shares);
       cold.stop();
     }
     const { scenario } = hunted;
@@ -164,8 +164,13 @@ async function huntOne(hunt: Hunt, mutant: Mutant, warm: Hunter, isSwitched: boo
 }
 
 /** The scenarios take turns until a run fails. Next is the one that has had the least time for its share. */
-async function roam({ budget, signal }: Hunt, hunter: Hunter, bug: string, grounds: Grounds): Promise<Hunted & { scenario: string }> {
-  const all = [...grounds].map(([scenario, share]) => ({ scenario, share, seeds: 0, cpuSeconds: 0, ...worldOf(scenario) }));
+async function huntInTurns(
+  { budget, signal }: Hunt,
+  hunter: Hunter,
+  bug: string,
+  shares: ScenarioShares,
+): Promise<Hunted & { scenario: string }> {
+  const all = [...shares].map(([scenario, share]) => ({ scenario, share, seeds: 0, cpuSeconds: 0, ...worldOf(scenario) }));
   let sum: Hunted & { scenario: string } = { scenario: '', last: undefined, lastRun: '{}', runs: 0, cpuSeconds: 0 };
   for (;;) {
     const open = all.filter(({ seeds, times }) => seeds < budget.seeds * times);

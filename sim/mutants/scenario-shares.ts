@@ -1,13 +1,13 @@
 import type { Mutant } from './mutant.ts';
 
 /** The scenarios in which a bug is hunted, each with its share of the time. */
-export type Grounds = ReadonlyMap<string, number>;
+export type ScenarioShares = ReadonlyMap<string, number>;
 
 /**
  * A bug that names no scenario is hunted where the ledger's bugs near it are found. The nearer they are, the more they
  * count. `random` gets a quarter of the time besides, because it runs most of the program.
  */
-export function groundsOf(bug: Mutant, ledger: readonly Mutant[]): Grounds {
+export function scenarioSharesOf(bug: Mutant, ledger: readonly Mutant[]): ScenarioShares {
   if (bug.scenario !== undefined) return new Map([[bug.scenario, 1]]);
   const shares = new Map<string, number>();
   let sum = 0;
