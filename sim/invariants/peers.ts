@@ -5,9 +5,9 @@ import type { Facts, Invariant, NodeView } from './invariant.ts';
 
 /**
  * Shortest silence by the node's own clock: three heartbeats, or one if the connection was closed and other nodes got
- * no answer either.
+ * no answer either. They count that heartbeat by their clocks, which may be a fifth fast while its own is a fifth slow.
  */
-const [quietHeartbeats, tornHeartbeats] = [3, 1];
+const [quietHeartbeats, tornHeartbeats] = [3, 0.8 / 1.2];
 
 /**
  * No link is declared lost while its frames arrive, or wait to be read by a node that was paused (docs/partitions.md,

@@ -500,7 +500,7 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
       of: 'a link whose frames come',
       good: () => {
         new NoFalseLoss().onLinkLost(node({}), n2, 300, false);
-        new NoFalseLoss().onLinkLost(node({}), n2, 120, true);
+        new NoFalseLoss().onLinkLost(node({}), n2, 70, true);
       },
       bad: () => new NoFalseLoss().onLinkLost(node({}), n2, 290, false),
     },
