@@ -468,7 +468,7 @@ class Context:
         self._task = Record({"id": claimed["taskId"], "queue": "default", "after": [], **claimed})
         self._lease: float = claimed["leaseMs"] / 1000
         # The cluster takes all tasks of an agent that is silent for its ttl.
-        self._safe = min(self._lease, ttl)
+        self._ttl, self._safe = ttl, min(self._lease, ttl)
         self._lease_ends, self._renewed, self._must_renew = _now() + self._safe, 0.0, False
         self._lock = threading.Lock()
         self._why: str | None = None
@@ -546,8 +546,8 @@ class Context:
         with self._lock:
             taken = max(0, offset + len(output) - self._offset)
             self._output, self._offset = self._output[taken:], self._offset + taken
-        # Counted from when it was sent, less a tenth, so the handler stops before the lease ends in the cluster.
-        self._renewed, self._lease_ends = sent, sent + 0.9 * min(answer.lease_ms / 1000, self._safe)
+        # Counted from when it was sent, and shortened, so the handler stops first even if the leader's clock is fast.
+        self._renewed, self._lease_ends = sent, sent + min(0.9 * answer.lease_ms / 1000, 0.8 * self._ttl)
         if answer.cancel_requested:
             self._stop("cancelled")
         return True

@@ -54,9 +54,6 @@ const toldWithinMs = 1000;
 /** A worker's time to live, and how long its network is down in an outage. */
 const [ttlMs, outageMs] = [3000, 6000];
 
-/** A lease just below the time to live allows for clocks that drift by a tenth. Drawn ones drift by up to a fifth. */
-const apartFromTtl = (leaseMs: number): number => (leaseMs > 0.9 * ttlMs && leaseMs <= ttlMs ? ttlMs + 1 : leaseMs);
-
 interface Errand {
   readonly id: TaskId;
   readonly maxAttempts: number;
@@ -165,7 +162,7 @@ export class People {
     for (const errand of errands) {
       const { id, maxAttempts } = errand;
       // With a long lease, a task that no worker has would not come back in time.
-      const leaseMs = this.#below(3) === 0 ? 3_600_000 : apartFromTtl(2000 + this.#below(6000));
+      const leaseMs = this.#below(3) === 0 ? 3_600_000 : 2000 + this.#below(6000);
       const task = { id, type: 'errand', requires: ['people'], maxAttempts, leaseMs, backoff: { baseMs: 100, factor: 2, maxMs: 1000 } };
       void this.#hand(errand, client, () => client.tasks.submit(task, { timeoutMs }));
     }

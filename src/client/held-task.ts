@@ -60,10 +60,11 @@ export function newlyHeld(task: ClaimedTask, nowMs: number): Held {
 }
 
 /** The cluster has confirmed a renewal that was sent at `sentMs`. */
-export function extend(held: Held, sentMs: number, leaseMs: number, ttlMs: number): void {
+export function extend(held: Pick<Held, 'leaseEndsMs' | 'ttlEndsMs'>, sentMs: number, leaseMs: number, ttlMs: number): void {
   held.leaseEndsMs = sentMs + 0.9 * leaseMs;
   // The cluster adds a tenth to a lease, and nothing to the time to live.
   if (ttlMs < leaseMs) held.ttlEndsMs = sentMs + 0.8 * ttlMs;
+  else held.leaseEndsMs = Math.min(held.leaseEndsMs, sentMs + 0.8 * ttlMs);
 }
 
 /** Time from one renewal to the next. */

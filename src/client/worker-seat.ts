@@ -13,8 +13,8 @@ const isInherited = (call: unknown): call is { readonly generation: unknown; rea
 const [minPauseMs, maxPauseMs] = [20, 2560];
 
 /**
- * A group's seat as a worker knows it. It stops being the holder when 90 % of its time to live have passed since it
- * sent its last acknowledged heartbeat. The cluster waits longer than that before it gives the seat to another one.
+ * A group's seat as a worker knows it. It stops being the holder when 80 % of its time to live have passed since it
+ * sent its last acknowledged heartbeat. The cluster waits longer, also with a clock that is a fifth faster.
  */
 export class WorkerSeat {
   readonly listeners = new Set<(seat: SeatState) => void>();
@@ -45,7 +45,7 @@ export class WorkerSeat {
     if (seat.fence < (this.#seat?.fence ?? 0)) return;
     if (seat.isHolder) this.#stateFence = seat.fence;
     // An answer without a holder promises nothing: the leader may be about to mark this agent down.
-    if (seat.holder !== null) this.#endsMs = Math.max(this.#endsMs, sentMs + 0.9 * ttlMs);
+    if (seat.holder !== null) this.#endsMs = Math.max(this.#endsMs, sentMs + 0.8 * ttlMs);
     const leftMs = this.#endsMs - this.#surroundings.now();
     this.#cancel();
     if (seat.isHolder && leftMs > 0) this.#cancel = this.#surroundings.after(leftMs, () => this.lose());

@@ -14,12 +14,12 @@ const own = { holder: 'w', fence: 5, isHolder: true };
 const others = { holder: 'other', fence: 4, isHolder: false };
 
 describe("client: a worker's seat", () => {
-  it('ends 90 % of the time to live after the last acknowledged heartbeat was sent', () => {
+  it('ends 80 % of the time to live after the last acknowledged heartbeat was sent', () => {
     const { seat, clock, told } = seatAt();
     clock.nowMs = 300;
     seat.hear(own, 100, 1000);
 
-    expect([...clock.timers.values()]).to.deep.equal([1000]);
+    expect([...clock.timers.values()]).to.deep.equal([900]);
     for (const job of clock.timers.keys()) job();
     expect(told).to.deep.equal([true, false]);
   });
@@ -41,11 +41,11 @@ describe("client: a worker's seat", () => {
 
     seat.inherit({ generation: 3, seat: own }, 3);
 
-    expect([told, [...clock.timers.values()]]).to.deep.equal([[false, true], [1000]]);
+    expect([told, [...clock.timers.values()]]).to.deep.equal([[false, true], [900]]);
   });
 
   it('is not inherited late, by another registration, under a known fence, or after an answer without a holder', () => {
-    const cases = [{ nowMs: 900 }, { generation: 2 }, { heard: { fence: 5 } }, { heard: { holder: null } }];
+    const cases = [{ nowMs: 800 }, { generation: 2 }, { heard: { fence: 5 } }, { heard: { holder: null } }];
     for (const { nowMs = 0, generation = 3, heard } of cases) {
       const { seat, clock, told } = seatAt();
       seat.hear({ ...others, ...heard }, 0, 1000);

@@ -1,0 +1,14 @@
+import { expect } from 'chai';
+import { extend } from '../../src/client/held-task.ts';
+
+describe('client: a renewed task', () => {
+  it('is held for 90 % of its lease, and for no more than 80 % of the time to live', () => {
+    const heldMs = (leaseMs: number): number => {
+      const held = { leaseEndsMs: 0, ttlEndsMs: Infinity };
+      extend(held, 0, leaseMs, 1000);
+      return Math.min(held.leaseEndsMs, held.ttlEndsMs);
+    };
+
+    expect([500, 900, 1000, 2000].map(heldMs)).to.deep.equal([450, 800, 800, 800]);
+  });
+});
