@@ -553,7 +553,8 @@ class Context:
         return True
 
     def _is_due(self) -> bool:
-        return self._must_renew or _now() - self._renewed >= min(self._safe / 3, 1.0 if self._has_news else math.inf)
+        pause = min(self._lease / 3, self._ttl / 4, 1.0 if self._has_news else math.inf)
+        return self._must_renew or _now() - self._renewed >= pause
 
 
 Handler = Callable[[Record, Context], Any]

@@ -68,7 +68,7 @@ export function extend(held: Pick<Held, 'leaseEndsMs' | 'ttlEndsMs'>, sentMs: nu
 }
 
 /** Time from one renewal to the next. */
-export const renewalMs = (leaseMs: number, ttlMs: number): number => (ttlMs < leaseMs ? ttlMs / 10 : leaseMs / 3);
+export const renewalMs = (leaseMs: number, ttlMs: number): number => (ttlMs < leaseMs ? ttlMs / 10 : Math.min(leaseMs / 3, ttlMs / 4));
 
 export function taskContext({ task, abort, news }: Held): TaskContext {
   return {

@@ -64,8 +64,8 @@ const reasons = {
  *
  * No handler begins before the log says that the task has arrived here: until then, its node may give it to another
  * agent. Each lease is counted from when the last renewal was *sent*, less a tenth, so the handler stops before its
- * lease ends in the cluster. So is the agent's time to live, after which the cluster takes all its tasks. A result
- * carries the task's fence, so it can safely be repeated until the cluster answers.
+ * lease ends in the cluster. The time to live, after which the cluster takes all tasks, is counted less a fifth. A
+ * result carries the task's fence, so it can safely be repeated until the cluster answers.
  */
 export class TaskRunner {
   readonly #parts: TaskRunnerParts;
