@@ -92,7 +92,7 @@ describe('client: a worker whose handlers are quicker than its link', () => {
     await link.run(120_000);
 
     expect([succeeded(), runs]).to.deep.equal([61, 61]);
-    expect(otherMs).to.be.below(45_000);
+    expect(otherMs, 'half of the time that the results take').to.be.below((60 * 40_000) / 25 / 2);
   });
 
   it('has over 1,000 small results in flight if the link is fast', async () => {
