@@ -17,8 +17,7 @@ const appendKey = `export const appendKey = command({
  * Makes a later release of this one: with one more command, the next state version, and one more field in the frames
  * between nodes. With PLANTED in its environment it has a bug in `apply`.
  */
-export function makeLaterRelease(directory: string): Promise<string> {
-  const release = new ReleaseCopy();
+export function makeLaterRelease(directory: string, release = new ReleaseCopy()): Promise<string> {
   release.edit('dist/src/state/commands/put-key.js', ['export const putKey', `${appendKey}export const putKey`]);
   release.edit('dist/src/state/versions.js', [`newestVersion = ${newestVersion};`, `newestVersion = ${newestVersion + 1};`]);
   release.edit(

@@ -10,10 +10,12 @@ import type { Stage } from '../../daemon/commands/bench/ha-scenarios.ts';
 import { exitOf } from '../../daemon/commands/bench/loops.ts';
 import { floods, realFloods } from '../../sim/attacks/floods.ts';
 import { defined } from '../../src/core/assert.ts';
-import { executable, posting, until } from '../end-to-end/dev-cluster.ts';
+import { posting, until } from '../end-to-end/dev-cluster.ts';
 
 /** The running cluster. Its `executable` is the later release. */
 export interface Arena extends Stage {
+  /** The executable that the nodes start with. */
+  readonly earlier: string;
   readonly endpoints: readonly string[];
   readonly below: (bound: number) => number;
 }
@@ -97,7 +99,7 @@ async function attack(arena: Arena): Promise<string> {
 /** The cluster goes on with nodes of both releases. */
 async function otherRelease(arena: Arena): Promise<string> {
   const [node, isLater] = [otherNode(arena), arena.below(3) > 0];
-  await arena.cluster.restart(node, isLater ? arena.executable : executable);
+  await arena.cluster.restart(node, isLater ? arena.executable : arena.earlier);
   return `node ${node} gets ${isLater ? 'the later release' : 'this release'}`;
 }
 

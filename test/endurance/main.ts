@@ -12,12 +12,14 @@ import { executable } from '../end-to-end/dev-cluster.ts';
 import { makeLaterRelease } from '../end-to-end/later-release.ts';
 import { type Arena, faults, probe, witness } from './faults.ts';
 import { Load } from './load.ts';
+import { withSmallLimits } from './small-limits.ts';
 
-// Runs five real daemons under every kind of load and fault: `npm run test:endurance -- [MINUTES] [SEED]`, on Linux.
+// Runs five real daemons under every kind of load and fault: `npm run test:endurance -- [MINUTES] [SEED] [small]`.
 // Before the faults all nodes are upgraded and taken back, and after them the upgrade is finished. Fails if something is
-// lost or done twice, if the cluster doesn't recover, or if the states differ in the end.
+// lost or done twice, if the cluster doesn't recover, or if the states differ in the end. It needs Linux.
 
 const [minutes = 60, seed = 1] = process.argv.slice(2).map(Number);
+const hasSmallLimits = process.argv[4] === 'small';
 const startFlags = ['--votes-auto-approve', 'load', '--allow-chaos', 'true', '--snapshot-bytes', '2000000'];
 /** Time without a fault after each pass, in which latency is measured. */
 const calmMs = 15_000;
@@ -52,7 +54,7 @@ async function endure(arena: Arena, load: Load): Promise<void> {
     print(`${name}${typeof what === 'string' ? `: ${what}` : ''}; healthy after ${Math.round(performance.now() - endedMs)} ms`);
   };
   await load.start();
-  for (const [name, event] of Object.entries(upAndBack(executable)).slice(0, -1)) await happen(name, event);
+  for (const [name, event] of Object.entries(upAndBack(arena.earlier)).slice(0, -1)) await happen(name, event);
   const endMs = performance.now() + 60_000 * minutes;
   while (performance.now() < endMs && load.violations.length === 0) {
     await measure(arena, load);
@@ -72,14 +74,15 @@ const interrupt = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => interrupt.abort());
 const releases = mkdtempSync(join(tmpdir(), 'quorate-release-'));
 try {
-  const later = await makeLaterRelease(join(releases, 'later'));
+  const earlier = hasSmallLimits ? await withSmallLimits().bundle(join(releases, 'earlier')) : executable;
+  const later = await makeLaterRelease(join(releases, 'later'), hasSmallLimits ? withSmallLimits() : undefined);
   process.env['NODE_OPTIONS'] = `--import ${new URL('probe.js', import.meta.url).href}`;
-  const plan = { executable, interrupt: interrupt.signal, nodes: 5, startFlags };
+  const plan = { executable: earlier, interrupt: interrupt.signal, nodes: 5, startFlags };
   const { counts, violations, directory } = await withChaosCluster(plan, async (cluster, endpoints) => {
     const [random, load] = [new SeededRandom(seed), new Load(endpoints)];
     const stage = stageOf(cluster, endpoints, { executable: later, interrupt: interrupt.signal, seconds: 8 });
     try {
-      await endure({ ...stage, endpoints, below: (bound) => random.below(bound) }, load);
+      await endure({ ...stage, earlier, endpoints, below: (bound) => random.below(bound) }, load);
     } finally {
       await load.close();
     }
