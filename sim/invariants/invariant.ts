@@ -163,7 +163,7 @@ export interface Invariant {
   /** A node is asked to renew a lease. Returns what to call if it acknowledges that, and the agent may work on. */
   onRenewing?(fence: number): (leaseMs: number) => void;
   /** A node gets a heartbeat. Returns what to call if it answers that the agent holds its group's seat. */
-  onBeating?(agent: AgentId): (fence: number, ttlMs: number) => void;
+  onBeating?(agent: AgentId): ((fence: number, ttlMs: number) => void) | undefined;
   onCompleted?(task: TaskId, result: string): void;
 
   /** Faults are over, and this is the state of a node that has applied all committed entries. */

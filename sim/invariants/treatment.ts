@@ -28,7 +28,7 @@ export interface TreatmentPorts {
 }
 
 const lookUs = 250_000;
-/** Time that a task may wait while an agent could take it, or on its way to its agent. */
+/** Time that the cluster may take for what is due: to assign a task, to deliver it, or to mark an agent down. */
 const patienceUs = 2_000_000;
 /** Reasons for which a task may leave an agent that hasn't begun it. A worker releases what it has no time for. */
 const explained: ReadonlySet<string | undefined> = new Set(['client', 'deadline', 'released']);
@@ -168,6 +168,51 @@ export class StartsInTime implements Invariant {
   }
 }
 
+/**
+ * An agent whose process has ended is marked down soon after its time to live (docs/simulator.md, "How clients are
+ * treated"). Until then it keeps its seat and its files.
+ */
+export class TheDeadGoDown implements Invariant {
+  readonly name = 'the-dead-go-down';
+  readonly #ports: Pick<TreatmentPorts, 'nowUs' | 'isCalmSince' | 'leaderState'>;
+  readonly #stopped = new Map<AgentId, { readonly generation: number; heardUs: number }>();
+  /** A new leader restarts every timeout. */
+  #electedUs = 0;
+  #nextLookUs = 0;
+
+  constructor(ports: Pick<TreatmentPorts, 'nowUs' | 'isCalmSince' | 'leaderState'>) {
+    this.#ports = ports;
+  }
+
+  onStopped(agent: AgentId, generation: number): void {
+    this.#stopped.set(agent, { generation, heardUs: this.#ports.nowUs() });
+  }
+
+  /** A heartbeat may outlive its process. */
+  onBeating(agent: AgentId): undefined {
+    const stopped = this.#stopped.get(agent);
+    if (stopped !== undefined) stopped.heardUs = this.#ports.nowUs();
+  }
+
+  onElected(): void {
+    this.#electedUs = this.#ports.nowUs();
+  }
+
+  afterTurn(): void {
+    const nowUs = this.#ports.nowUs();
+    if (nowUs < this.#nextLookUs) return;
+    this.#nextLookUs = nowUs + lookUs;
+    for (const [id, { generation, heardUs }] of this.#stopped) {
+      const agent = this.#ports.leaderState()?.registry.get(id);
+      const sinceUs = Math.max(heardUs, this.#electedUs);
+      // A soft agent may think in silence.
+      if (agent?.generation !== generation || agent.state === 'down' || agent.soft === true || !this.#ports.isCalmSince(sinceUs)) continue;
+      const isLate = nowUs - sinceUs > 1000 * agent.ttlMs + patienceUs;
+      hold(!isLate, this.name, () => `${id} is ${agent.state} after a silence of ${(nowUs - sinceUs) / 1000} ms`);
+    }
+  }
+}
+
 /** An agent that lost its node in the last fault is marked down at most this much later. */
 const ttlUs = 5_000_000;
 
@@ -286,6 +331,7 @@ export const treatment = ({
 }: TreatmentPorts): readonly Invariant[] => [
   new AttemptsAreTried({ nowUs, madeUs, isCalmSince, leaderState }),
   new StartsInTime({ nowUs, isCalmSince, leaderState }),
+  new TheDeadGoDown({ nowUs, isCalmSince: (sinceUs) => isMended() && isCalmSince(sinceUs), leaderState }),
   new WinnersAreFollowed(nowUs, (sinceUs) => isCalmSince(sinceUs) && isMended()),
   new HealsInTime(nowUs, (sinceUs) => isHealed() && isMended() && !hadLiars() && isCalmSince(sinceUs)),
   new NoWarningWithoutAFault(nowUs, (sinceUs) => isMended() && isCalmSince(sinceUs)),

@@ -42,7 +42,7 @@ import { AttemptsAreLimited, CompletedOnce, FencesRise, OneHolderPerFence, TaskN
 import { HealedMeansEqual, NoFalseBlame, NoFalseLoss } from '../../../sim/invariants/peers.ts';
 import { Violation } from '../../../sim/violation.ts';
 import { Log, registration, submission } from '../../state/support.ts';
-import { readAfterAnswer, unseatAfter, voteAfter } from './promises.ts';
+import { readAfterAnswer, stayUpLate, unseatAfter, voteAfter } from './promises.ts';
 import { deed, diskOf, entry, factsOf, grantedVote, hardState, holdsUpTo, n1, n2, n3, n4, node, stored, three } from './support.ts';
 
 /** A leader writes a command, and answers `outcome_unknown` to another command or to this one. */
@@ -516,6 +516,7 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
     { of: 'an agent that asks', good: () => idle(2_000_000, true), bad: () => idle(2_500_000, true) },
     { of: 'an agent that asks while nothing is wrong', good: () => idle(2_500_000, false), bad: () => idle(2_500_000, true) },
   ],
+  'the-dead-go-down': [{ of: 'a silent agent', good: () => stayUpLate(2000), bad: () => stayUpLate(2001) }],
   'winners-are-followed': [
     { of: 'a new leader', good: () => follow(n1, true), bad: () => follow(undefined, true) },
     { of: 'a leader that may be cut off', good: () => follow(undefined, false), bad: () => follow(n3, true) },
@@ -780,6 +781,7 @@ describe('invariants', () => {
       'log-time-is-sound',
       'attempts-are-tried',
       'starts-in-time',
+      'the-dead-go-down',
       'winners-are-followed',
       'heals-in-time',
       'no-warning-without-a-fault',

@@ -1,6 +1,8 @@
 import { SeatsHold } from '../../../sim/invariants/leases.ts';
 import { PromisesHold, ReadsAreConfirmed } from '../../../sim/invariants/reads.ts';
+import { TheDeadGoDown } from '../../../sim/invariants/treatment.ts';
 import { agentId, type NodeId } from '../../../src/core/ids.ts';
+import { Log, registration } from '../../state/support.ts';
 import { deed, n1, n2, n3, node } from './support.ts';
 
 // Stories for the invariants that depend on when something happens.
@@ -39,4 +41,15 @@ export function unseatAfter(ms: number, driftPercent = 0): void {
   nowUs = ms * 1000;
   const down = { op: 'AgentsDown', agents: [{ agent, generation: 1 }] } as const;
   invariant.onCommand(node({}), deed(2, down, [{ ...seat, holder: undefined, fence: 2, former: agent }]));
+}
+
+/** The process of an agent ends. This long after its time to live it is still up. */
+export function stayUpLate(ms: number): void {
+  let nowUs = 0;
+  const [log, agent] = [new Log(), agentId('a')];
+  log.must(registration({ agent, ttlMs: 3000 }));
+  const invariant = new TheDeadGoDown({ nowUs: () => nowUs, isCalmSince: () => true, leaderState: () => log.state });
+  invariant.onStopped(agent, log.state.index);
+  nowUs = 1000 * (3000 + ms);
+  invariant.afterTurn();
 }

@@ -90,6 +90,7 @@ const floors: Readonly<Record<string, number>> = {
   'still-usable': 10,
   'task-never-lost': 500,
   'terms-come-from-voters': 50_000,
+  'the-dead-go-down': 10,
   'transfers-are-wanted': 50,
   'unknown-has-a-reason': 3,
   'votes-are-decided': 1,
