@@ -217,6 +217,21 @@ def test_an_async_handler_is_cancelled_when_its_lease_ends_although_a_renewal_ha
     asyncio.run(asyncio.wait_for(worker.run(0), 40))
 
 
+def test_a_handler_is_stopped_at_eight_tenths_of_the_ttl_after_its_last_renewal_was_sent():
+    now = 0.0
+    quorate._now = lambda: now
+
+    def answer_late(*_):
+        nonlocal now
+        now += 1
+        return types.SimpleNamespace(lease_ms=60_000, cancel_requested=False)
+
+    ctx = quorate.Context({"taskId": "long", "fence": 1, "attempt": 1, "leaseMs": 60_000}, ttl=10)
+    assert ctx._renew(types.SimpleNamespace(ask=answer_late))
+    for now, is_stopped in ((7.99, False), (8.0, True)):
+        equal(ctx.cancelled, is_stopped)
+
+
 def test_an_async_handler_may_exit_change_its_task_or_raise_what_has_no_text():
     class Mute(Exception):
         def __repr__(self):
