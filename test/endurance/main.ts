@@ -18,8 +18,9 @@ import { withSmallLimits } from './small-limits.ts';
 // Before the faults all nodes are upgraded and taken back, and after them the upgrade is finished. Fails if something is
 // lost or done twice, if the cluster doesn't recover, or if the states differ in the end. It needs Linux.
 
-const [minutes = 60, seed = 1] = process.argv.slice(2).map(Number);
-const hasSmallLimits = process.argv[4] === 'small';
+const words = process.argv.slice(2);
+const [minutes = 60, seed = 1] = words.filter((word) => word !== 'small').map(Number);
+const hasSmallLimits = words.includes('small');
 const startFlags = ['--votes-auto-approve', 'load', '--allow-chaos', 'true', '--snapshot-bytes', '2000000'];
 /** Time without a fault after each pass, in which latency is measured. */
 const calmMs = 15_000;
