@@ -29,6 +29,7 @@ export interface ReplicaView {
     };
   };
   readonly appliedIndex: LogIndex;
+  readonly liveness?: { readonly patience: number };
   readonly guard?: { readonly current: { readonly epoch: number } } | undefined;
   readonly state: { hash(): string; readonly tasks: { get(id: TaskId): { readonly maxAttempts: number } | undefined } };
   readonly divergence: {

@@ -176,8 +176,10 @@ export class TheDeadGoDown implements Invariant {
   readonly name = 'the-dead-go-down';
   readonly #ports: Pick<TreatmentPorts, 'nowUs' | 'isCalmSince' | 'leaderState'>;
   readonly #stopped = new Map<AgentId, { readonly generation: number; heardUs: number }>();
-  /** A new leader restarts every timeout. */
-  #electedUs = 0;
+  /** A new leader restarts every timeout. One that has been slow extends them, for up to 40 s after its fault. */
+  #excusedUs = 0;
+  /** Rate of the slowest clock so far. A drift may last for the whole run. */
+  #leastRate = 1;
   #nextLookUs = 0;
 
   constructor(ports: Pick<TreatmentPorts, 'nowUs' | 'isCalmSince' | 'leaderState'>) {
@@ -195,19 +197,24 @@ export class TheDeadGoDown implements Invariant {
   }
 
   onElected(): void {
-    this.#electedUs = this.#ports.nowUs();
+    this.#excusedUs = this.#ports.nowUs();
   }
 
-  afterTurn(): void {
+  onDrift(percent: number): void {
+    this.#leastRate = Math.min(this.#leastRate, 1 + percent / 100);
+  }
+
+  afterTurn({ replica: { raft, liveness } }: NodeView): void {
     const nowUs = this.#ports.nowUs();
+    if (raft.role === 'leader' && (liveness?.patience ?? 1) > 1) this.#excusedUs = nowUs;
     if (nowUs < this.#nextLookUs) return;
     this.#nextLookUs = nowUs + lookUs;
     for (const [id, { generation, heardUs }] of this.#stopped) {
       const agent = this.#ports.leaderState()?.registry.get(id);
-      const sinceUs = Math.max(heardUs, this.#electedUs);
+      const sinceUs = Math.max(heardUs, this.#excusedUs);
       // A soft agent may think in silence.
       if (agent?.generation !== generation || agent.state === 'down' || agent.soft === true || !this.#ports.isCalmSince(sinceUs)) continue;
-      const isLate = nowUs - sinceUs > 1000 * agent.ttlMs + patienceUs;
+      const isLate = (nowUs - sinceUs) * this.#leastRate > 1000 * agent.ttlMs + patienceUs;
       hold(!isLate, this.name, () => `${id} is ${agent.state} after a silence of ${(nowUs - sinceUs) / 1000} ms`);
     }
   }

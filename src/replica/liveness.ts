@@ -109,6 +109,11 @@ export class Liveness {
     this.#health.tick(nowMs);
   }
 
+  /** Factor, from 1 to 9, by which this node extends every time to live, because it has been slow. */
+  get patience(): number {
+    return this.#health.patience;
+  }
+
   /** The time on a clock that stops while this node doesn't listen. */
   listenedMs(nowMs: number): number {
     return this.#health.listenedMs(nowMs);

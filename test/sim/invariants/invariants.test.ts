@@ -516,7 +516,11 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
     { of: 'an agent that asks', good: () => idle(2_000_000, true), bad: () => idle(2_500_000, true) },
     { of: 'an agent that asks while nothing is wrong', good: () => idle(2_500_000, false), bad: () => idle(2_500_000, true) },
   ],
-  'the-dead-go-down': [{ of: 'a silent agent', good: () => stayUpLate(2000), bad: () => stayUpLate(2001) }],
+  'the-dead-go-down': [
+    { of: 'a silent agent', good: () => stayUpLate(2000), bad: () => stayUpLate(2001) },
+    { of: 'a leader that has been slow', good: () => stayUpLate(3000, { patience: 2 }), bad: () => stayUpLate(3000) },
+    { of: 'a slow clock', good: () => stayUpLate(7000, { driftPercent: -50 }), bad: () => stayUpLate(7001, { driftPercent: -50 }) },
+  ],
   'winners-are-followed': [
     { of: 'a new leader', good: () => follow(n1, true), bad: () => follow(undefined, true) },
     { of: 'a leader that may be cut off', good: () => follow(undefined, false), bad: () => follow(n3, true) },

@@ -44,12 +44,14 @@ export function unseatAfter(ms: number, driftPercent = 0): void {
 }
 
 /** The process of an agent ends. This long after its time to live it is still up. */
-export function stayUpLate(ms: number): void {
+export function stayUpLate(ms: number, { patience = 1, driftPercent = 0 } = {}): void {
   let nowUs = 0;
   const [log, agent] = [new Log(), agentId('a')];
   log.must(registration({ agent, ttlMs: 3000 }));
   const invariant = new TheDeadGoDown({ nowUs: () => nowUs, isCalmSince: () => true, leaderState: () => log.state });
   invariant.onStopped(agent, log.state.index);
+  invariant.onDrift(driftPercent);
   nowUs = 1000 * (3000 + ms);
-  invariant.afterTurn();
+  const leader = node({ role: 'leader' });
+  invariant.afterTurn({ ...leader, replica: { ...leader.replica, liveness: { patience } } });
 }
