@@ -84,6 +84,7 @@ function drawMark({ kind, atUs, x, y }: Mark, name: string, { x: place, time }: 
   if (kind === 'clock') return sign(glyphs.clock(at, top + 6), `has its clock moved by ${x} ms`);
   if (kind === 'disk') return sign(glyphs.disk(at, top + 6), x === 0 ? 'has a fast disk again' : `writes in ${x} ms`);
   if (kind === 'fail') return sign(glyphs.disk(at, top + 6), 'has a write fail');
+  if (kind === 'short') return sign(glyphs.disk(at, top + 6), 'runs short of disk space');
   if (kind === 'restore') return sign(glyphs.disk(at, top + 6), 'gets an older copy of its files');
   if (kind === 'lose') return sign(glyphs.disk(at, top + 6), 'loses its disk');
   if (kind === 'snapshot') return sign(glyphs.snapshot(at, top + 5), `has taken ${x} snapshots and installed ${y} in this life`);

@@ -10,6 +10,7 @@ export interface Happening {
 
 const plainWords: Readonly<Record<string, string>> = {
   fail: 'has a write fail',
+  short: 'runs short of disk space',
   lose: 'loses its disk',
   restore: 'gets an older copy of its files',
   install: 'gets another release',

@@ -38,6 +38,7 @@ const plainKinds = [
   'stop',
   'full',
   'unreadable',
+  'short',
   'revert',
   'spoil',
   'rot',

@@ -112,6 +112,8 @@ export type Action =
   | { readonly kind: 'break'; readonly who: readonly Target[] }
   /** `kill -9`, and then all reads from the disk fail: the node can't start until the step is over. */
   | { readonly kind: 'unreadable'; readonly who: readonly Target[] }
+  /** The free space on the disk runs short, so the node rejects new data. */
+  | { readonly kind: 'short'; readonly who: readonly Target[] }
   /** Every write takes at least this long. */
   | { readonly kind: 'slow'; readonly who: readonly Target[]; readonly ms: number }
   /** The wall clock jumps. */

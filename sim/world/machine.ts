@@ -491,6 +491,7 @@ export class Machine {
   mend(): void {
     this.#setRate(0);
     this.#slowUs = 0;
+    if (this.#process !== undefined) this.#process.space.freeBytes = Infinity;
     this.#allowance = undefined;
     this.disk.failReads(undefined);
     if (this.#skew !== 0) this.restartAs(0);

@@ -4,6 +4,7 @@ import type { NodeId } from '../../src/core/ids.ts';
 import type { LogFields, Logger } from '../../src/core/logger.ts';
 import { Assembly } from '../../src/node/assembly.ts';
 import type { AssemblyOptions, AssemblyPorts } from '../../src/node/assembly-ports.ts';
+import { Shortage } from '../../src/node/shortage.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
 import type { Configuration } from '../../src/raft/messages.ts';
 import type { NodeKeys } from '../../src/replica/audit/log-head.ts';
@@ -154,17 +155,6 @@ function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release
   };
 }
 
-/** A disk and a memory that never fill up. */
-const boundless: AssemblyPorts['disk'] = {
-  status: { freeBytes: Infinity, neededBytes: 0, isShort: false, damage: null, damagedStores: 0 },
-  shortage: 0,
-  detail: '',
-  memoryShortage: 0,
-  isHeapFull: false,
-  memoryDetail: '',
-  refusalOf: () => undefined,
-};
-
 /**
  * The production `Assembly` on a simulated machine, from one start of its process to its end. It only supplies the
  * ports, and tells the observer what happens.
@@ -176,6 +166,14 @@ export class NodeProcess {
   readonly door: Door;
   readonly clock: Clock;
   readonly lastBoot: number;
+  /** Only a fault fills its disk, and nothing its memory. */
+  readonly space: Shortage = new Shortage({
+    name: 'this node',
+    snapshotBytes: () => 0,
+    heap: () => ({ freeBytes: Infinity, neededBytes: 0 }),
+    clusterShortage: () => this.node.replica.room.ofCluster,
+    damage: () => undefined,
+  });
   /** Set once the replica has stopped at a command of a later release. */
   isOutdated = false;
   readonly #parts: ProcessParts;
@@ -203,7 +201,7 @@ export class NodeProcess {
         watchedStore: observer?.watch(id, store) ?? store,
         files,
         onRoster: (roster) => parts.onRoster(roster),
-        disk: boundless,
+        disk: Object.assign(this.space, { isHeapFull: false }),
         keys: this.#keys,
         isNodeId: () => true,
         voteKeys: settings.hasVotes ? this.#voteKeys : undefined,

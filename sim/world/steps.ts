@@ -126,6 +126,8 @@ function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) 
     case 'betray':
     case 'forge':
       return attack(world, action.kind, resolve(world, action.who, []));
+    case 'short':
+      return runShort(world, resolve(world, action.who, []), forMs);
     case 'rot':
       return rotDisks(world, resolve(world, action.who, []));
     case 'upgrade':
@@ -199,7 +201,7 @@ function stop(machine: Machine): void {
 /** A fault of single machines. */
 type MachineFault = Exclude<
   Extract<Action, { readonly who: unknown }>,
-  { readonly kind: 'members' | 'transfer' | 'lie' | keyof typeof singleLies | Manner | 'upgrade' | 'rot' | 'restore' | 'install' }
+  { readonly kind: 'members' | 'transfer' | 'lie' | keyof typeof singleLies | Manner | 'upgrade' | 'short' | 'rot' | 'restore' | 'install' }
 >;
 
 /** Crashes the nodes, and damages an entry of each if the others can give it back. */
@@ -303,6 +305,19 @@ function canRefill(world: World, nodes: readonly number[]): boolean {
   const these = whole.filter(({ index }) => nodes.includes(index));
   const others = whole.filter(({ index }) => !nodes.includes(index));
   return these.length === nodes.length && others.some((other) => these.every(({ end }) => isAsNew(other.end, end)));
+}
+
+/** The nodes lack space for new data, and in the second half of the step for results too. A start finds space again. */
+function runShort(world: World, nodes: readonly number[], forMs: number): () => void {
+  const spaces = nodes.flatMap((node) => world.machine(node).process?.space ?? []);
+  for (const node of nodes) world.trace.event('short', node);
+  for (const space of spaces) space.freeBytes = 0.75 * space.status.neededBytes;
+  world.queue.after(500 * forMs, () => {
+    for (const space of spaces) space.freeBytes /= 2;
+  });
+  return () => {
+    for (const space of spaces) space.freeBytes = Infinity;
+  };
 }
 
 /** Damages an entry on each disk. The nodes must have found it before the returned function is called. */

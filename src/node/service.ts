@@ -12,7 +12,7 @@ import type { BadGuard } from '../replica/certificates/door.ts';
 import type { Guard } from '../replica/certificates/guard.ts';
 import type { Voting } from '../voting/votes.ts';
 import type { CellBook } from './cell-book.ts';
-import type { DiskStatus } from './disk-space.ts';
+import type { DiskStatus } from './shortage.ts';
 import type { Genesis, CurrentMember } from './genesis.ts';
 import type { HandedTask, ClaimRequest } from '../replica/requests/claims.ts';
 import type { AgentEvidence, EffectiveStatus } from '../replica/liveness.ts';
