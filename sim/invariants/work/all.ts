@@ -30,6 +30,7 @@ export const workInvariants = (): readonly WorkInvariant[] => [
   records.datesDontOverlap(),
   records.deadlinesHold(),
   records.routedByTheRules,
+  records.oneQueuePerKey(),
   records.onlyHoldersGiveBack,
   records.onlyBegunAttemptsCount,
   records.deadLettersStay,

@@ -209,6 +209,24 @@ export const routedByTheRules: WorkInvariant = {
     }),
 };
 
+/** A rule sends all tasks with one key to one queue, because a key holds within a queue ("Rules"). */
+export function oneQueuePerKey(): WorkInvariant {
+  const queues = new WeakMap<Rule, Map<string, string>>();
+  return {
+    name: 'one-queue-per-key',
+    onCommand: (book, command, effects) =>
+      firstFlaw(submissionsIn(command), (submission) => {
+        const [rule, key] = [book.rules.find((each) => fits(each, submission)), submission.options?.key];
+        const event = effects.find((each) => each.kind === 'task' && each.task === submission.task);
+        if (event?.kind !== 'task' || submission.queue !== undefined || rule === undefined || key === undefined) return undefined;
+        const byKey = queues.get(rule) ?? new Map<string, string>();
+        const first = byKey.get(key) ?? event.queue;
+        queues.set(rule, byKey.set(key, first));
+        return unless(event.queue === first, () => `${event.task} went to ${event.queue}, and its key ${key} to ${first}`);
+      }),
+  };
+}
+
 /** The workload's conditions have no characters that a `RegExp` reads otherwise. */
 function fits({ when }: Rule, { type, swarm, options }: Submission): boolean {
   const values: Readonly<Record<string, string | undefined>> = { ...options?.labels, type, swarm };

@@ -148,6 +148,10 @@ const stories: Record<string, readonly [good: (story: Story) => unknown, bad: (s
     (s) => s.set({}, 'other').do({ op: 'PutRoutes', rules, ifVersion: undefined }).submit(t1),
     (s) => s.forge(submission({ task: t2 }), s.event(t2, 'pending')),
   ],
+  'one-queue-per-key': [
+    (s) => s.set({}, 'other').do({ op: 'PutRoutes', rules, ifVersion: undefined }).submit(t1, { key: 'k' }),
+    (s) => s.forge(submission({ task: t2, options: { key: 'k' } }), s.event(t2, 'pending')),
+  ],
   'only-holders-give-back': [(s) => s.run(t1).fail(t1, true).run(t2), (s) => s.forge(tick, s.event(t2, 'pending'))],
   'only-begun-attempts-count': [(s) => s.run(t1).fail(t1, false).run(t2), (s) => s.forge(tick, s.event(t2, 'pending'))],
   'dead-letters-stay': [

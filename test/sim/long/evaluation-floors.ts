@@ -61,6 +61,7 @@ const floors: Readonly<Record<string, number>> = {
   'one-handle-key': 1000,
   'one-holder-per-fence': 1000,
   'one-holder-per-seat': 4000,
+  'one-queue-per-key': 1000,
   'one-task-per-key': 300,
   'one-worker-in-the-seat': 3,
   'recovered-fences-are-higher': 8,
