@@ -101,6 +101,10 @@ export function parsePlan(text: string): Plan {
   if (ofDisk !== undefined && plan.storage !== 'level') throw new ScenarioError(`${ofDisk.action.kind} needs the line: storage level`);
   if (plan.cells !== undefined && (plan.clients.people + plan.clients.deciders > 0 || (plan.stateVersion ?? plan.release ?? 5) < 5))
     throw new ScenarioError('cells have users of their own, and need state version 5: leave out people, deciders, state and release');
+  if (plan.clients.people > 0 && plan.limits !== undefined)
+    throw new ScenarioError('people count on room for their tasks and keys: leave out people or limits');
+  if ((plan.clients.tenants ?? 0) > 0 && plan.stateVersion === 1)
+    throw new ScenarioError('tenants need state version 2 or later, or their agents are not registered');
   if ((plan.stateVersion ?? 0) > (plan.release ?? newestVersion))
     throw new ScenarioError(`release ${plan.release} doesn't know state version ${plan.stateVersion}`);
   return { ...plan, founders: Math.min(plan.founders, plan.nodes), steps: steps.toSorted((a, b) => a.atMs - b.atMs) };
