@@ -3,16 +3,33 @@ import { SeededRandom } from '../../../src/core/random.ts';
 import { drawGossipPlan } from '../../../sim/gossip/gossip-plan.ts';
 import { runGossip } from '../../../sim/gossip/run-gossip.ts';
 import { runSpread } from '../../../sim/gossip/spread-run.ts';
+import { countEvaluations } from '../../../sim/violation.ts';
 
 const seeds = (from: number, count: number): number[] => Array.from({ length: count }, (_, i) => from + i);
 
+/** Minimum evaluations of each check in 40 worlds. */
+const floors = {
+  bounded: 1000,
+  converged: 40,
+  'dots-once': 300,
+  'fair-budgets': 10_000,
+  'fair-suspicion': 5,
+  'no-lost-update': 300,
+  'no-revival': 300,
+  'no-sibling-explosion': 1000,
+  'nobody-speaks-for-another': 1000,
+};
+
 describe('sim: gossip', () => {
   it('agrees after every fault, loses no update and revives none', () => {
+    const evaluations = countEvaluations([]);
+
     const bad = seeds(1, 40)
       .map((seed) => runGossip(seed))
       .filter(({ verdict }) => verdict !== 'ok');
 
     expect(bad.map(({ seed, violation }) => [seed, violation])).to.deep.equal([]);
+    for (const [name, floor] of Object.entries(floors)) expect(evaluations()[name] ?? 0, name).to.be.at.least(floor);
   });
 
   it('is the same run for the same seed', () => {

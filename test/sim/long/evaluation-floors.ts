@@ -1,7 +1,11 @@
 import type { RunResult } from '../../../sim/run.ts';
 
-/** Minimum evaluations in the runs of `broadScenarios`, summed. Any other invariant that a run names needs one. */
+/**
+ * Minimum evaluations in the runs of `broadScenarios`, summed. Any other invariant that a run names needs one. A check
+ * outside the observer is named only once it has run, so it must stand here.
+ */
 const floors: Readonly<Record<string, number>> = {
+  'a-lost-region-is-replaced': 1,
   'age-holds': 100,
   agreement: 300,
   'answered-in-time': 200,
@@ -54,6 +58,7 @@ const floors: Readonly<Record<string, number>> = {
   'no-refusal-without-a-fault': 100,
   'no-stale-read': 400,
   'no-warning-without-a-fault': 500,
+  'older-copy-is-noticed': 1,
   'one-agent-at-a-time': 200,
   'one-agent-per-file': 2000,
   'one-ballot': 300,
@@ -61,6 +66,8 @@ const floors: Readonly<Record<string, number>> = {
   'one-handle-key': 1000,
   'one-holder-per-fence': 1000,
   'one-holder-per-seat': 4000,
+  'one-seat-each': 1,
+  'one-successor': 1,
   'one-task-per-key': 300,
   'one-worker-in-the-seat': 3,
   'recovered-fences-are-higher': 8,
@@ -71,6 +78,7 @@ const floors: Readonly<Record<string, number>> = {
   'only-voters-lead': 20_000,
   'outages-are-waited-out': 300,
   'own-sessions': 4000,
+  'power-may-fail': 1,
   'predecessors-first': 300,
   'predecessors-stay': 1000,
   'reads-match-log': 500,
@@ -85,6 +93,7 @@ const floors: Readonly<Record<string, number>> = {
   'sessions-end': 100,
   'sessions-last': 100,
   'snapshot-matches-log': 200,
+  'sound-certificate': 1,
   'starts-in-time': 700,
   'state-machine-safety': 10_000,
   'still-usable': 10,
@@ -93,6 +102,7 @@ const floors: Readonly<Record<string, number>> = {
   'the-dead-go-down': 10,
   'transfers-are-wanted': 50,
   'unknown-has-a-reason': 3,
+  'upgrades-are-finished': 1,
   'votes-are-decided': 1,
   'watchers-hear-their-own': 300,
   'winners-are-followed': 2000,

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { countEvaluations } from '../../../sim/violation.ts';
 import type { VoteResult } from '../../../sim/votes/run-vote.ts';
 import { runVote, runVotePlan } from '../../../sim/votes/run-vote.ts';
 import { twinRounds } from '../../../sim/votes/twin-rounds.ts';
@@ -10,7 +11,32 @@ const runs = (count: number, settings: VoteSettings): VoteResult[] => Array.from
 const failed = (results: readonly VoteResult[]): string[] =>
   results.flatMap(({ seed, n, verdict, violation }) => (verdict === 'ok' ? [] : [`seed ${seed}, ${n} members: ${verdict}: ${violation}`]));
 
+/** Minimum evaluations of each invariant of the engine in 20 votes, about half of the usual ones. */
+const floors = {
+  agreement: 250,
+  'bounded-memory': 200,
+  'decidable-values-stay': 50,
+  'decides-in-time': 200,
+  'durable-before-sent': 1500,
+  'fair-evidence': 10,
+  'honest-support': 30,
+  'liars-move-nobody': 200,
+  monotonic: 200,
+  'one-ballot': 400,
+  'one-vote-per-phase': 500,
+  'splits-are-final': 30,
+  'valid-witness': 250,
+};
+
 describe('simulator: Byzantine votes', function () {
+  it('evaluates every invariant of the engine, and often', () => {
+    const evaluations = countEvaluations([]);
+
+    runs(20, { n: 4 });
+
+    for (const [name, floor] of Object.entries(floors)) expect(evaluations()[name] ?? 0, name).to.be.at.least(floor);
+  });
+
   it('every vote of four members, one of them twins, through two views of every partition', () => {
     const results = [...twinRounds()].map((plan, place) => runVotePlan(place, plan));
 
