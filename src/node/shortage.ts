@@ -38,7 +38,7 @@ export interface HeapStatus {
 const leastBytes = 64 * 1024 * 1024;
 
 /**
- * What a node rejects for lack of disk space or memory. Without space for two more snapshots, or without memory for a
+ * Judges the free disk space and memory of a node. Without space for two more snapshots, or without memory for a
  * larger state, it rejects new keys and tasks, so that it can still elect, read and delete. Otherwise the disks or
  * heaps of all nodes would fill at the same time, and a node can't continue without room in both.
  */
