@@ -25,6 +25,7 @@ const startFlags = ['--votes-auto-approve', 'load', '--allow-chaos', 'true', '--
 /** Time without a fault after each pass, in which latency is measured. */
 const calmMs = 15_000;
 const startedMs = performance.now();
+const measured: Record<'p50Ms' | 'heldMiB' | 'residentMiB', number>[] = [];
 
 const print = (text: string): void => {
   process.stdout.write(`${((performance.now() - startedMs) / 60_000).toFixed(1).padStart(5)} min  ${text}\n`);
@@ -42,9 +43,22 @@ async function measure(arena: Arena, load: Load): Promise<void> {
   const metrics = await (await fetch(`${arena.endpoints[witness - 1]}/metrics`)).text();
   const residentMiB = Number(/^process_resident_memory_bytes (\S+)/m.exec(metrics)?.[1]) / 2 ** 20;
   const { p50Ms, p99Ms } = latencies.figures;
+  measured.push({ p50Ms, heldMiB, residentMiB });
   print(
     `CALM  p50 ${p50Ms} ms, p99 ${p99Ms} ms; holds ${heldMiB.toFixed(1)} MiB, resident ${residentMiB.toFixed(0)}; ${load.counts.tasks} tasks`,
   );
+}
+
+/** Prints the median of each figure in each third of the run. With small limits, memory must be flat after the first. */
+function compareThirds(load: Load): void {
+  const size = Math.floor(measured.length / 3);
+  for (const figure of ['p50Ms', 'heldMiB', 'residentMiB'] as const) {
+    const values = measured.map((each) => each[figure]);
+    const thirds = [values.slice(0, size), values.slice(size, -size), values.slice(-size)];
+    const [first = 0, second = 0, last = 0] = thirds.map((third) => third.toSorted((a, b) => a - b)[third.length >> 1]);
+    print(`${figure} by thirds: ${[first, second, last].map((median) => median.toFixed(1)).join(', ')}`);
+    if (hasSmallLimits && minutes >= 30 && figure !== 'p50Ms' && last > 1.1 * second) load.violations.push(`${figure} still grows`);
+  }
 }
 
 async function endure(arena: Arena, load: Load): Promise<void> {
@@ -62,6 +76,7 @@ async function endure(arena: Arena, load: Load): Promise<void> {
     for (const [name, fault] of faults) await happen(name, fault);
   }
   await measure(arena, load);
+  if (measured.length >= 3) compareThirds(load);
   // Without `upgrade check`, which would rightly count the crashes of the last ten minutes.
   for (const [name, event] of Object.entries(scenarios.upgrade)) await happen(name, event);
   await load.finish();
