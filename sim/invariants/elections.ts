@@ -129,6 +129,24 @@ export class TermsComeFromVoters implements Invariant {
   }
 }
 
+/**
+ * An honest leader shows only votes whose signatures are right (docs/raft.md, "Elections with proof"). Otherwise one
+ * liar could spoil its proof.
+ */
+export class ProofsAreSound implements Invariant {
+  readonly name = 'proofs-are-sound';
+  readonly #facts: Facts;
+
+  constructor(facts: Facts) {
+    this.#facts = facts;
+  }
+
+  onVoteChecked(node: NodeId, leader: NodeId, isValid: boolean): void {
+    if (node === leader || this.#facts.attackers.has(leader)) return;
+    hold(isValid, this.name, () => `${leader} shows ${node} a vote with a wrong signature`);
+  }
+}
+
 /** Election Safety (Raft §5.2, figure 3): at most one leader in a term, and no node follows another. */
 export class ElectionSafety implements Invariant {
   readonly name = 'election-safety';

@@ -100,6 +100,8 @@ export interface Invariant {
   onElected?(node: NodeView): void;
   /** The node signs a vote for a candidate, or confirms its leader. */
   onVoteSigned?(node: NodeView, term: Term, leader: NodeId): void;
+  /** The node has checked the signature of a vote for this leader. */
+  onVoteChecked?(node: NodeId, leader: NodeId, isValid: boolean): void;
   /** The node has handled a message. */
   onMessage?(node: NodeView, from: NodeId, message: RaftMessage): void;
   /** The node has handled a vote or an acknowledgement. */

@@ -1,6 +1,6 @@
 import { ByteReader } from '../../src/byzantine/encoding/bytes.ts';
 import { equalBytes } from '../../src/core/bytes.ts';
-import { type AgentId, type LogIndex, type NodeId, nodeId, type TaskId } from '../../src/core/ids.ts';
+import { type AgentId, type LogIndex, type NodeId, nodeId, type TaskId, type Term } from '../../src/core/ids.ts';
 import { voteLabel } from '../../src/replica/certificates/elections.ts';
 import type { ReplicaPorts } from '../../src/replica/replica-options.ts';
 import type { Configuration } from '../../src/raft/messages.ts';
@@ -226,12 +226,14 @@ export class Observer {
 
   /** The node signs a message of any kind. */
   signed(id: NodeId, message: Uint8Array): void {
-    const reader = new ByteReader(message);
-    if (!equalBytes(reader.fixed(voteLabel.length), voteLabel)) return;
-    reader.text(0, maxIdBytes);
-    const term = reader.u64();
-    const leader = nodeId(reader.text(0, maxIdBytes));
-    for (const each of this.#tell.onVoteSigned) each.onVoteSigned?.(this.#at(id), term, leader);
+    const vote = voteIn(message);
+    if (vote !== undefined) for (const each of this.#tell.onVoteSigned) each.onVoteSigned?.(this.#at(id), vote.term, vote.leader);
+  }
+
+  /** The node has checked the signature of a message of any kind. */
+  verified(id: NodeId, message: Uint8Array, isValid: boolean): void {
+    const vote = voteIn(message);
+    if (vote !== undefined) for (const each of this.#tell.onVoteChecked) each.onVoteChecked?.(id, vote.leader, isValid);
   }
 
   linkLost(id: NodeId, peer: NodeId, quietMs: number, isTorn: boolean): void {
@@ -336,6 +338,14 @@ export class Observer {
   }
 }
 
+/** The vote in an election that a signed message stands for, if it does. */
+function voteIn(message: Uint8Array): { readonly term: Term; readonly leader: NodeId } | undefined {
+  const reader = new ByteReader(message);
+  if (!equalBytes(reader.fixed(voteLabel.length), voteLabel)) return undefined;
+  reader.text(0, maxIdBytes);
+  return { term: reader.u64(), leader: nodeId(reader.text(0, maxIdBytes)) };
+}
+
 const namesOf = (all: readonly Invariant[]): readonly string[] => all.map(({ name }) => name).filter((name) => name !== '');
 
 /** Lists for each hook the invariants that have it. */
@@ -346,6 +356,7 @@ function audiences(all: readonly Invariant[]) {
     onSaving: of('onSaving'),
     onElected: of('onElected'),
     onVoteSigned: of('onVoteSigned'),
+    onVoteChecked: of('onVoteChecked'),
     onMessage: of('onMessage'),
     onStep: of('onStep'),
     onCommitted: of('onCommitted'),

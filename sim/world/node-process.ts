@@ -272,6 +272,11 @@ export class NodeProcess {
         observer?.signed(id, message);
         return keys.sign(message);
       },
+      verify: (signer, message, signature) => {
+        const isValid = keys.verify(signer, message, signature);
+        observer?.verified(id, message, isValid);
+        return isValid;
+      },
     };
   }
 

@@ -1,11 +1,12 @@
+import { ProofsAreSound } from '../../../sim/invariants/elections.ts';
 import { SeatsHold } from '../../../sim/invariants/leases.ts';
 import { PromisesHold, ReadsAreConfirmed } from '../../../sim/invariants/reads.ts';
 import { TheDeadGoDown } from '../../../sim/invariants/treatment.ts';
 import { agentId, type NodeId } from '../../../src/core/ids.ts';
 import { Log, registration } from '../../state/support.ts';
-import { deed, n1, n2, n3, node } from './support.ts';
+import { deed, factsOf, n1, n2, n3, node } from './support.ts';
 
-// Stories for the invariants that depend on when something happens.
+// Stories for the invariants that depend on when or where something happens.
 
 /** A node hears its leader, and this much later votes for another node. */
 export function voteAfter(ms: number): void {
@@ -55,3 +56,6 @@ export function stayUpLate(ms: number, { patience = 1, driftPercent = 0 } = {}):
   const leader = node({ role: 'leader' });
   invariant.afterTurn({ ...leader, replica: { ...leader.replica, liveness: { patience } } });
 }
+
+/** n1 finds a wrong signature in a vote for this node. */
+export const rejectVoteFor = (leader: NodeId): void => new ProofsAreSound(factsOf([], [])).onVoteChecked(n1, leader, false);

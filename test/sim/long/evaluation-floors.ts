@@ -71,6 +71,7 @@ const floors: Readonly<Record<string, number>> = {
   'one-successor': 1,
   'one-task-per-key': 300,
   'one-worker-in-the-seat': 3,
+  'proofs-are-sound': 50,
   'recovered-fences-are-higher': 8,
   'one-vote-per-term': 10_000,
   'only-begun-attempts-count': 2000,
