@@ -52,12 +52,14 @@ async function measure(arena: Arena, load: Load): Promise<void> {
 /** Prints the median of each figure in each third of the run. With small limits, memory must be flat after the first. */
 function compareThirds(load: Load): void {
   const size = Math.floor(measured.length / 3);
+  // A violation ends the run early, perhaps before the history is full.
+  const mustBeFlat = hasSmallLimits && minutes >= 30 && load.violations.length === 0;
   for (const figure of ['p50Ms', 'heldMiB', 'residentMiB'] as const) {
     const values = measured.map((each) => each[figure]);
     const thirds = [values.slice(0, size), values.slice(size, -size), values.slice(-size)];
     const [first = 0, second = 0, last = 0] = thirds.map((third) => third.toSorted((a, b) => a - b)[third.length >> 1]);
     print(`${figure} by thirds: ${[first, second, last].map((median) => median.toFixed(1)).join(', ')}`);
-    if (hasSmallLimits && minutes >= 30 && figure !== 'p50Ms' && last > 1.1 * second) load.violations.push(`${figure} still grows`);
+    if (mustBeFlat && figure !== 'p50Ms' && last > 1.1 * second) load.violations.push(`${figure} still grows`);
   }
 }
 
