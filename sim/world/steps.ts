@@ -310,7 +310,7 @@ function canRefill(world: World, nodes: readonly number[]): boolean {
 /** The nodes lack space for new data, and in the second half of the step for results too. A start finds space again. */
 function runShort(world: World, nodes: readonly number[], forMs: number): () => void {
   const spaces = nodes.flatMap((node) => world.machine(node).process?.space ?? []);
-  for (const node of nodes) world.trace.event('short', node);
+  for (const node of nodes) if (world.machine(node).isUp) world.trace.event('short', node);
   for (const space of spaces) space.freeBytes = 0.75 * space.status.neededBytes;
   world.queue.after(500 * forMs, () => {
     for (const space of spaces) space.freeBytes /= 2;

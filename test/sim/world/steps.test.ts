@@ -47,6 +47,7 @@ describe('simulator: a fault that finds nothing to damage', () => {
     ['at 0.4s for 1s clog n1 > n1', 1],
     ['at 0.3s for 1s crash n3\nat 0.4s for 1s pause n3', 1],
     ['at 0.3s for 1s crash n3\nat 0.4s for 1s stop n3', 1],
+    ['at 0.3s for 1s crash n3\nat 0.4s for 1s short n3', 1],
     ['at 0.3s for 1s crash all\nat 0.4s for 1s lose follower', 1],
     ['at 0.3s for 1s crash all\nat 0.4s transfer n2', 1],
     ['on install for 1s kill it', 1],
