@@ -61,6 +61,8 @@ export class Observer {
   readonly #rewritten = new Set<NodeId>();
   /** Nodes that have ever sent lies. */
   readonly attackers = new Set<NodeId>();
+  /** Nodes that have forged a leader's permit. With a single voter, that looks like the proof of an election. */
+  readonly forgers = new Set<NodeId>();
   #tell: ReturnType<typeof audiences>;
 
   constructor(nodes: readonly NodeId[], founding: Configuration, more: readonly Invariant[], hasGuests = false, heartbeatMs?: number) {
@@ -233,7 +235,8 @@ export class Observer {
   /** The node has checked the signature of a message of any kind. */
   verified(id: NodeId, message: Uint8Array, isValid: boolean): void {
     const vote = voteIn(message);
-    if (vote !== undefined) for (const each of this.#tell.onVoteChecked) each.onVoteChecked?.(id, vote.leader, isValid);
+    if (vote === undefined || this.forgers.has(vote.leader)) return;
+    for (const each of this.#tell.onVoteChecked) each.onVoteChecked?.(id, vote.leader, isValid);
   }
 
   linkLost(id: NodeId, peer: NodeId, quietMs: number, isTorn: boolean): void {

@@ -163,6 +163,7 @@ const singleLies = { usurp: usurpation, unseat: disturbance, nag: nagging };
 
 function lie(world: World, kind: 'lie' | keyof typeof singleLies, liars: readonly number[]): (() => void) | undefined {
   for (const liar of liars) {
+    if (kind === 'unseat') world.observer.forgers.add(world.machine(liar).id);
     if (kind === 'lie') world.lie(liar, true);
     else world.tell(liar, singleLies[kind]);
   }

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { parsePlan } from '../../../sim/plan/plan-text.ts';
+import { run } from '../../../sim/run.ts';
 import { schedule } from '../../../sim/world/steps.ts';
 import { World } from '../../../sim/world/world.ts';
 
@@ -67,6 +68,16 @@ describe('simulator: a fault that finds nothing to damage', () => {
 
       expect(world.counts).to.include({ faultsLeftOut, partitions: 0 });
     });
+});
+
+describe('simulator: a forged permit', () => {
+  it('is not taken for the proof of an honest leader, although it has all votes of a single voter', () => {
+    const plan = parsePlan(
+      'nodes 2\nseconds 4\nclients\nat 2s members n1\non members unseat n2\nat 2.3s unseat n2\nat 2.6s unseat n2\nat 3s unseat n2',
+    );
+
+    expect(run({ seed: 1, scenario: '', plan })).to.include({ verdict: 'ok', violation: undefined });
+  });
 });
 
 describe('simulator: exact faults that overlap', () => {
