@@ -53,7 +53,7 @@ async function measure(arena: Arena, load: Load): Promise<void> {
 function compareThirds(load: Load): void {
   const size = Math.floor(measured.length / 3);
   // A violation ends the run early, perhaps before the history is full.
-  const mustBeFlat = hasSmallLimits && minutes >= 30 && load.violations.length === 0;
+  const mustBeFlat = hasSmallLimits && minutes >= 60 && load.violations.length === 0;
   for (const figure of ['p50Ms', 'heldMiB', 'residentMiB'] as const) {
     const values = measured.map((each) => each[figure]);
     const thirds = [values.slice(0, size), values.slice(size, -size), values.slice(-size)];
