@@ -258,7 +258,7 @@ export class PeerTransport {
   redial(peer: NodeId): void {
     const link = this.#links.get(peer);
     if (link?.up === false) link.hurry();
-    else if (link !== undefined && !this.#redialling.has(peer)) void this.#replaceConnection(peer, link);
+    else if (link?.isYoung === false && !this.#redialling.has(peer)) void this.#replaceConnection(peer, link);
   }
 
   /** For tests and demonstrations: impairs exactly these links, until the next call. */

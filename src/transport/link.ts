@@ -92,6 +92,11 @@ export class PeerLink {
     return this.#outgoing !== undefined;
   }
 
+  /** True if the link has come up too recently to judge its silence. */
+  get isYoung(): boolean {
+    return this.#outgoing !== undefined && performance.now() - this.#outgoing.sinceMs < this.#parts.limits.minLinkAgeMs;
+  }
+
   /** The version of the frames that the peer reads, by the current link or the last one. */
   get version(): number {
     return this.#version;

@@ -20,6 +20,11 @@ export interface TransportLimits {
    * write buffer small.
    */
   readonly maxBatchBytes: number;
+  /**
+   * The connection of a younger link is not replaced. A peer that has just started may be too busy to open its stream
+   * at once, and each replacement would make it begin again.
+   */
+  readonly minLinkAgeMs: number;
 }
 
 export const defaultTransportLimits: TransportLimits = {
@@ -27,6 +32,7 @@ export const defaultTransportLimits: TransportLimits = {
   maxQueuedFrames: 4096,
   maxQueuedBytes: 32 * 1024 * 1024,
   maxBatchBytes: 1024 * 1024,
+  minLinkAgeMs: 4000,
 };
 
 /** Frames joined for one write. */

@@ -139,7 +139,7 @@ describe('transport: members that misbehave', () => {
   });
 
   it('keep the fresh connection of a redial if they open their stream on it', async () => {
-    const { a, seat } = await scene('member');
+    const { a, seat } = await scene('member', { minLinkAgeMs: 0 });
     const raw = await startRaw(seat);
     const peer = seat.identity.nodeId;
     await eventually(() => a.recorder.isUp(peer), 'the link to a member that has no stream of its own');

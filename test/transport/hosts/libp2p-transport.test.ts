@@ -150,8 +150,22 @@ describe('transport: links of libp2p', () => {
     expect(atOnce).to.equal(false);
   });
 
+  it('keep a young connection, because a busy peer would never finish opening its stream on one', async () => {
+    const [a, b, c] = await cluster.startLinked(3, { minLinkAgeMs: 3_600_000 });
+    if (a === undefined || b === undefined || c === undefined) throw new Error('three nodes');
+
+    a.transport.redial(b.id);
+    // Takes longer than a replacement.
+    for (let downs = 1; downs <= 3; downs++) {
+      a.transport.dropLink(c.id);
+      await eventually(() => a.recorder.downs(c.id) >= downs && allLinked([a, c]), 'the other link is back');
+    }
+
+    expect(a.recorder.downs(b.id)).to.equal(0);
+  });
+
   it('use a fresh connection in place of a silent one, even if the wall clock was set back', async () => {
-    const [a, b] = await cluster.startLinked(2);
+    const [a, b] = await cluster.startLinked(2, { minLinkAgeMs: 0 });
     if (a === undefined || b === undefined) throw new Error('two nodes');
     const { now } = Date;
 
