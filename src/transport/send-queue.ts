@@ -22,7 +22,7 @@ export interface TransportLimits {
   readonly maxBatchBytes: number;
   /**
    * The connection of a younger link is not replaced. A peer that has just started may be too busy to open its stream
-   * at once, and each replacement would make it begin again.
+   * at once, and each replacement would make it begin again. The default is the time that an attempt may take.
    */
   readonly minLinkAgeMs: number;
 }
