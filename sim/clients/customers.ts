@@ -50,10 +50,13 @@ export class Customers {
     let refusals = 0;
     for (let before = progress(); ; before = progress()) {
       await pause(1000);
+      const asked = progress();
       const why = await read(reader).catch((error: unknown) => error);
-      const { elections, index } = progress();
-      const isServedElsewhere = elections === before.elections && index > before.index;
       const isRefused = why instanceof QuorateError && why.code === refusal;
+      // Commits before a refusal prove nothing: the leader may have been cut off since.
+      if (isRefused) await pause(300);
+      const { elections, index } = progress();
+      const isServedElsewhere = elections === before.elections && index > (isRefused ? asked : before).index;
       refusals = isRefused && isServedElsewhere ? refusals + 1 : 0;
       if (isServedElsewhere) evaluated('served-where-others-are');
       if (refusals >= maxRefusals)
