@@ -126,8 +126,6 @@ function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) 
     case 'betray':
     case 'forge':
       return attack(world, action.kind, resolve(world, action.who, []));
-    case 'short':
-      return runShort(world, resolve(world, action.who, []), forMs);
     case 'rot':
       return rotDisks(world, resolve(world, action.who, []));
     case 'upgrade':
@@ -153,6 +151,7 @@ function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) 
     case 'pause':
     case 'fail':
     case 'slow':
+    case 'short':
     case 'clock':
     case 'drift':
       return actOn(world, action, resolve(world, action.who, []), forMs, isExact);
@@ -202,7 +201,7 @@ function stop(machine: Machine): void {
 /** A fault of single machines. */
 type MachineFault = Exclude<
   Extract<Action, { readonly who: unknown }>,
-  { readonly kind: 'members' | 'transfer' | 'lie' | keyof typeof singleLies | Manner | 'upgrade' | 'short' | 'rot' | 'restore' | 'install' }
+  { readonly kind: 'members' | 'transfer' | 'lie' | keyof typeof singleLies | Manner | 'upgrade' | 'rot' | 'restore' | 'install' }
 >;
 
 /** Crashes the nodes, and damages an entry of each if the others can give it back. */
@@ -287,6 +286,8 @@ function actOn(world: World, action: MachineFault, nodes: readonly number[], for
     case 'slow':
       each((machine) => machine.slowDisk(action.ms))();
       return atEnd('slow', (machine) => machine.slowDisk(0));
+    case 'short':
+      return runShort(world, nodes, forMs);
     case 'clock':
       each((machine) => machine.jumpClock(action.ms))();
       return undefined;
