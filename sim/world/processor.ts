@@ -15,6 +15,7 @@ export class Processor {
   #busyUntilUs = 0;
   #isPaused = false;
   #isWaking = false;
+  #isTickDue = false;
   #hasEnded = false;
 
   /**
@@ -33,6 +34,11 @@ export class Processor {
 
   get isFull(): boolean {
     return this.#waiting.length >= maxWaiting;
+  }
+
+  /** True if a tick waits behind what has arrived so far. It will run before anything that arrives now is read. */
+  get hasPolled(): boolean {
+    return this.#isTickDue && !this.#isPaused;
   }
 
   run(job: () => void): void {
@@ -59,8 +65,13 @@ export class Processor {
     const fire = (): void => {
       const lateUs = this.#queue.nowUs - dueUs;
       this.every(periodUs(), periodUs, job);
-      if (this.#waiting.length === 0) job(lateUs);
-      else this.#waiting.push(() => job(lateUs));
+      const tick = (): void => {
+        this.#isTickDue = false;
+        job(lateUs);
+      };
+      this.#isTickDue = true;
+      if (this.#waiting.length === 0) tick();
+      else this.#waiting.push(tick);
     };
     this.#queue.after(firstUs, () => this.run(fire));
   }

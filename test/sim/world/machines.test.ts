@@ -27,6 +27,23 @@ describe('simulator: the processor of a machine', () => {
     expect(done).to.deep.equal(['a 100', 'b 110', 'c 500']);
   });
 
+  it('says that a frame comes too late for a tick that already waits, unless the process is paused', () => {
+    const { processor, note, runUntil } = idle(10);
+    processor.every(20, () => 1000, note('tick'));
+    processor.run(() => processor.spend(90));
+    processor.after(50, note('frame'));
+    const at = (us: number): boolean => {
+      runUntil(us);
+      return processor.hasPolled;
+    };
+
+    expect([at(99), at(105)]).to.deep.equal([false, true]);
+    processor.pause();
+    expect(processor.hasPolled).to.equal(false);
+    processor.resume();
+    expect(at(200)).to.equal(false);
+  });
+
   it('ticks once after a pause, behind all that has arrived, and says how late', () => {
     const { queue, processor, done, note, runUntil } = idle(0);
     const tick = (lateUs: number): void => note(`late ${lateUs}`)();
