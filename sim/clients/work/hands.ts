@@ -3,9 +3,10 @@ import { type AgentId, agentId, type TaskId } from '../../../src/core/ids.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import type { HandedTask } from '../../../src/replica/requests/claims.ts';
 import type { Command } from '../../../src/state/commands.ts';
+import { ownNeedsOf } from '../../../src/tasks/passing.ts';
 import { fenceOf } from '../../../src/tasks/task.ts';
 import type { Question, Reply } from '../../../src/wire/questions.ts';
-import { type Office, providerType } from './office.ts';
+import { type Office, providerType, thought } from './office.ts';
 import { cooperate, crew } from './teamwork.ts';
 
 /** The agents: what each can do, and its place in a group. */
@@ -16,6 +17,7 @@ const staff = [
   { capabilities: ['job', 'db'], group: 'db', role: 'primary', concurrency: 2, ahead: 0 },
   { capabilities: ['job', 'db'], group: 'db', role: 'backup', concurrency: 2, ahead: 1 },
   { capabilities: ['job', 'db'], group: 'db', role: 'backup', concurrency: 1, ahead: 0 },
+  { capabilities: ['job', thought], group: undefined, role: undefined, concurrency: 2, ahead: 0, soft: true },
 ] as const;
 
 const ttlMs = 2000;
@@ -32,7 +34,8 @@ export function startHands(office: Office): void {
 
 /**
  * One life of an agent. It works ahead, reports usage, fails, releases and forgets tasks, and at last leaves or dies.
- * Some lives fail most of their tasks, which opens their breaker.
+ * Some lives fail most of their tasks, which opens their breaker. The soft agent is at times silent for longer than
+ * its lease and its time to live.
  */
 class Hand {
   readonly #office: Office;
@@ -46,6 +49,10 @@ class Hand {
   #isClaiming = false;
   #withdraw = (): void => {};
   #isAlive = true;
+  /** The fences of the tasks that this life has got and not yet ended. */
+  readonly #fences = new Set<number>();
+  /** The number of tasks about which it thinks in silence. */
+  #thinking = 0;
 
   constructor(office: Office, agent: AgentId, post: (typeof staff)[number]) {
     this.#office = office;
@@ -93,11 +100,31 @@ class Hand {
   #beat(): void {
     const office = this.#office;
     this.#after(500, () => this.#beat());
+    if (this.#thinking > 0) return;
     this.#sendBeat((answer) => {
       if (!answer.ok && isReplaced(answer.failure.code)) this.#end('restarts');
     });
     if (office.oneIn(3) && this.#running === 0) this.#takeOne();
-    cooperate(office, this.#agent, this.#generation);
+    // It would be marked down for files that others want.
+    if ('soft' in this.#post) this.#lookForOwn();
+    else cooperate(office, this.#agent, this.#generation);
+    const { group } = this.#post;
+    const seat = group === undefined ? undefined : office.state?.seats.get(group);
+    if (group !== undefined && seat?.holder === this.#agent && office.isOpen)
+      office.send({ op: 'CheckpointSeat', group, fence: seat.fence, ...this.#checkpoint(seat.checkpoint) });
+  }
+
+  /** Takes up a task whose end was lost on the way. No other agent can do it, so its lease never ends. */
+  #lookForOwn(): void {
+    for (const { id, type, state, agent, generation, fence } of this.#office.state?.tasks.held() ?? [])
+      if (type === thought && state === 'running' && agent === this.#agent && generation === this.#generation && !this.#fences.has(fence))
+        this.#onTasks([{ taskId: id, fence, type }]);
+  }
+
+  /** The next checkpoint after one that may be stale, or at times an earlier number. */
+  #checkpoint(last: { readonly seq: number } | undefined): { seq: number; digest: string; ref: string } {
+    const seq = Math.max(0, (last?.seq ?? 0) + 2 - this.#office.below(4));
+    return { seq, digest: '', ref: `${seq} of ${this.#agent}` };
   }
 
   #sendBeat(done: (answer: Answer<Reply>) => void): void {
@@ -143,6 +170,7 @@ class Hand {
     for (const { taskId, fence } of tasks) this.#office.observer.claimed(this.#agent, taskId, fence);
     if (tasks.length === 0) return;
     this.#waiting.push(...tasks);
+    for (const { fence } of tasks) this.#fences.add(fence);
     this.#after(1, () => {
       this.#beginNext();
       const ahead = tasks.filter((task) => this.#waiting.includes(task)).map(({ taskId: task, fence }) => ({ task, fence }));
@@ -167,31 +195,56 @@ class Hand {
     if (left === 0) return this.#finish(held, usd);
     const [office, { taskId: task, fence }] = [this.#office, held];
     if (office.hasQueues && office.oneIn(4)) office.send({ op: 'ReportUsage', task, fence, usage: { usd } });
-    return this.#ask({ kind: 'taskBeat', task, fence, progress: undefined, ...this.#usage(usd) }, (answer) => {
-      if (!answer.ok && answer.failure.code === 'stale_fence') return office.oneIn(2) ? this.#finish(held, usd) : this.#report(undefined);
+    return this.#ask({ kind: 'taskBeat', task, fence, progress: 1 / left, ...this.#usage(usd) }, (answer) => {
+      if (!answer.ok && answer.failure.code === 'stale_fence') return office.oneIn(2) ? this.#finish(held, usd) : this.#report(fence);
       const isCancelled = answer.ok && answer.value.kind === 'taskBeat' && answer.value.cancelRequested;
-      if (isCancelled && office.oneIn(3)) return this.#report({ op: 'CancelAck', task, fence });
-      return this.#after(250, () => this.#renew(held, left - 1, usd + office.below(2) / 4));
+      if (isCancelled && office.oneIn(3)) return this.#report(fence, { op: 'CancelAck', task, fence });
+      const mayThink = 'soft' in this.#post && office.isOpen;
+      if (answer.ok && (mayThink || office.oneIn(4)))
+        office.send({ op: 'CheckpointTask', task, fence, ...this.#checkpoint(office.state?.tasks.get(task)?.checkpoint) });
+      const next = (): void => this.#renew(held, left - 1, usd + office.below(2) / 4);
+      return mayThink && office.oneIn(2) ? this.#think(next) : this.#after(250, next);
+    });
+  }
+
+  #think(then: () => void): void {
+    // If it loses its tasks meanwhile, it is rightly marked down.
+    this.#office.observer.stopped(this.#agent, this.#generation);
+    this.#thinking++;
+    this.#after(1200 + this.#office.below(2000), () => {
+      this.#thinking--;
+      then();
     });
   }
 
   #finish({ taskId: task, fence, type }: Held, usd: number): void {
     const office = this.#office;
     const end: { task: TaskId; fence: number } = { task, fence, ...(office.oneIn(4) ? {} : this.#usage(usd + office.below(4) / 4)) };
-    const fail = (retryable: boolean): void => this.#report({ op: 'FailTask', ...end, error: 'broken', retryable });
+    const fail = (retryable: boolean): void => this.#report(fence, { op: 'FailTask', ...end, error: 'broken', retryable });
     if (type === providerType && office.isProviderDown) fail(true);
     else if (!office.isOpen || type === providerType || office.below(10) < (this.#isSick ? 2 : 7))
-      this.#report({ op: 'CompleteTask', ...end, result: '1' });
-    else if (office.oneIn(6)) this.#report({ op: 'ReleaseTask', ...end });
-    else if (office.below(6) === 0) this.#report(undefined);
+      this.#report(fence, { op: 'CompleteTask', ...end, result: '1' });
+    else if (office.oneIn(4)) this.#report(fence, { op: 'ReleaseTask', ...end, ...this.#heirOf(task) });
+    else if (office.below(6) === 0) this.#report(fence);
     else fail(!office.oneIn(4));
   }
 
+  /** At times a colleague, or a capability that some agent has beside those that the task needs. */
+  #heirOf(id: TaskId): { readonly to?: string } {
+    const office = this.#office;
+    const task = office.state?.tasks.get(id);
+    if (task === undefined || !office.isUpgraded || office.oneIn(3)) return {};
+    if (ownNeedsOf(task).length === 1 && office.oneIn(2)) return { to: office.pick(['db', 'gpu']) };
+    // Not the last one, which is soft: it would be marked down for a task that waits for it.
+    return { to: `agent:${handOf(office.below(hands - 1))}` };
+  }
+
   /** Ends the work on a task. Without a command the task is forgotten, and its lease expires. */
-  #report(command: Command | undefined): void {
+  #report(fence: number, command?: Command): void {
     const next = (): void =>
       this.#after(1, () => {
         this.#running--;
+        this.#fences.delete(fence);
         this.#beginNext();
         this.#claim();
       });

@@ -3,12 +3,16 @@ import type { TaskId } from '../../../src/core/ids.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import type { CommandResult } from '../../../src/state/results.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
+import { newestVersion } from '../../../src/state/versions.ts';
 import type { Task, TaskState } from '../../../src/tasks/task.ts';
 import type { Observer } from '../../invariants/observer.ts';
 import type { Connection } from '../clients.ts';
 
 /** The type of the tasks that call a provider. They all fail while it is down. */
 export const providerType = 'job-call';
+
+/** The type of the tasks that only the soft agent can do, and its capability for them. */
+export const thought = 'job-thought';
 
 /** All that the tenants, their agents and their operator share. */
 export class Office {
@@ -33,6 +37,10 @@ export class Office {
 
   get hasQueues(): boolean {
     return (this.state?.version ?? 0) >= 3;
+  }
+
+  get isUpgraded(): boolean {
+    return this.state?.version === newestVersion;
   }
 
   below(bound: number): number {

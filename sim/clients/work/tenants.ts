@@ -1,7 +1,7 @@
 import { type TaskId, taskId } from '../../../src/core/ids.ts';
 import type { CommandOf } from '../../../src/state/commands.ts';
 import { submissionOf, type TaskBody } from '../../../src/state/submission.ts';
-import { type Office, providerType } from './office.ts';
+import { type Office, providerType, thought } from './office.ts';
 
 export const queues = ['red', 'green', 'blue'] as const;
 export const providerQueue = 'calls';
@@ -12,8 +12,8 @@ export const job = (id: TaskId, body: Omit<TaskBody, 'payload'>): CommandOf<'Sub
   submissionOf(id, { payload: 0, ...body, requires: ['job', ...(body.requires ?? [])] }, () => id);
 
 /**
- * Submits tasks with all options, one by one and as graphs. The third tenant also calls a provider that is down at
- * times. The fourth also submits one task with very many successors.
+ * Submits tasks with all options, one by one and as graphs. The first tenant also has tasks for the soft agent. The
+ * third calls a provider that is down at times. The fourth submits one task with very many successors.
  */
 export class Tenant {
   readonly #office: Office;
@@ -28,6 +28,7 @@ export class Tenant {
   start(): void {
     const office = this.#office;
     office.every(250, () => (office.hasQueues && office.oneIn(5) ? this.#submitGraph() : this.#submit([this.#draw(this.#earlier())])));
+    if (this.#number === 0) office.every(1500, () => this.#submitThought());
     if (this.#number === 2) this.#callProvider();
     if (this.#number === 3) office.after(3000, () => this.#submitFan());
   }
@@ -64,6 +65,11 @@ export class Tenant {
       key,
       inOrder: key === undefined ? undefined : oneIn(2, true),
     });
+  }
+
+  #submitThought(): void {
+    if (this.#office.isUpgraded)
+      this.#submit([job(this.#newId(), { type: thought, requires: [thought], queue: 'default', leaseMs: 1000 })]);
   }
 
   #submitGraph(): void {

@@ -6,6 +6,7 @@ import { evaluated, Violation } from '../../violation.ts';
 import type { Deed, Invariant, NodeView } from '../invariant.ts';
 import { Book } from './book.ts';
 import * as gates from './gates.ts';
+import * as handover from './handover.ts';
 import * as records from './records.ts';
 import * as teamwork from './teamwork.ts';
 import type { WorkInvariant } from './work-invariant.ts';
@@ -22,6 +23,9 @@ export const workInvariants = (): readonly WorkInvariant[] => [
   gates.breakersHold,
   gates.backupsRest,
   gates.onlyPlainWorkAhead,
+  handover.onlyAbleAgents(),
+  handover.checkpointsStay(),
+  handover.thinkersAreLeftAlone(),
   records.withinWaiting,
   records.oneHolderPerSeat,
   records.predecessorsStay,

@@ -18,6 +18,8 @@ export interface BookedTask {
   /** Rises with every task. */
   readonly number: number;
   readonly options: TaskOptions;
+  /** As submitted; none for the task of a schedule. */
+  readonly requires: readonly string[];
   readonly waitsFor: Set<TaskId>;
   isApproved: boolean;
   /** Its newest event. */
@@ -192,15 +194,14 @@ export class Book {
   }
 
   #add(event: EventOf<'task'>, command: Command): BookedTask {
-    const options =
-      (command.op === 'FireSchedule'
-        ? this.#scheduled.get(command.schedule)
-        : submissionsIn(command).find(({ task }) => task === event.task)?.options) ?? {};
+    const submission = submissionsIn(command).find(({ task }) => task === event.task);
+    const options = (command.op === 'FireSchedule' ? this.#scheduled.get(command.schedule) : submission?.options) ?? {};
     const task = {
       id: event.task,
       queue: event.queue,
       number: this.#created++,
       options,
+      requires: submission?.requires ?? [],
       waitsFor: new Set(options.after),
       isApproved: false,
       last: event,

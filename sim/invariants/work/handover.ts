@@ -1,0 +1,100 @@
+import type { AgentId, TaskId } from '../../../src/core/ids.ts';
+import type { CommandOf } from '../../../src/state/commands.ts';
+import { defaultSettings } from '../../../src/tasks/queues.ts';
+import { type Book, type BookedAgent, type BookedTask } from './book.ts';
+import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
+
+// The invariants of work that changes hands, each from the section of docs/work.md that it names.
+
+const isAble = ({ registration }: Pick<BookedAgent, 'registration'>, needs: readonly string[]): boolean =>
+  needs.every((need) => registration.capabilities.includes(need));
+
+/**
+ * A task starts only at an agent with all that it requires, and with the capability to which it was passed. If it was
+ * passed to an agent that could take it, it starts there ("Which task is next").
+ */
+export function onlyAbleAgents(): WorkInvariant {
+  const passedTo = new Map<TaskId, string>();
+  return {
+    name: 'only-able-agents',
+    onCommand(_book, command) {
+      if (command.op === 'ReleaseTask' && command.to !== undefined) passedTo.set(command.task, command.to);
+      if (command.op === 'RetryTask') passedTo.delete(command.task);
+      return undefined;
+    },
+    onStart({ agents, seats }, { task: { id, requires } }, agent) {
+      const to = passedTo.get(id);
+      const isName = to?.startsWith('agent:') === true;
+      const needs = to === undefined || isName ? requires : [...requires, to];
+      if (!isAble(agent, needs)) return `it requires ${needs.join(' and ')}`;
+      if (isName) passedTo.delete(id);
+      const named = [...agents.values()].find(({ registration }) => to === `agent:${registration.agent}`);
+      if (named?.state !== 'up' || named === agent || !isAble(named, needs)) return undefined;
+      const { agent: name, role, group = '' } = named.registration;
+      return unless(role !== undefined && seats.get(group)?.holder !== name, () => `it was passed to ${name}`);
+    },
+  };
+}
+
+type Checkpoint = Pick<CommandOf<'CheckpointTask'>, 'seq' | 'ref'>;
+
+/** Only the holder of a task or seat records a checkpoint. The newest one stays for the next holder ("Groups"). */
+export function checkpointsStay(): WorkInvariant {
+  const [ofTasks, ofSeats] = [new WeakMap<BookedTask, Checkpoint>(), new Map<string, Checkpoint>()];
+  const refusal = (next: Checkpoint & { readonly fence: number }, fence: number | undefined, last: Checkpoint | undefined) => {
+    if (next.fence !== fence) return `checkpoint ${next.ref} has fence ${next.fence}, and the holder ${fence}`;
+    return unless(last === undefined || next.seq > last.seq || next.ref === last.ref, () => `${next.ref} replaces ${last?.ref}`);
+  };
+  const difference = (what: string, kept: Checkpoint | undefined, last: Checkpoint | undefined): string | undefined =>
+    unless(kept?.ref === last?.ref, () => `${what} has the checkpoint ${kept?.ref}, and the newest is ${last?.ref}`);
+  return {
+    name: 'checkpoints-stay',
+    onCommand({ tasks, seats }, command) {
+      const task = command.op === 'CheckpointTask' ? tasks.get(command.task) : undefined;
+      if (command.op === 'CheckpointTask' && task !== undefined) {
+        const last = ofTasks.get(task);
+        ofTasks.set(task, command);
+        return refusal(command, task.last.fence, last);
+      }
+      if (command.op !== 'CheckpointSeat') return undefined;
+      const last = ofSeats.get(command.group);
+      ofSeats.set(command.group, command);
+      return refusal(command, seats.get(command.group)?.fence, last);
+    },
+    onState: ({ live }, { tasks, seats }) =>
+      firstFlaw(live, (task) => difference(task.id, tasks.get(task.id)?.checkpoint, ofTasks.get(task))) ??
+      firstFlaw(ofSeats, ([group, last]) => difference(group, seats.get(group)?.checkpoint, last)),
+  };
+}
+
+/**
+ * A soft agent that thinks keeps a task that nothing else could use, and isn't marked down ("Which task is next").
+ *
+ * A leader decides that by what it has applied. So only attempts with a checkpoint count: the simulated agents send one
+ * after the leader has told them of the start.
+ */
+export function thinkersAreLeftAlone(): WorkInvariant {
+  const begun = new Set<number>();
+  /** Also those that have left: one may have asked just before. */
+  const everyone = new Map<AgentId, Pick<BookedAgent, 'registration'>>();
+  const mayBeWanted = (book: Book, { options, queue, requires, last }: BookedTask): boolean =>
+    options.key !== undefined ||
+    book.queue(queue).settings !== defaultSettings ||
+    [...everyone].some(([id, other]) => id !== last.agent && isAble(other, requires));
+  return {
+    name: 'thinkers-are-left-alone',
+    onCommand(_book, command) {
+      if (command.op === 'RegisterAgent') everyone.set(command.agent, { registration: command });
+      if (command.op === 'CheckpointTask') begun.add(command.fence);
+      return undefined;
+    },
+    onEvent(book, event, { op }) {
+      const task = event.kind === 'task' && (op === 'ExpireLeases' || op === 'AgentsDown') ? book.tasks.get(event.task) : undefined;
+      if (task?.last.state !== 'running' || task.last.agent === undefined || !begun.has(task.last.fence)) return undefined;
+      const holder = book.agents.get(task.last.agent);
+      const isRight =
+        holder?.registration.soft !== true || holder.state === 'draining' || (op === 'ExpireLeases' && mayBeWanted(book, task));
+      return unless(isRight, () => `${op} took ${task.id} from ${task.last.agent}, which is soft`);
+    },
+  };
+}
