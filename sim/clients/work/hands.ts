@@ -221,7 +221,9 @@ class Hand {
     const office = this.#office;
     const end: { task: TaskId; fence: number } = { task, fence, ...(office.oneIn(4) ? {} : this.#usage(usd + office.below(4) / 4)) };
     const fail = (retryable: boolean): void => this.#report(fence, { op: 'FailTask', ...end, error: 'broken', retryable });
-    if (type === providerType && office.isProviderDown) fail(true);
+    // No restart frees this one. The leader has to see that other agents want it.
+    if (!office.isOpen && 'soft' in this.#post && type !== thought && usd > 0) this.#report(fence);
+    else if (type === providerType && office.isProviderDown) fail(true);
     else if (!office.isOpen || type === providerType || office.below(10) < (this.#isSick ? 2 : 7))
       this.#report(fence, { op: 'CompleteTask', ...end, result: '1' });
     else if (office.oneIn(4)) this.#report(fence, { op: 'ReleaseTask', ...end, ...this.#heirOf(task) });

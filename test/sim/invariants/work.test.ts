@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { taskOfDate } from '../../../src/state/schedules.ts';
-import { type AgentId, type TaskId, taskId } from '../../../src/core/ids.ts';
+import { type AgentId, agentId, type TaskId, taskId } from '../../../src/core/ids.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
 import type { TaskOptions, TaskState } from '../../../src/tasks/task.ts';
@@ -76,6 +76,16 @@ const rules = [{ id: 'all', when: { type: 'b*' }, to: 'other', by: undefined }];
 const reserve = { op: 'ReservePaths', agent: a1, generation: 1, paths: ['lib/*'], ttlMs: 1000, isShared: false, why: undefined } as const;
 const send = { op: 'SendMessage', kind: 'agent', to: a1, from: a2, text: 'hello', task: undefined } as const;
 
+const thinker = agentId('thinker');
+const checkpoint = ({ log }: Story, seq: number): Command => ({
+  op: 'CheckpointTask',
+  task: t1,
+  fence: log.task(t1).fence,
+  seq,
+  digest: '',
+  ref: `${seq}`,
+});
+
 function failOften(story: Story): Story {
   story.set({ breaker: { failures: 1000 } });
   for (let i = 0; i < 100; i++) story.run(taskId(`call-${i}`)).fail(taskId(`call-${i}`), true);
@@ -117,6 +127,18 @@ const stories: Record<string, readonly [good: (story: Story) => unknown, bad: (s
   ],
   'backups-rest': [(s) => s.run(t1).submit(t2), (s) => start(s, a2)],
   'only-plain-work-ahead': [(s) => s.run(t1).run(taskId('second')).run(taskId('ahead')).submit(t2, { key: 'k' }), start],
+  'only-able-agents': [(s) => s.run(t2).do({ op: 'ReleaseTask', task: t2, fence: s.log.task(t2).fence, to: 'gpu' }), start],
+  'checkpoints-stay': [(s) => s.run(t1).do(checkpoint(s, 1)).do(checkpoint(s, 2)), (s) => s.forge(checkpoint(s, 1))],
+  'thinkers-are-left-alone': [
+    (s) =>
+      s
+        .do(registration({ agent: thinker, capabilities: ['thought'], soft: true }))
+        .do(submission({ task: t1, requires: ['thought'] }))
+        .do({ op: 'TakeTask', task: t1, agent: thinker, generation: 3 })
+        .do({ op: 'StartTask', task: t1, fence: s.log.task(t1).fence })
+        .do(checkpoint(s, 1)),
+    (s) => s.do({ op: 'ExpireLeases', leases: [{ task: t1, fence: s.log.task(t1).fence }] }),
+  ],
   'within-waiting': [(s) => s.set({ maxWaiting: 1 }).submit(t1), (s) => s.forge(submission({ task: t2 }), s.event(t2, 'pending'))],
   'one-holder-per-seat': [
     (s) => s.do({ op: 'DrainAgent', agent: a1 }),
