@@ -1,5 +1,7 @@
 import type { QuorateClient } from '../../src/client/client.ts';
+import type { ClusterEvent } from '../../src/client/types.ts';
 import { type FailureCode, QuorateError } from '../../src/core/errors.ts';
+import { isTerminal } from '../../src/tasks/task.ts';
 import { evaluated, Violation } from '../violation.ts';
 
 export interface CustomerPorts {
@@ -7,6 +9,8 @@ export interface CustomerPorts {
   /** Makes a call that must be answered in time. Returns undefined if it failed. */
   readonly call: <T>(what: string, call: () => Promise<T>) => Promise<T | undefined>;
   readonly pause: (ms: number) => Promise<void>;
+  /** Shows an event of tasks to the invariants. */
+  readonly watched: (event: ClusterEvent) => void;
   /** Ends the run. */
   readonly fail: (violation: Violation) => void;
   /** The number of elections so far and the end of the log that the nodes agree on. */
@@ -24,6 +28,8 @@ export class Customers {
   readonly #ports: CustomerPorts;
   /** Tasks whose end was reported to a watcher. */
   readonly ended = new Set<string>();
+  /** The newest version of the key `rarely` that its watcher was told of. */
+  #seenVersion = 0;
 
   constructor(ports: CustomerPorts) {
     this.#ports = ports;
@@ -34,12 +40,13 @@ export class Customers {
     void this.#readOn('no_quorum', (client) => client.kv.get('read on'));
     // Over HTTP. Each node that runs can answer this.
     void this.#readOn('timeout', (client) => client.kv.list('read on', { consistency: 'local' }).next());
-    void this.#writeRarely();
+    void this.#writeRarely(isCalm);
+    void this.#watchKey();
+    const client = this.#ports.client();
+    void this.#watch(client, 'task');
     if (!isCalm) return;
     void this.#changeMind();
     void this.#askMuch();
-    const client = this.#ports.client();
-    void this.#watch(client, 'task');
     void this.#watch(client, 'agent');
   }
 
@@ -50,13 +57,13 @@ export class Customers {
     let refusals = 0;
     for (let before = progress(); ; before = progress()) {
       await pause(1000);
-      const asked = progress();
       const why = await read(reader).catch((error: unknown) => error);
       const isRefused = why instanceof QuorateError && why.code === refusal;
       // Commits before a refusal prove nothing: the leader may have been cut off since.
+      const since = isRefused ? progress() : before;
       if (isRefused) await pause(300);
       const { elections, index } = progress();
-      const isServedElsewhere = elections === before.elections && index > (isRefused ? asked : before).index;
+      const isServedElsewhere = elections === before.elections && index > since.index;
       refusals = isRefused && isServedElsewhere ? refusals + 1 : 0;
       if (isServedElsewhere) evaluated('served-where-others-are');
       if (refusals >= maxRefusals)
@@ -67,12 +74,26 @@ export class Customers {
   }
 
   /** Lets its session expire whenever the log's time advances by nearly an hour. */
-  async #writeRarely(): Promise<void> {
-    const { client, call, pause } = this.#ports;
+  async #writeRarely(isCalm: boolean): Promise<void> {
+    const { client, call, pause, fail } = this.#ports;
     const writer = client();
     for (let count = 0; ; count++) {
-      await call('write after a pause', () => writer.kv.put('rarely', `rare ${count}`));
-      await pause(5000);
+      const written = await call('write after a pause', () => writer.kv.put('rarely', `rare ${count}`));
+      await pause(1000);
+      if (isCalm && this.#seenVersion !== written?.version)
+        fail(new Violation('waits-end-in-time', `the watcher of a key was not told of version ${written?.version}`));
+      await pause(4000);
+    }
+  }
+
+  /** Checks that the watcher of a key never goes back, whichever node answers. */
+  async #watchKey(): Promise<void> {
+    for await (const found of this.#ports.client().kv.watch('rarely')) {
+      const version = found?.version ?? 0;
+      evaluated('waits-end-in-time');
+      if (version < this.#seenVersion)
+        this.#ports.fail(new Violation('no-stale-read', `the watcher of a key is told of version ${version} after ${this.#seenVersion}`));
+      this.#seenVersion = version;
     }
   }
 
@@ -105,7 +126,8 @@ export class Customers {
   /** Checks that each watcher gets only the kinds of events that it asked for, although two share a client. */
   async #watch(client: QuorateClient, kind: 'task' | 'agent'): Promise<void> {
     for await (const event of client.events({ kinds: [kind] })) {
-      if (event.kind === 'task' && ['succeeded', 'dead'].includes(event.state)) this.ended.add(event.task);
+      if (event.kind === 'task' && isTerminal(event.state)) this.ended.add(event.task);
+      if (kind === 'task') this.#ports.watched(event);
       evaluated('watchers-hear-their-own');
       if (event.kind !== kind && event.kind !== 'gap')
         this.#ports.fail(new Violation('watchers-hear-their-own', `a watcher of ${kind} events got a ${event.kind} event`));

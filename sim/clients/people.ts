@@ -49,6 +49,8 @@ const maxOpen = 15;
 /** Timeout of a client's call, and the delay allowed beyond it. */
 const timeoutMs = 5000;
 const graceMs = 1000;
+/** How long a client waits for the end of a task. */
+const waitMs = 4000;
 /** Time within which a watcher must get an event in a world without faults. */
 const toldWithinMs = 1000;
 /** A worker's time to live, and how long its network is down in an outage. */
@@ -92,6 +94,7 @@ export class People {
       client: () => this.#client(),
       call: (what, call) => this.#call(what, call),
       pause: (ms) => this.#pause(ms),
+      watched: (event) => this.#after(0, () => parts.observer.watched(event)),
       fail: (violation) => this.#fail(violation),
       progress: () => ({ elections: parts.observer.elections, index: parts.observer.agreed.lastIndex }),
     };
@@ -141,7 +144,7 @@ export class People {
       const task = state.tasks.get(errand.id);
       // An hour after its end, the cluster deletes a task.
       if (task === undefined) return errand.isAccepted && errand.endedMs === undefined;
-      if (isTerminal(task.state)) errand.endedMs ??= this.#parts.queue.nowUs / 1000;
+      if (isTerminal(task.state)) errand.endedMs ??= this.#nowMs;
       return !isTerminal(task.state);
     });
   }
@@ -149,7 +152,7 @@ export class People {
   #submit(client: QuorateClient): void {
     if (!this.#isOpen) return;
     const pauseMs = 100 + this.#below(600);
-    this.#nextSubmissionMs = this.#parts.queue.nowUs / 1000 + pauseMs;
+    this.#nextSubmissionMs = this.#nowMs + pauseMs;
     this.#after(pauseMs, () => this.#submit(client));
     const state = this.#anyState();
     if (state !== undefined && this.#openErrands(state).length > maxOpen * this.#workers) return;
@@ -174,8 +177,16 @@ export class People {
     if (!errand.isAccepted) void answer.catch((error: unknown) => this.#checkRefusal(errand, error));
     if (!errand.isAccepted || this.#below(4) > 0) return;
     // The wait is longer than the timeout, which must not count it.
-    const wait = client.tasks.get(errand.id, { waitMs: 4000, timeoutMs: 2000 });
-    await this.#call(`wait for ${errand.id}`, () => wait);
+    const wait = client.tasks.get(errand.id, { waitMs, timeoutMs: 2000 });
+    const sinceMs = this.#nowMs;
+    const found = await this.#call(`wait for ${errand.id}`, () => wait);
+    const isInTime =
+      found === undefined ||
+      (isTerminal(found.state) ? this.#nowMs - (errand.endedMs ?? Infinity) < toldWithinMs : this.#nowMs - sinceMs >= waitMs - 1);
+    if (this.#parts.isCalm)
+      this.#after(0, () =>
+        hold(isInTime, 'waits-end-in-time', () => `the wait for ${errand.id} ended as ${found?.state} after ${this.#nowMs - sinceMs} ms`),
+      );
     const why = await wait.catch((error: unknown) => error);
     evaluated('errors-are-told');
     if (why instanceof QuorateError && why.code === 'aborted')
@@ -229,7 +240,9 @@ export class People {
       const errand = this.#begin(id, task.id, signal);
       take(1);
       this.#disturb(id, uplink);
-      await this.#pause(this.#below(20) === 0 ? 5000 : 10 + this.#below(800), signal);
+      const isLong = this.#below(15) === 0;
+      if (isLong && this.#below(2) === 0) void this.#cancel(errand, signal);
+      await this.#pause(isLong ? 5000 : 10 + this.#below(800), signal);
       if (uplink.downMs > 0 && !signal.aborted) await this.#pause(uplink.downMs, signal);
       take(-1);
       if (errand.signal === signal) errand.signal = undefined;
@@ -240,13 +253,26 @@ export class People {
     take(0);
     await this.#pause(5000 + this.#below(10_000));
     // At the worst moment: the next task may be on its way to this worker.
-    await this.#pause(Math.max(0, this.#nextSubmissionMs - this.#parts.queue.nowUs / 1000) + this.#below(4000) / 1000);
+    await this.#pause(Math.max(0, this.#nextSubmissionMs - this.#nowMs) + this.#below(4000) / 1000);
     if (!this.#isOpen) return;
     isThere = false;
     take(0);
     await worker.drain({ deadlineMs: 1000 + this.#below(4000) });
     client.close();
     this.#after(this.#below(2000), () => void this.#work(number));
+  }
+
+  /** Cancels a task whose handler has seconds left. Without faults it gets its signal by the next heartbeat. */
+  async #cancel(errand: Errand, signal: AbortSignal): Promise<void> {
+    await this.#pause(this.#below(1000));
+    const client = this.#client();
+    // A drain may have ended the attempt, and the next one the task.
+    const cancelled = await client.tasks.cancel(errand.id).catch(() => undefined);
+    client.close();
+    if (cancelled === undefined || !this.#parts.isCalm) return;
+    this.#after(ttlMs / 3 + graceMs, () =>
+      hold(signal.aborted, 'cancels-reach-handlers', () => `the handler of the cancelled ${errand.id} goes on`),
+    );
   }
 
   /**
@@ -279,7 +305,7 @@ export class People {
         working.abort();
       },
       pause: (ms) => this.#pause(ms),
-      now: () => this.#parts.queue.nowUs / 1000,
+      now: () => this.#nowMs,
     });
   }
 
@@ -301,7 +327,7 @@ export class People {
   #look(): void {
     this.#after(250, () => this.#look());
     const state = this.#anyState();
-    const nowMs = this.#parts.queue.nowUs / 1000;
+    const nowMs = this.#nowMs;
     for (const errand of this.#errands.values()) {
       const { id, begun } = errand;
       const task = state?.tasks.get(id);
@@ -357,6 +383,10 @@ export class People {
     this.#after(0, () => {
       throw violation;
     });
+  }
+
+  get #nowMs(): number {
+    return this.#parts.queue.nowUs / 1000;
   }
 
   #allNodes(): readonly number[] {

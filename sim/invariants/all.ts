@@ -21,6 +21,7 @@ import { RecoveredFencesAreHigher } from './recovery.ts';
 import { AnsweredInTime, Dedupe, OwnSessions, UnknownHasAReason } from './requests.ts';
 import { AuditsAgree, SameLogSameState, SnapshotMatchesLog, StateMachineSafety } from './state.ts';
 import { AttemptsAreLimited, CompletedOnce, FencesRise, OneHolderPerFence, TaskNeverLost } from './tasks.ts';
+import { WatchersMissNothing } from './watchers.ts';
 
 /** The invariants of every run. Causes come before their consequences, because a run reports the first violation. */
 export const allInvariants = (facts: Facts): readonly Invariant[] => [
@@ -53,6 +54,7 @@ export const allInvariants = (facts: Facts): readonly Invariant[] => [
   new AuditsAgree(facts),
   new OwnSessions(),
   new Dedupe(facts.hasGuests !== true),
+  new WatchersMissNothing(),
   new UnknownHasAReason(),
   new AnsweredInTime(),
   new OneHolderPerFence(),

@@ -1,3 +1,4 @@
+import type { ClusterEvent } from '../../src/client/types.ts';
 import type { AgentId, LogIndex, NodeId, TaskId, Term } from '../../src/core/ids.ts';
 import type { ReadConsistency } from '../../src/replica/requests/reads.ts';
 import type { CommandResult } from '../../src/state/results.ts';
@@ -167,6 +168,8 @@ export interface Invariant {
   onRenewing?(fence: number): (leaseMs: number) => void;
   /** A node gets a heartbeat. Returns what to call if it answers that the agent holds its group's seat. */
   onBeating?(agent: AgentId): ((fence: number, ttlMs: number) => void) | undefined;
+  /** The one watcher of tasks gets an event. */
+  onWatched?(event: ClusterEvent): void;
   onCompleted?(task: TaskId, result: string): void;
 
   /** Faults are over, and this is the state of a node that has applied all committed entries. */

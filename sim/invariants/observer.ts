@@ -1,4 +1,5 @@
 import { ByteReader } from '../../src/byzantine/encoding/bytes.ts';
+import type { ClusterEvent } from '../../src/client/types.ts';
 import { equalBytes } from '../../src/core/bytes.ts';
 import { type AgentId, type LogIndex, type NodeId, nodeId, type TaskId, type Term } from '../../src/core/ids.ts';
 import { voteLabel } from '../../src/replica/certificates/elections.ts';
@@ -321,6 +322,10 @@ export class Observer {
     };
   }
 
+  watched(event: ClusterEvent): void {
+    for (const each of this.#tell.onWatched) each.onWatched?.(event);
+  }
+
   completed(task: TaskId, result: string): void {
     for (const each of this.#tell.onCompleted) each.onCompleted?.(task, result);
   }
@@ -388,6 +393,7 @@ function audiences(all: readonly Invariant[]) {
     onClaimed: of('onClaimed'),
     onRenewing: of('onRenewing'),
     onBeating: of('onBeating'),
+    onWatched: of('onWatched'),
     onCompleted: of('onCompleted'),
     onWhole: of('onWhole'),
     atEnd: of('atEnd'),

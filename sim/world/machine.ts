@@ -69,7 +69,7 @@ export class Machine {
   readonly #parts: MachineParts;
   readonly #world: MachineWorld;
   readonly #clock: MachineClock;
-  /** When the last frame from each node reached this machine in time for the next tick. */
+  /** When the last frame from each node reached this machine, as far as a tick could know. */
   readonly #reachedUs = new Map<NodeId, number>();
   #process: NodeProcess | undefined;
   /** Exists from a start on, while the store is being opened too. */
@@ -283,7 +283,7 @@ export class Machine {
     const process = this.#process;
     if (process?.connections.hasMet(from.id) !== true) return;
     this.#world.trace.event('frame', this.index, from.index, frame.length);
-    if (this.#processor?.hasPolled !== true) this.#reachedUs.set(from.id, this.#clock.nowUs);
+    this.#processor?.notice(() => this.#reachedUs.set(from.id, this.#clock.nowUs));
     if (this.#processor?.isFull !== false) return;
     this.#processor.run(() => {
       this.#spendOn(frame);

@@ -15,7 +15,8 @@ export class Processor {
   #busyUntilUs = 0;
   #isPaused = false;
   #isWaking = false;
-  #isTickDue = false;
+  /** While a tick waits: what has arrived too late for it. */
+  #unnoticed: (() => void)[] | undefined;
   #hasEnded = false;
 
   /**
@@ -36,9 +37,10 @@ export class Processor {
     return this.#waiting.length >= maxWaiting;
   }
 
-  /** True if a tick waits behind what has arrived so far. It will run before anything that arrives now is read. */
-  get hasPolled(): boolean {
-    return this.#isTickDue && !this.#isPaused;
+  /** Notes an arrival: at once, or after the tick that already waits, because that one can't know of it. */
+  notice(note: () => void): void {
+    if (this.#unnoticed === undefined || this.#isPaused) note();
+    else this.#unnoticed.push(note);
   }
 
   run(job: () => void): void {
@@ -65,13 +67,13 @@ export class Processor {
     const fire = (): void => {
       const lateUs = this.#queue.nowUs - dueUs;
       this.every(periodUs(), periodUs, job);
-      const tick = (): void => {
-        this.#isTickDue = false;
+      if (this.#waiting.length === 0) return job(lateUs);
+      this.#unnoticed ??= [];
+      return void this.#waiting.push(() => {
         job(lateUs);
-      };
-      this.#isTickDue = true;
-      if (this.#waiting.length === 0) tick();
-      else this.#waiting.push(tick);
+        for (const note of this.#unnoticed ?? []) note();
+        this.#unnoticed = undefined;
+      });
     };
     this.#queue.after(firstUs, () => this.run(fire));
   }

@@ -3,20 +3,22 @@ import { type AgentId, agentId, type TaskId } from '../../../src/core/ids.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import type { HandedTask } from '../../../src/replica/requests/claims.ts';
 import type { Command } from '../../../src/state/commands.ts';
+import type { ClusterState } from '../../../src/state/state.ts';
 import { ownNeedsOf } from '../../../src/tasks/passing.ts';
 import { fenceOf } from '../../../src/tasks/task.ts';
 import type { Question, Reply } from '../../../src/wire/questions.ts';
+import { hold } from '../../violation.ts';
 import { type Office, providerType, thought } from './office.ts';
-import { cooperate, crew } from './teamwork.ts';
+import { cooperate, crew, night } from './teamwork.ts';
 
 /** The agents: what each can do, and its place in a group. */
 const staff = [
-  { capabilities: ['job'], group: 'peers', role: undefined, concurrency: 2, ahead: 3 },
+  { capabilities: ['job', night], group: 'peers', role: undefined, concurrency: 2, ahead: 3 },
   { capabilities: ['job'], group: 'peers', role: undefined, concurrency: 1, ahead: 2 },
-  { capabilities: ['job', 'gpu'], group: undefined, role: undefined, concurrency: 4, ahead: 0 },
-  { capabilities: ['job', 'db'], group: 'db', role: 'primary', concurrency: 2, ahead: 0 },
-  { capabilities: ['job', 'db'], group: 'db', role: 'backup', concurrency: 2, ahead: 1 },
-  { capabilities: ['job', 'db'], group: 'db', role: 'backup', concurrency: 1, ahead: 0 },
+  { capabilities: ['job', night, 'gpu'], group: undefined, role: undefined, concurrency: 4, ahead: 0 },
+  { capabilities: ['job', night, 'db'], group: 'db', role: 'primary', concurrency: 2, ahead: 0 },
+  { capabilities: ['job', night, 'db'], group: 'db', role: 'backup', concurrency: 2, ahead: 1 },
+  { capabilities: ['job', night, 'db'], group: 'db', role: 'backup', concurrency: 1, ahead: 0 },
   { capabilities: ['job', thought], group: undefined, role: undefined, concurrency: 2, ahead: 0, soft: true },
 ] as const;
 
@@ -42,6 +44,8 @@ class Hand {
   readonly #agent: AgentId;
   readonly #post: (typeof staff)[number];
   readonly #isSick: boolean;
+  /** The only types that it claims while the faults last. */
+  #types: readonly string[] | undefined;
   readonly #waiting: Held[] = [];
   #generation = 0;
   #home: Replica | undefined;
@@ -59,11 +63,13 @@ class Hand {
     this.#agent = agent;
     this.#post = post;
     this.#isSick = office.oneIn(4);
+    this.#types = office.oneIn(4) && !('soft' in post) ? [office.pick(['job-a', 'job-b']), providerType] : undefined;
   }
 
   register(): void {
     const [office, agent] = [this.#office, this.#agent];
-    const fields = { agent, swarms: [crew], weight: 1 + office.below(3), labels: {}, ttlMs, node: '' };
+    const swarms = [crew, ...this.#post.capabilities.filter((name) => name === night)];
+    const fields = { agent, swarms, weight: 1 + office.below(3), labels: {}, ttlMs, node: '' };
     office.send({ op: 'RegisterAgent', ...this.#post, ...fields }, (result) => {
       if (result?.ok !== true || result.value.kind !== 'agent') return office.within(400, () => this.register());
       this.#generation = result.value.generation;
@@ -118,7 +124,7 @@ class Hand {
   #lookForOwn(): void {
     for (const { id, type, state, agent, generation, fence } of this.#office.state?.tasks.held() ?? [])
       if (type === thought && state === 'running' && agent === this.#agent && generation === this.#generation && !this.#fences.has(fence))
-        this.#onTasks([{ taskId: id, fence, type }]);
+        this.#takeUp([{ taskId: id, fence, type }]);
   }
 
   /** The next checkpoint after one that may be stale, or at times an earlier number. */
@@ -149,9 +155,11 @@ class Hand {
     const replica = office.connection.anyReplica(this.#home);
     if (replica === undefined) return this.#after(100, () => this.#claim());
     this.#isClaiming = true;
-    office.observer.asking(agent, true);
+    if (!office.isOpen) this.#types = undefined;
+    const types = this.#types;
+    office.observer.asking(agent, types === undefined);
     const claim = (done: (answer: Answer<readonly HandedTask[]>) => void): void => {
-      const withdraw = replica.requests.claim({ agent, generation: this.#generation, max, waitMs: 1000, types: undefined }, done);
+      const withdraw = replica.requests.claim({ agent, generation: this.#generation, max, waitMs: 1000, types }, done);
       this.#withdraw = () => {
         if (office.connection.isUp(replica)) withdraw();
         done({ ok: true, value: [] });
@@ -159,7 +167,8 @@ class Hand {
     };
     return office.connection.ask(replica, claim, (answer) => {
       this.#isClaiming = false;
-      if (this.#isAlive) office.observer.asking(agent, answer.ok && answer.value.length === 0);
+      if (this.#isAlive) office.observer.asking(agent, answer.ok && answer.value.length === 0 && types === undefined);
+      if (answer.ok) checkHanded(answer.value, max, types, replica.state);
       this.#home = answer.ok ? replica : undefined;
       if (answer.ok) this.#onTasks(answer.value);
       this.#after(answer.ok ? 1 : 200, () => this.#claim());
@@ -168,7 +177,10 @@ class Hand {
 
   #onTasks(tasks: readonly Held[]): void {
     for (const { taskId, fence } of tasks) this.#office.observer.claimed(this.#agent, taskId, fence);
-    if (tasks.length === 0) return;
+    if (tasks.length > 0) this.#takeUp(tasks);
+  }
+
+  #takeUp(tasks: readonly Held[]): void {
     this.#waiting.push(...tasks);
     for (const { fence } of tasks) this.#fences.add(fence);
     this.#after(1, () => {
@@ -225,7 +237,7 @@ class Hand {
     if (!office.isOpen && 'soft' in this.#post && type !== thought && usd > 0) this.#report(fence);
     else if (type === providerType && office.isProviderDown) fail(true);
     else if (!office.isOpen || type === providerType || office.below(10) < (this.#isSick ? 2 : 7))
-      this.#report(fence, { op: 'CompleteTask', ...end, result: '1' });
+      this.#report(fence, { op: 'CompleteTask', ...end, result: JSON.stringify(task) });
     else if (office.oneIn(4)) this.#report(fence, { op: 'ReleaseTask', ...end, ...this.#heirOf(task) });
     else if (office.below(6) === 0) this.#report(fence);
     else fail(!office.oneIn(4));
@@ -272,6 +284,20 @@ class Hand {
     this.#office.after(ms, () => {
       if (this.#isAlive) job();
     });
+  }
+}
+
+/** An agent gets no more and no other tasks than it has claimed, with their payloads and their predecessors' results. */
+function checkHanded(tasks: readonly HandedTask[], max: number, types: readonly string[] | undefined, state: ClusterState): void {
+  const name = 'handed-as-claimed';
+  hold(tasks.length <= max, name, () => `a claim of ${max} tasks got ${tasks.length}`);
+  for (const { taskId, type, payload, after = [] } of tasks) {
+    hold(types?.includes(type) ?? true, name, () => `a claim of ${types?.join(' and ')} got ${taskId}, which is ${type}`);
+    // The tenants' payloads and results are the ids of their tasks.
+    hold(taskId.includes('@') || payload === JSON.stringify(taskId), name, () => `${taskId} came with the payload ${payload}`);
+    const named = state.tasks.get(taskId)?.extras?.after ?? after.map(({ id }) => id);
+    const right = after.filter(({ id, state: ended, result }) => result === (ended === 'succeeded' ? JSON.stringify(id) : undefined));
+    hold(right.map(({ id }) => id).join() === named.join(), name, () => `${taskId} came with ${JSON.stringify(after)}`);
   }
 }
 

@@ -5,9 +5,11 @@ import { strategyNames } from '../../../src/tasks/strategies/all.ts';
 import { isTerminal, type Task } from '../../../src/tasks/task.ts';
 import { handOf, hands } from './hands.ts';
 import type { Office } from './office.ts';
+import { night } from './teamwork.ts';
 import { job, providerQueue, queues } from './tenants.ts';
 
 const quick = { leaseMs: 1000, backoff: { baseMs: 100, maxMs: 500 } };
+const usual = { task: quick, maxWaiting: 40, breaker: { failures: 3, openMs: 1000, trialMs: 400 }, dead: { keep: 3 } };
 
 /**
  * The operator of the tenants' queues. It changes settings, rules and schedules while work runs. It approves, cancels
@@ -31,7 +33,7 @@ function createQueues(office: Office): void {
   const { state } = office;
   if (state === undefined || state.version < 3) return;
   for (const queue of queues.filter((each) => !state.queues.has(each)))
-    put(office, queue, { task: quick, maxWaiting: 40, breaker: { failures: 3, openMs: 1000, trialMs: 400 }, dead: { keep: 3 } });
+    put(office, queue, { ...usual, requires: queue === 'blue' ? [night] : [] });
   const calls = { task: { ...quick, maxAttempts: 50, backoff: { baseMs: 10, maxMs: 20 } }, maxWaiting: 12 };
   if (!state.queues.has(providerQueue)) put(office, providerQueue, { ...calls, breaker: { failures: 1000, openMs: 500, trialMs: 300 } });
 }
@@ -43,6 +45,7 @@ function changeQueue(office: Office): void {
   const orNone = <T>(value: T): T | null => (office.oneIn(2) ? value : null);
   const changes = [
     () => ({ strategy: office.pick(strategyNames), weight: some(4) }),
+    () => ({ task: { priority: orNone(some(9)), maxAttempts: orNone(some(5)) } }),
     () => ({ maxRunning: orNone(some(3)) }),
     () => ({ rate: orNone({ count: some(8), perMs: 1000, burst: orNone(some(3)) }) }),
     () => ({ intake: orNone({ count: 2 + some(8), perMs: 1000, burst: orNone(some(4)) }) }),

@@ -3,6 +3,8 @@ import type { Office } from './office.ts';
 
 /** The swarm of all the tenants' agents. */
 export const crew = 'crew';
+/** The swarm of most of them. They also have a capability of this name, which one queue requires. */
+export const night = 'night';
 
 /** Some of them name the same files. */
 const patterns = ['lib/*', 'lib/a/*', 'lib/a/one', 'lib/b/two', 'lib/b*', 'guide/*', 'guide/index', 'notes'];

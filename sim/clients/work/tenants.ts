@@ -2,6 +2,7 @@ import { type TaskId, taskId } from '../../../src/core/ids.ts';
 import type { CommandOf } from '../../../src/state/commands.ts';
 import { submissionOf, type TaskBody } from '../../../src/state/submission.ts';
 import { type Office, providerType, thought } from './office.ts';
+import { night } from './teamwork.ts';
 
 export const queues = ['red', 'green', 'blue'] as const;
 export const providerQueue = 'calls';
@@ -9,7 +10,7 @@ export const providerQueue = 'calls';
 const fanOut = 110;
 
 export const job = (id: TaskId, body: Omit<TaskBody, 'payload'>): CommandOf<'SubmitTask'> =>
-  submissionOf(id, { payload: 0, ...body, requires: ['job', ...(body.requires ?? [])] }, () => id);
+  submissionOf(id, { payload: id, ...body, requires: ['job', ...(body.requires ?? [])] }, () => id);
 
 /**
  * Submits tasks with all options, one by one and as graphs. The first tenant also has tasks for the soft agent. The
@@ -48,6 +49,7 @@ export class Tenant {
     const plain = {
       type: office.pick(['job-a', 'job-b', 'job-c']),
       requires: oneIn(4, [office.pick(['db', 'db', 'gpu'])]),
+      swarm: oneIn(6, night),
       priority: oneIn(3, office.below(10)),
       maxAttempts: oneIn(3, 1),
       delayMs: oneIn(10, office.below(1000)),

@@ -4,7 +4,9 @@ import { ClusterState } from '../../../src/state/state.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
 import { evaluated, Violation } from '../../violation.ts';
 import type { Deed, Invariant, NodeView } from '../invariant.ts';
+import * as attempts from './attempts.ts';
 import { Book } from './book.ts';
+import * as choices from './choices.ts';
 import * as gates from './gates.ts';
 import * as handover from './handover.ts';
 import * as records from './records.ts';
@@ -26,12 +28,17 @@ export const workInvariants = (): readonly WorkInvariant[] => [
   handover.onlyAbleAgents(),
   handover.checkpointsStay(),
   handover.thinkersAreLeftAlone(),
+  attempts.dueOnTime(),
+  attempts.attemptsEndRightly,
+  attempts.suspectsRunApart(),
+  records.withinIntake(),
   records.withinWaiting,
   records.oneHolderPerSeat,
   records.predecessorsStay,
   records.blockedWhileClosed,
   records.datesFireOnce(),
   records.datesDontOverlap(),
+  records.noDateIsSkipped(),
   records.deadlinesHold(),
   records.routedByTheRules,
   records.oneQueuePerKey(),
@@ -40,6 +47,8 @@ export const workInvariants = (): readonly WorkInvariant[] => [
   records.deadLettersStay,
   records.countsMatch,
   gates.closedForAReason,
+  choices.urgentWorkFirst,
+  choices.strategiesAreFollowed,
   teamwork.oneAgentPerFile(),
   teamwork.reservationsEndInTime(),
   teamwork.messagesWait(),
@@ -47,7 +56,7 @@ export const workInvariants = (): readonly WorkInvariant[] => [
 ];
 
 /** Commands between two comparisons of the book with the state, and with a restored copy of it. */
-const [compareEvery, restoreEvery] = [32, 512];
+const [compareEvery, restoreEvery] = [32, 128];
 
 /** Keeps the book, and checks the invariants of queues, gates and groups against it (docs/simulator.md, "Queues"). */
 export class WorkIsInOrder implements Invariant {
@@ -87,8 +96,13 @@ export class WorkIsInOrder implements Invariant {
     this.#check('afterCommand', (each) => each.afterCommand?.(book, state));
     if (++this.#commands % compareEvery === 0) this.compare(state);
     // Few snapshots are taken while an end is being passed on.
-    if (this.#commands % restoreEvery === 0 || state.tasks.graph.due !== undefined)
-      this.compare(ClusterState.restore(state.snapshot(), {}, true));
+    if (this.#commands % restoreEvery === 0 || state.tasks.graph.due !== undefined) this.compareCopy(state);
+  }
+
+  compareCopy(state: ClusterState): void {
+    const copy = ClusterState.restore(state.snapshot(), {}, true);
+    this.compare(copy);
+    this.#check('onCopy', (each) => each.onCopy?.(this.#book, copy));
   }
 
   compare(state: ClusterState): void {

@@ -12,14 +12,18 @@ import { indexOfFence, isHeld, isTerminal, type TaskOptions, type TaskState } fr
 
 export type EventOf<Kind extends StateEvent['kind']> = Extract<StateEvent, { readonly kind: Kind }>;
 
+/** What a task got at its submission, from its own fields and from its queue. */
+interface Terms extends Pick<Submission, 'requires' | 'swarm' | 'priority' | 'maxAttempts' | 'backoff'> {
+  readonly dueTs: number;
+}
+
 export interface BookedTask {
   readonly id: TaskId;
   readonly queue: string;
   /** Rises with every task. */
   readonly number: number;
   readonly options: TaskOptions;
-  /** As submitted; none for the task of a schedule. */
-  readonly requires: readonly string[];
+  readonly terms: Terms;
   readonly waitsFor: Set<TaskId>;
   isApproved: boolean;
   /** Its newest event. */
@@ -76,7 +80,7 @@ export class Book {
   readonly seats = new Map<string, EventOf<'seat'> & { readonly generation: number | undefined }>();
   readonly heirs = new Map<string, readonly Heir[]>();
   readonly #queues = new Map<string, BookedQueue>();
-  readonly #scheduled = new Map<string, TaskOptions>();
+  readonly #scheduled = new Map<string, Submission>();
   #created = 0;
 
   queue(name: string): BookedQueue {
@@ -139,8 +143,11 @@ export class Book {
     else if (command.op === 'PutRoutes') this.rules = command.rules;
     else if (command.op === 'PutSchedule') {
       const { name, overlap, tasks } = command;
-      const options = tasks[0]?.options ?? {};
-      this.#scheduled.set(name, overlap === 'queue' ? { key: `schedule:${name}`, ...options, inOrder: true } : options);
+      const task = defined(tasks[0], 'a schedule has a task');
+      this.#scheduled.set(
+        name,
+        overlap === 'queue' ? { ...task, options: { key: `schedule:${name}`, ...task.options, inOrder: true } } : task,
+      );
     } else if (command.op === 'OpenGate' && command.open) {
       const task = this.#task(command.task);
       if (command.gate === 'after') task.waitsFor.clear();
@@ -194,14 +201,19 @@ export class Book {
   }
 
   #add(event: EventOf<'task'>, command: Command): BookedTask {
-    const submission = submissionsIn(command).find(({ task }) => task === event.task);
-    const options = (command.op === 'FireSchedule' ? this.#scheduled.get(command.schedule) : submission?.options) ?? {};
+    const submission = defined(
+      command.op === 'FireSchedule'
+        ? this.#scheduled.get(command.schedule)
+        : submissionsIn(command).find(({ task }) => task === event.task),
+      'the first event of a task is of its submission',
+    );
+    const { options = {} } = submission;
     const task = {
       id: event.task,
       queue: event.queue,
       number: this.#created++,
       options,
-      requires: submission?.requires ?? [],
+      terms: termsOf(submission, this.queue(event.queue).settings, event.ts),
       waitsFor: new Set(options.after),
       isApproved: false,
       last: event,
@@ -251,6 +263,21 @@ export class Book {
     const sums = this.accounts(name, ts).map(({ unit, reserve, spent }) => [unit, spent + Math.max(0, costOf(unit, reserve))] as const);
     if (sums.length > 0) this.queue(name).spent = { ts, amounts: new Map(sums) };
   }
+}
+
+function termsOf(submission: Submission, { task, requires, swarm }: QueueSettings, ts: number): Terms {
+  const sourceOf = (field: 'priority' | 'maxAttempts' | 'backoff') =>
+    submission.own?.includes(field) === true || JSON.stringify(submission[field]) !== JSON.stringify(defaultSettings.task[field])
+      ? submission
+      : task;
+  return {
+    requires: [...submission.requires, ...requires],
+    swarm: submission.swarm ?? swarm,
+    priority: sourceOf('priority').priority,
+    maxAttempts: sourceOf('maxAttempts').maxAttempts,
+    backoff: sourceOf('backoff').backoff,
+    dueTs: ts + submission.delayMs,
+  };
 }
 
 /** The same task counts once in a row. */

@@ -1,17 +1,18 @@
 import type { AgentId, TaskId } from '../../../src/core/ids.ts';
 import type { CommandOf } from '../../../src/state/commands.ts';
 import { defaultSettings } from '../../../src/tasks/queues.ts';
-import { type Book, type BookedAgent, type BookedTask } from './book.ts';
+import { isHeld } from '../../../src/tasks/task.ts';
+import type { Book, BookedAgent, BookedTask } from './book.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
 // The invariants of work that changes hands, each from the section of docs/work.md that it names.
 
-const isAble = ({ registration }: Pick<BookedAgent, 'registration'>, needs: readonly string[]): boolean =>
-  needs.every((need) => registration.capabilities.includes(need));
+const isAble = ({ registration }: Pick<BookedAgent, 'registration'>, { requires, swarm }: BookedTask['terms']): boolean =>
+  requires.every((need) => registration.capabilities.includes(need)) && (swarm === undefined || registration.swarms.includes(swarm));
 
 /**
- * A task starts only at an agent with all that it requires, and with the capability to which it was passed. If it was
- * passed to an agent that could take it, it starts there ("Which task is next").
+ * A task starts only at an agent of its swarm with all that it requires, also the capability to which it was passed.
+ * If it was passed to an agent that could take it, it starts there ("Which task is next").
  */
 export function onlyAbleAgents(): WorkInvariant {
   const passedTo = new Map<TaskId, string>();
@@ -22,11 +23,11 @@ export function onlyAbleAgents(): WorkInvariant {
       if (command.op === 'RetryTask') passedTo.delete(command.task);
       return undefined;
     },
-    onStart({ agents, seats }, { task: { id, requires } }, agent) {
+    onStart({ agents, seats }, { task: { id, terms } }, agent) {
       const to = passedTo.get(id);
       const isName = to?.startsWith('agent:') === true;
-      const needs = to === undefined || isName ? requires : [...requires, to];
-      if (!isAble(agent, needs)) return `it requires ${needs.join(' and ')}`;
+      const needs = to === undefined || isName ? terms : { ...terms, requires: [...terms.requires, to] };
+      if (!isAble(agent, needs)) return `it requires ${needs.requires.join(' and ')}, in ${needs.swarm ?? 'any swarm'}`;
       if (isName) passedTo.delete(id);
       const named = [...agents.values()].find(({ registration }) => to === `agent:${registration.agent}`);
       if (named?.state !== 'up' || named === agent || !isAble(named, needs)) return undefined;
@@ -54,7 +55,7 @@ export function checkpointsStay(): WorkInvariant {
       if (command.op === 'CheckpointTask' && task !== undefined) {
         const last = ofTasks.get(task);
         ofTasks.set(task, command);
-        return refusal(command, task.last.fence, last);
+        return refusal(command, isHeld(task.last.state) ? task.last.fence : undefined, last);
       }
       if (command.op !== 'CheckpointSeat') return undefined;
       const last = ofSeats.get(command.group);
@@ -77,10 +78,10 @@ export function thinkersAreLeftAlone(): WorkInvariant {
   const begun = new Set<number>();
   /** Also those that have left: one may have asked just before. */
   const everyone = new Map<AgentId, Pick<BookedAgent, 'registration'>>();
-  const mayBeWanted = (book: Book, { options, queue, requires, last }: BookedTask): boolean =>
+  const mayBeWanted = (book: Book, { options, queue, terms, last }: BookedTask): boolean =>
     options.key !== undefined ||
     book.queue(queue).settings !== defaultSettings ||
-    [...everyone].some(([id, other]) => id !== last.agent && isAble(other, requires));
+    [...everyone].some(([id, other]) => id !== last.agent && isAble(other, terms));
   return {
     name: 'thinkers-are-left-alone',
     onCommand(_book, command) {
@@ -93,7 +94,9 @@ export function thinkersAreLeftAlone(): WorkInvariant {
       if (task?.last.state !== 'running' || task.last.agent === undefined || !begun.has(task.last.fence)) return undefined;
       const holder = book.agents.get(task.last.agent);
       const isRight =
-        holder?.registration.soft !== true || holder.state === 'draining' || (op === 'ExpireLeases' && mayBeWanted(book, task));
+        holder?.registration.soft !== true ||
+        (event.kind === 'task' && event.reason === 'drained') ||
+        (op === 'ExpireLeases' && mayBeWanted(book, task));
       return unless(isRight, () => `${op} took ${task.id} from ${task.last.agent}, which is soft`);
     },
   };

@@ -21,6 +21,33 @@ export const withinWaiting: WorkInvariant = {
 };
 
 /**
+ * In any span w of the log's time a queue takes at most burst + w / T tasks, while its `intake` stays the same. Tasks
+ * that come together may exceed that, and are paid off afterwards ("A full queue").
+ */
+export function withinIntake(): WorkInvariant {
+  const taken = new Map<string, { readonly rate: string; readonly times: number[] }>();
+  return {
+    name: 'within-intake',
+    onEvent(book, event, command) {
+      if (event.kind !== 'queue' && (event.kind !== 'task' || book.tasks.has(event.task))) return undefined;
+      const { intake } = book.queue(event.queue).settings;
+      const [rate, known] = [JSON.stringify(intake ?? null), taken.get(event.queue)];
+      const times = known?.rate === rate && book.version >= 5 ? known.times : [];
+      taken.set(event.queue, { rate, times });
+      if (event.kind === 'queue' || intake === undefined) return undefined;
+      const count = times.push(event.ts);
+      const free = Math.max(intake.burst ?? 1, submissionsIn(command).length);
+      return firstFlaw(times.entries(), ([at, fromTs]) =>
+        unless(
+          (count - at - free) * intake.perMs <= intake.count * (event.ts - fromTs),
+          () => `${event.queue} takes ${count - at} tasks in ${event.ts - fromTs} ms`,
+        ),
+      );
+    },
+  };
+}
+
+/**
  * A seat has one holder, a member that is up. Its fence rises with each change. It is vacant only if no member is up,
  * and stays with an open breaker only if all have one. It goes to the first named heir that can take it ("Groups").
  */
@@ -121,6 +148,23 @@ export function datesDontOverlap(): WorkInvariant {
       lastTasks.set(command.schedule, event.task);
       const isFree = !skipping.has(command.schedule) || state === undefined || isTerminal(state);
       return unless(isFree, () => `${event.task} is submitted while ${last} is ${state}`);
+    },
+  };
+}
+
+/** Each date is dealt with in its turn, also if the schedule is set again. The workload's come every second. */
+export function noDateIsSkipped(): WorkInvariant {
+  const nextTs = new Map<string, number | undefined>();
+  return {
+    name: 'no-date-is-skipped',
+    onCommand(_book, command) {
+      if (command.op === 'DeleteSchedule') nextTs.delete(command.schedule);
+      if (command.op === 'PutSchedule' && !nextTs.has(command.name)) nextTs.set(command.name, command.nextTs);
+      if (command.op !== 'FireSchedule') return undefined;
+      const [dueTs, { atTs, dateTs }] = [nextTs.get(command.schedule), command];
+      nextTs.set(command.schedule, command.nextTs);
+      const isRight = atTs === dueTs && (dateTs === undefined || command.nextTs === dateTs + 1000);
+      return unless(isRight, () => `${dueTs} was due, ${atTs} is fired as ${dateTs}, and the next date is ${command.nextTs}`);
     },
   };
 }

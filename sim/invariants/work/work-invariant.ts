@@ -22,6 +22,8 @@ export interface WorkInvariant {
   afterCommand?(book: Book, state: ClusterState): string | undefined;
   /** Compares a state with the book. Called from time to time, also with a copy that was restored from its snapshot. */
   onState?(book: Book, state: ClusterState): string | undefined;
+  /** Called with such a copy only, which it may change. */
+  onCopy?(book: Book, state: ClusterState): string | undefined;
 }
 
 /** The first thing that is wrong with one of the items. */

@@ -27,21 +27,20 @@ describe('simulator: the processor of a machine', () => {
     expect(done).to.deep.equal(['a 100', 'b 110', 'c 500']);
   });
 
-  it('says that a frame comes too late for a tick that already waits, unless the process is paused', () => {
-    const { processor, note, runUntil } = idle(10);
+  it('notes an arrival after the tick that already waits, unless the process is paused', () => {
+    const { processor, done, note, runUntil } = idle(10);
     processor.every(20, () => 1000, note('tick'));
     processor.run(() => processor.spend(90));
     processor.after(50, note('frame'));
-    const at = (us: number): boolean => {
-      runUntil(us);
-      return processor.hasPolled;
-    };
+    runUntil(105);
 
-    expect([at(99), at(105)]).to.deep.equal([false, true]);
+    processor.notice(note('late'));
     processor.pause();
-    expect(processor.hasPolled).to.equal(false);
+    processor.notice(note('paused'));
     processor.resume();
-    expect(at(200)).to.equal(false);
+    runUntil(200);
+
+    expect(done).to.deep.equal(['paused 100', 'frame 110', 'tick 120', 'late 120']);
   });
 
   it('ticks once after a pause, behind all that has arrived, and says how late', () => {

@@ -1,0 +1,69 @@
+import type { Agent } from '../../../src/registry/agent.ts';
+import type { ClusterState } from '../../../src/state/state.ts';
+import { closedGates } from '../../../src/tasks/gates/all.ts';
+import { schedule } from '../../../src/tasks/scheduler.ts';
+import type { Task } from '../../../src/tasks/task.ts';
+import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
+
+// The scheduler's choices. The log can't show them wrong, because a leader chooses by claims and assignments in flight
+// that are not in it. So these invariants ask the scheduler themselves, about a copy of the state.
+
+/** The scheduler's first choice if these agents ask for a task. */
+function choiceAmong(state: ClusterState, agents: readonly Agent[]): { readonly task: Task; readonly agent: Agent } | undefined {
+  const demand = new Map(agents.map(({ id }) => [id, { slots: 1, types: undefined }]));
+  const [first] = schedule(state, demand, state.ts, new Map(), 1);
+  const [task, agent] = [first && state.tasks.get(first.task), first && state.registry.get(first.agent)];
+  return task && agent && { task, agent };
+}
+
+/** True if nothing at all speaks against this assignment. */
+const isFree = (state: ClusterState, task: Task, agent: Agent): boolean =>
+  task.state === 'pending' &&
+  (task.deadlineTs ?? Infinity) > state.ts &&
+  !task.excluded.includes(agent.id) &&
+  agent.load < agent.concurrency &&
+  closedGates(state, task, agent, state.ts).length === 0;
+
+/**
+ * Within a queue, priority decides, raised by 1 for each 30 s of waiting, and then the time since which a task is due
+ * (docs/work.md, "Which task is next").
+ */
+export const urgentWorkFirst: WorkInvariant = {
+  name: 'urgent-work-first',
+  onCopy(book, state) {
+    const urgencyOf = ({ id, notBeforeTs }: Task): number =>
+      Math.min(9, (book.tasks.get(id)?.terms.priority ?? 0) + Math.floor((state.ts - notBeforeTs) / 30_000));
+    return firstFlaw(state.registry.all(), (agent) => {
+      const task = choiceAmong(state, [agent])?.task;
+      // The trials of an outage have an order of their own.
+      if (task === undefined || book.queue(task.queue).streak.trialTs !== undefined) return undefined;
+      return firstFlaw(state.tasks, (other) => {
+        const isBefore = (urgencyOf(other) - urgencyOf(task) || task.notBeforeTs - other.notBeforeTs) > 0;
+        return unless(other.queue !== task.queue || !isBefore || !isFree(state, other, agent), () => `${task.id} goes before ${other.id}`);
+      });
+    });
+  },
+};
+
+const figures: Readonly<Record<string, (agent: Agent) => number>> = {
+  'least-connections': ({ load }) => load,
+  'least-used': ({ load, concurrency }) => load / concurrency,
+};
+
+/** The strategies that need no memory choose the agent with the lowest figure (docs/work.md, "Strategies"). */
+export const strategiesAreFollowed: WorkInvariant = {
+  name: 'strategies-are-followed',
+  onCopy(book, state) {
+    const agents = [...state.registry.all()];
+    const choice = choiceAmong(state, agents);
+    const figureOf = choice && figures[book.queue(choice.task.queue).settings.strategy];
+    if (choice === undefined || figureOf === undefined) return undefined;
+    const { task, agent } = choice;
+    return firstFlaw(agents, (other) =>
+      unless(
+        figureOf(other) >= figureOf(agent) || !isFree(state, task, other),
+        () => `${task.id} goes to ${agent.id}, and not to ${other.id}`,
+      ),
+    );
+  },
+};
