@@ -8,7 +8,7 @@ import { ownNeedsOf } from '../../../src/tasks/passing.ts';
 import { fenceOf } from '../../../src/tasks/task.ts';
 import type { Question, Reply } from '../../../src/wire/questions.ts';
 import { hold } from '../../violation.ts';
-import { type Office, providerType, thought } from './office.ts';
+import { crashType, type Office, providerType, thought } from './office.ts';
 import { cooperate, crew, night } from './teamwork.ts';
 
 /** The agents: what each can do, and its place in a group. */
@@ -197,7 +197,7 @@ class Hand {
       if (held === undefined) return;
       this.#running++;
       if (held.type === providerType) this.#after(5, () => this.#finish(held, 0));
-      else if (office.oneIn(2)) this.#after(5 + office.below(100), () => this.#finish(held, 0));
+      else if (held.type !== crashType && office.oneIn(2)) this.#after(5 + office.below(100), () => this.#finish(held, 0));
       else this.#renew(held, 1 + office.below(office.oneIn(8) ? 8 : 2), 0);
     }
   }
@@ -235,6 +235,7 @@ class Hand {
     const fail = (retryable: boolean): void => this.#report(fence, { op: 'FailTask', ...end, error: 'broken', retryable });
     // No restart frees this one. The leader has to see that other agents want it.
     if (!office.isOpen && 'soft' in this.#post && type !== thought && usd > 0) this.#report(fence);
+    else if (type === crashType && office.isOpen) this.#report(fence);
     else if (type === providerType && office.isProviderDown) fail(true);
     else if (!office.isOpen || type === providerType || office.below(10) < (this.#isSick ? 2 : 7))
       this.#report(fence, { op: 'CompleteTask', ...end, result: JSON.stringify(task) });

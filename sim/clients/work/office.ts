@@ -11,6 +11,8 @@ import type { Connection } from '../clients.ts';
 /** The type of the tasks that call a provider. They all fail while it is down. */
 export const providerType = 'job-call';
 
+/** The type of the tasks that an agent begins and then loses. */
+export const crashType = 'job-crash';
 /** The type of the tasks that only the soft agent can do, and its capability for them. */
 export const thought = 'job-thought';
 

@@ -1,7 +1,7 @@
 import { type TaskId, taskId } from '../../../src/core/ids.ts';
 import type { CommandOf } from '../../../src/state/commands.ts';
 import { submissionOf, type TaskBody } from '../../../src/state/submission.ts';
-import { type Office, providerType, thought } from './office.ts';
+import { crashType, type Office, providerType, thought } from './office.ts';
 import { night } from './teamwork.ts';
 
 export const queues = ['red', 'green', 'blue'] as const;
@@ -13,8 +13,9 @@ export const job = (id: TaskId, body: Omit<TaskBody, 'payload'>): CommandOf<'Sub
   submissionOf(id, { payload: id, ...body, requires: ['job', ...(body.requires ?? [])] }, () => id);
 
 /**
- * Submits tasks with all options, one by one and as graphs. The first tenant also has tasks for the soft agent. The
- * third calls a provider that is down at times. The fourth submits one task with very many successors.
+ * Submits tasks with all options, one by one and as graphs. The first tenant also has tasks for the soft agent, and
+ * the second tasks that get lost. The third calls a provider that is down at times. The fourth submits one task with
+ * very many successors.
  */
 export class Tenant {
   readonly #office: Office;
@@ -30,6 +31,7 @@ export class Tenant {
     const office = this.#office;
     office.every(250, () => (office.hasQueues && office.oneIn(5) ? this.#submitGraph() : this.#submit([this.#draw(this.#earlier())])));
     if (this.#number === 0) office.every(1500, () => this.#submitThought());
+    if (this.#number === 1) office.every(4000, () => this.#submitCrashes());
     if (this.#number === 2) this.#callProvider();
     if (this.#number === 3) office.after(3000, () => this.#submitFan());
   }
@@ -72,6 +74,12 @@ export class Tenant {
   #submitThought(): void {
     if (this.#office.isUpgraded)
       this.#submit([job(this.#newId(), { type: thought, requires: [thought], queue: 'default', leaseMs: 1000 })]);
+  }
+
+  /** Only one agent can do them, so they meet there. */
+  #submitCrashes(): void {
+    const body = { type: crashType, requires: ['gpu'], queue: 'default', leaseMs: 1000 };
+    if (this.#office.hasQueues) this.#submit([job(this.#newId(), body), job(this.#newId(), body)]);
   }
 
   #submitGraph(): void {

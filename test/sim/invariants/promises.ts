@@ -2,7 +2,8 @@ import { ProofsAreSound } from '../../../sim/invariants/elections.ts';
 import { SeatsHold } from '../../../sim/invariants/leases.ts';
 import { PromisesHold, ReadsAreConfirmed } from '../../../sim/invariants/reads.ts';
 import { TheDeadGoDown } from '../../../sim/invariants/treatment.ts';
-import { agentId, type NodeId } from '../../../src/core/ids.ts';
+import { WatchersMissNothing } from '../../../sim/invariants/watchers.ts';
+import { agentId, type NodeId, taskId } from '../../../src/core/ids.ts';
 import { Log, registration } from '../../state/support.ts';
 import { deed, factsOf, n1, n2, n3, node } from './support.ts';
 
@@ -55,6 +56,15 @@ export function stayUpLate(ms: number, { patience = 1, driftPercent = 0 } = {}):
   nowUs = 1000 * (3000 + ms);
   const leader = node({ role: 'leader' });
   invariant.afterTurn({ ...leader, replica: { ...leader.replica, liveness: { patience } } });
+}
+
+/** The log has events at the indices 1 to 4, and a watcher is told of these. A negative one is a gap. */
+export function watch(...indices: readonly number[]): void {
+  const invariant = new WatchersMissNothing();
+  const about = { ts: 0, task: taskId('t'), type: 'a', attempt: 0, fence: 0, agent: undefined, reason: undefined, queue: 'default' };
+  const eventAt = (index: number) => ({ kind: 'task', index, state: 'pending', ...about }) as const;
+  invariant.onCommand(node({}), deed(4, { op: 'Tick' }, [1, 2, 3, 4].map(eventAt)));
+  for (const index of indices) invariant.onWatched(index < 0 ? { kind: 'gap', index: -index } : eventAt(index));
 }
 
 /** n1 finds a wrong signature in a vote for this node. */

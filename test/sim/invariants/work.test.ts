@@ -86,6 +86,16 @@ const checkpoint = ({ log }: Story, seq: number): Command => ({
   ref: `${seq}`,
 });
 
+function loseTwice(story: Story, task: TaskId): Story {
+  story.submit(task);
+  for (let i = 0; i < 2; i++) {
+    story.do({ op: 'TakeTask', task, agent: a1, generation: 1 });
+    const held = { task, fence: story.log.task(task).fence };
+    story.do({ op: 'StartTask', ...held }).do({ op: 'ExpireLeases', leases: [held] });
+  }
+  return story;
+}
+
 function failOften(story: Story): Story {
   story.set({ breaker: { failures: 1000 } });
   for (let i = 0; i < 100; i++) story.run(taskId(`call-${i}`)).fail(taskId(`call-${i}`), true);
@@ -138,6 +148,44 @@ const stories: Record<string, readonly [good: (story: Story) => unknown, bad: (s
         .do({ op: 'StartTask', task: t1, fence: s.log.task(t1).fence })
         .do(checkpoint(s, 1)),
     (s) => s.do({ op: 'ExpireLeases', leases: [{ task: t1, fence: s.log.task(t1).fence }] }),
+  ],
+  'due-on-time': [(s) => s.run(t1).do(submission({ task: t2, delayMs: 1000 })), start],
+  'attempts-end-rightly': [(s) => s.run(t1).fail(t1, false).run(t2), (s) => s.forge(tick, s.event(t2, 'dead'))],
+  'suspects-run-apart': [(s) => loseTwice(loseTwice(s, t1), t2).do({ op: 'TakeTask', task: t1, agent: a1, generation: 1 }), start],
+  'within-intake': [
+    (s) => s.set({ intake: { count: 1, perMs: 1000 } }).submit(t1),
+    (s) => s.forge(submission({ task: t2 }), s.event(t2, 'pending')),
+  ],
+  'no-date-is-skipped': [
+    (s) => s.do(nightly).do({ ...fire, nextTs: 1001 }),
+    (s) => s.forge({ ...fire, atTs: 2001, dateTs: 2001, nextTs: 3001 }),
+  ],
+  // The book says that t2 is more urgent than the state has it.
+  'urgent-work-first': [
+    (s) => s.submit(t1),
+    (s) => {
+      s.log.must(submission({ task: t2 }));
+      s.forge(submission({ task: t2, priority: 9 }), s.event(t2, 'pending'));
+    },
+  ],
+  'strategies-are-followed': [
+    (s) =>
+      s
+        .set({ strategy: 'least-connections' })
+        .do(registration({ agent: a1, concurrency: 8 }))
+        .do(registration({ agent: a2, concurrency: 8 }))
+        .submit(t1)
+        .do({ op: 'TakeTask', task: t1, agent: a1, generation: 4 })
+        .submit(t2),
+    (s) =>
+      s.log.must({
+        op: 'PutQueue',
+        queue: 'default',
+        patch: '{"strategy":"round-robin"}',
+        paused: undefined,
+        who: undefined,
+        reason: undefined,
+      }),
   ],
   'within-waiting': [(s) => s.set({ maxWaiting: 1 }).submit(t1), (s) => s.forge(submission({ task: t2 }), s.event(t2, 'pending'))],
   'one-holder-per-seat': [
@@ -217,6 +265,7 @@ describe('invariants of queues, gates and groups', () => {
       const tell = (part: (story: Story) => unknown) => (): void => {
         part(story);
         story.work.compare(story.log.state);
+        story.work.compareCopy(story.log.state);
       };
 
       expect(tell(good)).not.to.throw();
