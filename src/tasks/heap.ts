@@ -21,10 +21,6 @@ export class Heap<T> {
     for (const item of this.#items.splice(0)) if (isKept(item)) this.push(item);
   }
 
-  clear(): void {
-    this.#items.length = 0;
-  }
-
   push(item: T): void {
     const items = this.#items;
     let hole = items.length;

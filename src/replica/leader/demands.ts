@@ -61,11 +61,6 @@ export class Demands {
     return this.#open.size === 0;
   }
 
-  clear(): void {
-    for (const map of [this.#open, this.#openText, this.#types, this.#reports, this.#assignedAt, this.#unserved]) map.clear();
-    this.#typesText = 0;
-  }
-
   /** The agent has a new registration, or none. Nodes report its claims again. */
   forget(agent: AgentId): void {
     for (const node of this.#open.get(agent)?.keys() ?? []) this.#forgetOpen(agent, node);

@@ -66,9 +66,9 @@ const usageMs = 10_000;
 const minDeliveryMs = 2000;
 
 /**
- * Duties of the leader alone, with state that it loses with its leadership. It renews leases, detects silent agents and
- * matches open claims with pending tasks. It only proposes; `apply` checks every condition again. A new leader restarts
- * the full timeout of every agent and every lease, as Chubby's does.
+ * Duties of the leader alone, for one term. It renews leases, detects silent agents and matches open claims with
+ * pending tasks. It only proposes; `apply` checks every condition again. A new leader restarts the full timeout of
+ * every agent and every lease, as Chubby's does.
  */
 export class LeaderDuties {
   readonly #liveness: Liveness;
@@ -115,27 +115,11 @@ export class LeaderDuties {
 
   /** Starts the leader's work, once all entries of older terms are applied. */
   begin(state: ClusterState, nowMs: number): void {
-    this.end();
+    this.#memory.forget();
     this.#beganAt = state.index;
     this.#unseen = [...state.registry.all()];
     this.#restartTimeouts(state, nowMs);
     for (const task of state.tasks.held()) this.#startLease(task, state, nowMs, task.via !== undefined);
-  }
-
-  end(): void {
-    this.#leases.clear();
-    this.#demands.clear();
-    this.#memory.forget();
-    this.#seqs.clear();
-    this.#inFlight.clear();
-    this.#looks.clear();
-    this.#unseen = [];
-    this.#accused.clear();
-    this.#wantedFiles.clear();
-    this.#asked = [];
-    this.#gatedAt = 0;
-    this.#tickInFlight = false;
-    this.#workToDo = true;
   }
 
   answer(

@@ -62,7 +62,9 @@ export class Leader {
   readonly #firstReplies = new FirstReplies();
   readonly #context: Context;
   readonly #parts: LeaderParts;
-  readonly #duties: LeaderDuties;
+  readonly #dutiesParts: DutiesParts;
+  /** Replaced as a whole, so that nothing of one term lasts into the next. */
+  #duties: LeaderDuties;
   /** Without it, a queue with a rate would start at most one burst in each patrol. */
   readonly #refill: Alarm;
   readonly #keyTimers: KeyTimers;
@@ -87,7 +89,8 @@ export class Leader {
       isReachable(node, nowMs) &&
       (nowMs < sinceMs + lagMs || (context.raft.status().progress.get(node)?.match ?? Infinity) >= indexOfFence(fence));
     this.memory = new SchedulerMemory((agent) => context.liveness.sign(agent)?.said?.report);
-    this.#duties = new LeaderDuties({ ...context, links: { isReachable, mayDeliver }, pipeline, progress, memory: this.memory });
+    this.#dutiesParts = { ...context, links: { isReachable, mayDeliver }, pipeline, progress, memory: this.memory };
+    this.#duties = new LeaderDuties(this.#dutiesParts);
     this.#refill = new Alarm(context, () => {
       this.#duties.onRefilled();
       context.turns.ask();
@@ -113,7 +116,8 @@ export class Leader {
   /** Stops serving. Clients retry with the next leader. */
   end(): void {
     this.#hasProposedKey = false;
-    this.#duties.end();
+    this.#duties = new LeaderDuties(this.#dutiesParts);
+    this.memory.forget();
     this.#keyTimers.end();
     this.#timetable.end();
     this.#commitTimes.clear();

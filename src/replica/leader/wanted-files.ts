@@ -22,8 +22,4 @@ export class WantedFiles {
   areHeldBy(agent: AgentId, reservations: Pick<Reservations, 'of'>): boolean {
     return this.#fences.size > 0 && [...reservations.of(agent).values()].some(({ fence }) => this.#fences.has(fence));
   }
-
-  clear(): void {
-    this.#fences.clear();
-  }
 }
