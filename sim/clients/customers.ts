@@ -42,6 +42,7 @@ export class Customers {
     void this.#readOn('timeout', (client) => client.kv.list('read on', { consistency: 'local' }).next());
     void this.#writeRarely(isCalm);
     void this.#watchKey();
+    void this.#repeat();
     const client = this.#ports.client();
     void this.#watch(client, 'task');
     if (!isCalm) return;
@@ -83,6 +84,28 @@ export class Customers {
       if (isCalm && this.#seenVersion !== written?.version)
         fail(new Violation('waits-end-in-time', `the watcher of a key was not told of version ${written?.version}`));
       await pause(4000);
+    }
+  }
+
+  /** Checks that a repeat with an idempotency key gets the first answer, and that no other write can use the key. */
+  async #repeat(): Promise<void> {
+    const { client, call, pause, fail } = this.#ports;
+    const [writer, other] = [client(), client()];
+    for (let count = 0; ; count++) {
+      const options = { idempotencyKey: `repeated ${count}` };
+      const first = await call('write with a key', () => writer.kv.put('repeated', `first ${count}`, options));
+      await pause(3000);
+      if (first === undefined) continue;
+      const again = await call('repeat a write', () => other.kv.put('repeated', `first ${count}`, options));
+      const second = await other.kv.put('repeated', `second ${count}`, options).catch(() => undefined);
+      evaluated('repeats-are-answered-alike');
+      if ((again ?? first).version !== first.version || second !== undefined)
+        fail(
+          new Violation(
+            'repeats-are-answered-alike',
+            `one key got the versions ${first.version}, ${again?.version} and ${second?.version}`,
+          ),
+        );
     }
   }
 

@@ -18,7 +18,7 @@ import { MembershipOverlap, OneChangeAhead, OwnConfiguration } from './membershi
 import { HealedMeansEqual, NoFalseBlame, NoFalseLoss } from './peers.ts';
 import { NoStaleRead, ReadsMatchLog } from './reads.ts';
 import { RecoveredFencesAreHigher } from './recovery.ts';
-import { AnsweredInTime, Dedupe, OwnSessions, UnknownHasAReason } from './requests.ts';
+import { AnsweredInTime, Dedupe, OwnSessions, RepeatsAreAnsweredAlike, UnknownHasAReason } from './requests.ts';
 import { AuditsAgree, SameLogSameState, SnapshotMatchesLog, StateMachineSafety } from './state.ts';
 import { AttemptsAreLimited, CompletedOnce, FencesRise, OneHolderPerFence, TaskNeverLost } from './tasks.ts';
 import { WatchersMissNothing } from './watchers.ts';
@@ -54,6 +54,7 @@ export const allInvariants = (facts: Facts): readonly Invariant[] => [
   new AuditsAgree(facts),
   new OwnSessions(),
   new Dedupe(facts.hasGuests !== true),
+  new RepeatsAreAnsweredAlike(),
   new WatchersMissNothing(),
   new UnknownHasAReason(),
   new AnsweredInTime(),

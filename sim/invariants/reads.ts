@@ -49,8 +49,9 @@ export class PromisesHold implements Invariant {
 }
 
 /**
- * Without leases, a linearizable read is answered only once a quorum of voters has answered a heartbeat that it got
- * after the read began (thesis §6.4). A stale read needs a rare history, but a missing confirmation shows at once.
+ * A linearizable read is answered only once a quorum of voters has answered a heartbeat that it got after the read
+ * began, or at most a lease before (thesis §6.4). A stale read needs a rare history, but a missing confirmation shows
+ * at once.
  */
 export class ReadsAreConfirmed implements Invariant {
   readonly name = 'reads-are-confirmed';
@@ -61,15 +62,18 @@ export class ReadsAreConfirmed implements Invariant {
   readonly #answeredUs = new Map<NodeId, number>();
   /** By leader: reads that began up to this time are confirmed. */
   readonly #confirmedUs = new Map<NodeId, number>();
+  /** The longest promise of an honest voter, by a clock that is a fifth slow. */
+  #leaseUs = 0;
 
   constructor(nowUs: () => number, isAttacker: (node: NodeId) => boolean) {
     this.#nowUs = nowUs;
     this.#isAttacker = isAttacker;
   }
 
-  onMessage(node: NodeView, from: NodeId, { type }: RaftMessage): void {
-    if (type === 'Heartbeat') this.#heardUs.set(node.id, this.#nowUs());
-    if (type !== 'HeartbeatResponse') return;
+  onMessage(node: NodeView, from: NodeId, message: RaftMessage): void {
+    if (message.type === 'Heartbeat') this.#heardUs.set(node.id, this.#nowUs());
+    if (message.type !== 'HeartbeatResponse') return;
+    if (!this.#isAttacker(from)) this.#leaseUs = Math.max(this.#leaseUs, (1000 * message.leaseMs) / 0.8);
     this.#answeredUs.set(from, this.#heardUs.get(from) ?? 0);
     this.#confirm(node);
   }
@@ -84,7 +88,7 @@ export class ReadsAreConfirmed implements Invariant {
 
   onRead({ consistency, key, beganUs }: KeyRead): void {
     if (consistency !== 'linearizable') return;
-    const isConfirmed = Math.max(...this.#confirmedUs.values()) >= beganUs;
+    const isConfirmed = Math.max(...this.#confirmedUs.values()) + this.#leaseUs >= beganUs;
     hold(isConfirmed, this.name, () => `${key} was read, although no quorum has confirmed a leader since the read began`);
   }
 
@@ -99,8 +103,10 @@ export class ReadsAreConfirmed implements Invariant {
 }
 
 /** Checks what the plan's linearizable reads rest on. */
-export const readInvariant = (plan: Plan, nowUs: () => number, isAttacker: (node: NodeId) => boolean): Invariant =>
-  plan.reads === 'lease' ? new PromisesHold(nowUs, plan.timeouts ?? defaultTimeouts) : new ReadsAreConfirmed(nowUs, isAttacker);
+export const readInvariants = (plan: Plan, nowUs: () => number, isAttacker: (node: NodeId) => boolean): readonly Invariant[] => [
+  ...(plan.reads === 'lease' ? [new PromisesHold(nowUs, plan.timeouts ?? defaultTimeouts)] : []),
+  new ReadsAreConfirmed(nowUs, isAttacker),
+];
 
 /** The value of a key from an index on. */
 interface KeyVersion {

@@ -1,6 +1,7 @@
 import type { LogIndex, NodeId } from '../../src/core/ids.ts';
 import type { SessionCommand } from '../../src/state/commands.ts';
 import { Flaw } from '../../src/state/field.ts';
+import type { CommandResult } from '../../src/state/results.ts';
 import type { SaveBatch } from '../../src/storage/store.ts';
 import { decodeEntry } from '../../src/wire/commands.ts';
 import { forgedSeq } from '../attacks/lies.ts';
@@ -44,6 +45,28 @@ export class Dedupe implements Invariant {
     const known = this.#requests.get(request);
     hold(known === undefined, this.name, () => `${id} applies ${request} at ${known} and at ${index}`);
     this.#requests.set(request, index);
+  }
+}
+
+/**
+ * A command that reaches the log again in its session gets its first answer, unless the session has forgotten it
+ * (docs/stream.md, "Writes").
+ */
+export class RepeatsAreAnsweredAlike implements Invariant {
+  readonly name = 'repeats-are-answered-alike';
+  readonly #results = new Map<string, CommandResult>();
+
+  onCommand(_node: NodeView, { command: { session, seq }, result, isFirst }: Deed): void {
+    if (!isFirst || session === 0 || seq < 1 || (!result.ok && result.failure.code === 'session_expired')) return;
+    const name = `command ${seq} of session ${session}`;
+    const first = this.#results.get(name);
+    if (first === undefined) this.#results.set(name, result);
+    else
+      hold(
+        first.ok === result.ok && first.index === result.index,
+        this.name,
+        () => `${name} got the answers of ${first.index} and ${result.index}`,
+      );
   }
 }
 

@@ -15,8 +15,8 @@ const patience = 5;
 const lookUs = 10_000;
 
 /**
- * Repeats the common operations in a healed cluster: write a key, end sessions, transfer leadership, change members. A
- * fault must leave nothing behind that blocks them.
+ * Repeats the common operations in a healed cluster: write a key, end sessions, take a snapshot, transfer leadership,
+ * change members. A fault must leave nothing behind that blocks them.
  *
  * @param mayChange true if the members can change without a vote.
  */
@@ -35,6 +35,11 @@ export function useAgain(world: World, mayChange: boolean, { electionTimeoutMs }
     const [left] = state.keys.expiring.keys();
     done(left === undefined ? { ok: true, value: 'none is left' } : { ok: false, failure: failure('internal', `${left} is still there`) });
   });
+  use(world, 'take a snapshot', (replica, done) =>
+    replica.freshSnapshot(replica.appliedIndex, (meta) =>
+      done(meta === undefined ? { ok: false, failure: failure('internal', 'it has none') } : { ok: true, value: meta }),
+    ),
+  );
   if (followerOf(world) === undefined) return;
   // A hand-over takes two round trips, and the leader gives it up after an election timeout.
   if (4 * slowestUs(world) < electionTimeoutMs * 1000) handOver(world, Math.max(timeoutOf(world), 2 * electionTimeoutMs));

@@ -18,7 +18,7 @@ import { LogTimeIsSound } from '../invariants/log.ts';
 import { Observer } from '../invariants/observer.ts';
 import { majority } from '../../src/core/quorum.ts';
 import { isQuorum } from '../invariants/quorums.ts';
-import { readInvariant } from '../invariants/reads.ts';
+import { readInvariants } from '../invariants/reads.ts';
 import { regionInvariants } from '../invariants/regions.ts';
 import { ReleaseFacts, releaseInvariants } from '../invariants/releases.ts';
 import { EndedTasksStay } from '../invariants/retention.ts';
@@ -156,7 +156,7 @@ export class World implements MachineWorld {
       ...((options.plan.clients.tenants ?? 0) > 0 ? [this.work] : []),
       ...(options.hasGuests === true ? [] : [new LogTimeIsSound(() => startUnixMs + this.queue.nowUs / 1000)]),
       ...treatment(ports),
-      readInvariant(options.plan, ports.nowUs, (id) => this.observer.attackers.has(id)),
+      ...readInvariants(options.plan, ports.nowUs, (id) => this.observer.attackers.has(id)),
       ...regionInvariants(options.plan, ids, () => this.queue.nowUs),
       ...invariants,
       this.cues,

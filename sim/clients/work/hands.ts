@@ -288,7 +288,7 @@ class Hand {
   }
 }
 
-/** An agent gets no more and no other tasks than it has claimed, with their payloads and their predecessors' results. */
+/** A claim gets no more and no other tasks than it names, with their payloads and their predecessors' results. */
 function checkHanded(tasks: readonly HandedTask[], max: number, types: readonly string[] | undefined, state: ClusterState): void {
   const name = 'handed-as-claimed';
   hold(tasks.length <= max, name, () => `a claim of ${max} tasks got ${tasks.length}`);

@@ -12,7 +12,7 @@ import { indexOfFence, isHeld, isTerminal, type TaskOptions, type TaskState } fr
 
 export type EventOf<Kind extends StateEvent['kind']> = Extract<StateEvent, { readonly kind: Kind }>;
 
-/** What a task got at its submission, from its own fields and from its queue. */
+/** The settings of a task as of its submission: its own, or else its queue's. */
 interface Terms extends Pick<Submission, 'requires' | 'swarm' | 'priority' | 'maxAttempts' | 'backoff'> {
   readonly dueTs: number;
 }

@@ -1,5 +1,6 @@
 import type { Agent } from '../../../src/registry/agent.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
+import { isBackup } from '../../../src/tasks/gates/agent.ts';
 import { closedGates } from '../../../src/tasks/gates/all.ts';
 import { schedule } from '../../../src/tasks/scheduler.ts';
 import type { Task } from '../../../src/tasks/task.ts';
@@ -22,6 +23,7 @@ const isFree = (state: ClusterState, task: Task, agent: Agent): boolean =>
   (task.deadlineTs ?? Infinity) > state.ts &&
   !task.excluded.includes(agent.id) &&
   agent.load < agent.concurrency &&
+  !isBackup(state, agent) &&
   closedGates(state, task, agent, state.ts).length === 0;
 
 /**

@@ -1,6 +1,7 @@
 import { ProofsAreSound } from '../../../sim/invariants/elections.ts';
 import { SeatsHold } from '../../../sim/invariants/leases.ts';
 import { PromisesHold, ReadsAreConfirmed } from '../../../sim/invariants/reads.ts';
+import { RepeatsAreAnsweredAlike } from '../../../sim/invariants/requests.ts';
 import { TheDeadGoDown } from '../../../sim/invariants/treatment.ts';
 import { WatchersMissNothing } from '../../../sim/invariants/watchers.ts';
 import { agentId, type NodeId, taskId } from '../../../src/core/ids.ts';
@@ -65,6 +66,15 @@ export function watch(...indices: readonly number[]): void {
   const eventAt = (index: number) => ({ kind: 'task', index, state: 'pending', ...about }) as const;
   invariant.onCommand(node({}), deed(4, { op: 'Tick' }, [1, 2, 3, 4].map(eventAt)));
   for (const index of indices) invariant.onWatched(index < 0 ? { kind: 'gap', index: -index } : eventAt(index));
+}
+
+/** A command of a session is applied at index 1, and again at 2 with the answer of this index. */
+export function answerAgain(index: number): void {
+  const invariant = new RepeatsAreAnsweredAlike();
+  const first = deed(1, { op: 'Tick' }, []);
+  const command = { ...first.command, session: 1, seq: 1 };
+  invariant.onCommand(node({}), { ...first, command });
+  invariant.onCommand(node({}), { ...first, index: 2, command, result: { ...first.result, index } });
 }
 
 /** n1 finds a wrong signature in a vote for this node. */

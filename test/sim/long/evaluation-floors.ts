@@ -91,6 +91,7 @@ const floors: Readonly<Record<string, number>> = {
   'predecessors-first': 300,
   'predecessors-stay': 1000,
   'reads-match-log': 500,
+  'repeats-are-answered-alike': 10,
   'reservations-end-in-time': 4000,
   'rewriting-is-noticed': 8,
   'routed-by-the-rules': 1000,
