@@ -81,6 +81,7 @@ export class Customers {
     for (let count = 0; ; count++) {
       const written = await call('write after a pause', () => writer.kv.put('rarely', `rare ${count}`));
       await pause(1000);
+      if (isCalm) evaluated('waits-end-in-time');
       if (isCalm && this.#seenVersion !== written?.version)
         fail(new Violation('waits-end-in-time', `the watcher of a key was not told of version ${written?.version}`));
       await pause(4000);
@@ -98,14 +99,9 @@ export class Customers {
       if (first === undefined) continue;
       const again = await call('repeat a write', () => other.kv.put('repeated', `first ${count}`, options));
       const second = await other.kv.put('repeated', `second ${count}`, options).catch(() => undefined);
-      evaluated('repeats-are-answered-alike');
+      evaluated('one-write-per-request');
       if ((again ?? first).version !== first.version || second !== undefined)
-        fail(
-          new Violation(
-            'repeats-are-answered-alike',
-            `one key got the versions ${first.version}, ${again?.version} and ${second?.version}`,
-          ),
-        );
+        fail(new Violation('one-write-per-request', `one key got the versions ${first.version}, ${again?.version} and ${second?.version}`));
     }
   }
 
@@ -113,7 +109,6 @@ export class Customers {
   async #watchKey(): Promise<void> {
     for await (const found of this.#ports.client().kv.watch('rarely')) {
       const version = found?.version ?? 0;
-      evaluated('waits-end-in-time');
       if (version < this.#seenVersion)
         this.#ports.fail(new Violation('no-stale-read', `the watcher of a key is told of version ${version} after ${this.#seenVersion}`));
       this.#seenVersion = version;

@@ -1,6 +1,6 @@
 import type { LogIndex, NodeId, Term } from '../../src/core/ids.ts';
 import type { RaftMessage } from '../../src/raft/messages.ts';
-import { decodeRejoin } from '../../src/raft/rejoin.ts';
+import { decodeRejoin, isCertainLoss } from '../../src/raft/rejoin.ts';
 import type { SaveBatch, StoredState } from '../../src/storage/store.ts';
 import { hold } from '../violation.ts';
 import type { Disk } from './disk.ts';
@@ -94,7 +94,7 @@ export class SnapshotKeepsTheLog implements Invariant {
 
 /**
  * A leader that has heard of a lost disk doesn't count that member before an entry ends the loss. An answer from before
- * the loss may still arrive (docs/raft.md).
+ * the loss may still arrive. The member too waits for that entry, and not for an earlier one (docs/raft.md).
  */
 export class LostDisksStayOut implements Invariant {
   readonly name = 'lost-disks-stay-out';
@@ -107,8 +107,11 @@ export class LostDisksStayOut implements Invariant {
     this.#facts = facts;
   }
 
-  onSaving(_node: NodeView, { entries = [] }: SaveBatch): void {
+  onSaving({ id, disk }: NodeView, { entries = [], hardState }: SaveBatch): void {
     for (const { kind, data } of entries) if (kind === 'rejoin') this.#ended.add(decodeRejoin(data).nonce);
+    const { rejoining: loss, held } = disk.hardState;
+    if (hardState?.rejoining === 0 && isCertainLoss(loss) && held === undefined)
+      hold(this.#ended.has(loss), this.name, () => `${id} takes its disk for whole, although no entry has ended its loss`);
   }
 
   /** A member that is removed and added again is new to its leader. */
