@@ -41,14 +41,19 @@ export class Customers {
     // Over HTTP. Each node that runs can answer this.
     void this.#readOn('timeout', (client) => client.kv.list('read on', { consistency: 'local' }).next());
     void this.#writeRarely(isCalm);
-    void this.#watchKey();
+    this.#keep(this.#watchKey());
     void this.#repeat();
     const client = this.#ports.client();
-    void this.#watch(client, 'task');
+    this.#keep(this.#watch(client, 'task'));
     if (!isCalm) return;
     void this.#changeMind();
     void this.#askMuch();
-    void this.#watch(client, 'agent');
+    this.#keep(this.#watch(client, 'agent'));
+  }
+
+  /** A watch must outlast every fault. */
+  #keep(watch: Promise<void>): void {
+    watch.catch((error: unknown) => this.#ports.fail(new Violation('errors-are-told', `a watch has ended: ${String(error)}`)));
   }
 
   /** Checks that a client leaves a node that can't serve for one that can, also if it only reads. */
