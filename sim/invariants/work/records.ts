@@ -1,6 +1,7 @@
 import type { TaskId } from '../../../src/core/ids.ts';
 import type { Submission } from '../../../src/state/work-fields.ts';
 import type { Rule } from '../../../src/tasks/rule.ts';
+import { isBroken } from '../../../src/tasks/seating.ts';
 import { isHeld, isTerminal, isWaiting } from '../../../src/tasks/task.ts';
 import { type Book, type BookedTask, isAnswer, submissionsIn } from './book.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
@@ -213,6 +214,7 @@ export const countsMatch: WorkInvariant = {
       live.filter((each) => each.queue === queue && each.options.key === key).toSorted((a, b) => a.number - b.number);
     const pairs: (readonly [what: string, counted: unknown, recounted: unknown])[] = [
       ['unfinished tasks', tasks.live, live.length],
+      ['open breakers', registry.broken, [...registry.all()].filter((agent) => agent.state === 'up' && isBroken(agent)).length],
       ['names in after', tasks.graph.size, live.flatMap(({ options }) => options.after ?? []).length],
       ...live.map(({ id, last }) => [`the state of ${id}`, tasks.get(id)?.state, last.state] as const),
       ...[...book.agents.keys()].map((id) => [`the load of ${id}`, registry.get(id)?.load, book.heldBy(id)] as const),
