@@ -15,7 +15,7 @@ export const job = (id: TaskId, body: Omit<TaskBody, 'payload'>): CommandOf<'Sub
 /**
  * Submits tasks with all options, one by one and as graphs. The first tenant also has tasks for the soft agent, and
  * the second tasks that get lost. The third calls a provider that is down at times. The fourth submits one task with
- * very many successors.
+ * very many successors. The leases of the fifth outlast an agent's time to live.
  */
 export class Tenant {
   readonly #office: Office;
@@ -34,6 +34,7 @@ export class Tenant {
     if (this.#number === 1) office.every(4000, () => this.#submitCrashes());
     if (this.#number === 2) this.#callProvider();
     if (this.#number === 3) office.after(3000, () => this.#submitFan());
+    if (this.#number === 4) office.every(50, () => this.#submitLong());
   }
 
   #newId(): TaskId {
@@ -74,6 +75,10 @@ export class Tenant {
   #submitThought(): void {
     if (this.#office.isUpgraded)
       this.#submit([job(this.#newId(), { type: thought, requires: [thought], queue: 'default', leaseMs: 1000 })]);
+  }
+
+  #submitLong(): void {
+    if (this.#office.hasQueues) this.#submit([job(this.#newId(), { type: 'job-a', queue: this.#office.pick(queues), leaseMs: 5000 })]);
   }
 
   /** Only one agent can do them, so they meet there. */
