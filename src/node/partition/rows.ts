@@ -50,6 +50,8 @@ export class Rows {
   #seq: number;
   /** The last row that each member sent on its own link, and the members at that time. */
   readonly #direct = new Map<NodeId, OwnRow>();
+  /** The same for the last row of each member that came through others. Its signature fits only those members. */
+  readonly #passedOn = new Map<NodeId, OwnRow>();
 
   constructor(init: RowsInit) {
     this.#seq = this.#firstSeq = firstSeqAt(init.unixMs);
@@ -78,7 +80,7 @@ export class Rows {
     this.#matching = members;
     this.#places = placesOf(members);
     this.matrix.keepOnly(members);
-    for (const node of this.#direct.keys()) if (!members.includes(node)) this.#direct.delete(node);
+    for (const last of [this.#direct, this.#passedOn]) for (const node of last.keys()) if (!members.includes(node)) last.delete(node);
   }
 
   /** Creates, signs and stores this node's new row. */
@@ -102,7 +104,7 @@ export class Rows {
     if (row.node !== from && !this.#isSigned(row)) return 'forged';
     // The age of the first row from the gossip in a node's start is unknown. The next one shows that the node is alive.
     const isFirst = from === undefined && matrix.row(row.node)?.boot !== row.boot;
-    if (row.node === from) this.#direct.set(from, { members: this.#places.members, row });
+    (row.node === from ? this.#direct : this.#passedOn).set(row.node, { members: this.#places.members, row });
     matrix.put(row, isFirst ? nowMs - (matrix.ageMs(row.node, nowMs) ?? 2 * matrix.pace.staleMs) : nowMs);
     return 'news';
   }
@@ -128,9 +130,9 @@ export class Rows {
    * may be of a forgotten one, or already of the start from that copy. So it is shown too, but not alone.
    */
   lastOf(peer: NodeId): readonly OwnRow[] {
-    const [direct, row] = [this.#direct.get(peer), this.matrix.row(peer)];
-    const passedOn = row === undefined || row.boot === direct?.row.boot ? undefined : { members: this.#places.members, row };
-    return [direct, passedOn].filter((each) => each !== undefined);
+    const [direct, passedOn] = [this.#direct.get(peer), this.#passedOn.get(peer)];
+    const isOther = passedOn?.row === this.matrix.row(peer) && passedOn?.row.boot !== direct?.row.boot;
+    return [direct, isOther ? passedOn : undefined].filter((each) => each !== undefined);
   }
 
   /**

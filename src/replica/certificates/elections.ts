@@ -42,12 +42,13 @@ const messageOf =
     new ByteWriter().fixed(domain).text(clusterId).u64(term).text(leader).text(voter).finish();
 
 export const voteLabel = label('quorate/raft/vote/v1');
+export const permitLabel = label('quorate/raft/transfer/v1');
 
 /** The message that a node signs to vote for a candidate, or to confirm its leader. */
 export const voteMessage = messageOf(voteLabel);
 
 /** The message that a leader signs to let another node stand for the next term. */
-export const permitMessage = messageOf(label('quorate/raft/transfer/v1'));
+export const permitMessage = messageOf(permitLabel);
 
 /**
  * Follows only leaders that were elected. A voter signs its vote, and a leader shows the votes of a majority before its
