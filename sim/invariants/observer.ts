@@ -2,7 +2,7 @@ import { ByteReader } from '../../src/byzantine/encoding/bytes.ts';
 import type { ClusterEvent } from '../../src/client/types.ts';
 import { equalBytes } from '../../src/core/bytes.ts';
 import { type AgentId, type LogIndex, type NodeId, nodeId, type TaskId, type Term } from '../../src/core/ids.ts';
-import { voteLabel } from '../../src/replica/certificates/elections.ts';
+import { permitLabel, voteLabel } from '../../src/replica/certificates/elections.ts';
 import type { ReplicaPorts } from '../../src/replica/replica-options.ts';
 import type { Configuration } from '../../src/raft/messages.ts';
 import type { RaftStore, StoredState } from '../../src/storage/store.ts';
@@ -64,6 +64,8 @@ export class Observer {
   readonly attackers = new Set<NodeId>();
   /** Nodes that have forged a leader's permit. With a single voter, that looks like the proof of an election. */
   readonly forgers = new Set<NodeId>();
+  /** The true permits. A node whose epoch has only the signer as a voter checks one as a vote too. */
+  readonly #permits = new Set<string>();
   #tell: ReturnType<typeof audiences>;
 
   constructor(nodes: readonly NodeId[], founding: Configuration, more: readonly Invariant[], hasGuests = false, heartbeatMs?: number) {
@@ -229,14 +231,15 @@ export class Observer {
 
   /** The node signs a message of any kind. */
   signed(id: NodeId, message: Uint8Array): void {
-    const vote = voteIn(message);
+    const [vote, permit] = [voteIn(message), voteIn(message, permitLabel)];
+    if (permit !== undefined) this.#permits.add(`${permit.term} ${permit.leader} ${id}`);
     if (vote !== undefined) for (const each of this.#tell.onVoteSigned) each.onVoteSigned?.(this.#at(id), vote.term, vote.leader);
   }
 
   /** The node has checked the signature of a message of any kind. */
   verified(id: NodeId, message: Uint8Array, isValid: boolean): void {
     const vote = voteIn(message);
-    if (vote === undefined || this.forgers.has(vote.leader)) return;
+    if (vote === undefined || this.forgers.has(vote.leader) || this.#permits.has(`${vote.term} ${vote.leader} ${vote.voter}`)) return;
     for (const each of this.#tell.onVoteChecked) each.onVoteChecked?.(id, vote.leader, isValid);
   }
 
@@ -346,12 +349,15 @@ export class Observer {
   }
 }
 
-/** The vote in an election that a signed message stands for, if it does. */
-function voteIn(message: Uint8Array): { readonly term: Term; readonly leader: NodeId } | undefined {
+/** The vote in an election, or the permit for one, that a signed message stands for, if it does. */
+function voteIn(
+  message: Uint8Array,
+  label = voteLabel,
+): { readonly term: Term; readonly leader: NodeId; readonly voter: string } | undefined {
   const reader = new ByteReader(message);
-  if (!equalBytes(reader.fixed(voteLabel.length), voteLabel)) return undefined;
+  if (!equalBytes(reader.fixed(label.length), label)) return undefined;
   reader.text(0, maxIdBytes);
-  return { term: reader.u64(), leader: nodeId(reader.text(0, maxIdBytes)) };
+  return { term: reader.u64(), leader: nodeId(reader.text(0, maxIdBytes)), voter: reader.text(0, maxIdBytes) };
 }
 
 const namesOf = (all: readonly Invariant[]): readonly string[] => all.map(({ name }) => name).filter((name) => name !== '');

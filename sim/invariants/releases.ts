@@ -1,5 +1,6 @@
 import type { LogIndex, NodeId, Term } from '../../src/core/ids.ts';
-import type { Entry } from '../../src/raft/messages.ts';
+import { members } from '../../src/raft/configuration.ts';
+import type { Configuration, Entry } from '../../src/raft/messages.ts';
 import { notYetKnown } from '../../src/state/commands.ts';
 import type { Plan } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
@@ -29,6 +30,12 @@ class MembersKnowTheVersion implements Invariant {
 
   constructor(facts: ReleaseFacts) {
     this.#facts = facts;
+  }
+
+  /** A member that is removed and added again is new to its leader. */
+  onConfiguration(_node: NodeView, _index: LogIndex, configuration: Configuration, isFirst: boolean): void {
+    const { heard } = this.#facts;
+    if (isFirst) for (const node of heard.keys()) if (!members(configuration).includes(node)) heard.delete(node);
   }
 
   onCommand({ replica: { raft } }: NodeView, { index, command: { command }, isFirst }: Deed): void {
