@@ -32,6 +32,8 @@ export interface BadGuard {
 
 /** Number of the newest ones that are kept. */
 const maxKept = 256;
+/** Election timeouts without a leader in which a candidate that hears no majority is ignored. */
+const passOverTimeouts = 5;
 
 /**
  * Checks Raft's messages before Raft, which trusts its leader, sees them. Entries that need a certificate and lack a
@@ -45,6 +47,8 @@ export class Door {
   /** The last leader that sent one, and its term. */
   #liar: { readonly leader: NodeId; readonly term: Term } | undefined;
   #reportedTerm: Term = 0;
+  /** Since when this node has passed candidates over without having a leader. */
+  #unled: { readonly term: Term; readonly sinceMs: number } | undefined;
   #arriving: ArrivingState;
   /** Index of the snapshot that is arriving. */
   #arrivingIndex: LogIndex = Infinity;
@@ -73,11 +77,23 @@ export class Door {
     if (own !== undefined) this.#horizon.hear(from, own.index);
   }
 
+  /**
+   * True while a candidate that hears no majority should leave the election to others. Not for long: a voter that lacks
+   * the entry that added it sends it nothing but votes, and no other log may be long enough to win.
+   */
+  #isPassedOver(candidate: NodeId): boolean {
+    const { raft, clock, mayLead, electionTimeoutMs } = this.#context;
+    if (mayLead?.(candidate) !== false) return false;
+    const nowMs = clock.monotonicMs();
+    if (raft.leader !== undefined || raft.term !== this.#unled?.term) this.#unled = { term: raft.term, sinceMs: nowMs };
+    return nowMs - this.#unled.sinceMs < passOverTimeouts * electionTimeoutMs;
+  }
+
   /** Passes the message to Raft, unless it must not get there. */
   step(from: NodeId, told: RaftMessage): void {
-    const { raft, guard, elections, applier, mayLead, onStep } = this.#context;
+    const { raft, guard, elections, applier, onStep } = this.#context;
     let message = elections.asPermitted(from, told);
-    if (message.type === 'RequestVote' && message.preVote && mayLead?.(from) === false) return;
+    if (message.type === 'RequestVote' && message.preVote && this.#isPassedOver(from)) return;
     if (!elections.mayPass(from, message)) return;
     // The leader sends them again, or a snapshot.
     if (message.type === 'AppendEntries' && message.entries.length > 0 && applier.isOverrun(message.term)) return;
