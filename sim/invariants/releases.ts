@@ -32,7 +32,7 @@ class MembersKnowTheVersion implements Invariant {
     this.#facts = facts;
   }
 
-  /** A member that is removed and added again is new to its leader. */
+  /** The entry that adds a removed member again may be in flight when the version rises. It is a newcomer then. */
   onConfiguration(_node: NodeView, _index: LogIndex, configuration: Configuration, isFirst: boolean): void {
     const { heard } = this.#facts;
     if (isFirst) for (const node of heard.keys()) if (!members(configuration).includes(node)) heard.delete(node);

@@ -104,8 +104,8 @@ export class Rows {
     if (row.node !== from && !this.#isSigned(row)) return 'forged';
     // The age of the first row from the gossip in a node's start is unknown. The next one shows that the node is alive.
     const isFirst = from === undefined && matrix.row(row.node)?.boot !== row.boot;
-    (row.node === from ? this.#direct : this.#passedOn).set(row.node, { members: this.#places.members, row });
-    matrix.put(row, isFirst ? nowMs - (matrix.ageMs(row.node, nowMs) ?? 2 * matrix.pace.staleMs) : nowMs);
+    const isKept = matrix.put(row, isFirst ? nowMs - (matrix.ageMs(row.node, nowMs) ?? 2 * matrix.pace.staleMs) : nowMs);
+    if (isKept) (row.node === from ? this.#direct : this.#passedOn).set(row.node, { members: this.#places.members, row });
     return 'news';
   }
 

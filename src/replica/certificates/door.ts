@@ -48,7 +48,7 @@ export class Door {
   #liar: { readonly leader: NodeId; readonly term: Term } | undefined;
   #reportedTerm: Term = 0;
   /** Since when this node has passed candidates over without having a leader. */
-  #unled: { readonly term: Term; readonly sinceMs: number } | undefined;
+  #unledMs: number | undefined;
   #arriving: ArrivingState;
   /** Index of the snapshot that is arriving. */
   #arrivingIndex: LogIndex = Infinity;
@@ -82,16 +82,17 @@ export class Door {
    * the entry that added it sends it nothing but votes, and no other log may be long enough to win.
    */
   #isPassedOver(candidate: NodeId): boolean {
-    const { raft, clock, mayLead, electionTimeoutMs } = this.#context;
+    const { clock, mayLead, electionTimeoutMs } = this.#context;
     if (mayLead?.(candidate) !== false) return false;
     const nowMs = clock.monotonicMs();
-    if (raft.leader !== undefined || raft.term !== this.#unled?.term) this.#unled = { term: raft.term, sinceMs: nowMs };
-    return nowMs - this.#unled.sinceMs < passOverTimeouts * electionTimeoutMs;
+    this.#unledMs ??= nowMs;
+    return nowMs - this.#unledMs < passOverTimeouts * electionTimeoutMs;
   }
 
   /** Passes the message to Raft, unless it must not get there. */
   step(from: NodeId, told: RaftMessage): void {
     const { raft, guard, elections, applier, onStep } = this.#context;
+    if (raft.leader !== undefined) this.#unledMs = undefined;
     let message = elections.asPermitted(from, told);
     if (message.type === 'RequestVote' && message.preVote && this.#isPassedOver(from)) return;
     if (!elections.mayPass(from, message)) return;

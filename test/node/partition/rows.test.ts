@@ -5,15 +5,16 @@ import { Rows } from '../../../src/node/partition/rows.ts';
 
 const [n1, n2, n3] = [nodeId('n1'), nodeId('n2'), nodeId('n3')];
 
-function started(self: NodeId, unixMs: number): Rows {
-  const rows = new Rows({ self, clusterTag: 7, boot: 5, lastBoot: 4, unixMs, keys: simulatedKeys(self) });
+const own = { heard: [n1], term: 1, leader: undefined, commitIndex: 0, electable: false, healing: false, score: 0 };
+
+function started(self: NodeId, unixMs: number, boot = 5): Rows {
+  const rows = new Rows({ self, clusterTag: 7, boot, lastBoot: boot - 1, unixMs, keys: simulatedKeys(self) });
   rows.setMembers([n1, n2, n3]);
   return rows;
 }
 
 describe('the rows of a node', () => {
   it('show a peer the start that it has forgotten, also if that row came through others and the members have changed', () => {
-    const own = { heard: [n1], term: 1, leader: undefined, commitIndex: 0, electable: false, healing: false, score: 0 };
     const witness = started(n2, 0);
     witness.take(started(n1, 1000).tell(own, 0), undefined, 0);
     witness.setMembers([n1, n2]);
@@ -21,5 +22,14 @@ describe('the rows of a node', () => {
     const copy = started(n1, 2000);
 
     expect(witness.lastOf(n1).map((last) => copy.isForgotten(last))).to.deep.equal([true]);
+  });
+
+  it('show the later of two starts that came through others', () => {
+    const witness = started(n2, 0);
+    witness.take(started(n1, 1000, 7).tell(own, 0), undefined, 0);
+
+    witness.take(started(n1, 2000, 6).tell(own, 0), undefined, 60_000);
+
+    expect(witness.lastOf(n1).map(({ row }) => row.boot)).to.deep.equal([7]);
   });
 });
