@@ -3,6 +3,9 @@ import type { ClientTls } from '../../src/client/types.ts';
 import { durationMs } from './arguments.ts';
 import { usageError } from './errors.ts';
 
+/** Timeout of a request, unless `--timeout` names one. */
+export const usualTimeoutMs = 10_000;
+
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 const consistencies = ['linearizable', 'leader', 'local'] as const;
@@ -65,7 +68,7 @@ export function clientSettings(flags: GlobalFlags, env: Environment, nodes: Node
   return Object.freeze({
     endpoints: nodes.endpoints.map((text) => checkedEndpoint(text, nodes.from)),
     token: pick('token')?.text,
-    timeoutMs: givenTimeoutMs ?? 10_000,
+    timeoutMs: givenTimeoutMs ?? usualTimeoutMs,
     givenTimeoutMs,
     consistency: oneOf(consistencies, pick('consistency')),
     ...agedReads(flags),

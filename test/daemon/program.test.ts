@@ -1,6 +1,8 @@
 import { expect } from 'chai';
 import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -46,6 +48,17 @@ describe('daemon: usage errors', () => {
   it('ends `mcp wake` with 1 for a wrong flag too', async () => {
     for (const flags of [['--timout', '1h'], ['--timeout'], ['--cell', 'x'], ['ada']])
       expect(await run('mcp', 'wake', ...flags)).to.include({ code: 1 });
+  });
+
+  it('ends `mcp wake` with 0 when its time is over, also if a slow node has used most of it and the next is dead', async () => {
+    const slow = createServer((socket) => socket.resume()).listen(0, '127.0.0.1');
+    await once(slow, 'listening');
+    const address = slow.address();
+    const endpoints = `http://127.0.0.1:${typeof address === 'object' ? address?.port : 0},http://127.0.0.1:2`;
+
+    const ended = await run('mcp', 'wake', '--name', 'ada', '--endpoints', endpoints, '--timeout', '200ms').finally(() => slow.close());
+
+    expect(ended).to.include({ code: 0 });
   });
 
   it('knows the bounds that the node has', async () => {

@@ -10,7 +10,7 @@ import type { McpCluster } from '../../../src/mcp/cluster.ts';
 import type { Context } from '../../cli/context.ts';
 import { adviceOf, CliError, exitCodeOf, exitCodes, usageError } from '../../cli/errors.ts';
 import { openSession } from '../../cli/session.ts';
-import type { ClientSettings } from '../../cli/settings.ts';
+import { type ClientSettings, usualTimeoutMs } from '../../cli/settings.ts';
 
 interface McpFlags {
   readonly name?: string;
@@ -129,7 +129,9 @@ async function agentWithNews(command: Command, context: Context): Promise<string
   const timer = new AbortController();
   const cancel = systemTimers.after(settings.givenTimeoutMs ?? wakeMs, () => timer.abort());
   const signal = anySignal(context.interrupt, timer.signal);
-  const hasNews = await awaitNews(clusterOf(settings), name, signal, (line) => context.err(`${line}\n`)).finally(cancel);
+  // `--timeout` ends the wait. The nodes would share it as the timeout of a request, and fail before that.
+  const cluster = clusterOf({ ...settings, timeoutMs: usualTimeoutMs });
+  const hasNews = await awaitNews(cluster, name, signal, (line) => context.err(`${line}\n`)).finally(cancel);
   if (!hasNews && !signal.aborted) context.err(`Agent ${name} has no session, so there is nothing to wait for.\n`);
   return hasNews ? name : undefined;
 }
