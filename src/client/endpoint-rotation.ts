@@ -30,8 +30,10 @@ export class EndpointRotation {
   #failures = 0;
   /** When each endpoint was last lost, or left because it couldn't serve. */
   readonly #leftMs = new Map<string, number>();
-  /** When a node that had served was last lost or left. A round of the endpoints begins then at the earliest. */
-  #servedMs = -Infinity;
+  /** When this round of the endpoints began: at the loss of a node that had served, or at which the last one ended. */
+  #roundMs = -Infinity;
+  /** Callers have got the error of the present node, because no other was worth a try. */
+  #isExhausted = false;
 
   /** `onRoundOver`: called when all endpoints have failed in turn. */
   constructor(endpoints: readonly string[], surroundings: Pick<Surroundings, 'now' | 'random'>, onRoundOver: () => void) {
@@ -77,12 +79,19 @@ export class EndpointRotation {
     this.#failures = 0;
   }
 
+  /** A caller gets a node's refusal. What the others said before doesn't count against the next call. */
+  onExhausted(): void {
+    this.#isExhausted = true;
+  }
+
   /** The connection that opened at `openedMs` has ended. `hasRefused`: it was left because its node couldn't serve. */
   onLost(endpoint: string, openedMs: number, hasRefused: boolean): void {
     const nowMs = this.#surroundings.now();
     this.shun(endpoint);
     // A node that refuses at once has not served, even if it has accepted a subscription.
-    if (!this.isFailing && (!hasRefused || openedMs <= nowMs - refusedMs)) this.#servedMs = nowMs;
+    const hasServed = !this.isFailing && (!hasRefused || openedMs <= nowMs - refusedMs);
+    if (hasServed || this.#isExhausted) this.#roundMs = nowMs;
+    this.#isExhausted = false;
     this.#next = this.#endpoints.indexOf(endpoint) + 1;
   }
 
@@ -109,7 +118,7 @@ export class EndpointRotation {
     if (others.length === 0) return !isNew;
     // Back at a node that was left in this round: a round takes longer if a node hangs.
     const leftMs = this.#leftAt(endpoint);
-    const isBack = isNew && this.#isShunned(endpoint) && leftMs >= this.#servedMs;
+    const isBack = isNew && this.#isShunned(endpoint) && leftMs >= this.#roundMs;
     const sinceMs = isBack ? Math.min(recentMs, leftMs - 1) : recentMs;
     return others.some((other) => this.#leftAt(other) <= sinceMs);
   }

@@ -435,7 +435,10 @@ export class ClientStream {
   #moveOn(): boolean {
     const connection = this.#connection;
     if (connection === undefined || connection === this.#refusing) return true;
-    if (!this.#rotation.hasAlternative(connection.endpoint, this.#openedMs)) return false;
+    if (!this.#rotation.hasAlternative(connection.endpoint, this.#openedMs)) {
+      this.#rotation.onExhausted();
+      return false;
+    }
     this.#refusing = connection;
     // Not at once: without the other answers of the same message, the outcome of their writes would be unknown.
     queueMicrotask(() => this.#leave(connection, 'the node was unable to serve'));

@@ -92,6 +92,21 @@ describe('client: a call where a node cannot serve', () => {
       client.close();
     });
 
+    for (const serving of [0, 1, 2, 3, 4])
+      it(`${call}: asks all nodes again after all have refused, and finds that n${serving + 1} serves`, async () => {
+        const cluster = new MemoryCluster(5);
+        const client = cluster.client();
+        const attempt = (ok?: number): Promise<string> => {
+          for (const [i, node] of cluster.nodes.entries()) behave(node, i === ok ? 'ok' : 'no_quorum');
+          return cluster.outcome(Promise.resolve(calls[call]?.(client)).then(() => 'ok', codeOf));
+        };
+        expect(await attempt()).to.equal('no_quorum');
+        await cluster.run(1500);
+
+        expect(await attempt(serving)).to.equal('ok');
+        client.close();
+      });
+
     it(`${call}: fails for certain when every node refused it for certain`, async () => {
       expect(await outcome(call, 'no_quorum', 'no_quorum')).to.equal('no_quorum');
       expect(await outcome(call, 'no_quorum')).to.equal('no_quorum');
