@@ -2,6 +2,7 @@ import type { LogIndex, NodeId, TaskId, Term } from '../core/ids.ts';
 import type { SplitClass } from './classify.ts';
 import type { HealReport } from './heal/heal-report.ts';
 import type { PartitionState } from './partition-state.ts';
+import { isSameList, type Row } from './row.ts';
 
 /** Limits of remembered splits, and of events in each. The first events are kept, the rest are only counted. */
 const maxSplits = 100;
@@ -117,6 +118,14 @@ export class SplitHistory {
     if (split === undefined) return;
     if (split.happenings.length < maxHappenings) split.happenings.push({ ...happening, atMs });
     else split.omitted++;
+  }
+
+  /** Notes the links that a row has lost or regained since its node heard `before`. */
+  noteEdges({ node, heard }: Row, before: readonly NodeId[], atMs: number): void {
+    // Most rows repeat the last one.
+    if (this.open === undefined || isSameList(heard, before)) return;
+    for (const peer of before) if (!heard.includes(peer)) this.note({ kind: 'edge', node, peer, heard: false }, atMs);
+    for (const peer of heard) if (!before.includes(peer)) this.note({ kind: 'edge', node, peer, heard: true }, atMs);
   }
 
   /** Removes the record if the suspicion didn't turn into a split. */

@@ -8,10 +8,11 @@ import { classify, type View } from '../../partition/classify.ts';
 import { emptyPart, type HealPart, type HealReport, loggedReport } from '../../partition/heal/heal-report.ts';
 import { Heal, type HealFacts } from '../../partition/heal/heal.ts';
 import type { Summary } from '../../partition/heal/summary.ts';
+import { Hearing } from '../../partition/hearing.ts';
 import { isStableSplit, PartitionWatch, type Standing } from '../../partition/partition-state.ts';
 import { campaignDelay, LeaderPlace, mayLead } from '../../partition/placement.ts';
 import { relayFor } from '../../partition/relay.ts';
-import { directPace, gossipPace, hastyForMs, isSameList, type Row, type RowPace } from '../../partition/row.ts';
+import { directPace, gossipPace, hastyForMs, type Row, type RowPace } from '../../partition/row.ts';
 import { SplitHistory } from '../../partition/split-history.ts';
 import { decodePartitionFrame, encodePartitionFrame, type PartitionFrame, type Relayed } from '../../wire/partition.ts';
 import type { EventGap, NodeEvent } from '../../replica/event-log.ts';
@@ -19,6 +20,9 @@ import { gossipPart, type PartitionOptions, type PartitionPorts, type PartitionV
 import { Relays } from './relays.ts';
 import { incarnationOf, Rows } from './rows.ts';
 import { isRequeue, SplitNotes } from './split-notes.ts';
+
+/** Asks whether a peer hears this node. The nonces of the detectors begin at 1. */
+const probe: PartitionFrame = { kind: 'probe', message: { type: 'Probe', nonce: 0, updates: [] } };
 
 /**
  * One node's partition detection: it watches its links, exchanges rows with the other nodes, classifies a split and
@@ -30,6 +34,7 @@ export class Partition {
   readonly #ports: PartitionPorts;
   #detector: Detector;
   readonly #rows: Rows;
+  readonly #hearing: Hearing;
   readonly #watch = new PartitionWatch();
   readonly #heal: Heal;
   readonly #startedMs: number;
@@ -66,6 +71,7 @@ export class Partition {
     this.#detector = this.#detectorFor([], undefined, nowMs);
     const { self, boot, lastBoot, clusterTag } = options;
     this.#rows = new Rows({ self, clusterTag, boot, lastBoot, unixMs: ports.clock.unixMs(), keys: ports.keys });
+    this.#hearing = new Hearing(self, this.#rows.matrix);
     this.#relays = new Relays({ self, clusterTag, boot, keys: ports.keys, rows: this.#rows });
     this.#heal = new Heal({ self, boot, random: ports.random });
   }
@@ -105,9 +111,10 @@ export class Partition {
     else if (frame.kind === 'rows') for (const row of frame.rows) this.#onRow(row, from, nowMs);
     else if (frame.kind === 'own') {
       if (this.#rows.isForgotten(frame)) this.#ports.onOlderCopy?.(frame.row.boot, frame.members.length);
-    } else if (frame.kind === 'probe')
+    } else if (frame.kind === 'probe') {
+      if (frame.message.type === 'Ack') this.#hearing.onAck(from, nowMs);
       this.#detector.step(from, { ...frame.message, updates: this.#rows.credible(frame.message.updates) }, nowMs);
-    else this.#heal.step(from, frame.message, this.#facts(), nowMs);
+    } else this.#heal.step(from, frame.message, this.#facts(), nowMs);
     this.#work(nowMs);
   }
 
@@ -257,21 +264,13 @@ export class Partition {
     if (taken === 'forged') this.framesRefused++;
     if (taken === 'forgotten') this.#ports.onOlderCopy?.(row.boot, this.#rows.places.members.length);
     if (taken !== 'news') return;
-    this.#noteEdges(row, before?.heard ?? row.heard);
+    this.history.noteEdges(row, before?.heard ?? row.heard, this.#ports.clock.unixMs());
     if (isRestart) this.#detector.onRestart(row.node, nowMs);
     if (this.#isLarge && this.#matrix.isFresh(row.node, nowMs)) {
       this.#met.set(row.node, this.#met.get(row.node) ?? nowMs);
       this.#detector.refuted(row.node, incarnationOf(row), nowMs);
     }
     if (row.node === from && this.#heal.isLost(from) && this.#detector.state(from) === 'up') this.#heal.onBack(from, row.heard, nowMs);
-  }
-
-  #noteEdges(row: Row, before: readonly NodeId[]): void {
-    // Most rows repeat the last one.
-    if (this.history.open === undefined || isSameList(row.heard, before)) return;
-    const atMs = this.#ports.clock.unixMs();
-    for (const peer of before) if (!row.heard.includes(peer)) this.history.note({ kind: 'edge', node: row.node, peer, heard: false }, atMs);
-    for (const peer of row.heard) if (!before.includes(peer)) this.history.note({ kind: 'edge', node: row.node, peer, heard: true }, atMs);
   }
 
   /** Sends this node's row and evaluates all rows. */
@@ -289,7 +288,7 @@ export class Partition {
     const before = this.#matrix.row(self);
     const { score, patience } = this.#detector.health;
     const row = this.#rows.tell({ heard, term, leader, commitIndex, electable, healing: this.#heal.isActive, score }, nowMs);
-    this.#noteEdges(row, before?.heard ?? heard);
+    this.history.noteEdges(row, before?.heard ?? heard, this.#ports.clock.unixMs());
     if (before?.electable !== true && electable && leader === undefined) this.#ports.campaignSoon();
     const electorate = { members, voters: facts.voters, byzantineQuorum: byzantineQuorum(members.length) };
     const view = classify(self, electorate, this.#matrix, nowMs, patience);
@@ -302,6 +301,7 @@ export class Partition {
     const pace: RowPace = this.#isDirect(nowMs) ? directPace : gossipPace;
     this.#rowDueMs = nowMs + (nowMs - this.#unsettledMs < hastyForMs ? pace.hastyMs : pace.periodMs);
     const { state } = this.standing;
+    if (!view.raftOk) for (const voter of this.#hearing.doubters(facts.voters, nowMs)) this.#send(voter, probe);
     const hasQuorum = facts.isQuorum((voter) => voter === self || !this.#isCut(voter, nowMs));
     // A node that doesn't hear a majority itself may still reach one through a relay.
     this.#ports.onUnheard((state === 'minority' || state === 'no_quorum') && !hasQuorum && !view.raftOk);
@@ -327,9 +327,9 @@ export class Partition {
     }
   }
 
-  /** True if this node doesn't hear the peer, or the peer reports that it doesn't hear this node. */
+  /** True if this node doesn't hear the peer, or the peer doesn't hear this node. */
   #isCut(peer: NodeId, nowMs: number): boolean {
-    return !this.#detector.isAudible(peer, nowMs) || this.#matrix.misses(peer, this.#options.self, nowMs);
+    return !this.#detector.isAudible(peer, nowMs) || this.#hearing.isMissedBy(peer, nowMs);
   }
 
   #keepPlace(view: View, log: PartitionView, hasQuorum: boolean, nowMs: number): void {

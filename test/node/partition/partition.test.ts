@@ -311,6 +311,29 @@ describe('node: partitions', () => {
     }
   });
 
+  it('lets a node serve whose peers hold its links for losses that it has not seen, for as long as they answer it', () => {
+    const network = whole();
+    const [n1, , n3] = idsOf(network);
+    for (let i = 0; i < 3; i++) {
+      network.hears = groups('3/1,2,4,5');
+      network.run(1000);
+      network.hears = (hearer, speaker) => hearer === speaker || hearer !== n3;
+      network.run(500);
+    }
+
+    network.hears = everyone;
+    network.run(500);
+
+    for (let ms = 0; ms < 4000; ms += 10) {
+      expect([...network.unheard]).to.deep.equal([]);
+      network.run(10);
+    }
+    expect(network.of(n3).row(n1)?.row.heard, 'its links are held').to.not.include(n3);
+    network.hears = (hearer, speaker) => hearer === speaker || speaker !== n3;
+    network.run(1500);
+    expect([...network.unheard]).to.deep.equal([n3]);
+  });
+
   it('tells rows in haste only while something changes, not for as long as a node is dead', () => {
     const network = whole();
     const [, , , , n5] = idsOf(network);
