@@ -4,6 +4,7 @@ import type { Replica } from '../src/replica/replica.ts';
 import { isJoint, members } from '../src/raft/configuration.ts';
 import { Cells } from './cells.ts';
 import { Court } from './guarded/court.ts';
+import { MajoritiesServe } from './invariants/refusals.ts';
 import { isBetrayed, type Plan, type Step } from './plan/plan.ts';
 import type { Machine } from './world/machine.ts';
 import { expectAll, onSkipped, Unmet } from './world/expectations.ts';
@@ -304,6 +305,7 @@ function becomeWhole(world: World, core: readonly number[]): HealTimes | string 
   const patienceUs = 1000 * (world.attackers.isIdle ? patienceMs : attackedMs);
   let dueUs = fromUs + patienceUs;
   let open = Infinity;
+  const service = new MajoritiesServe();
   let [leaderMs, healMs] = [Infinity, 0];
   for (let atUs = nextUs(fromUs); atUs <= dueUs && why !== undefined; atUs = nextUs(atUs)) {
     world.runUntil(atUs);
@@ -316,6 +318,7 @@ function becomeWhole(world: World, core: readonly number[]): HealTimes | string 
       membersOf(world, leader, core).every(({ replica }) => replica?.raft.leader === leader.id)
     )
       leaderMs = healMs;
+    if (world.attackers.isIdle) service.look(refusingIn(world, core), healMs);
     if (healMs >= outnumberedMs && !world.attackers.isIdle && !hasHonestQuorum(world, core)) break;
     const before = open;
     open = leader === undefined ? Infinity : openTasks(world, leader);
@@ -336,6 +339,15 @@ const leaderOf = (world: World): Replica | undefined => (world.leader === undefi
 
 const membersOf = (world: World, leader: Replica, core: readonly number[]): readonly Machine[] =>
   world.machines.filter(({ index, id }) => core.includes(index) && members(leader.raft.configuration).includes(id));
+
+/** The nodes of a healed majority that follow its leader, and still take themselves for a minority. */
+function refusingIn(world: World, core: readonly number[]): readonly NodeId[] {
+  const leader = leaderOf(world);
+  if (leader === undefined || !world.canGoOn(core)) return [];
+  return membersOf(world, leader, core)
+    .filter(({ replica }) => replica?.raft.leader === leader.id && replica.requests.isMinority)
+    .map(({ id }) => id);
+}
 
 function notWhole(world: World, core: readonly number[]): string | undefined {
   const leader = leaderOf(world);

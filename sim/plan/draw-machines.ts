@@ -3,16 +3,18 @@ import { SeededRandom } from '../../src/core/random.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import type { Plan, Step } from './plan.ts';
 
-type Below = (bound: number) => number;
+export type Below = (bound: number) => number;
 
 /** Each has a random stream of its own, so that the rest of a plan is the same with and without it. */
 const features: readonly ((plan: Plan, below: Below) => Plan)[] = [withVotes, withLimits, withWork, withCopies, withReleases, withoutWatch];
 
 /** Draws what the machines of a plan have besides their faults: votes, small limits, slow work, copies and releases. */
-export function drawMachines(seed: number, drawn: Plan): Plan {
+export const drawMachines = (seed: number, drawn: Plan): Plan => withFeatures(drawn, seed + 3000 * 2 ** 32, features);
+
+export function withFeatures(drawn: Plan, firstStream: number, offered: typeof features): Plan {
   let plan = drawn;
-  for (const [at, feature] of features.entries()) {
-    const random = new SeededRandom(seed + (3000 + at) * 2 ** 32);
+  for (const [at, feature] of offered.entries()) {
+    const random = new SeededRandom(firstStream + at * 2 ** 32);
     plan = feature(plan, (bound) => random.below(bound));
   }
   return { ...plan, steps: plan.steps.toSorted((a, b) => a.atMs - b.atMs) };

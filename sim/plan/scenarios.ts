@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { codeOf } from '../../src/core/errors.ts';
 import { drawAttackedPlan, drawBarePlan, drawBetrayedPlan, drawPlan } from './draw-plan.ts';
+import { drawRandomPlan } from './draw-random.ts';
 import { drawRegionsPlan } from './draw-regions.ts';
 import { ScenarioError } from './line-reader.ts';
 import { parsePlan } from './plan-text.ts';
@@ -21,15 +22,8 @@ const bare = (title: string, storage: Plan['storage']): Scenario => ({
 });
 
 /** `random`, which draws all its faults from the seed, and every text in `sim/scenarios`. */
-export const scenarios: ReadonlyMap<string, Scenario> = new Map([
-  [
-    'random',
-    {
-      title: 'faults of every kind, drawn from the seed',
-      plan: (seed: number, nodes: number | undefined, faultyMs: number | undefined) =>
-        drawPlan(seed, nodes ?? (seed % 2 === 0 ? 3 : 5), faultyMs ?? 20_000),
-    },
-  ],
+export const scenarios: ReadonlyMap<string, Scenario> = new Map<string, Scenario>([
+  ['random', { title: 'faults of every kind, drawn from the seed', plan: drawRandomPlan }],
   ['bare-raft', bare('drawn faults for Raft alone, without tasks, watch and gossip; cheap runs', 'memory')],
   ['bare-store', bare('the same with the production store on simulated disks', 'level')],
   [

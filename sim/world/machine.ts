@@ -468,11 +468,11 @@ export class Machine {
     this.start();
   }
 
-  /** Checks some time after `rewriteLog` that all nodes have detected it. */
+  /** Checks some time after `rewriteLog` that all voters have detected it. */
   checkLog(): void {
     if (!this.#isRewritten) return;
     for (const { replica } of this.#world.machines) {
-      if (replica === undefined) continue;
+      if (replica === undefined || this.replica?.raft.configuration.voters.includes(replica.id) === false) continue;
       const { differing, isDiverged } = replica.divergence;
       const hasNoticed = replica === this.replica ? isDiverged : differing.includes(this.id) && !isDiverged;
       hold(hasNoticed, 'rewriting-is-noticed', () => `${replica.id} says of the log of ${this.id}: ${replica.divergence.detail}`);

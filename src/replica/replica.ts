@@ -395,7 +395,7 @@ export class Replica {
     this.repair.patrol();
     elections.patrol();
     if (this.isServing) time.patrol(raft.configuration.voters);
-    this.requests.failMinority(nowMs);
+    this.requests.failMinority();
   }
 
   // The leader.

@@ -17,11 +17,7 @@ const milliseconds = wholeNumber(1, 86_400_000);
 
 const withWorld = (command: Command): Command =>
   command
-    .option(
-      '--nodes <n>',
-      'number of nodes (default: from the scenario, else 3 for even seeds and 5 for odd ones)',
-      wholeNumber(1, maxNodes),
-    )
+    .option('--nodes <n>', 'number of nodes (default: from the scenario, else drawn from the seed)', wholeNumber(1, maxNodes))
     .option('--steps <n>', 'simulated milliseconds with faults (default: from the scenario, else 20000)', milliseconds);
 
 const withPictures = (command: Command): Command =>

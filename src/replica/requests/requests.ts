@@ -267,8 +267,8 @@ export class Requests {
   }
 
   /** Fails all pending requests if this node can reach only a minority. */
-  failMinority(nowMs: number): void {
-    if (this.#isMinority(nowMs)) this.#failAll('no_quorum', minorityDetail);
+  failMinority(): void {
+    if (this.isMinority) this.#failAll('no_quorum', minorityDetail);
   }
 
   /** Fails all pending requests if the disk hangs. No turn begins then, so no other patrol does. */
@@ -327,7 +327,7 @@ export class Requests {
     if (this.#context.turns.isStopped) return failure('unavailable', stoppingDetail);
     if (this.#isRemoved) return failure('unavailable', removedDetail);
     if (this.suspended !== undefined) return failure('unavailable', this.suspended);
-    return this.#isMinority(this.#context.clock.monotonicMs()) ? failure('no_quorum', minorityDetail) : undefined;
+    return this.isMinority ? failure('no_quorum', minorityDetail) : undefined;
   }
 
   /** True if it rejects the command. Members of the previous release would stop at one above the state version. */
@@ -348,8 +348,9 @@ export class Requests {
   }
 
   /** True if this node can reach only a minority of the voters. */
-  #isMinority(nowMs: number): boolean {
-    return this.#context.links.isMinority(this.#context.raft.configuration.voters, nowMs);
+  get isMinority(): boolean {
+    const { links, raft, clock } = this.#context;
+    return links.isMinority(raft.configuration.voters, clock.monotonicMs());
   }
 
   #deadline(timeoutMs = this.#context.requestTimeoutMs): number {

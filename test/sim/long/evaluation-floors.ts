@@ -54,6 +54,7 @@ const floors: Readonly<Record<string, number>> = {
   'log-matching': 9000,
   'log-time-is-sound': 3000,
   'lost-disks-stay-out': 100,
+  'majorities-serve': 100,
   'membership-overlap': 3000,
   'messages-wait': 3000,
   'monotonic-term': 9000,

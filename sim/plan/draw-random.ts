@@ -1,0 +1,37 @@
+import { SeededRandom } from '../../src/core/random.ts';
+import { type Below, withFeatures } from './draw-machines.ts';
+import { drawPlan } from './draw-plan.ts';
+import type { Plan, Step } from './plan.ts';
+
+/** The plan of the scenario `random`: drawn faults and machines, and at times what is rare in a cluster's life. */
+export const drawRandomPlan = (seed: number, founders = drawFounders(seed), faultyMs = 20_000): Plan =>
+  withFeatures(drawPlan(seed, founders, faultyMs), seed + 3500 * 2 ** 32, [withTimeouts, withLiar, withRewrittenLog]);
+
+/** Three or five, and one fewer in one plan of eight: half of the voters are no majority. */
+const drawFounders = (seed: number): number => (seed % 2 === 0 ? 3 : 5) - Number(new SeededRandom(seed + 3499 * 2 ** 32).below(8) === 0);
+
+function withTimeouts(plan: Plan, below: Below): Plan {
+  if (below(8) > 0) return plan;
+  const heartbeatMs = 50 + 10 * below(16);
+  return { ...plan, timeouts: { heartbeatMs, electionTimeoutMs: heartbeatMs * (5 + below(8)) } };
+}
+
+/** In one of three guarded clusters a founder lies for some seconds. */
+function withLiar(plan: Plan, below: Below): Plan {
+  if (plan.clients.deciders === 0 || below(3) > 0) return plan;
+  const kind = (['lie', 'forge'] as const)[below(4)] ?? 'twist';
+  const half = Math.ceil(plan.faultyMs / 2);
+  return { ...plan, steps: [...plan.steps, { atMs: below(half), forMs: below(half), action: { kind, who: [below(plan.founders)] } }] };
+}
+
+const rewrite: Step = { atMs: 2000, forMs: 4000, action: { kind: 'rewrite', who: ['follower'] } };
+
+/** All nodes must notice a rewritten log in time, which needs a working network. So the other faults begin after it. */
+function withRewrittenLog(plan: Plan, below: Below): Plan {
+  const { network, faultyMs, steps } = plan;
+  const endMs = rewrite.atMs + rewrite.forMs;
+  const isSound = network.lossChance + network.tailChance === 0 && plan.timeouts === undefined && plan.release === undefined;
+  if (!isSound || plan.clients.deciders > 0 || faultyMs <= endMs || below(8) > 0) return plan;
+  // The copy for a later `restore` could have the rewritten log.
+  return { ...plan, steps: [rewrite, ...steps.filter(({ atMs, action }) => atMs > endMs && action.kind !== 'restore')] };
+}
