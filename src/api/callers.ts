@@ -48,7 +48,7 @@ type Rights = Pick<Token, 'id' | 'scopes'> & Partial<Token>;
 
 /** Knows the senders of requests by their bearer tokens, from the state that this node has applied. */
 export class Access {
-  readonly #node: Pick<NodeService, 'state' | 'status' | 'readPoint'>;
+  readonly #node: Pick<NodeService, 'state' | 'status' | 'readiness' | 'readPoint'>;
   readonly #clock: Pick<Clock, 'unixMs'>;
   readonly #requests: Budgets<string>;
   readonly #asksTokens: boolean;
@@ -57,7 +57,7 @@ export class Access {
   #hasCaughtUp = false;
 
   constructor(
-    node: Pick<NodeService, 'state' | 'status' | 'readPoint'>,
+    node: Pick<NodeService, 'state' | 'status' | 'readiness' | 'readPoint'>,
     { asksTokens, operatorToken, isOperatorAdmin = false }: Omit<AccessRules, 'hasOpenMetrics'>,
     clock: Clock = systemClock,
   ) {
@@ -103,8 +103,9 @@ export class Access {
 
   /** False without a majority or a working disk. An administrator must be able to examine such a node. */
   #canCatchUp(): boolean {
-    const { leader, partition, disk } = this.#node.status();
-    return leader !== null && partition.state !== 'minority' && partition.state !== 'no_quorum' && disk.isHung !== true;
+    const { leader, disk } = this.#node.status();
+    const hasQuorum = this.#node.readiness().checks.some(({ name, ok }) => name === 'quorum' && ok);
+    return leader !== null && hasQuorum && disk.isHung !== true;
   }
 
   async #bearerOf(bearer: string, hash: Buffer): Promise<Caller> {

@@ -94,7 +94,7 @@ export class Assembly {
     this.#placement.tick();
     this.#epochs?.follow();
     this.votes?.tick();
-    this.service.steps.tick();
+    this.service.tick();
   }
 
   /** Resolves when nothing is sent any more. */

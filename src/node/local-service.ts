@@ -235,6 +235,11 @@ export class LocalService implements NodeService {
     return this.#waits.subscribe(listener);
   }
 
+  tick(): void {
+    this.steps.tick();
+    this.#waits.onTick(this.#replica.requests.isMinority);
+  }
+
   /** True if clients wait here for what others write. */
   get hasWatchers(): boolean {
     return !this.#waits.isEmpty;

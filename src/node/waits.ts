@@ -20,6 +20,7 @@ export class Waits {
   readonly #timers: Pick<Timers, 'after'>;
   readonly #bySubject = new Map<Subject, Set<Look>>();
   #size = 0;
+  #wasCutOff = false;
   readonly #listeners = new Set<(events: readonly ToldEvent[]) => void>();
 
   constructor(events: EventLog, timers: Pick<Timers, 'after'>) {
@@ -56,6 +57,12 @@ export class Waits {
     await waitUntil(this.#timers, watch, waitMs, signal);
   }
 
+  /** @param isCutOff true while this node refuses requests that need a quorum. */
+  onTick(isCutOff: boolean): void {
+    if (isCutOff && !this.#wasCutOff) for (const looks of this.#bySubject.values()) this.#wake(looks, true);
+    this.#wasCutOff = isCutOff;
+  }
+
   /** Calls `look` whenever the subject may have changed, until the returned function is called. */
   #watch(subject: Subject, look: Look): () => void {
     if (this.#size >= maxWaits)
@@ -75,8 +82,6 @@ export class Waits {
     else if (event.kind === 'key') this.#wake(this.#bySubject.get(`key ${event.key}`));
     // After a gap in the events, any subject may have changed.
     else if (event.kind === 'gap') for (const looks of this.#bySubject.values()) this.#wake(looks);
-    else if (event.kind === 'partition' && (event.state === 'minority' || event.state === 'no_quorum'))
-      for (const looks of this.#bySubject.values()) this.#wake(looks, true);
   }
 
   #wake(looks: ReadonlySet<Look> = new Set(), isCutOff = false): void {

@@ -29,7 +29,7 @@ describe('api: a token whose revocation the node has yet to apply', () => {
       return service.readPoint(consistency);
     };
     const { isCatchingUp: _, ...caughtUp } = service.status();
-    const node = { state: () => state, status: () => ({ ...caughtUp, ...status }), readPoint };
+    const node = { state: () => state, status: () => ({ ...caughtUp, ...status }), readiness: () => service.readiness(), readPoint };
     return new Access(node, { asksTokens: true, operatorToken: undefined }).admit(need, token).then(
       () => 'ok',
       (error: unknown) => failureOf(error).code,
@@ -88,6 +88,11 @@ describe('api: the routes of a node that cannot finish the replay of its log', (
   it('serve an administrator without a working disk, a leader or a majority', async () => {
     expect(await waiting({ disk: { ...local.node.service.status().disk, isHung: true } })).to.deep.equal([]);
     expect(await waiting({ leader: null, lost: 'store' })).to.deep.equal([]);
-    expect(await waiting({ partition: { state: 'minority', reachable: [] } })).to.deep.equal([]);
+    mock.method(local.node.service, 'readiness', () => ({ ok: false, checks: [{ name: 'quorum', ok: false, detail: '' }] }));
+    expect(await waiting({})).to.deep.equal([]);
+  });
+
+  it('begin no fault while the node reports a minority only for held links', async () => {
+    expect(await waiting({ partition: { state: 'minority', reachable: [] } })).to.deep.equal(['POST /v1/chaos']);
   });
 });
