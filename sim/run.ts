@@ -3,6 +3,7 @@ import type { NodeId } from '../src/core/ids.ts';
 import type { Replica } from '../src/replica/replica.ts';
 import { isJoint, members } from '../src/raft/configuration.ts';
 import { Cells } from './cells.ts';
+import { People } from './clients/people.ts';
 import { Court } from './guarded/court.ts';
 import { isBetrayed, type Plan, type Step } from './plan/plan.ts';
 import type { Machine } from './world/machine.ts';
@@ -10,6 +11,7 @@ import { expectAll, onSkipped, Unmet } from './world/expectations.ts';
 import { watchRegionLosses } from './world/region-loss.ts';
 import { schedule } from './world/steps.ts';
 import { upgradeAll, useAgain } from './world/still-usable.ts';
+import { awaitWatchers } from './world/still-watching.ts';
 import type { Listeners } from './trace.ts';
 import { countEvaluations, hold, Violation } from './violation.ts';
 import { World } from './world/world.ts';
@@ -130,7 +132,7 @@ const outnumberedMs = 20_000;
  * - Faults off for a core of the nodes, while the others stay cut off: the core must recover.
  * - Faults off for all nodes: all must recover.
  *
- * With `people` in the plan, call it from a timer and not from a promise: it runs the microtask queue itself.
+ * With `people` or `rivals`, call it from a timer and not from a promise: it runs the microtask queue itself.
  */
 export function run(options: RunOptions): RunResult {
   const { seed, plan } = options;
@@ -145,7 +147,7 @@ export function run(options: RunOptions): RunResult {
   try {
     world.start();
     world.workload.start(plan.clients);
-    world.people?.start(plan.clients.people);
+    world.people?.start(plan);
     court?.start(plan.clients.deciders);
     watchRegionLosses(world, plan);
     cells?.start();
@@ -164,6 +166,7 @@ export function run(options: RunOptions): RunResult {
       if (verdict === 'stuck') invariant = 'liveness';
       else if (verdict === 'ok') useAgain(world, court === undefined, plan.timeouts);
       if (verdict === 'ok' && plan.release !== undefined) upgradeAll(world);
+      if (verdict === 'ok') awaitWatchers(world);
     }
     world.observer.end();
   } catch (error) {
@@ -207,6 +210,7 @@ function withDisksKept({ seed, scenario, plan }: RunOptions, excused: RunResult)
 
 function countsOf(world: World, court: Court | undefined): RunCounts {
   const { counts, workload, observer } = world;
+  const errands = world.people instanceof People ? world.people.counts : undefined;
   const live = world.machines.map(({ replica }) => replica?.counters);
   return {
     events: world.trace.count,
@@ -216,8 +220,8 @@ function countsOf(world: World, court: Court | undefined): RunCounts {
     reads: workload.counts.reads,
     completions: workload.counts.completions,
     failures: workload.counts.failures,
-    errands: world.people?.counts.errands ?? 0,
-    errandsBegun: world.people?.counts.begun ?? 0,
+    errands: errands?.errands ?? 0,
+    errandsBegun: errands?.begun ?? 0,
     snapshots: live.reduce((sum, c) => sum + (c?.snapshotsTaken ?? 0), counts.snapshots),
     installs: live.reduce((sum, c) => sum + (c?.snapshotsInstalled ?? 0), counts.installs),
     configurationChanges: observer.agreed.configurationChanges,

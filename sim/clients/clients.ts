@@ -6,6 +6,7 @@ import type { CommandResult } from '../../src/state/results.ts';
 import type { Command } from '../../src/state/commands.ts';
 import type { ClientHistory, Open } from './client-history.ts';
 import type { EventQueue } from '../event-queue.ts';
+import { doKeysExpire } from '../invariants/idempotency.ts';
 import { requestOf } from '../invariants/requests.ts';
 import type { Observer } from '../invariants/observer.ts';
 
@@ -149,6 +150,8 @@ export class Connection {
       open.attempts++;
       const replica = this.anyReplica();
       if (replica === undefined) return again();
+      // A key that may have expired doesn't make a retry safe.
+      if (open.sent > 0 && idempotencyKey !== undefined && doKeysExpire(replica.state.limits)) return done(undefined);
       open.sent++;
       this.#ask(replica, command, idempotencyKey, (answer) => {
         const failed = answer.ok ? sessionFailure(answer.value) : answer.failure;

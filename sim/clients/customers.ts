@@ -3,6 +3,7 @@ import type { ClusterEvent } from '../../src/client/types.ts';
 import { type FailureCode, QuorateError } from '../../src/core/errors.ts';
 import { isTerminal } from '../../src/tasks/task.ts';
 import { evaluated, Violation } from '../violation.ts';
+import { type Watcher, watcherOfEvents, watcherOfKey } from './watcher.ts';
 
 export interface CustomerPorts {
   readonly client: () => QuorateClient;
@@ -28,8 +29,8 @@ export class Customers {
   readonly #ports: CustomerPorts;
   /** Tasks whose end was reported to a watcher. */
   readonly ended = new Set<string>();
-  /** The newest version of the key `rarely` that its watcher was told of. */
-  #seenVersion = 0;
+  readonly #rarely = watcherOfKey('rarely');
+  readonly watchers: Watcher[] = [this.#rarely];
 
   constructor(ports: CustomerPorts) {
     this.#ports = ports;
@@ -87,7 +88,7 @@ export class Customers {
       const written = await call('write after a pause', () => writer.kv.put('rarely', `rare ${count}`));
       await pause(1000);
       if (isCalm) evaluated('waits-end-in-time');
-      if (isCalm && this.#seenVersion !== written?.version)
+      if (isCalm && this.#rarely.heard !== written?.version)
         fail(new Violation('waits-end-in-time', `the watcher of a key was not told of version ${written?.version}`));
       await pause(4000);
     }
@@ -114,9 +115,9 @@ export class Customers {
   async #watchKey(): Promise<void> {
     for await (const found of this.#ports.client().kv.watch('rarely')) {
       const version = found?.version ?? 0;
-      if (version < this.#seenVersion)
-        this.#ports.fail(new Violation('no-stale-read', `the watcher of a key is told of version ${version} after ${this.#seenVersion}`));
-      this.#seenVersion = version;
+      if (version < this.#rarely.heard)
+        this.#ports.fail(new Violation('no-stale-read', `the watcher of a key is told of version ${version} after ${this.#rarely.heard}`));
+      this.#rarely.heard = version;
     }
   }
 
@@ -148,7 +149,10 @@ export class Customers {
 
   /** Checks that each watcher gets only the kinds of events that it asked for, although two share a client. */
   async #watch(client: QuorateClient, kind: 'task' | 'agent'): Promise<void> {
+    const watcher = watcherOfEvents(kind);
+    this.watchers.push(watcher);
     for await (const event of client.events({ kinds: [kind] })) {
+      watcher.heard = event.index;
       if (event.kind === 'task' && isTerminal(event.state)) this.ended.add(event.task);
       if (kind === 'task') this.#ports.watched(event);
       evaluated('watchers-hear-their-own');

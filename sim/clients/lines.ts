@@ -1,4 +1,5 @@
 import { ClientConnection } from '../../src/api/connection.ts';
+import { type StreamRoom, streamRoom } from '../../src/api/stream-room.ts';
 import type { HttpAnswer, HttpInit } from '../../src/client/secure-fetch.ts';
 import type { Timers } from '../../src/core/clock.ts';
 import type { Logger } from '../../src/core/logger.ts';
@@ -21,6 +22,8 @@ export interface LinesParts {
   readonly random: Random;
   /** Returns undefined while the node is down. */
   doorOf(node: number): Answering | undefined;
+  /** Rooms that all these streams share. By default each stream has its own. */
+  readonly rooms?: Partial<StreamRoom>;
 }
 
 /** The network between users of the client library and the nodes: streams over virtual sockets, and HTTP. */
@@ -77,7 +80,8 @@ export class Lines {
       if (door === undefined || socket.isCut || pathname !== '/v1/stream') return undefined;
       const { service, timers, logger } = door;
       this.#sockets.set(node, (this.#sockets.get(node) ?? new Set()).add(socket));
-      return { enter: (job) => timers.defer(job), accept: (far) => void new ClientConnection(far, service, logger, timers) };
+      const room = { ...streamRoom(timers), ...this.#parts.rooms };
+      return { enter: (job) => timers.defer(job), accept: (far) => void new ClientConnection(far, service, logger, timers, room) };
     });
     return socket;
   }

@@ -1,6 +1,5 @@
 import { parseJson } from '../../src/api/text.ts';
 import { QuorateClient } from '../../src/client/client.ts';
-import type { Surroundings } from '../../src/client/surroundings.ts';
 import { Worker } from '../../src/client/worker.ts';
 import { defined } from '../../src/core/assert.ts';
 import type { Timers } from '../../src/core/clock.ts';
@@ -13,14 +12,16 @@ import type { NodeService } from '../../src/node/service.ts';
 import { isTerminal } from '../../src/tasks/task.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { Observer } from '../invariants/observer.ts';
+import type { Plan } from '../plan/plan.ts';
 import { evaluated, hold, Violation } from '../violation.ts';
 import { type CustomerPorts, Customers } from './customers.ts';
 import { Deputies } from './deputies.ts';
 import type { HttpDoor } from './http-door.ts';
 import { Lines } from './lines.ts';
 import { runPlainAgent } from './plain-agent.ts';
+import { type Computer, surroundingsOf, workersRate } from './surroundings.ts';
 import { Uplink } from './uplink.ts';
-import type { VirtualSocket } from './virtual-socket.ts';
+import type { Watcher } from './watcher.ts';
 
 /** The interface of one life of a node for its clients. */
 export interface Door {
@@ -83,6 +84,8 @@ export class People {
   readonly #customers: Customers;
   readonly #deputies: Deputies;
   #workers = 0;
+  /** Of the workers' clocks. */
+  #rate = 1;
   #isOpen = true;
   #ids = 0;
   #nextSubmissionMs = 0;
@@ -101,16 +104,22 @@ export class People {
     this.#customers = new Customers(ports);
     this.#deputies = new Deputies({
       ...ports,
+      client: () => this.#client(this.#allNodes(), { rate: this.#rate }),
       onError: (what, error) => this.#onError(what, error),
       below: (bound) => this.#below(bound),
       observer: parts.observer,
     });
   }
 
-  start(workers: number): void {
-    this.#workers = workers;
+  get watchers(): readonly Watcher[] {
+    return this.#customers.watchers;
+  }
+
+  start(plan: Plan): void {
+    this.#workers = plan.clients.people;
+    this.#rate = workersRate(plan);
     const submitter = this.#client();
-    for (let number = 0; number < workers; number++)
+    for (let number = 0; number < this.#workers; number++)
       this.#after(this.#below(500), () => void (number === 3 ? this.#workPlainly() : this.#work(number)));
     this.#after(this.#below(1000), () => this.#submit(submitter));
     this.#customers.start(this.#parts.isCalm);
@@ -209,21 +218,17 @@ export class People {
     // count its links as flapping.
     const isLocal = this.#parts.isCalm && number % 3 === 2;
     const uplink = new Uplink(this.#parts.queue);
-    const client = this.#client(isLocal ? [number % this.#parts.nodes] : this.#allNodes(), (socket) => uplink.add(socket));
+    const nodes = isLocal ? [number % this.#parts.nodes] : this.#allNodes();
+    const client = this.#client(nodes, { rate: this.#rate, onConnect: (socket) => uplink.add(socket) });
     const id = agentId(`person-${number}`);
     const agent = { id, capabilities: ['people'], concurrency: slots, ttlMs };
     const worker = new Worker({ client, agent, onError: (error) => this.#onError(`worker ${id}`, error) });
     let free = slots;
     let isThere = true;
-    const { claim } = client.agents;
-    // A worker whose handlers fall behind withdraws its claim, and a task on its way returns. A drain must avoid that.
-    client.agents.claim = (name, generation, wanted, options) => {
-      const answer = claim(name, generation, wanted, options);
-      answer.catch(() => {
-        if (isThere && options?.signal?.aborted === true) this.#parts.observer.cutOff(id);
-      });
-      return answer;
-    };
+    // A drain must not lose a task in this way.
+    onWithdrawal(client, () => {
+      if (isThere) this.#parts.observer.cutOff(id);
+    });
     const { heartbeat } = client.tasks;
     client.tasks.heartbeat = async (...renewal) => {
       const answer = await heartbeat(...renewal);
@@ -393,27 +398,11 @@ export class People {
     return [...Array(this.#parts.nodes).keys()];
   }
 
-  #client(nodes = this.#allNodes(), onConnect: (socket: VirtualSocket) => void = () => {}): QuorateClient {
+  #client(nodes = this.#allNodes(), computer: Computer = {}): QuorateClient {
     // Some users write a trailing slash.
     const endpoints = nodes.map((node) => `${urlOf(node)}${node % 2 === 0 ? '/' : ''}`);
-    return new QuorateClient({ endpoints, timeoutMs }, this.#surroundings(onConnect));
-  }
-
-  #surroundings(onConnect: (socket: VirtualSocket) => void): Surroundings {
-    const { queue, random } = this.#parts;
-    return {
-      after: (ms, job) => cancellable(job, (later) => this.#after(ms, later)),
-      defer: (job) => this.#after(0, job),
-      connect: (url) => {
-        const socket = this.#lines.connect(new URL(url));
-        onConnect(socket);
-        return socket;
-      },
-      fetch: (url, init) => this.#lines.fetch(new URL(url), init),
-      now: () => queue.nowUs / 1000,
-      id: () => `id-${++this.#ids}`,
-      random: () => random.below(1000) / 1000,
-    };
+    const id = (): string => `id-${++this.#ids}`;
+    return new QuorateClient({ endpoints, timeoutMs }, surroundingsOf(this.#parts, this.#lines, id, computer));
   }
 
   #pause(ms: number, signal?: AbortSignal): Promise<void> {
@@ -424,7 +413,6 @@ export class People {
   }
 
   #after(ms: number, job: () => void): void {
-    // Rounded up: otherwise a job that waits for a fraction of a microsecond would fire too early again and again.
     this.#parts.queue.after(Math.ceil(ms * 1000), job);
   }
 
@@ -433,14 +421,15 @@ export class People {
   }
 }
 
-/** Schedules a job that can be cancelled. */
-export function cancellable(job: () => void, later: (job: () => void) => void): () => void {
-  let isCancelled = false;
-  later(() => {
-    if (!isCancelled) job();
-  });
-  return () => {
-    isCancelled = true;
+/** Calls `listener` when a worker whose handlers fall behind withdraws its claim. A task on its way then returns. */
+export function onWithdrawal({ agents }: QuorateClient, listener: () => void): void {
+  const { claim } = agents;
+  agents.claim = (name, generation, wanted, options) => {
+    const answer = claim(name, generation, wanted, options);
+    answer.catch(() => {
+      if (options?.signal?.aborted === true) listener();
+    });
+    return answer;
   };
 }
 

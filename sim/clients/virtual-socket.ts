@@ -15,7 +15,8 @@ const enterNow: Enter = (job) => job();
 export class VirtualSocket extends EventEmitter implements StreamSocket {
   readonly OPEN = 1;
   readyState = 0;
-  readonly bufferedAmount = 0;
+  /** Bytes that wait here because the other end has stalled. */
+  bufferedAmount = 0;
   /** The network between the ends is down, and neither end is notified. */
   isCut = false;
   /** Messages of the other end are not read. */
@@ -25,6 +26,8 @@ export class VirtualSocket extends EventEmitter implements StreamSocket {
   readonly #travel: Travel;
   readonly #enter: Enter;
   #peer: VirtualSocket | undefined;
+  /** The messages that wait here; undefined while the other end reads. */
+  #backlog: Parameters<VirtualSocket['send']>[] | undefined;
 
   private constructor(travel: Travel, enter: Enter) {
     super();
@@ -62,12 +65,35 @@ export class VirtualSocket extends EventEmitter implements StreamSocket {
 
   send(message: Uint8Array, taken?: () => void): void {
     const data = Buffer.from(message);
+    if (this.#backlog !== undefined) {
+      this.#backlog.push([data, taken]);
+      this.bufferedAmount += data.length;
+      return;
+    }
     if (this.#peer?.readsNothing !== true) taken?.();
     this.#toPeer((peer) => {
       if (peer.readyState !== 1 || peer.readsNothing) return;
       if (data.length > maxStreamMessageBytes) peer.close(1009);
       else peer.emit('message', data);
     });
+  }
+
+  /**
+   * Stops reading until the returned function is called. That tells how many bytes were waiting at the other end when
+   * it sent its last message. Undefined if this end isn't reading anyway.
+   */
+  stall(): (() => number) | undefined {
+    const peer = this.#peer;
+    if (this.readyState !== 1 || peer === undefined || peer.#backlog !== undefined) return undefined;
+    peer.#backlog = [];
+    const backlog = peer.#backlog;
+    return () => {
+      peer.#enter(() => {
+        [peer.#backlog, peer.bufferedAmount] = [undefined, 0];
+        if (peer.readyState === 1) for (const sent of backlog) peer.send(...sent);
+      });
+      return backlog.slice(0, -1).reduce((sum, [{ length }]) => sum + length, 0);
+    };
   }
 
   ping(): void {

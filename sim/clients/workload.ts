@@ -37,7 +37,7 @@ export class Workload {
     this.#tasks = new TaskClients(this.#connection, ports.history, ports.observer, this.counts);
   }
 
-  start({ writers, readers, agents, people, tenants = 0, sessions = 0 }: Clients): void {
+  start({ writers, readers, agents, people, tenants = 0, sessions = 0, rivals = 0 }: Clients): void {
     this.#sessions.start(sessions);
     const soon = (withinUs: number, job: () => void): void => this.#connection.after(this.#connection.below(withinUs), job);
     for (let client = 0; client < writers; client++) soon(100_000, () => this.#keys.write(client));
@@ -46,7 +46,7 @@ export class Workload {
     if (agents === 0) return;
     // If all agents here have lost a task without requirements, it would wait for the workers of `People`, which never
     // claim its type. The agents of tenants would take it, and not tell the history.
-    soon(200_000, () => this.#tasks.submit(people + tenants === 0 ? [] : ['a']));
+    soon(200_000, () => this.#tasks.submit(people + tenants + rivals === 0 ? [] : ['a']));
     soon(200_000, () => this.#tasks.read());
     for (let i = 0; i < agents; i++) soon(100_000, () => this.#tasks.register(i));
   }

@@ -12,6 +12,7 @@ import {
   TermsComeFromVoters,
   TransfersAreWanted,
 } from './elections.ts';
+import { KeysAreRemembered } from './idempotency.ts';
 import type { Facts, Invariant } from './invariant.ts';
 import { ChainIsOfTheLog, LeaderAppendOnly, LogMatching } from './log.ts';
 import { MembershipOverlap, OneChangeAhead, OwnConfiguration } from './membership.ts';
@@ -54,6 +55,7 @@ export const allInvariants = (facts: Facts): readonly Invariant[] => [
   new AuditsAgree(facts),
   new OwnSessions(),
   new Dedupe(facts.hasGuests !== true),
+  new KeysAreRemembered(),
   new RepeatsAreAnsweredAlike(),
   new WatchersMissNothing(),
   new UnknownHasAReason(),

@@ -32,7 +32,10 @@ export interface ReplicaView {
   readonly appliedIndex: LogIndex;
   readonly liveness?: { readonly patience: number };
   readonly guard?: { readonly current: { readonly epoch: number } } | undefined;
-  readonly state: { hash(): string; readonly tasks: { get(id: TaskId): { readonly maxAttempts: number } | undefined } };
+  readonly state: Partial<Pick<ClusterState, 'ts' | 'limits' | 'idempotency'>> & {
+    hash(): string;
+    readonly tasks: { get(id: TaskId): { readonly maxAttempts: number } | undefined };
+  };
   readonly divergence: {
     readonly log: { readonly head: { readonly index: LogIndex; readonly chain: Uint8Array } };
     readonly differing: readonly NodeId[];

@@ -6,6 +6,7 @@ import type { SaveBatch } from '../../src/storage/store.ts';
 import { decodeEntry } from '../../src/wire/commands.ts';
 import { forgedSeq } from '../attacks/lies.ts';
 import { hold } from '../violation.ts';
+import { doKeysExpire } from './idempotency.ts';
 import type { Deed, Invariant, NodeView } from './invariant.ts';
 
 /**
@@ -28,7 +29,7 @@ export class Dedupe implements Invariant {
     this.#areValuesUnique = areValuesUnique;
   }
 
-  onCommand({ id }: NodeView, { index, command, effects, isFirst }: Deed): void {
+  onCommand({ id, replica }: NodeView, { index, command, effects, isFirst }: Deed): void {
     if (!isFirst || effects.length === 0) return;
     if (command.session !== 0) {
       const name = command.session * 2 ** 26 + command.seq;
@@ -42,6 +43,8 @@ export class Dedupe implements Invariant {
     }
     const request = requestOf(command);
     if (request === undefined || !this.#areValuesUnique) return;
+    // Then `keys-are-remembered` judges it.
+    if (command.idempotencyKey !== undefined && doKeysExpire(replica.state.limits)) return;
     const known = this.#requests.get(request);
     hold(known === undefined, this.name, () => `${id} applies ${request} at ${known} and at ${index}`);
     this.#requests.set(request, index);

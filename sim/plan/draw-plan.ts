@@ -2,6 +2,7 @@ import { faultTolerance } from '../../src/byzantine/quorum.ts';
 import { SeededRandom } from '../../src/core/random.ts';
 import { drawCuedSteps } from './draw-cues.ts';
 import { drawMachines } from './draw-machines.ts';
+import { drawUsers } from './draw-users.ts';
 import { type Action, maxNodes, type Plan, type Step, type Target } from './plan.ts';
 
 /** A kind of fault, the mean time between two of them, and how long one lasts. */
@@ -14,7 +15,7 @@ interface FaultKind {
 
 /** Draws faults, clients and machines. */
 export const drawPlan = (seed: number, founders: number, faultyMs: number): Plan =>
-  drawMachines(seed, drawFaults(seed, founders, faultyMs));
+  drawUsers(seed, drawMachines(seed, drawFaults(seed, founders, faultyMs)));
 
 /**
  * Draws once which faults a seed has and how often (swarm testing, Groce et al. 2012), so that runs differ in their

@@ -104,11 +104,19 @@ export function parsePlan(text: string): Plan {
     throw new ScenarioError('cells have users of their own, and need state version 5: leave out people, deciders, state and release');
   if (plan.clients.people > 0 && plan.limits !== undefined)
     throw new ScenarioError('people count on room for their tasks and keys: leave out people or limits');
+  checkRivals(plan);
   if ((plan.clients.tenants ?? 0) > 0 && plan.stateVersion === 1)
     throw new ScenarioError('tenants need state version 2 or later, or their agents are not registered');
   if ((plan.stateVersion ?? 0) > (plan.release ?? newestVersion))
     throw new ScenarioError(`release ${plan.release} doesn't know state version ${plan.stateVersion}`);
   return { ...plan, founders: Math.min(plan.founders, plan.nodes), steps: steps.toSorted((a, b) => a.atMs - b.atMs) };
+}
+
+function checkRivals({ clients: { rivals = 0, people, tenants = 0 }, cells = 0, limits }: Plan): void {
+  if (rivals === 0) return;
+  if (people + tenants + cells > 0) throw new ScenarioError('rivals need the cluster for themselves: leave out people, tenants and cells');
+  if ((limits?.maxSessions ?? limits?.maxClaims) !== undefined)
+    throw new ScenarioError('rivals keep sessions and claims open: leave out maxSessions and maxClaims');
 }
 
 /** Formats a plan as text that `parsePlan` reads back as the same plan. */
@@ -122,7 +130,7 @@ export function formatPlan(plan: Plan): string {
     `network delay ${n.minDelayUs / 1000}..${n.maxDelayUs / 1000}ms loss ${n.lossChance / 100}% duplicate ${n.duplicateChance / 100}% tail ${n.tailChance / 100}%${n.isTcp === true ? ' tcp' : ''}`,
     `disk ${disk.minWriteUs / 1000}..${disk.maxWriteUs / 1000}ms`,
     `storage ${plan.storage}`,
-    `clients writers ${clients.writers} readers ${clients.readers} agents ${clients.agents}${clients.deciders === 0 ? '' : ` deciders ${clients.deciders}`}${clients.people === 0 ? '' : ` people ${clients.people}`}${clients.tenants === undefined ? '' : ` tenants ${clients.tenants}`}${clients.sessions === undefined ? '' : ` sessions ${clients.sessions}`}`,
+    `clients writers ${clients.writers} readers ${clients.readers} agents ${clients.agents}${clients.deciders === 0 ? '' : ` deciders ${clients.deciders}`}${clients.people === 0 ? '' : ` people ${clients.people}`}${clients.areLagging ? ' lagging' : ''}${clients.rivals === undefined ? '' : ` rivals ${clients.rivals}`}${clients.tenants === undefined ? '' : ` tenants ${clients.tenants}`}${clients.sessions === undefined ? '' : ` sessions ${clients.sessions}`}`,
     `snapshot ${plan.snapshotBytes}`,
     `append ${plan.appendBytes}`,
     ...(plan.stateVersion === undefined ? [] : [`state ${plan.stateVersion}`]),
@@ -233,6 +241,8 @@ function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
           agents: count('agents'),
           deciders: count('deciders'),
           people: count('people'),
+          ...(r.maybe('lagging') ? { areLagging: true } : {}),
+          ...(r.maybe('rivals') ? { rivals: r.whole(0, 100) } : {}),
           ...(r.maybe('tenants') ? { tenants: r.number('', 0, 100) } : {}),
           ...(r.maybe('sessions') ? { sessions: r.whole(0, 100) } : {}),
         },

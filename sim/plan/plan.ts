@@ -206,6 +206,7 @@ export const leastLimits = {
   maxSessions: 2,
   sessionTtlMs: 500,
   maxSessionResults: 4,
+  idempotencyMs: 1,
   maxMovesPerTick: 1,
   maxPending: 4,
   maxUnapplied: 1,
@@ -229,6 +230,10 @@ export interface Clients {
   readonly deciders: number;
   /** Workers that use the unmodified client library, and clients that submit tasks to them. */
   readonly people: number;
+  /** The clocks of these workers are as slow as leases allow. */
+  readonly areLagging?: true;
+  /** Users of the client library that submit in bulk. With any, others compete for ids, and one reads slowly. */
+  readonly rivals?: number;
   /**
    * Clients that use queues, gates, groups and schedules. With any, six agents and an operator of their own join them.
    */

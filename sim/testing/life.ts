@@ -4,7 +4,7 @@ import type { HttpAnswer, HttpInit } from '../../src/client/secure-fetch.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { StreamSocket } from '../../src/wire/stream.ts';
 import type { Lines } from '../clients/lines.ts';
-import { cancellable } from '../clients/people.ts';
+import { cancellable } from '../clients/surroundings.ts';
 import type { VirtualSocket } from '../clients/virtual-socket.ts';
 import type { EventQueue } from '../event-queue.ts';
 import { placeHere, runAt, type Host, type Place } from './ambient.ts';

@@ -31,6 +31,7 @@ import { startUnixMs } from './machine-clock.ts';
 import { foundingOf, settingsOf } from './node-process.ts';
 import { assertMicrotasksRun, runMicrotasks } from '../clients/microtasks.ts';
 import { People } from '../clients/people.ts';
+import { Rivals } from '../clients/rivals/rivals.ts';
 import { VirtualNetwork } from './network.ts';
 import { Operator } from './operator.ts';
 import { Pilot } from './pilot.ts';
@@ -83,7 +84,7 @@ export class World implements MachineWorld {
   /** Undefined in a world in which autopilot only advises. */
   readonly pilot: Pilot | undefined;
   /** Undefined in a world without users of the client library. */
-  readonly people: People | undefined;
+  readonly people: People | Rivals | undefined;
   /** Take turns in getting new wanted voters, and work side by side. */
   readonly #operators: readonly [Operator, Operator];
   #wants = 0;
@@ -173,7 +174,7 @@ export class World implements MachineWorld {
         anyReplica: () => this.machines[this.#operatorRandom.below(nodes)]?.replica,
       });
     this.#operators = [operator(streams.operator), operator(streams.secondOperator)];
-    if (options.plan.clients.people > 0) this.people = this.#invitePeople();
+    if (options.plan.clients.people + (options.plan.clients.rivals ?? 0) > 0) this.people = this.#invitePeople();
     this.workload = new Workload(this.#clientPorts(), this.stream(streams.tenants), this.stream(streams.sessions), sessionChecks);
   }
 
@@ -207,10 +208,10 @@ export class World implements MachineWorld {
     };
   }
 
-  #invitePeople(): People {
+  #invitePeople(): People | Rivals {
     assertMicrotasksRun();
-    const { nodes, steps } = this.#options.plan;
-    return new People({
+    const { nodes, steps, clients } = this.#options.plan;
+    return new (clients.people > 0 ? People : Rivals)({
       queue: this.queue,
       random: this.stream(streams.people),
       nodes,

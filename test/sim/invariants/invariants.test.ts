@@ -42,7 +42,7 @@ import { AttemptsAreLimited, CompletedOnce, FencesRise, OneHolderPerFence, TaskN
 import { HealedMeansEqual, NoFalseBlame, NoFalseLoss } from '../../../sim/invariants/peers.ts';
 import { Violation } from '../../../sim/violation.ts';
 import { Log, registration, submission } from '../../state/support.ts';
-import { answerAgain, readAfterAnswer, rejectVoteFor, stayUpLate, unseatAfter, voteAfter, watch } from './promises.ts';
+import { answerAgain, executeAgainAfter, readAfterAnswer, rejectVoteFor, stayUpLate, unseatAfter, voteAfter, watch } from './promises.ts';
 import { deed, diskOf, entry, factsOf, grantedVote, hardState, holdsUpTo, n1, n2, n3, n4, node, stored, three } from './support.ts';
 
 /** A leader writes a command, and answers `outcome_unknown` to another command or to this one. */
@@ -121,6 +121,7 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
   ],
   'terms-come-from-voters': [{ of: 'an answer of a later term', good: () => takeTerm(n2), bad: () => takeTerm(n4) }],
   'proofs-are-sound': [{ of: 'a wrong signature', good: () => rejectVoteFor(n1), bad: () => rejectVoteFor(n2) }],
+  'keys-are-remembered': [{ of: 'a late repeat', good: () => executeAgainAfter(1000), bad: () => executeAgainAfter(999) }],
   'repeats-are-answered-alike': [{ of: 'a repeat', good: () => answerAgain(1), bad: () => answerAgain(2) }],
   'watchers-miss-nothing': [{ of: 'a gap', good: () => watch(1, -3, 4), bad: () => watch(1, 4) }],
   'transfers-are-wanted': [{ of: 'a candidate', good: () => standByWish(n2), bad: () => standByWish(n3) }],

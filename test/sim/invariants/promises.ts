@@ -1,10 +1,12 @@
 import { ProofsAreSound } from '../../../sim/invariants/elections.ts';
+import { KeysAreRemembered } from '../../../sim/invariants/idempotency.ts';
 import { SeatsHold } from '../../../sim/invariants/leases.ts';
 import { PromisesHold, ReadsAreConfirmed } from '../../../sim/invariants/reads.ts';
 import { RepeatsAreAnsweredAlike } from '../../../sim/invariants/requests.ts';
 import { TheDeadGoDown } from '../../../sim/invariants/treatment.ts';
 import { WatchersMissNothing } from '../../../sim/invariants/watchers.ts';
 import { agentId, type NodeId, taskId } from '../../../src/core/ids.ts';
+import { ClusterState } from '../../../src/state/state.ts';
 import { Log, registration } from '../../state/support.ts';
 import { deed, factsOf, n1, n2, n3, node } from './support.ts';
 
@@ -75,6 +77,17 @@ export function answerAgain(index: number): void {
   const command = { ...first.command, session: 1, seq: 1 };
   invariant.onCommand(node({}), { ...first, command });
   invariant.onCommand(node({}), { ...first, index: 2, command, result: { ...first.result, index } });
+}
+
+/** Keys last a second. A command with one is executed, and again after this time. */
+export function executeAgainAfter(ms: number): void {
+  const [invariant, view] = [new KeysAreRemembered(), node({})];
+  const { limits, idempotency } = new ClusterState({ idempotencyMs: 1000 });
+  for (const ts of [0, ms]) {
+    const done = deed(1 + ts, { op: 'DeleteKey', key: 'k', ifVersion: undefined }, []);
+    const replica = { ...view.replica, state: { ...view.replica.state, ts, limits, idempotency } };
+    invariant.onCommand({ ...view, replica }, { ...done, command: { ...done.command, idempotencyKey: 'once' } });
+  }
 }
 
 /** n1 finds a wrong signature in a vote for this node. */

@@ -1,0 +1,33 @@
+import type { QuorateClient } from '../../../src/client/client.ts';
+import { type FailureCode, QuorateError } from '../../../src/core/errors.ts';
+import type { Observer } from '../../invariants/observer.ts';
+import type { Computer } from '../surroundings.ts';
+
+export interface RivalPorts {
+  readonly client: (computer?: Computer) => QuorateClient;
+  readonly pause: (ms: number) => Promise<void>;
+  readonly now: () => number;
+  readonly below: (bound: number) => number;
+  /** Lets the work go on by itself. If it throws, the run fails. */
+  readonly spawn: (work: Promise<unknown>) => void;
+  readonly observer: Observer;
+}
+
+/** The common fields of the rivals' tasks. Each must reach a handler in the end. */
+export const usual = { requires: ['rivals'], maxAttempts: 100, leaseMs: 2000, backoff: { baseMs: 100, factor: 2, maxMs: 1000 } };
+
+/** Turns an expected failure into a value. */
+export function refusalOf(error: unknown): QuorateError {
+  if (error instanceof QuorateError) return error;
+  throw error;
+}
+
+/** Repeats a call until it succeeds, or fails with one of these codes. */
+export async function insist<T>({ pause }: RivalPorts, call: () => Promise<T>, ...final: FailureCode[]): Promise<T | FailureCode> {
+  for (;;) {
+    const answer = await call().catch(refusalOf);
+    if (!(answer instanceof QuorateError)) return answer;
+    if (final.includes(answer.code)) return answer.code;
+    await pause(300);
+  }
+}

@@ -1,0 +1,135 @@
+import { queueRoutes } from '../../../src/api/routes/queues.ts';
+import { QuorateClient } from '../../../src/client/client.ts';
+import { Worker } from '../../../src/client/worker.ts';
+import { QuorateError } from '../../../src/core/errors.ts';
+import { agentId } from '../../../src/core/ids.ts';
+import type { Replica } from '../../../src/replica/replica.ts';
+import { isTerminal } from '../../../src/tasks/task.ts';
+import { doKeysExpire } from '../../invariants/idempotency.ts';
+import type { Plan } from '../../plan/plan.ts';
+import { HttpDoor } from '../http-door.ts';
+import { Lines, type LinesParts } from '../lines.ts';
+import { onWithdrawal, type PeopleParts, urlOf } from '../people.ts';
+import { type Computer, surroundingsOf } from '../surroundings.ts';
+import type { Watcher } from '../watcher.ts';
+import { Batches } from './batches.ts';
+import { Contests } from './contests.ts';
+import { insist, refusalOf, type RivalPorts } from './ports.ts';
+import { SlowReader } from './slow-reader.ts';
+
+/**
+ * Users of the unmodified client library who compete: for room, for ids and results, and for a node's memory. They take
+ * the place of `People`, who count on never being refused.
+ */
+export class Rivals {
+  readonly #parts: PeopleParts;
+  readonly #ports: RivalPorts;
+  readonly #lines: Lines;
+  readonly #reader: SlowReader;
+  readonly #readersLines: Lines;
+  #isOpen = true;
+  /** Rounds that have begun and not ended. */
+  #rounds = 0;
+  #ids = 0;
+
+  constructor(parts: PeopleParts) {
+    const { queue, random, observer } = parts;
+    this.#parts = parts;
+    this.#ports = {
+      client: (computer) => this.#client(this.#lines, computer),
+      pause: (ms) => new Promise((resolve) => queue.after(1000 * ms, resolve)),
+      now: () => queue.nowUs / 1000,
+      below: (bound) => random.below(bound),
+      spawn: (work) => void work.catch((error: unknown) => this.#fail(error)),
+      observer,
+    };
+    this.#lines = new Lines({ queue, random, doorOf: (node) => this.#doorOf(node) });
+    this.#reader = new SlowReader(this.#ports);
+    this.#readersLines = new Lines({ ...parts, rooms: this.#reader.rooms });
+  }
+
+  get watchers(): readonly Watcher[] {
+    return this.#reader.watchers;
+  }
+
+  start({ clients: { rivals = 0 }, limits }: Plan): void {
+    const ports = this.#ports;
+    const [batches, contests] = [new Batches(ports, !doKeysExpire(limits)), new Contests(ports)];
+    const repeat = (withinMs: number, round: () => Promise<unknown>): void => ports.spawn(this.#repeat(withinMs, round));
+    for (const client of Array.from({ length: rivals }, () => ports.client())) repeat(3000, () => batches.submitAll(client));
+    const client = ports.client();
+    repeat(5000, () => batches.narrow(client));
+    repeat(3000, () => batches.submitPatiently());
+    repeat(4000, () => contests.submit());
+    repeat(3000, () => this.#reader.stall());
+    // Executed again whenever the key has expired: see `KeysAreRemembered`.
+    if (doKeysExpire(limits)) repeat(1000, () => client.kv.put('again', 'the same', { idempotencyKey: 'again' }).catch(refusalOf));
+    this.#reader.start((computer) => this.#client(this.#readersLines, computer));
+    this.#work(batches, contests);
+  }
+
+  /** Begins no more rounds; the worker goes on. */
+  drain(): void {
+    this.#isOpen = false;
+  }
+
+  /** Called when a node's process has ended. */
+  onCrash(node: number): void {
+    for (const lines of [this.#lines, this.#readersLines]) lines.onCrash(node);
+  }
+
+  /** Number of rounds and tasks that have not ended. A task that no client knows of counts too. */
+  open({ state }: Replica): number {
+    return this.#rounds + [...state.tasks].filter((task) => task.requires.includes('rivals') && !isTerminal(task.state)).length;
+  }
+
+  async #repeat(withinMs: number, round: () => Promise<unknown>): Promise<void> {
+    for (;;) {
+      await this.#ports.pause(this.#ports.below(withinMs));
+      if (!this.#isOpen) return;
+      this.#rounds++;
+      await round();
+      this.#rounds--;
+    }
+  }
+
+  #work(batches: Batches, contests: Contests): void {
+    const { pause, below, spawn, observer } = this.#ports;
+    const client = this.#ports.client();
+    const agent = { id: agentId('rivals-worker'), capabilities: ['rivals'], concurrency: 4, ttlMs: 3000 };
+    const worker = new Worker({ client, agent, onError: (error) => (error instanceof QuorateError ? undefined : this.#fail(error)) });
+    onWithdrawal(client, () => observer.cutOff(agent.id));
+    worker.onTask('batched', async ({ id, payload }) => {
+      // Outside the handler, because the worker would take a violation for a failed attempt.
+      this.#parts.queue.after(0, () => batches.note(String(payload), id));
+      await pause(below(300));
+    });
+    worker.onTask('contested', (task, { fence, signal }) => {
+      const contest = contests.complete(task.id, fence);
+      spawn(contest);
+      // A handler that is stopped must fail, or its result could win.
+      const stopped = new Promise((_, reject) => signal.addEventListener('abort', () => reject(new Error('stopped'))));
+      return Promise.race([contest, stopped]);
+    });
+    spawn(insist(this.#ports, () => worker.start()));
+  }
+
+  /** Adds the routes of queues. They are built for each request, because only a few are made. */
+  #doorOf(node: number): ReturnType<LinesParts['doorOf']> {
+    const door = this.#parts.doorOf(node);
+    return door && { ...door, http: { answer: (request) => new HttpDoor(door.service, queueRoutes(door.service)).answer(request) } };
+  }
+
+  #client(lines: Lines, computer: Computer = {}): QuorateClient {
+    const endpoints = Array.from({ length: this.#parts.nodes }, (_, node) => urlOf(node));
+    const id = (): string => `id-${++this.#ids}`;
+    return new QuorateClient({ endpoints, timeoutMs: 5000 }, surroundingsOf(this.#parts, lines, id, computer));
+  }
+
+  /** Throws from a timer: within a promise the error would be lost. */
+  #fail(error: unknown): void {
+    this.#parts.queue.after(0, () => {
+      throw error;
+    });
+  }
+}

@@ -1,0 +1,54 @@
+import type { Surroundings } from '../../src/client/surroundings.ts';
+import type { Plan } from '../plan/plan.ts';
+import type { Lines, LinesParts } from './lines.ts';
+import type { VirtualSocket } from './virtual-socket.ts';
+
+/**
+ * The rate of the workers' clocks. With `lagging` the fastest node's clock is a fifth faster, which is the most that
+ * leases and seats allow (docs/decisions/0006-leases.md).
+ */
+export function workersRate({ clients, steps }: Plan): number {
+  if (clients.areLagging !== true) return 1;
+  const percent = steps.reduce((most, { action }) => Math.max(most, action.kind === 'drift' ? action.percent : 0), 0);
+  return (100 + percent) / 120;
+}
+
+export interface Computer {
+  /** The rate of its clock and timers; 1 by default. */
+  readonly rate?: number;
+  readonly onConnect?: (socket: VirtualSocket) => void;
+}
+
+/** The virtual surroundings of one client of the library. */
+export function surroundingsOf(
+  { queue, random }: Pick<LinesParts, 'queue' | 'random'>,
+  lines: Lines,
+  id: () => string,
+  { rate = 1, onConnect }: Computer,
+): Surroundings {
+  return {
+    // Rounded up: otherwise a job that waits for a fraction of a microsecond would fire too early again and again.
+    after: (ms, job) => cancellable(job, (later) => queue.after(Math.ceil((ms * 1000) / rate), later)),
+    defer: (job) => queue.after(0, job),
+    connect: (url) => {
+      const socket = lines.connect(new URL(url));
+      onConnect?.(socket);
+      return socket;
+    },
+    fetch: (url, init) => lines.fetch(new URL(url), init),
+    now: () => (rate * queue.nowUs) / 1000,
+    id,
+    random: () => random.below(1000) / 1000,
+  };
+}
+
+/** Schedules a job that can be cancelled. */
+export function cancellable(job: () => void, later: (job: () => void) => void): () => void {
+  let isCancelled = false;
+  later(() => {
+    if (!isCancelled) job();
+  });
+  return () => {
+    isCancelled = true;
+  };
+}

@@ -1,0 +1,14 @@
+import { SeededRandom } from '../../src/core/random.ts';
+import type { Plan } from './plan.ts';
+
+/** One of three plans with people has lagging workers. One of 16 without people and tenants has rivals. */
+export function drawUsers(seed: number, plan: Plan): Plan {
+  const random = new SeededRandom(seed + 3170 * 2 ** 32);
+  const below = (bound: number): number => random.below(bound);
+  const { clients } = plan;
+  if (clients.people > 0) return below(3) > 0 ? plan : { ...plan, clients: { ...clients, areLagging: true } };
+  if (clients.tenants !== undefined || below(16) > 0) return plan;
+  const { maxSessions: _sessions, maxClaims: _claims, ...kept } = plan.limits ?? {};
+  const limits = { ...kept, maxTasks: 3 + below(8), ...(below(2) === 0 ? { idempotencyMs: 500 + below(8000) } : {}) };
+  return { ...plan, clients: { ...clients, rivals: 1 + below(2) }, limits };
+}
