@@ -2,13 +2,13 @@ import { expect } from 'chai';
 import { SeededRandom } from '../../src/core/random.ts';
 import { runVotePlan } from '../../sim/votes/run-vote.ts';
 import { drawVotePlan } from '../../sim/votes/vote-plan.ts';
-import { drawAttackedPlan, drawPlan } from '../../sim/plan/draw-plan.ts';
+import { drawAttackedPlan } from '../../sim/plan/draw-plan.ts';
+import { drawRandomPlan } from '../../sim/plan/draw-random.ts';
 import { isFailure, run } from '../../sim/run.ts';
 import { firstSeed } from './seeds.ts';
 
 /** Wall-clock time for each half: a slow machine simulates less instead of failing. */
 const realMs = 4000;
-const faultyMs = 20_000;
 
 describe('simulator: a short look at new seeds', () => {
   let seed: number;
@@ -27,7 +27,7 @@ describe('simulator: a short look at new seeds', () => {
 
   it('finds nothing unsafe and nothing stuck in random worlds', () => {
     tryFor('random worlds', (one) => {
-      const { verdict, violation } = run({ seed: one, scenario: 'random', plan: drawPlan(one, one % 2 === 0 ? 3 : 5, faultyMs) });
+      const { verdict, violation } = run({ seed: one, scenario: 'random', plan: drawRandomPlan(one) });
 
       expect(isFailure(verdict), `${verdict}: ${violation ?? ''}; again: quorate sim replay ${one}`).to.equal(false);
     });
