@@ -15,6 +15,7 @@ export interface SimFlags extends JobFlags {
   readonly svg?: string;
   readonly html?: string;
   readonly tla?: string;
+  readonly junit?: string;
 }
 
 /**
@@ -54,6 +55,11 @@ export async function runSeeds(context: Context, name: string, flags: SimFlags, 
   const bad = results.filter(({ verdict }) => isFailure(verdict));
   const worst = worstOf(bad);
   try {
+    if (flags.junit !== undefined) {
+      const { junitOf } = await import('./junit.ts');
+      const text = junitOf(results, (result) => describe(result, flags));
+      await save(flags.junit, text);
+    }
     if (drawn !== undefined) await draw(drawn, flags);
   } catch (error) {
     // Reports a failed run before a file that can't be written.

@@ -38,6 +38,7 @@ export function addSimCommands(program: Command, context: Context): void {
   withPictures(withWorld(withJobs(withSeeds(sim.command('run'), 'run', 'seeds', 1))))
     .argument('[scenario]', 'name from `quorate sim list`, file of a scenario, or all', 'random')
     .description('run seeds and check every invariant after every event; exit 8 if unsafe, 9 if stuck, 10 if crashed, 11 if unmet')
+    .option('--junit <file>', 'file for a JUnit report, with a test case for each run')
     .option('--canary', 'add an invariant that always fails, to test the checks; must exit 8')
     .action((name: string, flags: SimFlags, command: Command) => runSeeds(context, name, flags, wantsJson(command, context)));
   withPictures(withWorld(sim.command('replay')))
