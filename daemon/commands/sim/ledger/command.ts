@@ -7,14 +7,16 @@ import { type Mutant, MutantError } from '../../../../sim/mutants/mutant.ts';
 import { codeOf } from '../../../../src/core/errors.ts';
 import { processes, seconds as durationInSeconds, wholeNumber } from '../../../cli/arguments.ts';
 import type { Context } from '../../../cli/context.ts';
-import { CliError, exitCodes, interrupted, usageError } from '../../../cli/errors.ts';
+import { CliError, exitCodes, interrupted, messageOf, usageError } from '../../../cli/errors.ts';
 import { openSession, type Session } from '../../../cli/session.ts';
 import { type MutantResult, readMutants } from '../mutants.ts';
 import type { MutantBudget } from './hunt.ts';
+import { writePatches } from './patches.ts';
 
 interface MutantsFlags extends MutantBudget {
   readonly every: number;
   readonly docs?: string;
+  readonly patches?: string;
   readonly list?: boolean;
 }
 
@@ -34,6 +36,7 @@ export function addMutantsCommand(sim: Command, context: Context): void {
     .option('--scenarios <dir>', 'directory for the shrunk scenarios')
     .option('--docs <file>', 'file with a table between <!-- ledger --> and <!-- /ledger -->, whose rows are updated')
     .option('--keep', 'keep the program with each bug that is found, and print the command that repeats the run')
+    .option('--patches <dir>', 'write each bug as a patch with its source, symptom and cost in the ledger, and run nothing')
     .option('--list', 'list the bugs')
     .action((names: string[], flags: MutantsFlags, command: Command) => mutants(openSession(command, context), names, flags));
 }
@@ -55,6 +58,15 @@ async function mutants({ context, printer }: Session, names: readonly string[], 
   if (flags.list === true) {
     const items = chosen.map(({ name, title }) => ({ name, title }));
     printer.rows({ items }, items, ['BUG', 'WHAT IT DOES'], ({ name, title }) => [name, title]);
+    return;
+  }
+  if (flags.patches !== undefined) {
+    try {
+      writePatches(checkout, chosen, flags.patches);
+    } catch (error) {
+      throw new CliError(exitCodes.error, `the patches can't be written to ${flags.patches}: ${messageOf(error)}`);
+    }
+    context.err(`patches written to ${flags.patches}: ${chosen.length}\n`);
     return;
   }
   const results: MutantResult[] = [];

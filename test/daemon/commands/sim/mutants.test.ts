@@ -1,9 +1,10 @@
-import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import type { MutantResult } from '../../../../daemon/commands/sim/mutants.ts';
+import { type MutantResult, plantIn, readMutants } from '../../../../daemon/commands/sim/mutants.ts';
 import { runWith } from '../../run.ts';
 
 describe('daemon: sim mutants', () => {
@@ -19,6 +20,35 @@ describe('daemon: sim mutants', () => {
       (await runWith({}, 'sim', 'mutants', '--list', ...flags)).out.match(/^[a-z]\d+-\S+/gm) ?? [];
 
     expect(await namesOf('--every', '12')).to.deep.equal((await namesOf()).filter((_, i) => i % 12 === 11)).and.not.be.empty;
+  });
+
+  describe('with --patches', () => {
+    const root = fileURLToPath(new URL('../../../../..', import.meta.url));
+    let cwd: string;
+
+    before(async () => {
+      cwd = mkdtempSync(join(tmpdir(), 'quorate-patches-'));
+      await runWith({}, 'sim', 'mutants', '--patches', join(cwd, 'bugs'));
+    });
+
+    after(() => rmSync(cwd, { recursive: true }));
+
+    it('writes a patch for each bug, with which `git apply` plants exactly that bug', () => {
+      const mutants = readMutants(root).map((mutant) => ({ name: mutant.name, texts: plantIn(root, mutant) }));
+      for (const { name, texts } of mutants) for (const file of texts.keys()) cpSync(join(root, file), join(cwd, name, file));
+
+      const script = 'git init -q; for bug; do git apply --whitespace=nowarn --directory="$bug" "bugs/$bug.patch"; done';
+      execFileSync('sh', ['-ec', script, 'sh', ...mutants.map(({ name }) => name)], { cwd, env: { PATH: process.env['PATH'] } });
+
+      for (const { name, texts } of mutants)
+        for (const [file, text] of texts) expect(readFileSync(join(cwd, name, file), 'utf8'), name).to.equal(text);
+    });
+
+    it('begins each with its source, symptom and cost', () => {
+      const head = /^Bug: .+\nEffect: .+\nSource: .+\n(Scenario: .+\n)?Symptom: .+\nSeeds: \d+\nCPU-Seconds: [\d.]+\n\ndiff /;
+
+      for (const { name } of readMutants(root)) expect(readFileSync(join(cwd, 'bugs', `${name}.patch`), 'utf8')).to.match(head);
+    });
   });
 
   describe('with a bug that is found at once', () => {
