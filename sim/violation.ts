@@ -9,6 +9,9 @@ export class Violation extends Error {
   }
 }
 
+/** How often each invariant was evaluated. With 0 it proves nothing. */
+export type Evaluations = Readonly<Record<string, number>>;
+
 /** Evaluations by invariant. Runs are synchronous, so a process counts for one at a time. */
 let evaluations = new Map<string, { count: number }>();
 
@@ -20,10 +23,17 @@ export function evaluated(invariant: string): void {
 }
 
 /** Begins a new count, with these invariants at 0. The returned function reads it, sorted by name. */
-export function countEvaluations(invariants: readonly string[]): () => Readonly<Record<string, number>> {
+export function countEvaluations(invariants: readonly string[]): () => Evaluations {
   const own = new Map(invariants.map((name) => [name, { count: 0 }]));
   evaluations = own;
   return () => Object.fromEntries([...own].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([name, { count }]) => [name, count]));
+}
+
+/** Adds up the evaluations of these runs. */
+export function sumEvaluations(runs: readonly { readonly evaluations: Evaluations }[]): Evaluations {
+  const totals: Record<string, number> = {};
+  for (const run of runs) for (const [name, count] of Object.entries(run.evaluations)) totals[name] = (totals[name] ?? 0) + count;
+  return totals;
 }
 
 /** Throws a `Violation` of the named invariant unless the condition holds. */

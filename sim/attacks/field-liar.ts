@@ -1,6 +1,6 @@
 import { equalBytes } from '../../src/core/bytes.ts';
 import type { Random } from '../../src/core/random.ts';
-import { edgesOf, type Field, fieldsOf, flipped, highest, highestAccepted, withField } from './fields.ts';
+import { edgesOf, type Field, fieldsOf, flipped, highest, highestAccepted, valueAt, withField } from './fields.ts';
 import { type Opened, openFrame, type Sender } from './protocols.ts';
 
 /** A true frame with another value in one field. */
@@ -9,6 +9,14 @@ export interface Twisted {
   readonly field: string;
   readonly value: unknown;
   readonly truth: unknown;
+}
+
+/** A lie in words, for a trace. */
+export const claimOf = ({ field, value }: Twisted): string => `${field} is ${shown(value)}`;
+
+function shown(value: unknown): string {
+  if (value instanceof Uint8Array) return `${value.length} other bytes`;
+  return Array.isArray(value) ? `a list of ${value.length}` : (JSON.stringify(value) ?? 'absent');
 }
 
 /**
@@ -20,11 +28,14 @@ const believed = new RegExp(
   [
     String.raw`^replica\.(forward|ask|reply|progress)\.`,
     String.raw`^replica\.raft\.messages(?!.*\.(conflictIndex|conflictTerm|transfer|nextChunk)$)`,
-    String.raw`^watch\.(relay\.relayed\.frame|rows\.rows\.seq)`,
+    String.raw`^watch\.relay\.relayed\.frame`,
   ].join('|'),
 );
 
-export const isBelieved = (field: string): boolean => believed.test(field);
+/** The name of a field within its row, which may travel on a link or in gossip. Undefined for other fields. */
+export const rowFieldOf = (field: string): string | undefined => /(?:^watch\.rows\.rows|\.content\.row)\.?(.+)/.exec(field)?.[1];
+
+export const isBelieved = (field: string): boolean => believed.test(field) || rowFieldOf(field) === 'seq';
 
 /** Number of values that it tries for a field until the frame is well-formed. */
 const maxTries = 4;
@@ -108,5 +119,8 @@ function withValue(sender: Sender, frame: Opened, field: Field, value: unknown):
     return undefined;
   }
   // Outside the `try`: a decoder that throws has a bug.
-  return openFrame(sender, sealed) && { frame: sealed, field: field.name, value, truth: field.value };
+  const read = openFrame(sender, sealed)?.message;
+  // A lie inside an entry or a value must pass that decoder too.
+  const isRead = valueAt(read, field.path.slice(0, field.path.indexOf('content') + 1)) !== undefined;
+  return isRead ? { frame: sealed, field: field.name, value, truth: field.value } : undefined;
 }

@@ -10,10 +10,13 @@ export interface Field {
   readonly value: unknown;
 }
 
+/** True for a part of a message that must be encoded and signed again. */
+export type IsChanged = (part: object) => boolean;
+
 const isNested = (value: unknown): value is object => typeof value === 'object' && value !== null && !(value instanceof Uint8Array);
 
 /** Parts whose `kind` is a value like any other, and doesn't say which fields they have. */
-const untagged = /\.(entries|proposal|action|truncated)$/;
+const untagged = /\.(entries|proposal|action|truncated|content)$/;
 
 /** Lists all fields of a message. A list is a field too, besides its items. */
 export function fieldsOf(message: unknown, name: string, path: readonly string[] = [], found: Field[] = []): readonly Field[] {
@@ -38,6 +41,10 @@ export function withField(message: unknown, [key, ...rest]: readonly string[], v
   copies.add(copy);
   return copy;
 }
+
+/** Returns the value of a field; undefined if the message doesn't have it. */
+export const valueAt = (message: unknown, path: readonly string[]): unknown =>
+  path.reduce((part, key): unknown => (isNested(part) ? Reflect.get(part, key) : undefined), message);
 
 /** Stands for the highest number that the receiver's decoder accepts. */
 export const highest = Symbol('highest');

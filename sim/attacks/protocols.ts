@@ -15,7 +15,10 @@ import type { EpochConfiguration } from '../../src/byzantine/epoch.ts';
 import type { SignedProposal } from '../../src/byzantine/proposal.ts';
 import { defined } from '../../src/core/assert.ts';
 import { concatBytes } from '../../src/core/bytes.ts';
+import type { Sibling } from '../../src/gossip/entry.ts';
+import type { GossipMessage } from '../../src/gossip/messages.ts';
 import type { Row } from '../../src/partition/row.ts';
+import type { Entry } from '../../src/raft/messages.ts';
 import { signHead } from '../../src/replica/audit/log-head.ts';
 import { voteMessage } from '../../src/replica/certificates/elections.ts';
 import { Flaw } from '../../src/state/field.ts';
@@ -27,6 +30,8 @@ import { decodeGossip, encodeBatchFrame, encodeGossip, isGossipFrame } from '../
 import { decodeOutput, encodeOutput, isOutputFrame } from '../../src/wire/output.ts';
 import { decodePartitionFrame, encodePartitionFrame, isPartitionFrame, signedRelayed } from '../../src/wire/partition.ts';
 import { type Places, placesOf, signedRow } from '../../src/wire/rows.ts';
+import { openEntry, openValue, sealEntry, sealValue } from './contents.ts';
+import type { IsChanged } from './fields.ts';
 import type { Liar } from './liar.ts';
 
 /** A member's keys and peers, with which it reads its own frames and makes others like them. */
@@ -41,9 +46,6 @@ export interface VoteKeys {
   macKeyOf(frame: Uint8Array): Uint8Array;
   configurationOf(epoch: number): EpochConfiguration;
 }
-
-/** True for a part of a message that must be signed again. */
-type IsChanged = (part: object) => boolean;
 
 /** A decoded frame. */
 export interface Opened<T = unknown> {
@@ -92,7 +94,16 @@ function openReplica({ id, clusterId, clusterTag, keys }: Sender, bytes: Uint8Ar
     );
     return { ...changed, election: { ...changed.election, votes } };
   };
-  return opened<Frame>('replica', frame, (changed, isChanged) => encodeFrame(clusterTag, signed(changed, isChanged)));
+  return opened<Frame>('replica', mapEntries(frame, openEntry), (changed, isChanged) => {
+    const sealed = mapEntries(changed, (entry) => sealEntry(entry, isChanged));
+    return encodeFrame(clusterTag, signed(sealed, isChanged));
+  });
+}
+
+function mapEntries(frame: Frame, change: (entry: Entry) => Entry): Frame {
+  if (frame.kind !== 'raft') return frame;
+  const messages = frame.messages.map((one) => (one.type === 'AppendEntries' ? { ...one, entries: one.entries.map(change) } : one));
+  return { ...frame, messages };
 }
 
 function openPartition({ id, others, clusterTag, keys }: Sender, bytes: Uint8Array): Opened | undefined {
@@ -110,17 +121,34 @@ function openPartition({ id, others, clusterTag, keys }: Sender, bytes: Uint8Arr
   });
 }
 
-function openGossip({ clusterTag, keys }: Sender, bytes: Uint8Array): Opened | undefined {
+type Delta = Extract<GossipMessage, { type: 'delta' }>;
+
+const mapValues = (delta: Delta, change: (sibling: Sibling, key: string) => Sibling): Delta => ({
+  ...delta,
+  entries: delta.entries.map(([key, entry]) => [key, { ...entry, siblings: entry.siblings.map((sibling) => change(sibling, key)) }]),
+});
+
+function openGossip(sender: Sender, bytes: Uint8Array): Opened | undefined {
+  const { clusterTag, keys } = sender;
   const { message, hops = 0 } = decodeGossip(clusterTag, bytes) ?? {};
+  const places = placesOf([sender.id, ...sender.others]);
+  if (message?.type === 'delta') {
+    const delta = mapValues(message, (sibling, key) => openValue(places, key, sibling));
+    return opened('gossip', delta, (changed, isChanged) => {
+      const sealed = mapValues(changed, (sibling) => sealValue(sender, places, sibling, isChanged));
+      return encodeGossip(clusterTag, sealed);
+    });
+  }
   if (message?.type !== 'batch') return opened('gossip', message, (changed) => encodeGossip(clusterTag, changed));
   const sealer = createSealer({ clusterTag, ...keys });
   const { header, signature } = message.batch;
-  const updates = sealer.open(message.batch);
+  const updates = sealer.open(message.batch)?.map((update) => openValue(places, update.key, update));
   return opened(
     'gossip',
     updates && { type: 'batch', hops, signed: { header, updates, signature } },
     ({ signed, ...changed }, isChanged) => {
-      const sealed = sealer.seal(signed.header, signed.updates);
+      const values = signed.updates.map((update) => sealValue(sender, places, update, isChanged));
+      const sealed = sealer.seal(signed.header, values);
       return encodeBatchFrame(clusterTag, isChanged(signed) ? sealed : { ...sealed, signature: signed.signature }, changed.hops);
     },
   );

@@ -8,6 +8,7 @@ import type { GossipMessage } from '../../src/gossip/messages.ts';
 import type { ChosenSpread } from '../../src/gossip/spread.ts';
 import { Budgets } from '../../src/intake/budgets.ts';
 import { GossipDriver } from '../../src/node/gossip/driver.ts';
+import { encodeBatchFrame, encodeGossip } from '../../src/wire/gossip.ts';
 import type { EventQueue } from '../event-queue.ts';
 
 /** The events that a process reports to its world. */
@@ -32,6 +33,9 @@ export interface GossipProcessParts {
 
 export const clusterTag = 7;
 const startUnixMs = 1_800_000_000_000;
+
+export const encodeMessage = (message: GossipMessage, hops: number): Uint8Array =>
+  message.type === 'batch' ? encodeBatchFrame(clusterTag, message.batch, hops) : encodeGossip(clusterTag, message);
 
 /** A machine that runs only a node's `GossipDriver`, over direct links. Its disk has the number of starts. */
 export class GossipProcess {

@@ -3,14 +3,14 @@ import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { GossipMessage } from '../../src/gossip/messages.ts';
 import { createSealer } from '../../src/wire/gossip-batch.ts';
-import { decodeGossip, encodeBatchFrame, encodeGossip } from '../../src/wire/gossip.ts';
+import { decodeGossip } from '../../src/wire/gossip.ts';
 import { EventQueue } from '../event-queue.ts';
 import { Trace } from '../trace.ts';
 import { hold } from '../violation.ts';
 import { GossipChecks } from './gossip-checks.ts';
 import { GossipLiar } from '../attacks/gossip-liar.ts';
 import type { GossipPlan, PlannedWrite } from './gossip-plan.ts';
-import { clusterTag, type GossipListener, GossipProcess } from './gossip-process.ts';
+import { clusterTag, encodeMessage, type GossipListener, GossipProcess } from './gossip-process.ts';
 import { LightSignatures } from './light-signatures.ts';
 
 export interface GossipCounts {
@@ -106,7 +106,7 @@ export class GossipWorld implements GossipListener {
       this.counts.lost++;
       return;
     }
-    const frame = message.type === 'batch' ? encodeBatchFrame(clusterTag, message.batch, hops) : encodeGossip(clusterTag, message);
+    const frame = encodeMessage(message, hops);
     const copies = !this.#isCalm && this.#random.below(100) < doubled ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
       const isLate = !this.#isCalm && this.#random.below(100) < late;

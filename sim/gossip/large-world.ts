@@ -10,10 +10,11 @@ import type { PartitionView } from '../../src/node/partition/partition-ports.ts'
 import { Partition } from '../../src/node/partition/partition.ts';
 import { pinged } from '../../src/replica/outbox.ts';
 import { ticksPerHeartbeat } from '../../src/replica/replica-options.ts';
+import { createSealer } from '../../src/wire/gossip-batch.ts';
 import { encodePartitionFrame } from '../../src/wire/partition.ts';
 import { placesOf } from '../../src/wire/rows.ts';
 import { EventQueue } from '../event-queue.ts';
-import { clusterTag, type GossipListener, GossipProcess } from './gossip-process.ts';
+import { clusterTag, encodeMessage, type GossipListener, GossipProcess } from './gossip-process.ts';
 import { LightSeals } from './light-seals.ts';
 import { simulatedKeys } from '../world/simulated-keys.ts';
 
@@ -45,6 +46,18 @@ export interface LinkNews {
   readonly state: unknown;
 }
 
+/** Returns a lie that arrives right before the true frame, if any. That frame is encoded only on demand. */
+type Twist = (from: NodeId, to: NodeId, frame: () => Uint8Array) => Uint8Array | undefined;
+
+interface LargeOptions {
+  readonly seed: number;
+  readonly nodes: number;
+  /** Number of nodes that are members and run from the beginning. */
+  readonly members?: number;
+  /** With it, batches of gossip are encoded and signed, which takes longer. */
+  readonly twist?: Twist;
+}
+
 /**
  * A world of many nodes, of which the first five vote. It runs the production partition detector and gossip over direct
  * links, on a virtual network with losses, delays and cuts.
@@ -56,6 +69,8 @@ export class LargeWorld implements GossipListener {
   readonly ids: readonly NodeId[];
   /** All changes of links that the nodes noticed, in order. */
   readonly news: LinkNews[] = [];
+  /** The nodes whose gossip another has taken for a lie, in order. */
+  readonly blamed: { readonly by: NodeId; readonly peer: NodeId; readonly why: string }[] = [];
   /** Number of frames sent by the partition detector, by the gossip, and as pings. */
   readonly sent = { partition: 0, gossip: 0, pings: 0 };
   /** Percentage of lost frames. */
@@ -65,9 +80,10 @@ export class LargeWorld implements GossipListener {
   readonly #random: SeededRandom;
   readonly #seals = new LightSeals();
   readonly #nodes: ReadonlyMap<NodeId, LargeNode>;
+  readonly #twist: Twist | undefined;
 
-  /** @param members number of nodes that are members and run from the beginning. */
-  constructor({ seed, nodes, members = nodes }: { readonly seed: number; readonly nodes: number; readonly members?: number }) {
+  constructor({ seed, nodes, members = nodes, twist }: LargeOptions) {
+    this.#twist = twist;
     this.#random = new SeededRandom(seed);
     this.ids = Array.from({ length: nodes }, (_, i) => nodeId(`n${i + 1}`));
     const first = this.ids.slice(0, members);
@@ -149,8 +165,12 @@ export class LargeWorld implements GossipListener {
 
   send(from: NodeId, to: NodeId, message: GossipMessage, hops: number): void {
     this.sent.gossip++;
+    // Most batches are those of others. Changing them would only get the liar muted.
+    const isOwn = message.type !== 'batch' || message.batch.header.origin === from;
+    const lie = isOwn ? this.#twist?.(from, to, () => encodeMessage(message, hops)) : undefined;
     this.#carry(from, to, (node) => {
       node.partition?.heard(from);
+      if (lie !== undefined) node.gossip.driver.onFrame(from, lie);
       node.gossip.driver.onMessage(from, message, hops);
     });
   }
@@ -159,7 +179,9 @@ export class LargeWorld implements GossipListener {
     this.#at(id).rows.onChanged(driver, new Set([key]));
   }
 
-  suspected(): void {}
+  suspected({ id }: GossipProcess, peer: NodeId, why: string): void {
+    this.blamed.push({ by: id, peer, why });
+  }
 
   #node(id: NodeId, members: readonly NodeId[]): LargeNode {
     const rows = new AgentGossip({
@@ -177,7 +199,7 @@ export class LargeWorld implements GossipListener {
       members,
       queue: this.#queue,
       random: this.#random,
-      sealer: this.#seals.sealer(id),
+      sealer: this.#twist === undefined ? this.#seals.sealer(id) : createSealer({ clusterTag, ...simulatedKeys(id) }),
       mayWrite: rows.mayWrite,
       clockOffsetMs: 0,
       spread,
@@ -196,7 +218,11 @@ export class LargeWorld implements GossipListener {
       {
         send: (to, frame) => {
           this.sent.partition++;
-          this.#carry(self, to, (node) => node.partition?.onFrame(self, frame));
+          const lie = this.#twist?.(self, to, () => frame);
+          this.#carry(self, to, ({ partition }) => {
+            if (lie !== undefined) partition?.onFrame(self, lie);
+            partition?.onFrame(self, frame);
+          });
         },
         dial() {},
         onRelayed() {},

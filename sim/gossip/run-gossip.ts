@@ -1,5 +1,5 @@
 import { SeededRandom } from '../../src/core/random.ts';
-import { Violation } from '../violation.ts';
+import { countEvaluations, type Evaluations, Violation } from '../violation.ts';
 import { drawGossipPlan } from './gossip-plan.ts';
 import { type GossipCounts, GossipWorld } from './gossip-world.ts';
 
@@ -15,7 +15,21 @@ export interface GossipResult {
   /** Time from the end of the faults until all nodes agreed. */
   readonly calmMs: number;
   readonly counts: GossipCounts & { readonly events: number };
+  readonly evaluations: Evaluations;
 }
+
+/** The checks of these worlds, so that a result also names those that never ran. */
+const invariants = [
+  'bounded',
+  'converged',
+  'dots-once',
+  'fair-budgets',
+  'fair-suspicion',
+  'no-lost-update',
+  'no-revival',
+  'no-sibling-explosion',
+  'nobody-speaks-for-another',
+];
 
 const calmLimitMs = 30_000;
 /** After this time all tombstones that every node has seen are removed. */
@@ -25,6 +39,7 @@ const quietMs = 70_000;
  * Draws a world from the seed and runs it: first with faults, then without until all nodes agree, then without writes.
  */
 export function runGossip(seed: number, nodes?: number, onLine?: (line: string) => void): GossipResult {
+  const evaluations = countEvaluations(invariants);
   const plan = drawGossipPlan(new SeededRandom(seed), nodes);
   const world = new GossipWorld(plan, new SeededRandom(seed + 1), onLine);
   let [verdict, violation, invariant]: [GossipResult['verdict'], string | undefined, string | undefined] = ['ok', undefined, undefined];
@@ -42,5 +57,5 @@ export function runGossip(seed: number, nodes?: number, onLine?: (line: string) 
     else [verdict, violation] = ['crash', error instanceof Error ? (error.stack ?? error.message) : String(error)];
   }
   const counts = { ...world.counts, events: world.trace.count };
-  return { seed, n: plan.n, verdict, violation, invariant, traceHash: world.trace.hash(), calmMs, counts };
+  return { seed, n: plan.n, verdict, violation, invariant, traceHash: world.trace.hash(), calmMs, counts, evaluations: evaluations() };
 }

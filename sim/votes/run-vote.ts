@@ -1,7 +1,7 @@
 import { InvariantError } from '../../src/core/assert.ts';
 import { SeededRandom } from '../../src/core/random.ts';
 import { expired, split } from '../../src/byzantine/ballots/witness.ts';
-import { Violation } from '../violation.ts';
+import { countEvaluations, type Evaluations, Violation } from '../violation.ts';
 import type { VotePlan, VoteSettings } from './vote-plan.ts';
 import { drawVotePlan } from './vote-plan.ts';
 import type { VoteCounts } from './vote-world.ts';
@@ -30,6 +30,7 @@ export interface VoteResult {
   /** Time from the end of the faults to the last honest member's decision. */
   readonly calmMs: number;
   readonly counts: VoteCounts & { readonly events: number };
+  readonly evaluations: Evaluations;
   /** Kinds of lies that were detected. */
   readonly evidence: readonly string[];
 }
@@ -40,6 +41,29 @@ export interface VoteResult {
  */
 const calmLimitMs = 120_000;
 
+/** The checks of these worlds, so that a result also names those that never ran. */
+const invariants = [
+  'agreement',
+  'bad-frames-refused',
+  'bounded-memory',
+  'decidable-values-stay',
+  'decides-in-time',
+  'durable-before-sent',
+  'durable-survives',
+  'fair-evidence',
+  'forgotten-never-votes',
+  'honest-support',
+  'liars-move-nobody',
+  'monotonic',
+  'no-damage-by-itself',
+  'one-ballot',
+  'one-vote-per-phase',
+  'own-epoch',
+  'sound-certificate',
+  'splits-are-final',
+  'valid-witness',
+];
+
 /** Draws a vote from the seed and runs it. */
 export const runVote = (seed: number, settings: VoteSettings, depth: VoteDepth = 'engine', onLine?: (line: string) => void): VoteResult =>
   runVotePlan(seed, drawVotePlan(new SeededRandom(seed), settings), depth, onLine);
@@ -48,6 +72,7 @@ export const runVote = (seed: number, settings: VoteSettings, depth: VoteDepth =
  * Runs a vote in two phases. With faults on, no invariant may break. With faults off, all honest members must decide.
  */
 export function runVotePlan(seed: number, plan: VotePlan, depth: VoteDepth = 'engine', onLine?: (line: string) => void): VoteResult {
+  const evaluations = countEvaluations(invariants);
   const World = depth === 'engine' ? VoteWorld : FrameWorld;
   const world = new World(plan, new SeededRandom(seed + 1), onLine);
   let [verdict, violation, invariant]: [VoteResult['verdict'], string | undefined, string | undefined] = ['ok', undefined, undefined];
@@ -74,6 +99,7 @@ export function runVotePlan(seed: number, plan: VotePlan, depth: VoteDepth = 'en
     highestView: world.highestView,
     calmMs: (world.queue.nowUs - calmFromUs) / 1000,
     counts: { ...world.counts, events: world.trace.count },
+    evaluations: evaluations(),
     evidence: [...world.evidence],
   };
 }

@@ -6,7 +6,7 @@ import type { Replica } from '../../src/replica/replica.ts';
 import { nodeNoncePrefix } from '../../src/replica/requests/node-sessions.ts';
 import type { Sessions } from '../../src/state/sessions.ts';
 import { decodeFrame } from '../../src/wire/frames.ts';
-import { FieldLiar, isBelieved, type Twisted } from '../attacks/field-liar.ts';
+import { claimOf, FieldLiar, isBelieved, rowFieldOf, type Twisted } from '../attacks/field-liar.ts';
 import { floods } from '../attacks/floods.ts';
 import type { Liar } from '../attacks/liar.ts';
 import { disturbance, lies } from '../attacks/lies.ts';
@@ -127,9 +127,9 @@ export class Attackers {
     const lie = fields.twist(sender, frame, (field) => this.#mayChange(attacker, field));
     if (lie === undefined || silencesItself(lie)) return [frame];
     // A made-up row under its own name has a high number, which the others have to believe.
-    if (lie.field === 'watch.rows.rows.node' && lie.value === id && !manners.has('betray')) return [frame];
+    if (rowFieldOf(lie.field) === 'node' && lie.value === id && !manners.has('betray')) return [frame];
     this.counts.twists++;
-    this.#ports.trace.note(index, () => `tells n${to + 1} that ${lie.field} is ${shown(lie.value)}`);
+    this.#ports.trace.note(index, () => `tells n${to + 1} that ${claimOf(lie)}`);
     return [lie.frame, frame];
   }
 
@@ -137,7 +137,7 @@ export class Attackers {
     if (!chosen.has(field)) chosen.set(field, this.#below(oneIn) === 0);
     if (chosen.get(field) !== true) return false;
     // The others can't tell lies about its own links from a split.
-    if (this.#ports.isHealed() && field.startsWith('watch.rows.')) return false;
+    if (this.#ports.isHealed() && rowFieldOf(field) !== undefined) return false;
     return manners.has('betray') || !isBelieved(field);
   }
 
@@ -204,18 +204,13 @@ export class Attackers {
  * never be whole. After the highest number it can't start again. In a start whose number it has used, its rows are old.
  */
 function silencesItself({ field, value, truth }: Twisted): boolean {
-  if (field !== 'watch.rows.rows.boot' || typeof value !== 'number' || typeof truth !== 'number') return false;
+  if (rowFieldOf(field) !== 'boot' || typeof value !== 'number' || typeof truth !== 'number') return false;
   return value === maxBoot || (value > truth && value <= truth + maxStarts);
 }
 
 /** The sessions of other nodes. They are read on demand, because each frame of an attacker makes a liar. */
 function* sessionsOfOthers(sessions: Sessions, self: NodeId): Iterable<number> {
   for (const { id, nonce } of sessions) if (nonce.startsWith(nodeNoncePrefix) && !nonce.endsWith(`/${self}`)) yield id;
-}
-
-function shown(value: unknown): string {
-  if (value instanceof Uint8Array) return `${value.length} other bytes`;
-  return Array.isArray(value) ? `a list of ${value.length}` : (JSON.stringify(value) ?? 'absent');
 }
 
 /** The term of a candidate that asks for votes; 0 for other frames. */

@@ -158,7 +158,7 @@ const anyNode = nodeId('none');
 // Values of the gossip keys for agents. Those for nodes are rows (`rows.ts`).
 
 /** States that an agent was heard, with its last report, which may be older. */
-interface AgentWord {
+export interface AgentWord {
   readonly said: { readonly report: Report; readonly ageMs: number } | undefined;
 }
 

@@ -1,18 +1,23 @@
 import type { RunResult } from '../../../sim/run.ts';
+import { type Evaluations, sumEvaluations } from '../../../sim/violation.ts';
 
-/** Lines of a summary: how often each invariant was evaluated in these runs, and how long they took to heal. */
-export function checkLines(results: readonly RunResult[]): string[] {
-  const totals = new Map<string, number>();
-  for (const { evaluations } of results)
-    for (const [name, count] of Object.entries(evaluations)) totals.set(name, (totals.get(name) ?? 0) + count);
-  const names = [...totals.keys()].toSorted();
-  const evaluated = names.filter((name) => totals.get(name) !== 0).map((name) => `${name} ${totals.get(name)}`);
-  const idle = names.filter((name) => totals.get(name) === 0);
-  const led = spreadOf(results.flatMap(({ leaderMs }) => leaderMs ?? []));
-  const whole = spreadOf(results.flatMap(({ healMs }) => healMs ?? []));
+/** Lines of a summary: how often each invariant was evaluated, and which never were. */
+export function evaluationLines(totals: Evaluations): string[] {
+  const names = Object.keys(totals).toSorted();
+  const evaluated = names.filter((name) => totals[name] !== 0).map((name) => `${name} ${totals[name]}`);
+  const idle = names.filter((name) => totals[name] === 0);
   return [
     ...(evaluated.length === 0 ? [] : [`invariants evaluated: ${evaluated.join(', ')}`]),
     ...(idle.length === 0 ? [] : [`never evaluated: ${idle.join(', ')}`]),
+  ];
+}
+
+/** The same for these runs, and how long they took to heal. */
+export function checkLines(results: readonly RunResult[]): string[] {
+  const led = spreadOf(results.flatMap(({ leaderMs }) => leaderMs ?? []));
+  const whole = spreadOf(results.flatMap(({ healMs }) => healMs ?? []));
+  return [
+    ...evaluationLines(sumEvaluations(results)),
     ...(led === undefined ? [] : [`time to heal: one leader after ${led}; whole after ${whole}`]),
   ];
 }

@@ -5,6 +5,7 @@ import { wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
 import { wantsJson } from '../../cli/session.ts';
+import { evaluationLines } from './check-lines.ts';
 import { failWith, type JobFlags, seedsInProcesses, seedsOf, withJobs, withSeeds, worse } from './seed-runs.ts';
 
 /** `sim byzantine`: simulates votes with Byzantine members. */
@@ -122,6 +123,7 @@ export class VoteTotals {
   readonly #verdicts = new Map<VoteResult['verdict'], number>();
   readonly #outcomes = new Map<VoteResult['outcome'], number>();
   readonly #counts = new Map<string, number>();
+  readonly #evaluations = new Map<string, number>();
   readonly #evidence = new Map<string, number>();
   /** Number of votes by their duration after the faults in milliseconds. */
   readonly #calmMs = new Map<number, number>();
@@ -136,6 +138,7 @@ export class VoteTotals {
     count(this.#verdicts, verdict);
     count(this.#outcomes, outcome);
     for (const [name, number] of Object.entries(counts)) count(this.#counts, name, number);
+    for (const [name, number] of Object.entries(result.evaluations)) count(this.#evaluations, name, number);
     for (const kind of evidence) count(this.#evidence, kind);
     count(this.#calmMs, Math.round(calmMs));
     this.#highestView = Math.max(this.#highestView, highestView);
@@ -163,6 +166,7 @@ export class VoteTotals {
     return [
       this.#head,
       `${messages} messages, ${lost} lost, ${crashes} crashes, ${writes} writes, ${lies} lies noticed${kinds.length === 0 ? '' : ` (${kinds.join(', ')})`}; highest view ${this.#highestView}`,
+      ...evaluationLines(Object.fromEntries(this.#evaluations)),
       `decided ${this.#calmAt(0.5)} ms after the faults at the median, ${this.#calmAt(0.99)} ms at p99, ${this.#calmAt(1)} ms at worst`,
       this.#rate(wallMs),
     ].join('\n');

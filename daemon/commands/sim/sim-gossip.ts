@@ -1,10 +1,12 @@
 import type { Command } from 'commander';
 import type { GossipResult } from '../../../sim/gossip/run-gossip.ts';
+import { sumEvaluations } from '../../../sim/violation.ts';
 import { directMembers } from '../../../src/core/direct-members.ts';
 import { wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
 import { wantsJson } from '../../cli/session.ts';
+import { evaluationLines } from './check-lines.ts';
 import { failWith, type SeedFlags, withSeeds, worstOf } from './seed-runs.ts';
 
 interface GossipFlags extends SeedFlags {
@@ -20,7 +22,7 @@ export function addGossipCommand(sim: Command, context: Context): void {
     .description('simulate gossip with loss, partitions, crashes, wrong clocks and a liar; exit 8 if unsafe, 9 if stuck, 10 if crashed')
     .option(
       '--nodes <n>',
-      'number of nodes; more than 64 also probe each other, and one calls others dead (default: 2 to 7, depending on the seed)',
+      'number of nodes; more than 64 also probe each other, and several lie (default: 2 to 7, depending on the seed)',
       wholeNumber(2, 2000),
     )
     .option('--spread', 'measure how fast updates spread over links with 1 ms latency')
@@ -79,6 +81,7 @@ function summary(results: readonly GossipResult[], wallMs: number): string {
   return [
     `${sum(({ verdict }) => Number(verdict === 'ok'))} of ${results.length} worlds ok`,
     `${sum((r) => r.counts.writes)} writes, ${sum((r) => r.counts.messages)} messages, ${sum((r) => r.counts.lost)} lost, ${sum((r) => r.counts.crashes)} crashes, ${sum((r) => r.counts.lies)} lies, ${sum((r) => r.counts.suspected)} times blamed`,
+    ...evaluationLines(sumEvaluations(results)),
     `all nodes agreed ${at(0.5)} ms after the faults at the median, ${at(0.99)} ms at p99, ${at(1)} ms at worst`,
     `${(results.length / (wallMs / 1000)).toFixed(0)} worlds a second`,
   ].join('\n');

@@ -100,6 +100,25 @@ describe('simulator: the liar by fields', () => {
     expect(changed.map(({ name }) => name)).to.deep.equal([field]);
   });
 
+  for (const field of [
+    'replica.raft.messages.AppendEntries.entries.content.commands.command.PutKey.ifVersion',
+    'replica.raft.messages.AppendEntries.entries.content.changes.remove.node',
+    'replica.raft.messages.AppendEntries.entries.content.subject',
+    'gossip.batch.signed.updates.content.said.report.load',
+    'gossip.delta.entries.siblings.content.row.score',
+  ]) {
+    it(`changes one field inside the bytes, which the receiver reads: ${field}`, () => {
+      const contentOf = (bytes: Uint8Array) => fieldsIn(bytes).filter(({ name }) => name.includes('.content.') && !name.endsWith('[]'));
+      const truth = contentOf(defined(frameWith.get(field), field));
+
+      const lies = [...liesIn(field, 12)];
+
+      expect(lies).not.to.have.lengthOf(0);
+      for (const { frame, value } of lies)
+        expect(contentOf(frame)).to.deep.equal(truth.map((one) => (one.name === field ? { ...one, value } : one)));
+    });
+  }
+
   it('signs what it changed with its own key, which is of no use in the name of another', () => {
     const isValid = ({ frame }: Twisted): boolean => {
       const decoded = decodeFrame(7, frame);

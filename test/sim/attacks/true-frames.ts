@@ -12,13 +12,16 @@ import { defined } from '../../../src/core/assert.ts';
 import { concatBytes } from '../../../src/core/bytes.ts';
 import { counterOf } from '../../../src/gossip/dot.ts';
 import type { GossipMessage } from '../../../src/gossip/messages.ts';
+import { encodeConfigurationChange } from '../../../src/raft/configuration-change.ts';
 import { encodeBroadcast } from '../../../src/wire/broadcast.ts';
-import { encodeSessionCommand } from '../../../src/wire/commands.ts';
+import { encodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts';
 import { encodeFrame } from '../../../src/wire/frames.ts';
 import { createSealer } from '../../../src/wire/gossip-batch.ts';
-import { encodeBatchFrame, encodeGossip } from '../../../src/wire/gossip.ts';
+import { encodeAgentWord, encodeBatchFrame, encodeGossip } from '../../../src/wire/gossip.ts';
+import { encodeGuarded } from '../../../src/wire/guarded.ts';
 import { encodeOutput } from '../../../src/wire/output.ts';
 import { encodePartitionFrame } from '../../../src/wire/partition.ts';
+import { encodeRow } from '../../../src/wire/rows.ts';
 import type { Sender } from '../../../sim/attacks/protocols.ts';
 import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
 import { simulatedHashes as hashes, voteKeysOf } from '../../../sim/world/vote-keys.ts';
@@ -36,8 +39,10 @@ export const sender: Sender = { id: n1, clusterId: 'simulated', clusterTag: 7, k
 export const macKey = new Uint8Array(32).fill(9);
 
 const dot = { node: n1, counter: counterOf(1, 5) };
-const written = { stamp: 1000, generation: 2, role: 'owner', value: Uint8Array.of(1) } as const;
-const update = { key: 'k', counter: dot.counter, vector: [dot], ...written };
+const word = encodeAgentWord({ said: { ageMs: 5, report: { status: 'busy', load: 2, latencyMs: 3, successRate: 0.5 } } });
+const row = defined(partitionFrames.find((frame) => frame.kind === 'rows')?.rows[0], 'a frame has a row');
+const written = { stamp: 1000, generation: 2, role: 'owner', value: word } as const;
+const update = { key: 'agent:a', counter: dot.counter, vector: [dot], ...written };
 const header = { origin: n1, epoch: 1, low: dot.counter - 1, high: dot.counter, stamp: 1000, count: 1 };
 const gossip: Record<GossipMessage['type'], Uint8Array> = {
   batch: encodeBatchFrame(7, createSealer({ clusterTag: 7, ...sender.keys }).seal(header, [update]), 1),
@@ -46,7 +51,7 @@ const gossip: Record<GossipMessage['type'], Uint8Array> = {
   delta: encodeGossip(7, {
     type: 'delta',
     ranges: [{ node: n1, after: dot.counter - 1, upTo: dot.counter }],
-    entries: [['k', { vector: [dot, { ...dot, node: n2 }], siblings: [{ dot, ...written }] }]],
+    entries: [['node:n1', { vector: [dot, { ...dot, node: n2 }], siblings: [{ dot, ...written, value: encodeRow(places, row) }] }]],
     whole: 1,
     isPart: false,
   }),
@@ -113,8 +118,17 @@ export const ballotFrame = voteFrame(records.ballot);
 
 const command = { op: 'PutKey', key: 'k', value: 'v', ifVersion: 1 } as const;
 const commands = [encodeSessionCommand({ session: 5, seq: 9, acked: 8, idempotencyKey: 'once', command })];
+const entries = (
+  [
+    ['command', encodeEntry(1000, commands)],
+    ['configuration', encodeConfigurationChange({ transition: 'auto', changes: [{ type: 'remove', node: n3 }], context: '' })],
+    ['guarded', encodeGuarded({ ts: 1000, certificate: macKey, kind: 'decision', subject: 's', payload: '1' })],
+  ] as const
+).map(([kind, data], i) => ({ term: 2, index: 4 + i, count: 1, kind, data }));
+const append = { type: 'AppendEntries', term: 2, prevLogIndex: 3, prevLogTerm: 1, leaderCommit: 2, entries } as const;
 
 export const trueFrames: readonly Uint8Array[] = [
+  encodeFrame(7, { kind: 'raft', unixMs: 1000, messages: [append] }),
   ...frames.map((frame) => encodeFrame(7, frame.kind === 'forward' ? { ...frame, commands } : frame)),
   ...partitionFrames.map((frame) => encodePartitionFrame(7, places, frame)),
   ...Object.values(gossip),

@@ -3,7 +3,7 @@ import { SeededRandom } from '../../../src/core/random.ts';
 import { drawGossipPlan } from '../../../sim/gossip/gossip-plan.ts';
 import { runGossip } from '../../../sim/gossip/run-gossip.ts';
 import { runSpread } from '../../../sim/gossip/spread-run.ts';
-import { countEvaluations } from '../../../sim/violation.ts';
+import { rarelyEvaluated } from '../long/evaluation-floors.ts';
 
 const seeds = (from: number, count: number): number[] => Array.from({ length: count }, (_, i) => from + i);
 
@@ -22,14 +22,12 @@ const floors = {
 
 describe('sim: gossip', () => {
   it('agrees after every fault, loses no update and revives none', () => {
-    const evaluations = countEvaluations([]);
+    const results = seeds(1, 40).map((seed) => runGossip(seed));
 
-    const bad = seeds(1, 40)
-      .map((seed) => runGossip(seed))
-      .filter(({ verdict }) => verdict !== 'ok');
+    const bad = results.filter(({ verdict }) => verdict !== 'ok');
 
     expect(bad.map(({ seed, violation }) => [seed, violation])).to.deep.equal([]);
-    for (const [name, floor] of Object.entries(floors)) expect(evaluations()[name] ?? 0, name).to.be.at.least(floor);
+    expect(rarelyEvaluated(results, floors)).to.deep.equal([]);
   });
 
   it('is the same run for the same seed', () => {

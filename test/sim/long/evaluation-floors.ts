@@ -1,4 +1,4 @@
-import type { RunResult } from '../../../sim/run.ts';
+import { type Evaluations, sumEvaluations } from '../../../sim/violation.ts';
 
 /**
  * Minimum evaluations in the runs of `broadScenarios`, summed. Any other invariant that a run names needs one. A check
@@ -165,12 +165,12 @@ export const broadScenarios: readonly string[] = [
   'upgrade-without-the-dead',
 ];
 
-/** Names the invariants that these runs evaluated too rarely. */
-export function rarelyEvaluated(results: readonly RunResult[]): string[] {
-  const names = new Set([...Object.keys(floors), ...results.flatMap(({ evaluations }) => Object.keys(evaluations))]);
-  return [...names].flatMap((name) => {
-    const count = results.reduce((sum, { evaluations }) => sum + (evaluations[name] ?? 0), 0);
-    const floor = floors[name] ?? 1;
+/** Names the invariants that these runs evaluated too rarely. By default the floors are those of scenarios. */
+export function rarelyEvaluated(results: readonly { readonly evaluations: Evaluations }[], least: Evaluations = floors): string[] {
+  const totals = sumEvaluations(results);
+  return Object.keys({ ...least, ...totals }).flatMap((name) => {
+    const count = totals[name] ?? 0;
+    const floor = least[name] ?? 1;
     return count < floor ? `${name}: ${count}, expected at least ${floor}` : [];
   });
 }

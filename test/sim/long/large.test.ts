@@ -1,6 +1,8 @@
 import { expect } from 'chai';
 import type { NodeId } from '../../../src/core/ids.ts';
 import { LargeWorld, type LinkNews } from '../../../sim/gossip/large-world.ts';
+import { runLarge } from '../../../sim/gossip/run-large.ts';
+import { rarelyEvaluated } from './evaluation-floors.ts';
 import { shareTime } from './time-share.ts';
 
 const down = (world: LargeWorld): readonly LinkNews[] => world.news.filter(({ state }) => state === 'down');
@@ -113,6 +115,14 @@ describe('sim: more nodes than can all tell each other directly', function () {
     world.run(1500);
     const standings = world.ids.slice(0, 64).map((id) => world.partition(id).standing.state);
     expect([...new Set(standings)]).to.deep.equal(['healthy']);
+  });
+
+  it('liars that change single fields get no honest node blamed or declared down, and each check is evaluated', () => {
+    const result = runLarge(2, 65);
+
+    expect(result.verdict, result.violation).to.equal('ok');
+    expect(result.counts.lies).to.be.above(500);
+    expect(rarelyEvaluated([result], { 'fair-suspicion': 20, 'liars-kill-nobody': 2, 'no-false-loss': 100 })).to.deep.equal([]);
   });
 
   shareTime(this, 15);

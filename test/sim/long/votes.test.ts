@@ -1,9 +1,10 @@
 import { expect } from 'chai';
-import { countEvaluations } from '../../../sim/violation.ts';
+import { sumEvaluations } from '../../../sim/violation.ts';
 import type { VoteResult } from '../../../sim/votes/run-vote.ts';
 import { runVote, runVotePlan } from '../../../sim/votes/run-vote.ts';
 import { twinRounds } from '../../../sim/votes/twin-rounds.ts';
 import type { VoteSettings } from '../../../sim/votes/vote-plan.ts';
+import { rarelyEvaluated } from './evaluation-floors.ts';
 import { shareTime } from './time-share.ts';
 
 const runs = (count: number, settings: VoteSettings): VoteResult[] => Array.from({ length: count }, (_, i) => runVote(i + 1, settings));
@@ -28,13 +29,28 @@ const floors = {
   'valid-witness': 250,
 };
 
+/** The same for the checks that need frames, in 15 votes. */
+const frameFloors = {
+  'bad-frames-refused': 60,
+  'durable-survives': 3,
+  'forgotten-never-votes': 20,
+  'no-damage-by-itself': 3,
+  'own-epoch': 2000,
+  'sound-certificate': 45,
+};
+
 describe('simulator: Byzantine votes', function () {
   it('evaluates every invariant of the engine, and often', () => {
-    const evaluations = countEvaluations([]);
+    const evaluations = sumEvaluations(runs(20, { n: 4 }));
 
-    runs(20, { n: 4 });
+    for (const [name, floor] of Object.entries(floors)) expect(evaluations[name] ?? 0, name).to.be.at.least(floor);
+  });
 
-    for (const [name, floor] of Object.entries(floors)) expect(evaluations()[name] ?? 0, name).to.be.at.least(floor);
+  it('evaluates those that need frames too', () => {
+    const results = Array.from({ length: 15 }, (_, i) => runVote(i + 1, { n: 4 }, 'frames'));
+
+    expect(failed(results)).to.deep.equal([]);
+    expect(rarelyEvaluated(results, frameFloors)).to.deep.equal([]);
   });
 
   it('every vote of four members, one of them twins, through two views of every partition', () => {

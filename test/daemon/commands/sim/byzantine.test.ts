@@ -7,6 +7,7 @@ describe('daemon: sim byzantine', () => {
 
     expect(code).to.equal(0);
     expect(out).to.match(/^16 of 16 votes ok, 0 of them with frames: \d+ for an option, \d+ split, \d+ expired\n/);
+    expect(out).to.match(/^invariants evaluated: agreement [1-9].*\nnever evaluated: .*sound-certificate/m);
     expect(out).to.match(/\d+ votes a second\n$/);
   });
 

@@ -7,6 +7,7 @@ describe('daemon: sim gossip', () => {
 
     expect(code).to.equal(0);
     expect(out).to.match(/^8 of 8 worlds ok\n\d+ writes, \d+ messages, /);
+    expect(out).to.match(/^invariants evaluated: .*converged 8,/m);
   });
 
   it('prints a line of JSON for each world', async () => {

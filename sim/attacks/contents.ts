@@ -1,0 +1,62 @@
+import { decodeConfigurationChange, encodeConfigurationChange } from '../../src/raft/configuration-change.ts';
+import type { Entry } from '../../src/raft/messages.ts';
+import { Flaw } from '../../src/state/field.ts';
+import { decodeEntry, encodeEntry, encodeSessionCommand } from '../../src/wire/commands.ts';
+import { decodeAgentWord, encodeAgentWord } from '../../src/wire/gossip.ts';
+import { decodeGuarded, encodeGuarded } from '../../src/wire/guarded.ts';
+import { decodeRow, encodeRow, type Places, signedRow } from '../../src/wire/rows.ts';
+import type { IsChanged } from './fields.ts';
+import type { Liar } from './liar.ts';
+
+// Entries and the values of gossip are bytes to their protocols. Here they get their decoded `content` beside the
+// bytes, so that a liar can change either.
+
+type OpenEntry = Entry & { readonly content?: ReturnType<typeof contentOfEntry> };
+
+function contentOfEntry({ kind, data }: Entry) {
+  if (kind === 'configuration') return decodeConfigurationChange(data);
+  if (kind === 'guarded') return decodeGuarded(data);
+  const batch = kind === 'command' ? decodeEntry(data) : undefined;
+  if (batch === undefined) return undefined;
+  // A checksum isn't sent: the receiver computes it.
+  const commands = batch.commands.flatMap((one) => (one instanceof Flaw ? [] : [one])).map(({ checksum: _checksum, ...sent }) => sent);
+  return commands.length === batch.commands.length ? { ts: batch.ts, commands } : undefined;
+}
+
+export function openEntry(entry: Entry): OpenEntry {
+  const content = contentOfEntry(entry);
+  return content === undefined ? entry : { ...entry, content };
+}
+
+export function sealEntry({ content, ...entry }: OpenEntry, isChanged: IsChanged): Entry {
+  if (content === undefined || !isChanged(content)) return entry;
+  if ('commands' in content) return { ...entry, data: encodeEntry(content.ts, content.commands.map(encodeSessionCommand)) };
+  return { ...entry, data: 'changes' in content ? encodeConfigurationChange(content) : encodeGuarded(content) };
+}
+
+interface Written {
+  readonly value: Uint8Array | undefined;
+  readonly content?: ReturnType<typeof contentOfValue>;
+}
+
+function contentOfValue(places: Places, key: string, value: Uint8Array) {
+  if (key.startsWith('agent:')) return decodeAgentWord(value);
+  const signed = decodeRow(places, value);
+  if (typeof signed === 'string') return undefined;
+  const { signature: _, ...row } = signed;
+  return { row };
+}
+
+export function openValue<T extends Written>(places: Places, key: string, written: T): T {
+  const content = written.value && contentOfValue(places, key, written.value);
+  return content === undefined ? written : { ...written, content };
+}
+
+/** A changed row gets the liar's signature, whatever name is on it. */
+export function sealValue<T extends Written>(liar: Pick<Liar, 'clusterTag' | 'keys'>, places: Places, written: T, isChanged: IsChanged): T {
+  const { content } = written;
+  if (content === undefined || !isChanged(content)) return written;
+  if ('said' in content) return { ...written, value: encodeAgentWord(content) };
+  const signature = liar.keys.sign(signedRow(liar.clusterTag, places, content.row));
+  return { ...written, value: encodeRow(places, { ...content.row, signature }) };
+}
