@@ -90,6 +90,11 @@ export class Observer {
     this.#tell = audiences(kept);
   }
 
+  /** Adds an invariant that needs only the events from now on. */
+  add(invariant: Invariant): void {
+    for (const [hook, audience] of Object.entries(this.#tell)) if (hook in invariant) audience.push(invariant);
+  }
+
   // Nodes.
 
   /** Exempts a node from the invariants because its log or state was tampered with. */
@@ -364,7 +369,7 @@ const namesOf = (all: readonly Invariant[]): readonly string[] => all.map(({ nam
 
 /** Lists for each hook the invariants that have it. */
 function audiences(all: readonly Invariant[]) {
-  const of = (hook: keyof Invariant): readonly Invariant[] => all.filter((each) => each[hook] !== undefined);
+  const of = (hook: keyof Invariant): Invariant[] => all.filter((each) => each[hook] !== undefined);
   return {
     onStart: of('onStart'),
     onSaving: of('onSaving'),

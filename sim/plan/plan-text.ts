@@ -102,6 +102,9 @@ export function parsePlan(text: string): Plan {
   if (ofDisk !== undefined && plan.storage !== 'level') throw new ScenarioError(`${ofDisk.action.kind} needs the line: storage level`);
   if (plan.cells !== undefined && (plan.clients.people + plan.clients.deciders > 0 || (plan.stateVersion ?? plan.release ?? 5) < 5))
     throw new ScenarioError('cells have users of their own, and need state version 5: leave out people, deciders, state and release');
+  const chore = steps.find(({ action }) => action.kind === 'recover');
+  if (chore !== undefined && (plan.cells !== undefined || steps.some(({ action }) => action.kind === 'betray')))
+    throw new ScenarioError(`${chore.action.kind} needs one agreed log: leave out cells and betray`);
   if (plan.clients.people > 0 && plan.limits !== undefined)
     throw new ScenarioError('people count on room for their tasks and keys: leave out people or limits');
   if ((plan.clients.tenants ?? 0) > 0 && plan.stateVersion === 1)
@@ -185,6 +188,8 @@ export function formatAction(action: Action, own?: readonly string[]): string {
       return `${action.kind} ${names(action.who)} ${action.ms}ms`;
     case 'restore':
       return `restore ${names(action.who)} from ${action.agoMs / 1000}s ago`;
+    case 'recover':
+      return `recover from ${names(action.who)}`;
     case 'install':
       return `install ${action.release} on ${names(action.who)}`;
     case 'drift':
@@ -412,6 +417,9 @@ function readAction(r: LineReader): Action {
       r.expect('ago');
       return { kind, who, agoMs };
     }
+    case 'recover':
+      r.expect('from');
+      return { kind, who: r.targets() };
     case 'install': {
       const release = Math.round(r.number('', 2, newestVersion));
       r.expect('on');

@@ -82,6 +82,8 @@ export type Action =
    * others show the node what it has signed since, and it rejoins as after `lose`.
    */
   | { readonly kind: 'restore'; readonly who: readonly Target[]; readonly agoMs: number }
+  /** Saves a snapshot file from the node. When the run is over, a new cluster is founded from it and used. */
+  | { readonly kind: 'recover'; readonly who: readonly Target[] }
   /** Stops the node, and starts it as the release whose newest state version is this one when the step is over. */
   | { readonly kind: 'install'; readonly who: readonly Target[]; readonly release: number }
   /** Like `crash`, and an entry on the disk is damaged. The node still votes, and gets its log from the others. */

@@ -1,5 +1,6 @@
 import { isAsNew } from '../../src/raft/raft-log.ts';
 import { disturbance, nagging, usurpation } from '../attacks/lies.ts';
+import { Backup } from '../clients/admin/backup.ts';
 import { chatter } from '../clients/chatter.ts';
 import type { Action, Plan, Step, Target } from '../plan/plan.ts';
 import type { Manner } from './attackers.ts';
@@ -130,6 +131,8 @@ function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) 
       return rotDisks(world, resolve(world, action.who, []));
     case 'upgrade':
       return finishUpgrade(world, resolve(world, action.who, []), forMs > 0);
+    case 'recover':
+      return administer(world, action);
     case 'restore':
     case 'install':
       return replace(world, action, forMs);
@@ -180,6 +183,13 @@ function attack(world: World, manner: Manner, nodes: readonly number[]): () => v
   };
 }
 
+type Chore = Extract<Action, { readonly kind: 'recover' }>;
+
+function administer(world: World, action: Chore): undefined {
+  const machines = resolve(world, action.who, []).map((node) => world.machine(node));
+  for (const machine of machines) new Backup(world).begin(machine);
+}
+
 /** Gives nodes other files or another program. */
 function replace(world: World, action: Extract<Action, { readonly kind: 'restore' | 'install' }>, forMs: number): () => void {
   const machines = resolve(world, action.who, []).map((node) => world.machine(node));
@@ -200,7 +210,7 @@ function stop(machine: Machine): void {
 
 /** A fault of single machines. */
 type MachineFault = Exclude<
-  Extract<Action, { readonly who: unknown }>,
+  Exclude<Extract<Action, { readonly who: unknown }>, Chore>,
   { readonly kind: 'members' | 'transfer' | 'lie' | keyof typeof singleLies | Manner | 'upgrade' | 'rot' | 'restore' | 'install' }
 >;
 

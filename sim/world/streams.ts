@@ -16,6 +16,7 @@ export const streams = {
   tenants: 14,
   cells: 3044,
   sessions: 3000,
+  restored: 3310,
   nodes: 16,
   partitions: 4096,
   gossip: 8192,

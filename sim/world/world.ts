@@ -92,6 +92,7 @@ export class World implements MachineWorld {
   /** Node numbers. */
   readonly indices: readonly number[];
   isHealed = false;
+  hasChores = false;
   readonly #troubles = new Troubles();
   /** Nodes that currently accept entries without a valid certificate. */
   readonly lying = new Set<NodeId>();
@@ -335,8 +336,8 @@ export class World implements MachineWorld {
   /** Runs the next event, and checks the invariants. Returns false if none is due up to this virtual time. */
   step(untilUs: number): boolean {
     if (!this.queue.step(untilUs)) return false;
-    // Only users of the client library wait for promises.
-    if (this.people !== undefined || this.neighbours.length > 0) runMicrotasks();
+    // Only administrators and users of the client library wait for promises.
+    if (this.hasChores || this.people !== undefined || this.neighbours.length > 0) runMicrotasks();
     this.#check();
     for (const world of this.neighbours) world.#check();
     return true;

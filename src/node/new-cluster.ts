@@ -1,34 +1,20 @@
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { assert } from '../core/assert.ts';
-import type { LogIndex, NodeId, Term } from '../core/ids.ts';
+import type { NodeId, Term } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
-import { nodeHashes } from '../crypto/node.ts';
-import { configurationOf } from '../raft/configuration.ts';
 import type { Entry } from '../raft/messages.ts';
-import type { SnapshotReceived } from '../raft/ready.ts';
 import { openNodeStore, openToRead } from '../storage/node-store.ts';
 import { damaged, StorageError } from '../storage/storage-error.ts';
-import type { RaftStore, SaveBatch } from '../storage/store.ts';
 import { Flaw } from '../state/field.ts';
 import { upgradeThis } from '../state/versions.ts';
-import { forNewCluster } from '../state/snapshot/snapshot.ts';
-import { skipAhead } from '../state/successor.ts';
 import type { ClusterState } from '../state/state.ts';
 import { decodeEntry } from '../wire/commands.ts';
-import { snapshotChunkBytes } from '../wire/limits.ts';
-import { encodeSnapshot } from '../wire/snapshot.ts';
+import { type SavedState, writeFounding } from './founding-writes.ts';
 import { foundingConfiguration, type Genesis, guardOf } from './genesis.ts';
 import type { Guard } from '../replica/certificates/guard.ts';
-import { genesisChain } from '../replica/audit/log-chain.ts';
 import { looseSnapshot } from './loose-snapshot.ts';
 import { loadState } from './snapshot-reading.ts';
-
-/** A state and its log index, from which a new cluster can continue. */
-export interface SavedState {
-  readonly state: ClusterState;
-  readonly index: LogIndex;
-}
 
 /** The whole content of a stopped node. */
 export interface StoppedLog extends SavedState {
@@ -55,41 +41,23 @@ interface StorePlace {
   readonly logger?: Logger | undefined;
 }
 
-/** A new cluster has its own id, so its terms restart, however high a fault or an attacker drove the old ones. */
-const firstTerm = 1;
-
 /**
  * Writes the store of a new cluster's first node, which is its only voter. Members, addresses and tokens of the old
- * cluster are left out, because its nodes don't belong to the new one. The seats of `state` get new fences.
+ * cluster are left out, because its nodes don't belong to the new one. The seats of `saved` get new fences.
  * They also lie above those of `earlierRecoveries` clusters that were made since the state was saved.
  *
  * @throws StorageError
  */
 export async function foundStore(
   { dataDir, genesis, nodeId, logger }: StorePlace,
-  { state, index }: SavedState,
+  saved: SavedState,
   earlierRecoveries = 0,
 ): Promise<void> {
   const identity = { clusterId: genesis.clusterId, nodeId };
   const { store, state: found } = await openNodeStore({ dataDir, identity, isAlone: true, nonce: lossNumber, logger });
   try {
     assert(found.snapshot === undefined && found.entries.length === 0, 'a cluster is founded in an empty store');
-    const chain = genesisChain(nodeHashes, genesis.clusterId);
-    let first = index;
-    for (let step = 0; step <= earlierRecoveries; step++) first = skipAhead(state, first);
-    state.skipTo(first);
-    const snapshot = { index: first, term: firstTerm, configuration: configurationOf([nodeId]), chain };
-    const hardState = { currentTerm: firstTerm, votedFor: undefined, commitIndex: snapshot.index, rejoining: 0 };
-    let chunk = 0;
-    let data: Uint8Array | undefined;
-    // Writes one chunk behind, because the last one, which makes the snapshot current, must be marked as the last.
-    for (const next of encodeSnapshot(forNewCluster(state.snapshot()), snapshotChunkBytes)) {
-      if (data !== undefined) await save(store, { snapshotChunk: received(snapshot, chunk, chunk + 2, data) });
-      if (data !== undefined) chunk++;
-      data = next;
-    }
-    assert(data !== undefined, 'a snapshot has a chunk');
-    await save(store, { hardState, snapshotChunk: received(snapshot, chunk, chunk + 1, data) });
+    await writeFounding(store, identity, saved, { earlierRecoveries });
   } finally {
     await store.close();
   }
@@ -169,18 +137,3 @@ function applyEntry(state: ClusterState, entry: Entry, guard: Guard): void {
 }
 
 const lossNumber = (): number => randomInt(1, 2 ** 47);
-
-const received = (snapshot: SnapshotReceived['snapshot'], chunk: number, chunks: number, data: Uint8Array): SnapshotReceived => ({
-  snapshot,
-  chunk,
-  chunks,
-  data,
-});
-
-const save = (store: RaftStore, batch: SaveBatch): Promise<void> =>
-  new Promise((resolve, reject) => {
-    store.save(batch, (error) => {
-      if (error === undefined) resolve();
-      else reject(error);
-    });
-  });

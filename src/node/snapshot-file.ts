@@ -6,7 +6,7 @@ import { lineOf } from '../state/snapshot/snapshot.ts';
 import type { SnapshotRecord } from '../state/snapshot/snapshot-fields.ts';
 import { ClusterState } from '../state/state.ts';
 import { decodeSnapshot } from '../wire/snapshot.ts';
-import type { SavedState } from './new-cluster.ts';
+import type { SavedState } from './founding-writes.ts';
 
 /** The header of a snapshot file. */
 interface SnapshotHeader {

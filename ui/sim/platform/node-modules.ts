@@ -20,8 +20,15 @@ export const setMaxListeners = (): void => {};
 // node:crypto
 const only256 = (algorithm: string): typeof sha256 => (algorithm === 'sha256' ? sha256 : absent(algorithm)());
 
-function hasherOf(state: { update(bytes: Uint8Array): unknown; digest(): Uint8Array }) {
+interface HashState {
+  update(bytes: Uint8Array): unknown;
+  digest(): Uint8Array;
+  clone(): HashState;
+}
+
+function hasherOf(state: HashState) {
   const hasher = {
+    copy: (): unknown => hasherOf(state.clone()),
     update: (data: string | Uint8Array) => {
       state.update(typeof data === 'string' ? Buffer.from(data) : data);
       return hasher;

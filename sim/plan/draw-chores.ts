@@ -1,0 +1,19 @@
+import { SeededRandom } from '../../src/core/random.ts';
+import type { Plan, Step } from './plan.ts';
+
+type Below = (bound: number) => number;
+
+/** Adds the work of administrators to a drawn plan, each kind with a random stream of its own. */
+export function drawChores(seed: number, plan: Plan): Plan {
+  const steps = [drawBackup].flatMap((draw, at) => {
+    const random = new SeededRandom(seed + (3300 + at) * 2 ** 32);
+    return draw(plan, (bound) => random.below(bound));
+  });
+  return { ...plan, steps: [...plan.steps, ...steps].toSorted((a, b) => a.atMs - b.atMs) };
+}
+
+function drawBackup({ founders, faultyMs }: Plan, below: Below): readonly Step[] {
+  if (below(12) > 0) return [];
+  const who = [below(3) === 0 ? ('leader' as const) : below(founders)];
+  return [{ atMs: below(Math.ceil(0.8 * faultyMs)), forMs: 0, action: { kind: 'recover', who } }];
+}
