@@ -4,6 +4,7 @@ import type { Replica } from '../src/replica/replica.ts';
 import { isJoint, members } from '../src/raft/configuration.ts';
 import { Cells } from './cells.ts';
 import { Court } from './guarded/court.ts';
+import { Signers } from './guarded/signers.ts';
 import { isBetrayed, type Plan, type Step } from './plan/plan.ts';
 import type { Machine } from './world/machine.ts';
 import { expectAll, onSkipped, Unmet } from './world/expectations.ts';
@@ -136,7 +137,7 @@ export function run(options: RunOptions): RunResult {
   const { seed, plan } = options;
   const court = plan.clients.deciders > 0 ? new Court(options) : undefined;
   const cells = plan.cells === undefined ? undefined : new Cells(options, plan.cells);
-  const world = court?.world ?? cells?.first ?? new World(options);
+  const world = court?.world ?? cells?.first ?? new World({ ...options, ...keyedIds(plan) });
   let verdict: Verdict = 'ok';
   let violation: string | undefined;
   let invariant: string | undefined;
@@ -189,6 +190,10 @@ export function run(options: RunOptions): RunResult {
   };
   return verdict === 'no-quorum' && lostDisks(world).length > 0 ? withDisksKept(options, result) : result;
 }
+
+/** A node that joins signs with the key in its id. */
+const keyedIds = ({ steps, nodes, founders }: Plan): { readonly ids?: readonly NodeId[] } =>
+  steps.some(({ action }) => action.kind === 'join') ? { ids: new Signers(nodes, founders).ids } : {};
 
 const lostDisks = (world: World): readonly string[] => world.machines.filter(({ isWhole }) => !isWhole).map(({ id }) => id);
 

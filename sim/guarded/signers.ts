@@ -14,6 +14,9 @@ import { simulatedSign, simulatedVerify } from '../world/vote-keys.ts';
 
 export const rules: EpochRules = { hashes: nodeHashes, verify: simulatedVerify, keyOf: publicKeyOf, guardMembership: true };
 
+/** The private key of a node. */
+export const seedOf = (node: number): Uint8Array => new Uint8Array(32).fill(node + 1);
+
 /** The content of a simulated certificate. By default a quorum approved the action. */
 export interface Wording {
   /** 0 for approved, 1 for rejected. */
@@ -36,7 +39,7 @@ export class Signers {
 
   constructor(nodes: number, founders: number) {
     this.ids = Array.from({ length: nodes }, (_, node) => {
-      const key = signingKey(new Uint8Array(32).fill(node + 1));
+      const key = signingKey(seedOf(node));
       const id = nodeId(peerIdOf(key.publicKey));
       this.#keys.set(id, key);
       return id;

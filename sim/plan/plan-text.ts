@@ -102,7 +102,7 @@ export function parsePlan(text: string): Plan {
   if (ofDisk !== undefined && plan.storage !== 'level') throw new ScenarioError(`${ofDisk.action.kind} needs the line: storage level`);
   if (plan.cells !== undefined && (plan.clients.people + plan.clients.deciders > 0 || (plan.stateVersion ?? plan.release ?? 5) < 5))
     throw new ScenarioError('cells have users of their own, and need state version 5: leave out people, deciders, state and release');
-  const chore = steps.find(({ action }) => action.kind === 'recover');
+  const chore = steps.find(({ action }) => action.kind === 'recover' || action.kind === 'join');
   if (chore !== undefined && (plan.cells !== undefined || steps.some(({ action }) => action.kind === 'betray')))
     throw new ScenarioError(`${chore.action.kind} needs one agreed log: leave out cells and betray`);
   if (plan.clients.people > 0 && plan.limits !== undefined)
@@ -190,6 +190,8 @@ export function formatAction(action: Action, own?: readonly string[]): string {
       return `restore ${names(action.who)} from ${action.agoMs / 1000}s ago`;
     case 'recover':
       return `recover from ${names(action.who)}`;
+    case 'join':
+      return `join ${names(action.who)} after ${action.afterMs / 1000}s`;
     case 'install':
       return `install ${action.release} on ${names(action.who)}`;
     case 'drift':
@@ -420,6 +422,8 @@ function readAction(r: LineReader): Action {
     case 'recover':
       r.expect('from');
       return { kind, who: r.targets() };
+    case 'join':
+      return { kind, who: r.targets(), afterMs: r.maybe('after') ? r.duration() : 0 };
     case 'install': {
       const release = Math.round(r.number('', 2, newestVersion));
       r.expect('on');

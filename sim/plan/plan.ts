@@ -84,6 +84,8 @@ export type Action =
   | { readonly kind: 'restore'; readonly who: readonly Target[]; readonly agoMs: number }
   /** Saves a snapshot file from the node. When the run is over, a new cluster is founded from it and used. */
   | { readonly kind: 'recover'; readonly who: readonly Target[] }
+  /** Makes one join token that lives as long as the step lasts. All these nodes use it, this much later. */
+  | { readonly kind: 'join'; readonly who: readonly Target[]; readonly afterMs: number }
   /** Stops the node, and starts it as the release whose newest state version is this one when the step is over. */
   | { readonly kind: 'install'; readonly who: readonly Target[]; readonly release: number }
   /** Like `crash`, and an entry on the disk is damaged. The node still votes, and gets its log from the others. */

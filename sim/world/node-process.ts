@@ -109,7 +109,7 @@ const nameOf = (index: number): string => `n${index + 1}`;
 
 function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release }: ProcessParts): AssemblyOptions {
   const { ids, founding, regions, snapshotBytes, appendBytes, readMode, auditEveryMs, heartbeatMs, electionTimeoutMs } = settings;
-  // No node joins by a token here, so the genesis has the addresses of all machines.
+  // Operators add nodes without their records, so the genesis has the addresses of all machines.
   const members = ids.map((nodeId, at) => ({
     nodeId,
     name: nameOf(at),

@@ -1,6 +1,7 @@
 import { isAsNew } from '../../src/raft/raft-log.ts';
 import { disturbance, nagging, usurpation } from '../attacks/lies.ts';
 import { Backup } from '../clients/admin/backup.ts';
+import { joinByToken } from '../clients/admin/join.ts';
 import { chatter } from '../clients/chatter.ts';
 import type { Action, Plan, Step, Target } from '../plan/plan.ts';
 import type { Manner } from './attackers.ts';
@@ -132,7 +133,8 @@ function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) 
     case 'upgrade':
       return finishUpgrade(world, resolve(world, action.who, []), forMs > 0);
     case 'recover':
-      return administer(world, action);
+    case 'join':
+      return administer(world, action, forMs);
     case 'restore':
     case 'install':
       return replace(world, action, forMs);
@@ -183,11 +185,12 @@ function attack(world: World, manner: Manner, nodes: readonly number[]): () => v
   };
 }
 
-type Chore = Extract<Action, { readonly kind: 'recover' }>;
+type Chore = Extract<Action, { readonly kind: 'recover' | 'join' }>;
 
-function administer(world: World, action: Chore): undefined {
+function administer(world: World, action: Chore, forMs: number): undefined {
   const machines = resolve(world, action.who, []).map((node) => world.machine(node));
-  for (const machine of machines) new Backup(world).begin(machine);
+  if (action.kind === 'join') joinByToken(world, machines, forMs, action.afterMs);
+  else for (const machine of machines) new Backup(world).begin(machine);
 }
 
 /** Gives nodes other files or another program. */

@@ -17,6 +17,7 @@ export const streams = {
   cells: 3044,
   sessions: 3000,
   restored: 3310,
+  joins: 3311,
   nodes: 16,
   partitions: 4096,
   gossip: 8192,

@@ -61,10 +61,10 @@ export function createJoinToken(
   genesis: Genesis,
   voters: readonly NodeId[],
   cells?: readonly CellRecord[],
+  seed: Uint8Array = randomBytes(32),
 ): { readonly token: string; readonly hash: string } {
-  const seed = randomBytes(32);
   const pins = [pinOf(genesis), markOfCells(genesis, cells), ...voters.map(markOf)];
-  return { token: `qrt1.${pins.join('')}.${seed.toString('base64url')}`, hash: tokenHash(keyText(seed)) };
+  return { token: `qrt1.${pins.join('')}.${Buffer.from(seed).toString('base64url')}`, hash: tokenHash(keyText(seed)) };
 }
 
 /** Undefined if the text is not a token. */
@@ -82,7 +82,7 @@ export function readJoinToken(text: string): JoinToken | undefined {
 /** The request of a new node to join. */
 export function joinRequest(
   { pin, seed, cells }: JoinToken,
-  { nodeId, privateKey }: Identity,
+  { nodeId, privateKey }: Pick<Identity, 'nodeId'> & { readonly privateKey: { readonly raw: Uint8Array } },
   where: Omit<Newcomer, 'nodeId'>,
 ): Newcomer & JoinProof & Pick<JoinToken, 'cells'> {
   const tokenKey = keyText(seed);
