@@ -2,9 +2,9 @@ import { InvariantError } from '../src/core/assert.ts';
 import type { NodeId } from '../src/core/ids.ts';
 import type { Replica } from '../src/replica/replica.ts';
 import { isJoint, members } from '../src/raft/configuration.ts';
+import { hireAdministrator, keyedIds } from './admin/administrator.ts';
 import { Cells } from './cells.ts';
 import { Court } from './guarded/court.ts';
-import { Signers } from './guarded/signers.ts';
 import { isBetrayed, type Plan, type Step } from './plan/plan.ts';
 import type { Machine } from './world/machine.ts';
 import { expectAll, onSkipped, Unmet } from './world/expectations.ts';
@@ -150,6 +150,7 @@ export function run(options: RunOptions): RunResult {
     court?.start(plan.clients.deciders);
     watchRegionLosses(world, plan);
     cells?.start();
+    hireAdministrator(world, plan);
     schedule(world, plan, (step, outcome) => (outcome === 'skipped' ? onSkipped(plan, step) : undefined));
     expectAll(world, plan);
     world.runUntil(plan.faultyMs * 1000);
@@ -190,10 +191,6 @@ export function run(options: RunOptions): RunResult {
   };
   return verdict === 'no-quorum' && lostDisks(world).length > 0 ? withDisksKept(options, result) : result;
 }
-
-/** A node that joins signs with the key in its id. */
-const keyedIds = ({ steps, nodes, founders }: Plan): { readonly ids?: readonly NodeId[] } =>
-  steps.some(({ action }) => action.kind === 'join') ? { ids: new Signers(nodes, founders).ids } : {};
 
 const lostDisks = (world: World): readonly string[] => world.machines.filter(({ isWhole }) => !isWhole).map(({ id }) => id);
 

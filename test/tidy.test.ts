@@ -222,7 +222,7 @@ describe('tidiness', () => {
   it('keeps clocks, timers and promises out of the pure folders', () => {
     const pure = files.filter(
       (file) =>
-        /^(src\/(core|raft|byzantine|gossip|registry|detector|partition|intake|tasks|placement|state|voting|wire|replica)|sim(?!\/(clients|testing)))\//.test(
+        /^(src\/(core|raft|byzantine|gossip|registry|detector|partition|intake|tasks|placement|state|voting|wire|replica)|sim(?!\/(admin|clients|testing)))\//.test(
           file,
         ) && !/^src\/core\/(dates|polyfill|system-time)\.ts$/.test(file),
     );

@@ -5,7 +5,7 @@ type Below = (bound: number) => number;
 
 /** Adds the work of administrators to a drawn plan, each kind with a random stream of its own. */
 export function drawChores(seed: number, plan: Plan): Plan {
-  const steps = [drawBackup, drawJoins].flatMap((draw, at) => {
+  const steps = [drawBackup, drawJoins, drawErasure].flatMap((draw, at) => {
     const random = new SeededRandom(seed + (3300 + at) * 2 ** 32);
     return draw(plan, (bound) => random.below(bound));
   });
@@ -27,4 +27,9 @@ function drawJoins({ nodes, founders, faultyMs, clients }: Plan, below: Below): 
     forMs: 1000 + below(4000),
     action: { kind: 'join', who, afterMs: below(2) * below(4000) },
   }));
+}
+
+function drawErasure({ founders, faultyMs, clients }: Plan, below: Below): readonly Step[] {
+  if (clients.deciders === 0 || below(3) > 0) return [];
+  return [{ atMs: below(Math.ceil(0.8 * faultyMs)), forMs: 0, action: { kind: 'erase', who: [below(founders)] } }];
 }

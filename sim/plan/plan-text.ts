@@ -7,6 +7,7 @@ import {
   calmPlan,
   cues,
   type Expectation,
+  isChore,
   leastLimits,
   type LinkDelay,
   maxNodes,
@@ -44,6 +45,7 @@ const plainKinds = [
   'rot',
   'corrupt',
   'upgrade',
+  'erase',
 ] as const;
 /** The same for lies. A list of their own, because TypeScript matches at most 25 kinds at once against a union. */
 const lyingKinds = ['lie', 'usurp', 'unseat', 'nag', 'attack', 'twist', 'betray', 'forge'] as const;
@@ -102,7 +104,7 @@ export function parsePlan(text: string): Plan {
   if (ofDisk !== undefined && plan.storage !== 'level') throw new ScenarioError(`${ofDisk.action.kind} needs the line: storage level`);
   if (plan.cells !== undefined && (plan.clients.people + plan.clients.deciders > 0 || (plan.stateVersion ?? plan.release ?? 5) < 5))
     throw new ScenarioError('cells have users of their own, and need state version 5: leave out people, deciders, state and release');
-  const chore = steps.find(({ action }) => action.kind === 'recover' || action.kind === 'join');
+  const chore = steps.find(({ action }) => isChore(action));
   if (chore !== undefined && (plan.cells !== undefined || steps.some(({ action }) => action.kind === 'betray')))
     throw new ScenarioError(`${chore.action.kind} needs one agreed log: leave out cells and betray`);
   if (plan.clients.people > 0 && plan.limits !== undefined)

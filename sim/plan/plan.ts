@@ -86,6 +86,8 @@ export type Action =
   | { readonly kind: 'recover'; readonly who: readonly Target[] }
   /** Makes one join token that lives as long as the step lasts. All these nodes use it, this much later. */
   | { readonly kind: 'join'; readonly who: readonly Target[]; readonly afterMs: number }
+  /** Deletes a secret through the node, once deciders have stored one. */
+  | { readonly kind: 'erase'; readonly who: readonly Target[] }
   /** Stops the node, and starts it as the release whose newest state version is this one when the step is over. */
   | { readonly kind: 'install'; readonly who: readonly Target[]; readonly release: number }
   /** Like `crash`, and an entry on the disk is damaged. The node still votes, and gets its log from the others. */
@@ -124,6 +126,11 @@ export type Action =
   | { readonly kind: 'clock'; readonly who: readonly Target[]; readonly ms: number }
   /** Timers run faster (positive) or slower (negative) by this percentage. */
   | { readonly kind: 'drift'; readonly who: readonly Target[]; readonly percent: number };
+
+/** The work of an administrator (`sim/admin`). */
+export type Chore = Extract<Action, { readonly kind: 'recover' | 'join' | 'erase' }>;
+
+export const isChore = ({ kind }: Action): boolean => kind === 'recover' || kind === 'join' || kind === 'erase';
 
 /** The events that a step can follow (`sim/world/cues.ts`). */
 export const cues = ['election', 'hand-over', 'members', 'save', 'vote', 'snapshot', 'install'] as const;

@@ -1,9 +1,7 @@
 import { isAsNew } from '../../src/raft/raft-log.ts';
 import { disturbance, nagging, usurpation } from '../attacks/lies.ts';
-import { Backup } from '../clients/admin/backup.ts';
-import { joinByToken } from '../clients/admin/join.ts';
 import { chatter } from '../clients/chatter.ts';
-import type { Action, Plan, Step, Target } from '../plan/plan.ts';
+import type { Action, Chore, Plan, Step, Target } from '../plan/plan.ts';
 import type { Manner } from './attackers.ts';
 import type { Machine } from './machine.ts';
 import { prefer } from './prefer.ts';
@@ -110,14 +108,14 @@ function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) 
     }
     case 'clog':
       return clogAll(world, resolveGroups(world, action.groups, true));
-    case 'members':
-      world.wantMembers(resolve(world, action.who, []));
-      return undefined;
     case 'prefer':
       return prefer(world, action.regions);
+    case 'members':
     case 'transfer':
-      world.transfer(resolve(world, action.who, []));
-      return undefined;
+    case 'recover':
+    case 'join':
+    case 'erase':
+      return administer(world, action, forMs);
     case 'lie':
     case 'usurp':
     case 'unseat':
@@ -132,9 +130,6 @@ function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) 
       return rotDisks(world, resolve(world, action.who, []));
     case 'upgrade':
       return finishUpgrade(world, resolve(world, action.who, []), forMs > 0);
-    case 'recover':
-    case 'join':
-      return administer(world, action, forMs);
     case 'restore':
     case 'install':
       return replace(world, action, forMs);
@@ -163,6 +158,13 @@ function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) 
   }
 }
 
+function administer(world: World, action: Chore | Extract<Action, { readonly kind: 'members' | 'transfer' }>, forMs: number): undefined {
+  const nodes = resolve(world, action.who, []);
+  if (action.kind === 'members') world.wantMembers(nodes);
+  else if (action.kind === 'transfer') world.transfer(nodes);
+  else world.onChore?.(action, nodes, forMs);
+}
+
 const singleLies = { usurp: usurpation, unseat: disturbance, nag: nagging };
 
 function lie(world: World, kind: 'lie' | keyof typeof singleLies, liars: readonly number[]): (() => void) | undefined {
@@ -183,14 +185,6 @@ function attack(world: World, manner: Manner, nodes: readonly number[]): () => v
   return () => {
     for (const node of nodes) world.attackers.end(node, manner);
   };
-}
-
-type Chore = Extract<Action, { readonly kind: 'recover' | 'join' }>;
-
-function administer(world: World, action: Chore, forMs: number): undefined {
-  const machines = resolve(world, action.who, []).map((node) => world.machine(node));
-  if (action.kind === 'join') joinByToken(world, machines, forMs, action.afterMs);
-  else for (const machine of machines) new Backup(world).begin(machine);
 }
 
 /** Gives nodes other files or another program. */

@@ -34,7 +34,7 @@ import { People } from '../clients/people.ts';
 import { VirtualNetwork } from './network.ts';
 import { Operator } from './operator.ts';
 import { Pilot } from './pilot.ts';
-import { calmDisk, isBetrayed, isUsual, type Plan } from '../plan/plan.ts';
+import { calmDisk, type Chore, isBetrayed, isUsual, type Plan } from '../plan/plan.ts';
 import { linksBetween } from '../plan/regions.ts';
 import { LevelDisk } from '../storage/level-disk.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';
@@ -92,7 +92,7 @@ export class World implements MachineWorld {
   /** Node numbers. */
   readonly indices: readonly number[];
   isHealed = false;
-  hasChores = false;
+  onChore: ((chore: Chore, nodes: readonly number[], forMs: number) => void) | undefined;
   readonly #troubles = new Troubles();
   /** Nodes that currently accept entries without a valid certificate. */
   readonly lying = new Set<NodeId>();
@@ -337,7 +337,7 @@ export class World implements MachineWorld {
   step(untilUs: number): boolean {
     if (!this.queue.step(untilUs)) return false;
     // Only administrators and users of the client library wait for promises.
-    if (this.hasChores || this.people !== undefined || this.neighbours.length > 0) runMicrotasks();
+    if (this.onChore !== undefined || this.people !== undefined || this.neighbours.length > 0) runMicrotasks();
     this.#check();
     for (const world of this.neighbours) world.#check();
     return true;

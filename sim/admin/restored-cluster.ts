@@ -1,25 +1,25 @@
-import { defined } from '../../../src/core/assert.ts';
-import { agentId, type LogIndex, taskId } from '../../../src/core/ids.ts';
-import { writeFounding } from '../../../src/node/founding-writes.ts';
-import type { NodeService } from '../../../src/node/service.ts';
-import { loadSnapshot } from '../../../src/node/snapshot-file.ts';
-import type { SessionCommand } from '../../../src/state/commands.ts';
-import type { Holding } from '../../../src/state/holding.ts';
-import type { CommandResult } from '../../../src/state/results.ts';
-import { lineOf } from '../../../src/state/snapshot/snapshot.ts';
-import type { SnapshotRecord } from '../../../src/state/snapshot/snapshot-fields.ts';
-import { ClusterState } from '../../../src/state/state.ts';
-import { submissionOf } from '../../../src/state/submission.ts';
-import { ElectionSafety } from '../../invariants/elections.ts';
-import { SameLogSameState } from '../../invariants/state.ts';
-import { calmPlan } from '../../plan/plan.ts';
-import type { OpenedDisk } from '../../storage/simulated-disk.ts';
-import { hold } from '../../violation.ts';
-import { startUnixMs } from '../../world/machine-clock.ts';
-import { useAgain } from '../../world/still-usable.ts';
-import { streams } from '../../world/streams.ts';
-import { World } from '../../world/world.ts';
-import { runMicrotasks } from '../microtasks.ts';
+import { defined } from '../../src/core/assert.ts';
+import { agentId, type LogIndex, taskId } from '../../src/core/ids.ts';
+import { writeFounding } from '../../src/node/founding-writes.ts';
+import type { NodeService } from '../../src/node/service.ts';
+import { loadSnapshot } from '../../src/node/snapshot-file.ts';
+import type { SessionCommand } from '../../src/state/commands.ts';
+import type { Holding } from '../../src/state/holding.ts';
+import type { CommandResult } from '../../src/state/results.ts';
+import { lineOf } from '../../src/state/snapshot/snapshot.ts';
+import type { SnapshotRecord } from '../../src/state/snapshot/snapshot-fields.ts';
+import { ClusterState } from '../../src/state/state.ts';
+import { submissionOf } from '../../src/state/submission.ts';
+import { ElectionSafety } from '../invariants/elections.ts';
+import { SameLogSameState } from '../invariants/state.ts';
+import { calmPlan } from '../plan/plan.ts';
+import type { OpenedDisk } from '../storage/simulated-disk.ts';
+import { hold } from '../violation.ts';
+import { startUnixMs } from '../world/machine-clock.ts';
+import { useAgain } from '../world/still-usable.ts';
+import { streams } from '../world/streams.ts';
+import { World } from '../world/world.ts';
+import { runMicrotasks } from '../clients/microtasks.ts';
 import { beginChore, sendInSession } from './chores.ts';
 
 export const backupsRestore = 'backups-restore';
@@ -54,7 +54,7 @@ const kept: ReadonlySet<unknown> = new Set(
 /** It changes these, and drops all others. */
 const changed: ReadonlySet<unknown> = new Set(['state', 'seat', 'end']);
 
-/** Founds a world from a snapshot file, and checks what docs/backup.md promises of it. It then grows to three voters. */
+/** Founds a world from a snapshot file, and checks what docs/backup.md promises of it. Then it grows. */
 export function restoreAndUse(oldWorld: World, saved: Saved, aftermath: Aftermath): void {
   const old = ClusterState.restore(saved.records);
   const world = new World({
@@ -91,7 +91,7 @@ const check = (condition: boolean, what: () => string): void => hold(condition, 
 
 function runUntil(world: World, what: string, isDone: () => boolean): void {
   const untilUs = world.queue.nowUs + patienceUs;
-  while (!isDone() && world.step(untilUs));
+  while (!isDone() && world.step(untilUs)) runMicrotasks();
   check(isDone(), () => `can't ${what}`);
 }
 

@@ -1,12 +1,12 @@
-import { QuorateError } from '../../../src/core/errors.ts';
-import type { NodeService } from '../../../src/node/service.ts';
-import type { SessionCommand } from '../../../src/state/commands.ts';
-import type { CommandResult } from '../../../src/state/results.ts';
-import { settle } from '../../../src/node/waits.ts';
-import { encodeSessionCommand } from '../../../src/wire/commands.ts';
-import type { Machine } from '../../world/machine.ts';
-import type { World } from '../../world/world.ts';
-import { assertMicrotasksRun } from '../microtasks.ts';
+import { QuorateError } from '../../src/core/errors.ts';
+import type { NodeService } from '../../src/node/service.ts';
+import type { SessionCommand } from '../../src/state/commands.ts';
+import type { CommandResult } from '../../src/state/results.ts';
+import { settle } from '../../src/node/waits.ts';
+import { encodeSessionCommand } from '../../src/wire/commands.ts';
+import type { Machine } from '../world/machine.ts';
+import type { World } from '../world/world.ts';
+import { assertMicrotasksRun } from '../clients/microtasks.ts';
 
 const retryMs = 300;
 /** A process that has ended never answers. */
@@ -15,7 +15,6 @@ const patienceMs = 6000;
 /** Runs an administrator's job beside the events of a world. Its exception ends the run. */
 export function beginChore(world: World, job: () => Promise<unknown>): void {
   assertMicrotasksRun();
-  world.hasChores = true;
   job().catch((error: unknown) =>
     world.queue.after(0, () => {
       throw error;

@@ -1,12 +1,12 @@
-import type { LogIndex } from '../../../src/core/ids.ts';
-import type { NodeService } from '../../../src/node/service.ts';
-import type { SnapshotMeta } from '../../../src/raft/messages.ts';
-import type { SessionCommand } from '../../../src/state/commands.ts';
-import type { SnapshotRecord } from '../../../src/state/snapshot/snapshot-fields.ts';
-import type { Deed, Invariant, NodeView } from '../../invariants/invariant.ts';
-import { hold } from '../../violation.ts';
-import type { Machine } from '../../world/machine.ts';
-import type { World } from '../../world/world.ts';
+import type { LogIndex } from '../../src/core/ids.ts';
+import type { NodeService } from '../../src/node/service.ts';
+import type { SnapshotMeta } from '../../src/raft/messages.ts';
+import type { SessionCommand } from '../../src/state/commands.ts';
+import type { SnapshotRecord } from '../../src/state/snapshot/snapshot-fields.ts';
+import type { Deed, Invariant, NodeView } from '../invariants/invariant.ts';
+import { hold } from '../violation.ts';
+import type { Machine } from '../world/machine.ts';
+import type { World } from '../world/world.ts';
 import { beginChore, persist, sendInSession } from './chores.ts';
 import { type Aftermath, backupsRestore, restoreAndUse, type Saved, type Write } from './restored-cluster.ts';
 
@@ -42,7 +42,7 @@ export class Backup implements Invariant {
 
   onSnapshotTaken({ id }: NodeView, { index }: SnapshotMeta): void {
     const state = this.#world.machines.find((machine) => machine.id === id)?.replica?.state;
-    if (this.#saved === undefined && state !== undefined) this.#states.set(index, [...state.snapshot()]);
+    if (this.#saved === undefined && !this.#world.isHealed && state !== undefined) this.#states.set(index, [...state.snapshot()]);
   }
 
   onCommand(_node: NodeView, { effects, isFirst }: Deed): void {
