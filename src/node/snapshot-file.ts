@@ -30,7 +30,7 @@ export class SnapshotFileError extends Error {
   override readonly name = 'SnapshotFileError';
 }
 
-const magic = new TextEncoder().encode('QUORSNAP');
+const magic = Buffer.from('QUORSNAP');
 /** Rises with every change of the layout. */
 const formatVersion = 1;
 const digestBytes = 32;
