@@ -2,6 +2,7 @@ import { InvariantError } from '../src/core/assert.ts';
 import type { NodeId } from '../src/core/ids.ts';
 import type { Replica } from '../src/replica/replica.ts';
 import { isJoint, members } from '../src/raft/configuration.ts';
+import { hireAdministrator, keyedIds } from './admin/administrator.ts';
 import { Cells } from './cells.ts';
 import { People } from './clients/people.ts';
 import { Court } from './guarded/court.ts';
@@ -139,7 +140,7 @@ export function run(options: RunOptions): RunResult {
   const { seed, plan } = options;
   const court = plan.clients.deciders > 0 ? new Court(options) : undefined;
   const cells = plan.cells === undefined ? undefined : new Cells(options, plan.cells);
-  const world = court?.world ?? cells?.first ?? new World(options);
+  const world = court?.world ?? cells?.first ?? new World({ ...options, ...keyedIds(plan) });
   let verdict: Verdict = 'ok';
   let violation: string | undefined;
   let invariant: string | undefined;
@@ -152,6 +153,7 @@ export function run(options: RunOptions): RunResult {
     court?.start(plan.clients.deciders);
     watchRegionLosses(world, plan);
     cells?.start();
+    hireAdministrator(world, plan);
     schedule(world, plan, (step, outcome) => (outcome === 'skipped' ? onSkipped(plan, step) : undefined));
     expectAll(world, plan);
     world.runUntil(plan.faultyMs * 1000);

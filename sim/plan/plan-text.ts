@@ -7,6 +7,7 @@ import {
   calmPlan,
   cues,
   type Expectation,
+  isChore,
   leastLimits,
   type LinkDelay,
   maxNodes,
@@ -44,6 +45,7 @@ const plainKinds = [
   'rot',
   'corrupt',
   'upgrade',
+  'erase',
 ] as const;
 /** The same for lies. A list of their own, because TypeScript matches at most 25 kinds at once against a union. */
 const lyingKinds = ['lie', 'usurp', 'unseat', 'nag', 'attack', 'twist', 'betray', 'forge'] as const;
@@ -102,6 +104,9 @@ export function parsePlan(text: string): Plan {
   if (ofDisk !== undefined && plan.storage !== 'level') throw new ScenarioError(`${ofDisk.action.kind} needs the line: storage level`);
   if (plan.cells !== undefined && (plan.clients.people + plan.clients.deciders > 0 || (plan.stateVersion ?? plan.release ?? 5) < 5))
     throw new ScenarioError('cells have users of their own, and need state version 5: leave out people, deciders, state and release');
+  const chore = steps.find(({ action }) => isChore(action));
+  if (chore !== undefined && (plan.cells !== undefined || steps.some(({ action }) => action.kind === 'betray')))
+    throw new ScenarioError(`${chore.action.kind} needs one agreed log: leave out cells and betray`);
   if (plan.clients.people > 0 && plan.limits !== undefined)
     throw new ScenarioError('people count on room for their tasks and keys: leave out people or limits');
   checkRivals(plan);
@@ -193,6 +198,10 @@ export function formatAction(action: Action, own?: readonly string[]): string {
       return `${action.kind} ${names(action.who)} ${action.ms}ms`;
     case 'restore':
       return `restore ${names(action.who)} from ${action.agoMs / 1000}s ago`;
+    case 'recover':
+      return `recover from ${names(action.who)}`;
+    case 'join':
+      return `join ${names(action.who)} after ${action.afterMs / 1000}s`;
     case 'install':
       return `install ${action.release} on ${names(action.who)}`;
     case 'drift':
@@ -422,6 +431,11 @@ function readAction(r: LineReader): Action {
       r.expect('ago');
       return { kind, who, agoMs };
     }
+    case 'recover':
+      r.expect('from');
+      return { kind, who: r.targets() };
+    case 'join':
+      return { kind, who: r.targets(), afterMs: r.maybe('after') ? r.duration() : 0 };
     case 'install': {
       const release = Math.round(r.number('', 2, newestVersion));
       r.expect('on');

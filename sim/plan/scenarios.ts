@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { codeOf } from '../../src/core/errors.ts';
+import { drawChores } from './draw-chores.ts';
 import { drawAttackedPlan, drawBarePlan, drawBetrayedPlan, drawPlan } from './draw-plan.ts';
 import { drawRandomPlan } from './draw-random.ts';
 import { drawRegionsPlan } from './draw-regions.ts';

@@ -1,7 +1,7 @@
 import { isAsNew } from '../../src/raft/raft-log.ts';
 import { disturbance, nagging, usurpation } from '../attacks/lies.ts';
 import { chatter } from '../clients/chatter.ts';
-import type { Action, Plan, Step, Target } from '../plan/plan.ts';
+import type { Action, Chore, Plan, Step, Target } from '../plan/plan.ts';
 import type { Manner } from './attackers.ts';
 import type { Machine } from './machine.ts';
 import { prefer } from './prefer.ts';
@@ -108,14 +108,14 @@ function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) 
     }
     case 'clog':
       return clogAll(world, resolveGroups(world, action.groups, true));
-    case 'members':
-      world.wantMembers(resolve(world, action.who, []));
-      return undefined;
     case 'prefer':
       return prefer(world, action.regions);
+    case 'members':
     case 'transfer':
-      world.transfer(resolve(world, action.who, []));
-      return undefined;
+    case 'recover':
+    case 'join':
+    case 'erase':
+      return administer(world, action, forMs);
     case 'lie':
     case 'usurp':
     case 'unseat':
@@ -156,6 +156,13 @@ function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) 
     case 'drift':
       return actOn(world, action, resolve(world, action.who, []), forMs, isExact);
   }
+}
+
+function administer(world: World, action: Chore | Extract<Action, { readonly kind: 'members' | 'transfer' }>, forMs: number): undefined {
+  const nodes = resolve(world, action.who, []);
+  if (action.kind === 'members') world.wantMembers(nodes);
+  else if (action.kind === 'transfer') world.transfer(nodes);
+  else world.onChore?.(action, nodes, forMs);
 }
 
 const singleLies = { usurp: usurpation, unseat: disturbance, nag: nagging };
@@ -200,7 +207,7 @@ function stop(machine: Machine): void {
 
 /** A fault of single machines. */
 type MachineFault = Exclude<
-  Extract<Action, { readonly who: unknown }>,
+  Exclude<Extract<Action, { readonly who: unknown }>, Chore>,
   { readonly kind: 'members' | 'transfer' | 'lie' | keyof typeof singleLies | Manner | 'upgrade' | 'rot' | 'restore' | 'install' }
 >;
 

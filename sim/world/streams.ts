@@ -16,6 +16,8 @@ export const streams = {
   tenants: 14,
   cells: 3044,
   sessions: 3000,
+  restored: 3310,
+  joins: 3311,
   nodes: 16,
   partitions: 4096,
   gossip: 8192,
