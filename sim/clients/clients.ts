@@ -17,6 +17,8 @@ export interface ClientPorts {
   readonly nodes: number;
   /** Start of the process's current run without a pause; Infinity if it isn't running. */
   steadySinceUs(replica: Replica): number;
+  /** A node gets this request. Returns what to call when it answers. */
+  onSubmitting(replica: Replica, request: string): () => void;
   readonly history: ClientHistory;
   readonly observer: Observer;
 }
@@ -101,9 +103,14 @@ export class Connection {
       if (isUnknown && hasLed && request !== undefined) this.#ports.observer.unknown(request);
       done(answer);
     };
+    const ended = request === undefined ? undefined : this.#ports.onSubmitting(replica, request);
     this.ask<CommandResult>(
       replica,
-      (once) => replica.requests.submit(command, idempotencyKey, 2000, (answer) => this.after(1, () => once(answer))),
+      (once) =>
+        replica.requests.submit(command, idempotencyKey, 2000, (answer) => {
+          ended?.();
+          this.after(1, () => once(answer));
+        }),
       answered,
     );
   }

@@ -176,6 +176,8 @@ export class NodeProcess {
   });
   /** Set once the replica has stopped at a command of a later release. */
   isOutdated = false;
+  /** How often the node was told that a link is up or down. */
+  linkChanges = 0;
   readonly #parts: ProcessParts;
   #count: 'due' | 'begun' | 'done' = 'due';
   /** The term, role and snapshot count that the trace last recorded. */
@@ -222,7 +224,10 @@ export class NodeProcess {
     this.connections = new VirtualConnections({
       hasGates: settings.hasGates,
       send: (to, frame) => parts.send(to, frame),
-      onLink: (peer, up) => node.onLink(peer, up),
+      onLink: (peer, up) => {
+        this.linkChanges++;
+        node.onLink(peer, up);
+      },
       defer: (job) => timers.defer(job),
     });
     node.connect(this.connections);

@@ -4,14 +4,14 @@ import { SeededRandom } from '../../src/core/random.ts';
 import type { Guard } from '../../src/replica/certificates/guard.ts';
 import type { Liar } from '../attacks/liar.ts';
 import { Attackers, type Manner } from './attackers.ts';
+import { clientPortsOf } from './client-ports.ts';
 import { Cues } from './cues.ts';
 import { openGuard } from './open-guard.ts';
-import { members } from '../../src/raft/configuration.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { ClientHistory } from '../clients/client-history.ts';
-import type { ClientPorts } from '../clients/clients.ts';
 import { EventQueue } from '../event-queue.ts';
 import { Canary } from '../invariants/all.ts';
+import { OneCopy } from '../invariants/copies.ts';
 import type { Invariant } from '../invariants/invariant.ts';
 import { leaseInvariants } from '../invariants/leases.ts';
 import { LogTimeIsSound } from '../invariants/log.ts';
@@ -148,10 +148,12 @@ export class World implements MachineWorld {
     this.pilot = options.plan.autopilot && new Pilot(this, options.plan);
     const sessionChecks = sessionChecksOf(() => this.queue.nowUs, options.plan);
     const ports = this.#treatmentPorts();
+    const copies = new OneCopy(options.plan, ports);
     const more = [
       ...((options.plan.clients.sessions ?? 0) > 0 ? [...sessionChecks, new SessionsEnd(sessionChecks[0], ports)] : []),
       ...[retention, this.pilot, ...leaseInvariants(ports.nowUs)].filter((each) => each !== undefined),
       this.history,
+      copies,
       ...releaseInvariants(this.releases, options.plan, ports.hadLiars),
       ...((options.plan.clients.tenants ?? 0) > 0 ? [this.work] : []),
       ...(options.hasGuests === true ? [] : [new LogTimeIsSound(() => startUnixMs + this.queue.nowUs / 1000)]),
@@ -174,7 +176,7 @@ export class World implements MachineWorld {
       });
     this.#operators = [operator(streams.operator), operator(streams.secondOperator)];
     if (options.plan.clients.people > 0) this.people = this.#invitePeople();
-    this.workload = new Workload(this.#clientPorts(), this.stream(streams.tenants), this.stream(streams.sessions), sessionChecks);
+    this.workload = new Workload(clientPortsOf(this, copies), this.stream(streams.tenants), this.stream(streams.sessions), sessionChecks);
   }
 
   #treatmentPorts(): TreatmentPorts {
@@ -186,24 +188,6 @@ export class World implements MachineWorld {
       isHealed: () => this.isHealed,
       hadLiars: () => this.observer.attackers.size > 0,
       leaderState: () => (this.leader === undefined ? undefined : this.replica(this.leader)?.state),
-    };
-  }
-
-  #clientPorts(): ClientPorts {
-    return {
-      queue: this.queue,
-      random: this.stream(streams.clients),
-      replica: (node) => {
-        const { id, isPaused, isRewritten, replica } = this.machine(node);
-        // A node that was removed passes nothing on.
-        const newest = this.observer.agreed.newestConfigurations.at(-1);
-        const isRemoved = newest !== undefined && !members(newest).includes(id);
-        return isPaused || isRewritten || isRemoved ? undefined : replica;
-      },
-      nodes: this.size,
-      steadySinceUs: (replica) => this.machines.find((machine) => machine.replica === replica)?.steadySinceUs ?? Infinity,
-      history: this.history,
-      observer: this.observer,
     };
   }
 

@@ -69,6 +69,7 @@ const floors: Readonly<Record<string, number>> = {
   'one-agent-per-file': 2000,
   'one-ballot': 300,
   'one-cell': 50,
+  'one-copy': 1000,
   'one-handle-key': 1000,
   'one-holder-per-fence': 1000,
   'one-holder-per-seat': 4000,
