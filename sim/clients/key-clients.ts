@@ -49,6 +49,17 @@ export class KeyClients {
     });
   }
 
+  /** Writes a key of its own, once. */
+  writeNew(bytes: number): void {
+    const key = `burst-${++this.#counts.writes}`;
+    const value = key.padEnd(bytes, '.');
+    const writes = { [key]: { kind: 'put', value } } as const;
+    const open = this.#history.keys(0, [key], writes, `put ${value}`);
+    this.#connection.send(commandOf(writes), { open, idempotencyKey: undefined, attempts: 1 }, keysOutput, (result) => {
+      if (result !== undefined) this.#counts.writesAcknowledged++;
+    });
+  }
+
   read(client: number): void {
     const connection = this.#connection;
     const again = (): void => connection.after(100_000 + connection.below(300_000), () => this.read(client));

@@ -51,14 +51,18 @@ export class TaskClients {
     const connection = this.#connection;
     if (!this.#isSubmitting) return;
     connection.after(300_000 + connection.below(500_000), () => this.submit(others));
+    this.submitOne(connection.below(2) === 0 ? ['a'] : others, '{}');
+  }
+
+  submitOne(requires: readonly string[], payload: string): void {
+    const connection = this.#connection;
     const task = taskId(`task-${this.#counts.tasksSubmitted++}`);
     const digest = String(task);
-    const requires = connection.below(2) === 0 ? ['a'] : others;
     const command: Command = {
       op: 'SubmitTask',
       task,
       type: 'work',
-      payload: '{}',
+      payload,
       digest,
       requires,
       swarm: undefined,

@@ -2,6 +2,7 @@ import type { Random } from '../../src/core/random.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { type ClientPorts, Connection, type WorkloadCounts } from './clients.ts';
 import { KeyClients } from './key-clients.ts';
+import type { Burst } from '../plan/load.ts';
 import type { Clients } from '../plan/plan.ts';
 import type { SessionChecks } from '../invariants/sessions.ts';
 import { SessionClients } from './session-clients.ts';
@@ -49,6 +50,13 @@ export class Workload {
     soon(200_000, () => this.#tasks.submit(people + tenants === 0 ? [] : ['a']));
     soon(200_000, () => this.#tasks.read());
     for (let i = 0; i < agents; i++) soon(100_000, () => this.#tasks.register(i));
+  }
+
+  burst({ count, of, bytes }: Burst): void {
+    for (let sent = 0; sent < count; sent++) {
+      if (of === 'writes') this.#keys.writeNew(bytes);
+      else this.#tasks.submitOne(['a'], `"${'.'.repeat(Math.max(0, bytes - 2))}"`);
+    }
   }
 
   /** Stops submitting tasks; agents go on until the queue is empty. */

@@ -2,6 +2,7 @@ import { flawOfLayout, totalOf } from '../../src/placement/layout.ts';
 import { defaultPolicy } from '../../src/placement/policy.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import { isTarget, LineReader, ScenarioError } from './line-reader.ts';
+import { readBurst } from './load.ts';
 import {
   type Action,
   calmPlan,
@@ -120,7 +121,7 @@ export function formatPlan(plan: Plan): string {
     ...(plan.cells === undefined ? [] : [`cells ${plan.cells}`]),
     `seconds ${plan.faultyMs / 1000}`,
     `network delay ${n.minDelayUs / 1000}..${n.maxDelayUs / 1000}ms loss ${n.lossChance / 100}% duplicate ${n.duplicateChance / 100}% tail ${n.tailChance / 100}%${n.isTcp === true ? ' tcp' : ''}`,
-    `disk ${disk.minWriteUs / 1000}..${disk.maxWriteUs / 1000}ms`,
+    `disk ${disk.minWriteUs / 1000}..${disk.maxWriteUs / 1000}ms${disk.byteUs === undefined ? '' : ` + ${disk.byteUs}us/byte`}`,
     `storage ${plan.storage}`,
     `clients writers ${clients.writers} readers ${clients.readers} agents ${clients.agents}${clients.deciders === 0 ? '' : ` deciders ${clients.deciders}`}${clients.people === 0 ? '' : ` people ${clients.people}`}${clients.tenants === undefined ? '' : ` tenants ${clients.tenants}`}${clients.sessions === undefined ? '' : ` sessions ${clients.sessions}`}`,
     `snapshot ${plan.snapshotBytes}`,
@@ -169,7 +170,10 @@ export function formatAction(action: Action, own?: readonly string[]): string {
   if (isPlain(action)) return `${action.kind} ${names(action.who)}`;
   switch (action.kind) {
     case 'shatter':
-      return 'shatter';
+    case 'silence':
+      return action.kind;
+    case 'burst':
+      return `burst ${action.count} ${action.of} of ${action.bytes} bytes`;
     case 'prefer':
       return `prefer ${action.regions.join(',')}`;
     case 'ambush':
@@ -217,7 +221,7 @@ function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
     }
     case 'disk': {
       const [minWriteUs, maxWriteUs] = r.range();
-      return { disk: { minWriteUs, maxWriteUs } };
+      return { disk: { minWriteUs, maxWriteUs, ...(r.maybe('+') && { byteUs: r.number('us/byte', 0, 1000) }) } };
     }
     case 'storage': {
       if (r.maybe('level')) return { storage: 'level' };
@@ -386,7 +390,10 @@ function readAction(r: LineReader): Action {
   if (lying !== undefined) return { kind: lying, who: r.targets() };
   switch (kind) {
     case 'shatter':
+    case 'silence':
       return { kind };
+    case 'burst':
+      return readBurst(r);
     case 'prefer':
       return { kind, regions: r.regions() };
     case 'ambush': {

@@ -53,6 +53,10 @@ export type Action =
   | { readonly kind: 'betray'; readonly who: readonly Target[] }
   /** The frames of these nodes have valid MACs, and every signature in them is wrong. */
   | { readonly kind: 'forge'; readonly who: readonly Target[] }
+  /** Clients send so many requests at once. Each value or payload has at least `bytes`. */
+  | { readonly kind: 'burst'; readonly count: number; readonly of: 'writes' | 'tasks'; readonly bytes: number }
+  /** Clients send nothing, except people and deciders. */
+  | { readonly kind: 'silence' }
   /** Isolates every node from all others. */
   | { readonly kind: 'shatter' }
   /** Power loss: each write in flight reaches the disk or not. The node restarts when the step is over. */
@@ -188,6 +192,8 @@ export interface Expectation {
 export interface DiskSpeed {
   readonly minWriteUs: number;
   readonly maxWriteUs: number;
+  /** Added for each byte of the log and of snapshots. */
+  readonly byteUs?: number;
 }
 
 /** How long a machine is busy for each job, each byte that it sends or receives, and each applied command. */

@@ -3,6 +3,7 @@ import { codeOf } from '../../src/core/errors.ts';
 import { drawAttackedPlan, drawBarePlan, drawBetrayedPlan, drawPlan } from './draw-plan.ts';
 import { drawRegionsPlan } from './draw-regions.ts';
 import { ScenarioError } from './line-reader.ts';
+import { withLoad } from './load.ts';
 import { parsePlan } from './plan-text.ts';
 import type { Plan } from './plan.ts';
 
@@ -27,7 +28,7 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
     {
       title: 'faults of every kind, drawn from the seed',
       plan: (seed: number, nodes: number | undefined, faultyMs: number | undefined) =>
-        drawPlan(seed, nodes ?? (seed % 2 === 0 ? 3 : 5), faultyMs ?? 20_000),
+        withLoad(seed, drawPlan(seed, nodes ?? (seed % 2 === 0 ? 3 : 5), faultyMs ?? 20_000)),
     },
   ],
   ['bare-raft', bare('drawn faults for Raft alone, without tasks, watch and gossip; cheap runs', 'memory')],

@@ -5,8 +5,8 @@ import type { VirtualDisk } from './virtual-disk.ts';
 
 /** Runs a job later, never synchronously. */
 export interface Timing {
-  /** Runs the job after the duration of a synced write. */
-  readonly later: (job: () => void) => void;
+  /** Runs the job after the duration of a synced write of so many bytes. */
+  readonly later: (job: () => void, bytes?: number) => void;
   /** Runs the job after the duration of a read from memory. */
   readonly soon: (job: () => void) => void;
 }
@@ -22,6 +22,8 @@ export class VirtualEngine implements StorageEngine {
   readonly #timing: Timing;
   #nextError: Error | undefined;
   #isGone = false;
+  /** The next sync takes the time for them. */
+  #unsyncedBytes = 0;
 
   constructor(disk: VirtualDisk, timing: Timing) {
     this.#disk = disk;
@@ -40,6 +42,7 @@ export class VirtualEngine implements StorageEngine {
 
   write(operations: readonly Operation[], { sync }: { readonly sync: boolean }, done: Done): void {
     const end = this.#disk.append(operations);
+    for (const operation of operations) if (operation.type === 'put') this.#unsyncedBytes += operation.value.length;
     this.onChanged('record');
     if (sync) this.#sync(() => this.#disk.sync(end), done);
     else this.defer(() => done(undefined));
@@ -47,6 +50,7 @@ export class VirtualEngine implements StorageEngine {
 
   writeSlot(slot: SlotNumber, parts: readonly Uint8Array[], done: Done): void {
     this.#disk.beginSlot(slot, parts);
+    for (const { length } of parts) this.#unsyncedBytes += length;
     this.onChanged('record');
     this.#sync(() => this.#disk.syncSlot(slot), done);
   }
@@ -75,6 +79,7 @@ export class VirtualEngine implements StorageEngine {
   appendFile(name: string, parts: readonly Uint8Array[], { sync }: { readonly sync: boolean }, done: Done): void {
     const { files } = this.#disk;
     files.append(name, parts);
+    for (const { length } of parts) this.#unsyncedBytes += length;
     const length = files.lengthOf(name);
     if (sync) this.#sync(() => files.sync(name, length), done);
     else this.defer(() => done(undefined));
@@ -117,6 +122,8 @@ export class VirtualEngine implements StorageEngine {
   }
 
   #sync(reach: () => void, done: Done): void {
+    const bytes = this.#unsyncedBytes;
+    this.#unsyncedBytes = 0;
     this.#timing.later(() => {
       if (this.#isGone) return;
       const { writeError } = this.#disk;
@@ -125,6 +132,6 @@ export class VirtualEngine implements StorageEngine {
       this.#nextError = undefined;
       if (error === undefined) reach();
       done(error);
-    });
+    }, bytes);
   }
 }

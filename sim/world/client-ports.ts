@@ -13,6 +13,7 @@ export function clientPortsOf(world: World, copies: OneCopy): ClientPorts {
     queue,
     random: world.stream(streams.clients),
     replica: (node) => {
+      if (world.load.isSilent) return undefined;
       const { id, isPaused, isRewritten, replica } = world.machine(node);
       // A node that was removed passes nothing on.
       const newest = observer.agreed.newestConfigurations.at(-1);

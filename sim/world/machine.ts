@@ -45,7 +45,7 @@ export interface MachineWorld {
   /** True unless the link is cut in a direction. */
   mayConnect(a: number, b: number): boolean;
   /** Draws the duration of a disk write that begins now. */
-  drawWriteUs(): number;
+  drawWriteUs(bytes: number): number;
   /** Returns the guard that verifies certificates for the node; a new one for each start. */
   guardOf(id: NodeId): Guard;
   approvalOf(id: NodeId, action: GuardedAction, mayAsk: boolean): string | undefined;
@@ -169,7 +169,7 @@ export class Machine {
     const processor = new Processor(this.#world.queue, this.#parts.settings.work.jobUs, () => this.#world.onTouched(this.index));
     this.#processor = processor;
     this.#world.trace.event('start', this.index);
-    const later = (job: () => void): void => processor.after(this.#slowUs + this.#world.drawWriteUs(), job);
+    const later = (job: () => void, bytes = 0): void => processor.after(this.#slowUs + this.#world.drawWriteUs(bytes), job);
     const soon = (job: () => void): void => processor.after(1, job);
     // A node whose disk fails stops, like the real process.
     const onFatal = (error: unknown): void => {

@@ -93,6 +93,10 @@ function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) 
       return cutAll(world, between(world, action.groups));
     case 'shatter':
       return cutAll(world, pairs(world.indices, world.indices, false));
+    case 'burst':
+      return world.load.burst(action);
+    case 'silence':
+      return world.load.silence(forMs);
     case 'ambush':
       world.onElected = (leader) => ambush(world, leader, action.frames);
       return () => {

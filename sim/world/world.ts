@@ -26,6 +26,7 @@ import { sessionChecksOf, SessionsEnd } from '../invariants/sessions.ts';
 import { treatment, type TreatmentPorts } from '../invariants/treatment.ts';
 import { WorkIsInOrder } from '../invariants/work/all.ts';
 import { noFaults } from './fault-counts.ts';
+import { Load } from './load.ts';
 import { Machine, type MachineWorld } from './machine.ts';
 import { startUnixMs } from './machine-clock.ts';
 import { foundingOf, settingsOf } from './node-process.ts';
@@ -78,6 +79,7 @@ export class World implements MachineWorld {
   readonly cues = new Cues();
   readonly trace: Trace;
   readonly workload: Workload;
+  readonly load: Load;
   /** Takes part only in a world with tenants. */
   readonly work = new WorkIsInOrder();
   /** Undefined in a world in which autopilot only advises. */
@@ -176,6 +178,7 @@ export class World implements MachineWorld {
       });
     this.#operators = [operator(streams.operator), operator(streams.secondOperator)];
     if (options.plan.clients.people > 0) this.people = this.#invitePeople();
+    this.load = new Load(this, options.plan);
     this.workload = new Workload(clientPortsOf(this, copies), this.stream(streams.tenants), this.stream(streams.sessions), sessionChecks);
   }
 
@@ -438,9 +441,9 @@ export class World implements MachineWorld {
     return !this.network.isCut(a, b) && !this.network.isCut(b, a);
   }
 
-  drawWriteUs(): number {
-    const { minWriteUs, maxWriteUs } = this.#disks;
-    return minWriteUs + this.#diskRandom.below(maxWriteUs - minWriteUs + 1);
+  drawWriteUs(bytes: number): number {
+    const { minWriteUs, maxWriteUs, byteUs = 0 } = this.#disks;
+    return minWriteUs + this.#diskRandom.below(maxWriteUs - minWriteUs + 1) + Math.round(bytes * byteUs);
   }
 
   guardOf(id: NodeId): Guard {

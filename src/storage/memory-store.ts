@@ -20,13 +20,14 @@ export interface DiskImage {
 
 /**
  * Runs a job later, never at once; the delay is the duration of a write. Jobs may run in any order, but writes still
- * end in the order they began.
+ * end in the order they began. `bytes` is the size of its entries and chunks.
  */
-type Schedule = (job: () => void) => void;
+type Schedule = (job: () => void, bytes?: number) => void;
 
 interface Write {
   readonly apply: (disk: Disk) => void;
   readonly done: Done;
+  readonly bytes?: number;
 }
 
 /** The durable content. */
@@ -121,6 +122,7 @@ export class MemoryStore implements RaftStore, VoteStore, Checkable {
         if (batch.hardState !== undefined) disk.hardState = batch.hardState;
       },
       done,
+      bytes: (batch.entries ?? []).reduce((sum, entry) => sum + entry.data.length, data?.length ?? 0),
     });
   }
 
@@ -142,7 +144,7 @@ export class MemoryStore implements RaftStore, VoteStore, Checkable {
       const chunk = iterator.next();
       if (chunk.done !== true) {
         const data = copyBytes(chunk.value);
-        this.#write({ apply: () => written.push(data), done: next });
+        this.#write({ apply: () => written.push(data), done: next, bytes: data.length });
       } else {
         this.#write({ apply: (disk) => makeCurrent(disk, meta, written), done: finish });
       }
@@ -229,7 +231,7 @@ export class MemoryStore implements RaftStore, VoteStore, Checkable {
     this.#inFlight.push(write);
     this.#schedule(() => {
       if (!this.#gone) this.#completeOldest();
-    });
+    }, write.bytes);
   }
 
   #completeOldest(): void {
