@@ -7,6 +7,7 @@ import { Court } from './guarded/court.ts';
 import { isBetrayed, type Plan, type Step } from './plan/plan.ts';
 import type { Machine } from './world/machine.ts';
 import { expectAll, onSkipped, Unmet } from './world/expectations.ts';
+import { becomeQuiet } from './world/quiet-again.ts';
 import { watchRegionLosses } from './world/region-loss.ts';
 import { schedule } from './world/steps.ts';
 import { upgradeAll, useAgain } from './world/still-usable.ts';
@@ -161,6 +162,7 @@ export function run(options: RunOptions): RunResult {
       if (verdict === 'ok') cells?.end();
       world.endAttacks();
       world.pilot?.share();
+      if (verdict === 'ok' && plan.endsQuietly === true) becomeQuiet(world);
       if (verdict === 'stuck') invariant = 'liveness';
       else if (verdict === 'ok') useAgain(world, court === undefined, plan.timeouts);
       if (verdict === 'ok' && plan.release !== undefined) upgradeAll(world);

@@ -44,6 +44,10 @@ export class Lines {
     if (random.below(2) === 0) for (const socket of sockets) queue.after(1000, () => socket.breakOff());
   }
 
+  breakAll(): void {
+    for (const sockets of this.#sockets.values()) for (const socket of sockets) socket.snap();
+  }
+
   /** The request is answered by the life of the node that received it, or never. */
   fetch(url: URL, { method, headers, body, signal }: HttpInit): Promise<HttpAnswer> {
     const { queue, random } = this.#parts;

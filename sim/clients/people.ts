@@ -84,12 +84,13 @@ export class People {
   readonly #deputies: Deputies;
   #workers = 0;
   #isOpen = true;
+  #isStopped = false;
   #ids = 0;
   #nextSubmissionMs = 0;
 
   constructor(parts: PeopleParts) {
     this.#parts = parts;
-    this.#lines = new Lines(parts);
+    this.#lines = new Lines({ ...parts, doorOf: (node) => (this.#isStopped ? undefined : parts.doorOf(node)) });
     const ports: CustomerPorts = {
       client: () => this.#client(),
       call: (what, call) => this.#call(what, call),
@@ -121,6 +122,12 @@ export class People {
   /** Stops submitting tasks; the workers go on. */
   drain(): void {
     this.#isOpen = false;
+  }
+
+  /** Kills their processes: connections break, and no timer fires any more. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#lines.breakAll();
   }
 
   /** Called when a node's process has ended. */
@@ -425,7 +432,7 @@ export class People {
 
   #after(ms: number, job: () => void): void {
     // Rounded up: otherwise a job that waits for a fraction of a microsecond would fire too early again and again.
-    this.#parts.queue.after(Math.ceil(ms * 1000), job);
+    this.#parts.queue.after(Math.ceil(ms * 1000), () => (this.#isStopped ? undefined : job()));
   }
 
   #below(bound: number): number {

@@ -18,7 +18,7 @@ export function readBurst(r: LineReader): Burst {
   return { kind: 'burst', count, of, bytes };
 }
 
-/** Adds a small burst, a silence or a disk that is slow with large writes to some drawn plans. */
+/** Adds a small burst, a disk that is slow with large writes, a silence or a quiet end to some drawn plans. */
 export function withLoad(seed: number, plan: Plan): Plan {
   const random = new SeededRandom(seed + 3100 * 2 ** 32);
   const below = (bound: number): number => random.below(bound);
@@ -33,5 +33,5 @@ export function withLoad(seed: number, plan: Plan): Plan {
   const { sessionTtlMs } = plan.limits ?? {};
   if (sessionTtlMs !== undefined && below(2) === 0)
     steps.push({ atMs: below(Math.ceil(plan.faultyMs / 2)), forMs: sessionTtlMs + below(5000), action: { kind: 'silence' } });
-  return { ...plan, disk, steps: steps.toSorted((a, b) => a.atMs - b.atMs) };
+  return { ...plan, ...(below(16) === 0 && { endsQuietly: true }), disk, steps: steps.toSorted((a, b) => a.atMs - b.atMs) };
 }

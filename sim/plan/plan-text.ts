@@ -138,6 +138,7 @@ export function formatPlan(plan: Plan): string {
     ...links.map(({ between, delayUs }) => `link ${between.map((node) => nameOf(node, names)).join(' ')} ${delayUs / 1000}ms`),
     ...(autopilot === undefined ? [] : [`autopilot replace ${autopilot.replaceAfterMs / 1000}s stable ${autopilot.stableForMs / 1000}s`]),
     ...(plan.isExact === true ? ['exact faults'] : []),
+    ...(plan.endsQuietly === true ? ['quiet end'] : []),
     // A shrunk plan may end before some steps and expectations.
     ...plan.steps.filter(({ atMs }) => expectations.length === 0 || atMs <= plan.faultyMs).map((step) => formatStep(step, names)),
     ...expectations.filter(({ afterMs, withinMs }) => afterMs + withinMs <= plan.faultyMs).map((one) => formatExpectation(one, names)),
@@ -292,6 +293,10 @@ function readSurroundings(word: string, r: LineReader): Partial<Plan> {
     const time = (name: string, usualMs: number): number => (r.maybe(name) ? Math.round(r.number('s', 1, 86_400) * 1000) : usualMs);
     const { replaceAfterMs, stableForMs } = defaultPolicy;
     return { autopilot: { replaceAfterMs: time('replace', replaceAfterMs), stableForMs: time('stable', stableForMs) } };
+  }
+  if (word === 'quiet') {
+    r.expect('end');
+    return { endsQuietly: true };
   }
   if (word !== 'exact') return readMachines(word, r);
   r.expect('faults');

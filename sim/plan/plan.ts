@@ -292,6 +292,8 @@ export interface Plan {
   readonly names?: readonly string[];
   /** No crash or kill is skipped to keep a majority. A kill resets all connections, and a crash none. */
   readonly isExact?: boolean;
+  /** After the healing all clients stop, and the nodes' tables must become empty. */
+  readonly endsQuietly?: boolean;
   /** For a `GatedWorld`: the genesis has only the founders, and a node is told of each link that it lets in. */
   readonly hasGates?: boolean;
   readonly expectations?: readonly Expectation[];

@@ -11,6 +11,7 @@ export class Load {
   readonly #world: World;
   readonly #plan: Plan;
   #silentUntilUs = 0;
+  #isStopped = false;
 
   constructor(world: World, plan: Plan) {
     this.#world = world;
@@ -18,7 +19,12 @@ export class Load {
   }
 
   get isSilent(): boolean {
-    return !this.#world.isHealed && this.#world.queue.nowUs < this.#silentUntilUs;
+    return this.#isStopped || (!this.#world.isHealed && this.#world.queue.nowUs < this.#silentUntilUs);
+  }
+
+  /** Begins a silence that never ends. */
+  stop(): void {
+    this.#isStopped = true;
   }
 
   burst(burst: Burst): undefined {

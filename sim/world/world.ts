@@ -11,6 +11,7 @@ import type { Replica } from '../../src/replica/replica.ts';
 import { ClientHistory } from '../clients/client-history.ts';
 import { EventQueue } from '../event-queue.ts';
 import { Canary } from '../invariants/all.ts';
+import { BatchesAreWhole } from '../invariants/batches.ts';
 import { OneCopy } from '../invariants/copies.ts';
 import type { Invariant } from '../invariants/invariant.ts';
 import { leaseInvariants } from '../invariants/leases.ts';
@@ -156,6 +157,7 @@ export class World implements MachineWorld {
       ...[retention, this.pilot, ...leaseInvariants(ports.nowUs)].filter((each) => each !== undefined),
       this.history,
       copies,
+      new BatchesAreWhole(ports.hadLiars),
       ...releaseInvariants(this.releases, options.plan, ports.hadLiars),
       ...((options.plan.clients.tenants ?? 0) > 0 ? [this.work] : []),
       ...(options.hasGuests === true ? [] : [new LogTimeIsSound(() => startUnixMs + this.queue.nowUs / 1000)]),

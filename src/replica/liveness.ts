@@ -1,5 +1,6 @@
 import type { AgentId, NodeId } from '../core/ids.ts';
 import { merged } from '../core/merged.ts';
+import type { Sizes } from '../core/sizes.ts';
 import { LocalHealth } from '../detector/local-health.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { Registry } from '../registry/registry.ts';
@@ -99,6 +100,10 @@ export class Liveness {
     // Counts up to half an interval of each pause as listened time. Otherwise a node that often stalls on a slow disk
     // would never detect dead agents.
     this.#health = new LocalHealth(shortestHeartbeatMs / 2, shortestHeartbeatMs, nowMs, calmEachMs);
+  }
+
+  get sizes(): Sizes {
+    return { signsOfLife: this.#seen.size, accusations: this.#accusations.size };
   }
 
   /**

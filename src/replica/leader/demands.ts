@@ -1,5 +1,6 @@
 import { AgingMap } from '../../core/aging-map.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
+import type { Sizes } from '../../core/sizes.ts';
 import { Room } from '../../intake/room.ts';
 import type { Assignment } from '../../tasks/scheduler.ts';
 import { hasSlot, slotsAlike, takeSlot, type TypedSlots } from '../../tasks/typed-slots.ts';
@@ -55,6 +56,17 @@ export class Demands {
 
   constructor(links: Pick<Links, 'isReachable'>) {
     this.#links = links;
+  }
+
+  get sizes(): Sizes {
+    return {
+      demands: this.#open.size,
+      demandedTypes: this.#types.size,
+      typesText: this.#typesText,
+      reports: this.#reports.size,
+      assignedAt: this.#assignedAt.size,
+      unserved: this.#unserved.size,
+    };
   }
 
   get isEmpty(): boolean {

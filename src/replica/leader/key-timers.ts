@@ -1,6 +1,7 @@
 import { failure } from '../../core/errors.ts';
 import type { LogIndex } from '../../core/ids.ts';
 import { SteadyMap } from '../../core/steady-map.ts';
+import type { Sizes } from '../../core/sizes.ts';
 import { SortedList } from '../../registry/sorted-list.ts';
 import { maxExpiredKeys } from '../../state/bounds.ts';
 import type { Command } from '../../state/commands.ts';
@@ -43,6 +44,10 @@ export class KeyTimers {
   constructor(context: Context, reads: Pick<Reads, 'add'>) {
     this.#context = context;
     this.#reads = reads;
+  }
+
+  get sizes(): Sizes {
+    return { keyTimers: this.#timers.size, endingKeys: this.#ending.size, renewals: this.#waiting.length };
   }
 
   begin(): void {

@@ -2,6 +2,7 @@ import { failure } from '../../core/errors.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
 import { merged } from '../../core/merged.ts';
 import { TransientMap } from '../../core/transient-map.ts';
+import type { Sizes } from '../../core/sizes.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { Command, CommandOf } from '../../state/commands.ts';
 import type { StateEvent } from '../../tasks/events.ts';
@@ -111,6 +112,18 @@ export class LeaderDuties {
     this.#links = links;
     this.#pipeline = pipeline;
     this.#progress = progress;
+  }
+
+  get sizes(): Sizes {
+    return {
+      ...this.#demands.sizes,
+      seqs: this.#seqs.size,
+      leases: this.#leases.size,
+      assignments: this.#inFlight.size,
+      looks: this.#looks.size,
+      accused: this.#accused.size,
+      askedClaims: this.#asked.length,
+    };
   }
 
   /** Starts the leader's work, once all entries of older terms are applied. */

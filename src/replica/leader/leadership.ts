@@ -1,5 +1,6 @@
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { nonceOf } from '../../core/random.ts';
+import type { Sizes } from '../../core/sizes.ts';
 import { priceOfCertificate, prices } from '../../intake/budgets.ts';
 import { members } from '../../raft/configuration.ts';
 import { type Command, notYetKnown } from '../../state/commands.ts';
@@ -100,6 +101,10 @@ export class Leader {
     this.#enactments = new Enactments(context, divergence, pipeline);
     this.#membership = new Membership(context, divergence, pipeline);
     this.autopilot = new Autopilot(context, { divergence, pipeline, membership: this.#membership });
+  }
+
+  get sizes(): Sizes {
+    return { ...this.#duties.sizes, ...this.#keyTimers.sizes, earlyQuestions: this.#early.length };
   }
 
   /** Starts serving. */

@@ -2,6 +2,7 @@ import { addToCount } from '../../core/counts.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { AgentId, LogIndex, TaskId } from '../../core/ids.ts';
 import { parsedBytesOf } from '../../core/json-text.ts';
+import type { Sizes } from '../../core/sizes.ts';
 import { SortedList } from '../../registry/sorted-list.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import { handedLength, type HandedTexts, textsOf } from '../../tasks/handed-texts.ts';
@@ -111,6 +112,10 @@ export class Claims {
     this.#context = context;
     this.#questions = questions;
     this.#deliveries = deliveries;
+  }
+
+  get sizes(): Sizes {
+    return { claims: this.size, claimants: this.#claims.size, claimedTypes: this.#named.size, untoldClaims: this.#untold.size };
   }
 
   get size(): number {

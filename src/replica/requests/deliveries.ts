@@ -1,5 +1,6 @@
 import type { Answer } from '../../core/errors.ts';
 import type { AgentId, TaskId } from '../../core/ids.ts';
+import type { Sizes } from '../../core/sizes.ts';
 import { maxItems } from '../../state/bounds.ts';
 import type { Command, CommandOf } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
@@ -50,6 +51,10 @@ export class Deliveries {
   constructor(context: Context, pipeline: Pick<Pipeline, 'submit'>) {
     this.#context = context;
     this.#pipeline = pipeline;
+  }
+
+  get sizes(): Sizes {
+    return { delivered: this.#delivered.size, strays: this.#strays.size, unsent: this.#unsent.size };
   }
 
   /** A linearizable read was confirmed. */

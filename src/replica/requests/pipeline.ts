@@ -14,6 +14,7 @@ import type { Context } from '../context.ts';
 import { isTooEarly, mayForward, withoutEvicted } from '../senders.ts';
 import { Budgets, prices } from '../../intake/budgets.ts';
 import { TransientMap } from '../../core/transient-map.ts';
+import type { Sizes } from '../../core/sizes.ts';
 import { FairQueue } from '../../intake/fair-queue.ts';
 import { Room } from '../../intake/room.ts';
 import { batchOf } from './batch.ts';
@@ -96,6 +97,10 @@ export class Pipeline {
     this.#decoding = new Decoding(context.clock);
     this.#unapplied = new Unapplied(context);
     this.#window = new Window(context.clock, context.electionTimeoutMs);
+  }
+
+  get sizes(): Sizes {
+    return { commands: this.size, sessions: this.#pending.size, decisions: this.#added.size, windowBytes: this.#window.bytes };
   }
 
   /** Number of commands that clients of this node wait for. */

@@ -3,6 +3,7 @@ import { failure } from '../../core/errors.ts';
 import type { AgentId, NodeId } from '../../core/ids.ts';
 import type { Random } from '../../core/random.ts';
 import { TransientMap } from '../../core/transient-map.ts';
+import type { Sizes } from '../../core/sizes.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { type Question, type Reply, weightOfQuestion } from '../../wire/questions.ts';
@@ -82,6 +83,10 @@ export class Questions {
     this.#context = context;
     this.#asked = new Budgets(context.clock, askedPerSecond);
     this.#nextId = firstId;
+  }
+
+  get sizes(): Sizes {
+    return { questions: this.#open.size, questionRoom: this.#tokens.items, askers: this.#senders.size };
   }
 
   ask(question: Question, done: (reply: Reply) => void, timeoutMs = this.#context.requestTimeoutMs, by = ''): void {

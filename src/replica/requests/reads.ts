@@ -2,6 +2,7 @@ import type { Clock } from '../../core/clock.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { LogIndex, Term } from '../../core/ids.ts';
 import { merged } from '../../core/merged.ts';
+import type { Sizes } from '../../core/sizes.ts';
 
 /**
  * `linearizable`: reflects every write acknowledged before the read began. `leader`: the leader's own state. `local`:
@@ -68,6 +69,10 @@ export class Reads {
   constructor(firstContext: number, clock: Clock) {
     this.#clock = clock;
     this.#nextContext = firstContext;
+  }
+
+  get sizes(): Sizes {
+    return { reads: this.#size, readRounds: this.#rounds.size + this.#waiting.length };
   }
 
   add(deadlineMs: number, done: Read['done']): void {

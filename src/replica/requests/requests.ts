@@ -1,5 +1,6 @@
 import { type Answer, failure, type Failure } from '../../core/errors.ts';
 import type { AgentId, NodeId } from '../../core/ids.ts';
+import type { Sizes } from '../../core/sizes.ts';
 import { type Command, notYetKnown, type SessionCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { newestVersion, upgradeNeeded } from '../../state/versions.ts';
@@ -68,6 +69,11 @@ export class Requests {
   constructor(context: Context, queues: RequestQueues) {
     this.#context = context;
     this.#queues = queues;
+  }
+
+  get sizes(): Sizes {
+    const { pipeline, questions, reads, claims, deliveries } = this.#queues;
+    return { ...pipeline.sizes, ...questions.sizes, ...reads.sizes, ...claims.sizes, ...deliveries.sizes };
   }
 
   /** Proposes a command in this node's own session. `by`: the token that gave it. */

@@ -37,6 +37,10 @@ export class Window {
     this.#lateMs = lateMs;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   get isFull(): boolean {
     return this.#bytes >= this.#limit;
   }
