@@ -2,11 +2,19 @@ import { members } from '../../src/raft/configuration.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import type { ClientPorts } from '../clients/clients.ts';
 import type { OneCopy } from '../invariants/copies.ts';
+import type { Load } from './load.ts';
+import type { Machine } from './machine.ts';
 import { streams } from './streams.ts';
-import type { World } from './world.ts';
+
+interface ClientWorld extends Pick<ClientPorts, 'queue' | 'history' | 'observer'> {
+  readonly machines: readonly Machine[];
+  readonly load: Load;
+  machine(index: number): Machine;
+  stream(purpose: number): ClientPorts['random'];
+}
 
 /** The world as its basic clients see it. */
-export function clientPortsOf(world: World, copies: OneCopy): ClientPorts {
+export function clientPortsOf(world: ClientWorld, copies: OneCopy): ClientPorts {
   const { queue, history, observer, machines } = world;
   const machineOf = (replica: Replica) => machines.find((machine) => machine.replica === replica);
   return {
@@ -20,7 +28,7 @@ export function clientPortsOf(world: World, copies: OneCopy): ClientPorts {
       const isRemoved = newest !== undefined && !members(newest).includes(id);
       return isPaused || isRewritten || isRemoved ? undefined : replica;
     },
-    nodes: world.size,
+    nodes: machines.length,
     steadySinceUs: (replica) => machineOf(replica)?.steadySinceUs ?? Infinity,
     onSubmitting: (replica, request) => {
       const process = machineOf(replica)?.process;

@@ -1,19 +1,22 @@
+import type { Workload } from '../clients/workload.ts';
 import type { Burst } from '../plan/load.ts';
 import { isUsual, type Plan } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
-import type { World } from './world.ts';
+import type { MachineWorld } from './machine.ts';
+
+type LoadedWorld = Pick<MachineWorld, 'queue' | 'trace' | 'machines' | 'isHealed'> & { readonly workload: Workload };
 
 /** A leader removes expired sessions every ten seconds. The rest is for requests that were still on their way. */
 const tidiedWithinMs = 13_000;
 
 /** The steps that change how much the clients send. */
 export class Load {
-  readonly #world: World;
+  readonly #world: LoadedWorld;
   readonly #plan: Plan;
   #silentUntilUs = 0;
   #isStopped = false;
 
-  constructor(world: World, plan: Plan) {
+  constructor(world: LoadedWorld, plan: Plan) {
     this.#world = world;
     this.#plan = plan;
   }

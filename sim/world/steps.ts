@@ -88,9 +88,8 @@ function needsNoEvent(world: World, action: Action): boolean {
 
 /** Applies the fault and returns the function that ends it. */
 function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) | undefined {
+  if ('groups' in action) return actOnLinks(world, action);
   switch (action.kind) {
-    case 'split':
-      return cutAll(world, between(world, action.groups));
     case 'shatter':
       return cutAll(world, pairs(world.indices, world.indices, false));
     case 'burst':
@@ -102,16 +101,6 @@ function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) 
       return () => {
         world.onElected = undefined;
       };
-    case 'bridge': {
-      const [left = [], , right = []] = resolveGroups(world, action.groups);
-      return cutAll(world, pairs(left, right, true));
-    }
-    case 'cut': {
-      const [from = [], to = []] = resolveGroups(world, action.groups, true);
-      return cutAll(world, pairs(from, to, false));
-    }
-    case 'clog':
-      return clogAll(world, resolveGroups(world, action.groups, true));
     case 'members':
       world.wantMembers(resolve(world, action.who, []));
       return undefined;
@@ -159,6 +148,23 @@ function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) 
     case 'clock':
     case 'drift':
       return actOn(world, action, resolve(world, action.who, []), forMs, isExact);
+  }
+}
+
+function actOnLinks(world: World, action: Extract<Action, { readonly groups: unknown }>): () => void {
+  switch (action.kind) {
+    case 'split':
+      return cutAll(world, between(world, action.groups));
+    case 'bridge': {
+      const [left = [], , right = []] = resolveGroups(world, action.groups);
+      return cutAll(world, pairs(left, right, true));
+    }
+    case 'cut': {
+      const [from = [], to = []] = resolveGroups(world, action.groups, true);
+      return cutAll(world, pairs(from, to, false));
+    }
+    case 'clog':
+      return clogAll(world, resolveGroups(world, action.groups, true));
   }
 }
 
