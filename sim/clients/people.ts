@@ -87,12 +87,13 @@ export class People {
   /** Of the workers' clocks. */
   #rate = 1;
   #isOpen = true;
+  #isStopped = false;
   #ids = 0;
   #nextSubmissionMs = 0;
 
   constructor(parts: PeopleParts) {
     this.#parts = parts;
-    this.#lines = new Lines(parts);
+    this.#lines = new Lines({ ...parts, doorOf: (node) => (this.#isStopped ? undefined : parts.doorOf(node)) });
     const ports: CustomerPorts = {
       client: () => this.#client(),
       call: (what, call) => this.#call(what, call),
@@ -130,6 +131,12 @@ export class People {
   /** Stops submitting tasks; the workers go on. */
   drain(): void {
     this.#isOpen = false;
+  }
+
+  /** Kills their processes: connections break, and no timer fires any more. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#lines.breakAll();
   }
 
   /** Called when a node's process has ended. */
@@ -402,7 +409,8 @@ export class People {
     // Some users write a trailing slash.
     const endpoints = nodes.map((node) => `${urlOf(node)}${node % 2 === 0 ? '/' : ''}`);
     const id = (): string => `id-${++this.#ids}`;
-    return new QuorateClient({ endpoints, timeoutMs }, surroundingsOf(this.#parts, this.#lines, id, computer));
+    const isOff = (): boolean => this.#isStopped;
+    return new QuorateClient({ endpoints, timeoutMs }, surroundingsOf(this.#parts, this.#lines, id, { ...computer, isOff }));
   }
 
   #pause(ms: number, signal?: AbortSignal): Promise<void> {
@@ -413,7 +421,7 @@ export class People {
   }
 
   #after(ms: number, job: () => void): void {
-    this.#parts.queue.after(Math.ceil(ms * 1000), job);
+    this.#parts.queue.after(Math.ceil(ms * 1000), () => (this.#isStopped ? undefined : job()));
   }
 
   #below(bound: number): number {

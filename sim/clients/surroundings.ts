@@ -16,6 +16,8 @@ export function workersRate({ clients, steps }: Plan): number {
 export interface Computer {
   /** The rate of its clock and timers; 1 by default. */
   readonly rate?: number;
+  /** Once this is true, none of its timers fires. */
+  readonly isOff?: () => boolean;
   readonly onConnect?: (socket: VirtualSocket) => void;
 }
 
@@ -24,12 +26,13 @@ export function surroundingsOf(
   { queue, random }: Pick<LinesParts, 'queue' | 'random'>,
   lines: Lines,
   id: () => string,
-  { rate = 1, onConnect }: Computer,
+  { rate = 1, isOff, onConnect }: Computer,
 ): Surroundings {
+  const after = (us: number, job: () => void): void => queue.after(us, () => (isOff?.() === true ? undefined : job()));
   return {
     // Rounded up: otherwise a job that waits for a fraction of a microsecond would fire too early again and again.
-    after: (ms, job) => cancellable(job, (later) => queue.after(Math.ceil((ms * 1000) / rate), later)),
-    defer: (job) => queue.after(0, job),
+    after: (ms, job) => cancellable(job, (later) => after(Math.ceil((ms * 1000) / rate), later)),
+    defer: (job) => after(0, job),
     connect: (url) => {
       const socket = lines.connect(new URL(url));
       onConnect?.(socket);

@@ -1,16 +1,11 @@
-import { SeededRandom } from '../../src/core/random.ts';
+import type { Below } from './draw-machines.ts';
 import type { Plan, Step } from './plan.ts';
 
-type Below = (bound: number) => number;
-
-/** Adds the work of administrators to a drawn plan, each kind with a random stream of its own. */
-export function drawChores(seed: number, plan: Plan): Plan {
-  const steps = [drawBackup, drawJoins, drawErasure].flatMap((draw, at) => {
-    const random = new SeededRandom(seed + (3300 + at) * 2 ** 32);
-    return draw(plan, (bound) => random.below(bound));
-  });
-  return { ...plan, steps: [...plan.steps, ...steps].toSorted((a, b) => a.atMs - b.atMs) };
-}
+/** Adds the work of administrators to a drawn plan. */
+export const withChores = (plan: Plan, below: Below): Plan => ({
+  ...plan,
+  steps: [...plan.steps, ...drawBackup(plan, below), ...drawJoins(plan, below), ...drawErasure(plan, below)],
+});
 
 function drawBackup({ founders, faultyMs }: Plan, below: Below): readonly Step[] {
   if (below(12) > 0) return [];

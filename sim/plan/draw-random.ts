@@ -1,11 +1,21 @@
 import { SeededRandom } from '../../src/core/random.ts';
+import { withChores } from './draw-chores.ts';
 import { type Below, withFeatures } from './draw-machines.ts';
 import { drawPlan } from './draw-plan.ts';
+import { withUsers } from './draw-users.ts';
+import { withLoad } from './load.ts';
 import type { Plan, Step } from './plan.ts';
 
 /** The plan of the scenario `random`: drawn faults and machines, and at times what is rare in a cluster's life. */
 export const drawRandomPlan = (seed: number, founders = drawFounders(seed), faultyMs = 20_000): Plan =>
-  withFeatures(drawPlan(seed, founders, faultyMs), seed + 3500 * 2 ** 32, [withTimeouts, withLiar, withRewrittenLog]);
+  withFeatures(drawPlan(seed, founders, faultyMs), seed + 3500 * 2 ** 32, [
+    withTimeouts,
+    withLiar,
+    withUsers,
+    withLoad,
+    withChores,
+    withRewrittenLog,
+  ]);
 
 /** Three or five, and one fewer in one plan of eight: half of the voters are no majority. */
 const drawFounders = (seed: number): number => (seed % 2 === 0 ? 3 : 5) - Number(new SeededRandom(seed + 3499 * 2 ** 32).below(8) === 0);

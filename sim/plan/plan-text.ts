@@ -2,6 +2,7 @@ import { flawOfLayout, totalOf } from '../../src/placement/layout.ts';
 import { defaultPolicy } from '../../src/placement/policy.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import { isTarget, LineReader, ScenarioError } from './line-reader.ts';
+import { readBurst } from './load.ts';
 import {
   type Action,
   calmPlan,
@@ -117,8 +118,9 @@ export function parsePlan(text: string): Plan {
   return { ...plan, founders: Math.min(plan.founders, plan.nodes), steps: steps.toSorted((a, b) => a.atMs - b.atMs) };
 }
 
-function checkRivals({ clients: { rivals = 0, people, tenants = 0 }, cells = 0, limits }: Plan): void {
+function checkRivals({ clients: { rivals = 0, people, tenants = 0 }, cells = 0, limits, endsQuietly }: Plan): void {
   if (rivals === 0) return;
+  if (endsQuietly === true) throw new ScenarioError('rivals never stop: leave out quiet end');
   if (people + tenants + cells > 0) throw new ScenarioError('rivals need the cluster for themselves: leave out people, tenants and cells');
   if ((limits?.maxSessions ?? limits?.maxClaims) !== undefined)
     throw new ScenarioError('rivals keep sessions and claims open: leave out maxSessions and maxClaims');
@@ -133,7 +135,7 @@ export function formatPlan(plan: Plan): string {
     ...(plan.cells === undefined ? [] : [`cells ${plan.cells}`]),
     `seconds ${plan.faultyMs / 1000}`,
     `network delay ${n.minDelayUs / 1000}..${n.maxDelayUs / 1000}ms loss ${n.lossChance / 100}% duplicate ${n.duplicateChance / 100}% tail ${n.tailChance / 100}%${n.isTcp === true ? ' tcp' : ''}`,
-    `disk ${disk.minWriteUs / 1000}..${disk.maxWriteUs / 1000}ms`,
+    `disk ${disk.minWriteUs / 1000}..${disk.maxWriteUs / 1000}ms${disk.byteUs === undefined ? '' : ` + ${disk.byteUs}us/byte`}`,
     `storage ${plan.storage}`,
     `clients writers ${clients.writers} readers ${clients.readers} agents ${clients.agents}${clients.deciders === 0 ? '' : ` deciders ${clients.deciders}`}${clients.people === 0 ? '' : ` people ${clients.people}`}${clients.areLagging ? ' lagging' : ''}${clients.rivals === undefined ? '' : ` rivals ${clients.rivals}`}${clients.tenants === undefined ? '' : ` tenants ${clients.tenants}`}${clients.sessions === undefined ? '' : ` sessions ${clients.sessions}`}`,
     `snapshot ${plan.snapshotBytes}`,
@@ -150,6 +152,7 @@ export function formatPlan(plan: Plan): string {
     ...links.map(({ between, delayUs }) => `link ${between.map((node) => nameOf(node, names)).join(' ')} ${delayUs / 1000}ms`),
     ...(autopilot === undefined ? [] : [`autopilot replace ${autopilot.replaceAfterMs / 1000}s stable ${autopilot.stableForMs / 1000}s`]),
     ...(plan.isExact === true ? ['exact faults'] : []),
+    ...(plan.endsQuietly === true ? ['quiet end'] : []),
     // A shrunk plan may end before some steps and expectations.
     ...plan.steps.filter(({ atMs }) => expectations.length === 0 || atMs <= plan.faultyMs).map((step) => formatStep(step, names)),
     ...expectations.filter(({ afterMs, withinMs }) => afterMs + withinMs <= plan.faultyMs).map((one) => formatExpectation(one, names)),
@@ -182,7 +185,10 @@ export function formatAction(action: Action, own?: readonly string[]): string {
   if (isPlain(action)) return `${action.kind} ${names(action.who)}`;
   switch (action.kind) {
     case 'shatter':
-      return 'shatter';
+    case 'silence':
+      return action.kind;
+    case 'burst':
+      return `burst ${action.count} ${action.of} of ${action.bytes} bytes`;
     case 'prefer':
       return `prefer ${action.regions.join(',')}`;
     case 'ambush':
@@ -234,7 +240,7 @@ function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
     }
     case 'disk': {
       const [minWriteUs, maxWriteUs] = r.range();
-      return { disk: { minWriteUs, maxWriteUs } };
+      return { disk: { minWriteUs, maxWriteUs, ...(r.maybe('+') && { byteUs: r.number('us/byte', 0, 1000) }) } };
     }
     case 'storage': {
       if (r.maybe('level')) return { storage: 'level' };
@@ -307,6 +313,10 @@ function readSurroundings(word: string, r: LineReader): Partial<Plan> {
     const time = (name: string, usualMs: number): number => (r.maybe(name) ? Math.round(r.number('s', 1, 86_400) * 1000) : usualMs);
     const { replaceAfterMs, stableForMs } = defaultPolicy;
     return { autopilot: { replaceAfterMs: time('replace', replaceAfterMs), stableForMs: time('stable', stableForMs) } };
+  }
+  if (word === 'quiet') {
+    r.expect('end');
+    return { endsQuietly: true };
   }
   if (word !== 'exact') return readMachines(word, r);
   r.expect('faults');
@@ -405,7 +415,10 @@ function readAction(r: LineReader): Action {
   if (lying !== undefined) return { kind: lying, who: r.targets() };
   switch (kind) {
     case 'shatter':
+    case 'silence':
       return { kind };
+    case 'burst':
+      return readBurst(r);
     case 'prefer':
       return { kind, regions: r.regions() };
     case 'ambush': {

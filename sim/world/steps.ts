@@ -88,26 +88,19 @@ function needsNoEvent(world: World, action: Action): boolean {
 
 /** Applies the fault and returns the function that ends it. */
 function act(world: World, { action, forMs, isExact }: Scheduled): (() => void) | undefined {
+  if ('groups' in action) return actOnLinks(world, action);
   switch (action.kind) {
-    case 'split':
-      return cutAll(world, between(world, action.groups));
     case 'shatter':
       return cutAll(world, pairs(world.indices, world.indices, false));
+    case 'burst':
+      return world.load.burst(action);
+    case 'silence':
+      return world.load.silence(forMs);
     case 'ambush':
       world.onElected = (leader) => ambush(world, leader, action.frames);
       return () => {
         world.onElected = undefined;
       };
-    case 'bridge': {
-      const [left = [], , right = []] = resolveGroups(world, action.groups);
-      return cutAll(world, pairs(left, right, true));
-    }
-    case 'cut': {
-      const [from = [], to = []] = resolveGroups(world, action.groups, true);
-      return cutAll(world, pairs(from, to, false));
-    }
-    case 'clog':
-      return clogAll(world, resolveGroups(world, action.groups, true));
     case 'prefer':
       return prefer(world, action.regions);
     case 'members':
@@ -163,6 +156,23 @@ function administer(world: World, action: Chore | Extract<Action, { readonly kin
   if (action.kind === 'members') world.wantMembers(nodes);
   else if (action.kind === 'transfer') world.transfer(nodes);
   else world.onChore?.(action, nodes, forMs);
+}
+
+function actOnLinks(world: World, action: Extract<Action, { readonly groups: unknown }>): () => void {
+  switch (action.kind) {
+    case 'split':
+      return cutAll(world, between(world, action.groups));
+    case 'bridge': {
+      const [left = [], , right = []] = resolveGroups(world, action.groups);
+      return cutAll(world, pairs(left, right, true));
+    }
+    case 'cut': {
+      const [from = [], to = []] = resolveGroups(world, action.groups, true);
+      return cutAll(world, pairs(from, to, false));
+    }
+    case 'clog':
+      return clogAll(world, resolveGroups(world, action.groups, true));
+  }
 }
 
 const singleLies = { usurp: usurpation, unseat: disturbance, nag: nagging };
