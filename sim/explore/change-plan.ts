@@ -37,6 +37,8 @@ export function whyUnchangeable({ steps }: Plan): string | undefined {
   return kind === undefined ? undefined : `its step "${kind}" has a deadline that other faults would break`;
 }
 
+export const withoutDeadlines = (plan: Plan): Plan => ({ ...plan, steps: plan.steps.filter((step) => !hasDeadline(step)) });
+
 export const anyOf = <T>(random: Random, items: readonly T[]): T => defined(items[random.below(items.length)], 'there is a choice');
 
 /**

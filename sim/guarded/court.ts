@@ -9,6 +9,7 @@ import type { Machine } from '../world/machine.ts';
 import { foundingOf } from '../world/node-process.ts';
 import { simulatedKeys } from '../world/simulated-keys.ts';
 import { World, type WorldOptions } from '../world/world.ts';
+import { ForgetfulMembersAbstain } from './abstention.ts';
 import { Deciders } from './deciders.ts';
 import { LyingGuard } from './lying-guard.ts';
 import { Minutes } from './minutes.ts';
@@ -23,6 +24,8 @@ export class Court {
   readonly world: World;
   readonly #minutes: Minutes;
   readonly #deciders: Deciders;
+  /** Undefined if a node may get a copy of its disk from before the loss. */
+  readonly #abstention: ForgetfulMembersAbstain | undefined;
   /** By node. */
   readonly #lies: readonly { readonly votes: VoteLies; readonly status: StatusLies }[];
 
@@ -34,6 +37,7 @@ export class Court {
     const isLying = (id: NodeId): boolean => this.world.lying.has(id);
     const minutes = new Minutes(isAttacker);
     this.#minutes = minutes;
+    if (!options.plan.steps.some(({ action }) => action.kind === 'restore')) this.#abstention = new ForgetfulMembersAbstain();
     this.world = new World({
       ...options,
       ids,
@@ -77,6 +81,7 @@ export class Court {
   #onSend({ index, id, replica, votes }: Machine, frame: Uint8Array): readonly Uint8Array[] {
     const isVote = votes !== undefined && isVoteFrame(frame);
     if (isVote) this.#minutes.onSent(id, votes, frame);
+    if (isVote) this.#abstention?.onSent(id, votes);
     const lies = this.#lies[index];
     if (!this.world.attackers.has(index, 'attack') || replica === undefined || lies === undefined) return [frame];
     if (isVote) return lies.votes.twist(votes, frame);

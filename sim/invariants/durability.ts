@@ -1,5 +1,6 @@
 import type { LogIndex, NodeId, Term } from '../../src/core/ids.ts';
 import type { RaftMessage } from '../../src/raft/messages.ts';
+import { isAsNew } from '../../src/raft/raft-log.ts';
 import { decodeRejoin, isCertainLoss } from '../../src/raft/rejoin.ts';
 import type { SaveBatch, StoredState } from '../../src/storage/store.ts';
 import { hold } from '../violation.ts';
@@ -15,6 +16,10 @@ export class DurableSurvives implements Invariant {
   readonly name = 'durable-survives';
 
   onStart(id: NodeId, disk: Disk, found: StoredState): void {
+    const [before, { held }] = [disk.withInFlight().hardState.held, found.hardState];
+    // Its votes must go by the longest log that it has had.
+    if (before !== undefined && held !== undefined)
+      hold(isAsNew(held, before), this.name, () => `${id} remembers a lost log up to ${held.index}; it had one up to ${before.index}`);
     if (disk.isLoss(found)) return;
     const last = found.entries.at(-1);
     const lastIndex = last?.index ?? found.compactedIndex;

@@ -64,6 +64,8 @@ export class ReadsAreConfirmed implements Invariant {
   readonly #confirmedUs = new Map<NodeId, number>();
   /** The longest promise of an honest voter, by a clock that is a fifth slow. */
   #leaseUs = 0;
+  /** By leader: its term, and when a successor got its order to campaign. Voters are free from then on. */
+  readonly #reigns = new Map<NodeId, { readonly term: Term; handedUs?: number }>();
 
   constructor(nowUs: () => number, isAttacker: (node: NodeId) => boolean) {
     this.#nowUs = nowUs;
@@ -72,6 +74,10 @@ export class ReadsAreConfirmed implements Invariant {
 
   onMessage(node: NodeView, from: NodeId, message: RaftMessage): void {
     if (message.type === 'Heartbeat') this.#heardUs.set(node.id, this.#nowUs());
+    if (message.type === 'TimeoutNow' && !this.#isAttacker(from)) {
+      const reign = this.#reigns.get(from);
+      if (reign?.term === message.term) reign.handedUs ??= this.#nowUs();
+    }
     if (message.type !== 'HeartbeatResponse') return;
     if (!this.#isAttacker(from)) this.#leaseUs = Math.max(this.#leaseUs, (1000 * message.leaseMs) / 0.8);
     this.#answeredUs.set(from, this.#heardUs.get(from) ?? 0);
@@ -79,6 +85,7 @@ export class ReadsAreConfirmed implements Invariant {
   }
 
   onElected(node: NodeView): void {
+    this.#reigns.set(node.id, { term: node.replica.raft.term });
     this.#confirm(node);
   }
 
@@ -88,7 +95,9 @@ export class ReadsAreConfirmed implements Invariant {
 
   onRead({ consistency, key, beganUs }: KeyRead): void {
     if (consistency !== 'linearizable') return;
-    const isConfirmed = Math.max(...this.#confirmedUs.values()) + this.#leaseUs >= beganUs;
+    const isConfirmed = [...this.#confirmedUs].some(
+      ([leader, atUs]) => atUs + (beganUs <= (this.#reigns.get(leader)?.handedUs ?? Infinity) ? this.#leaseUs : 0) >= beganUs,
+    );
     hold(isConfirmed, this.name, () => `${key} was read, although no quorum has confirmed a leader since the read began`);
   }
 

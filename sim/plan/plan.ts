@@ -55,7 +55,7 @@ export type Action =
   | { readonly kind: 'forge'; readonly who: readonly Target[] }
   /** Clients send so many requests at once. Each value or payload has at least `bytes`. */
   | { readonly kind: 'burst'; readonly count: number; readonly of: 'writes' | 'tasks'; readonly bytes: number }
-  /** Clients send nothing, except people and deciders. */
+  /** Clients send nothing, except people, rivals and deciders. */
   | { readonly kind: 'silence' }
   /** Isolates every node from all others. */
   | { readonly kind: 'shatter' }

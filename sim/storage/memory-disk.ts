@@ -101,8 +101,8 @@ export class MemoryDisk implements SimulatedDisk {
   spoil(): void {
     const { boot, hardState, entries, votes } = this.#image;
     const last = entries.at(-1);
-    if (last === undefined) return;
-    const held = { index: last.index, term: last.term };
+    if (last === undefined || hardState.rejoining > 0) return;
+    const held = hardState.held ?? { index: last.index, term: last.term };
     const rejoining = -1 - this.#random.below(2 ** 31);
     this.#image = { ...emptyDisk, boot, votes, hardState: { ...hardState, commitIndex: 0, rejoining, held } };
   }

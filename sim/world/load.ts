@@ -49,7 +49,7 @@ export class Load {
   /** Sessions expire although no client moves the log's time on. Any fault may delay that. */
   #checkSessions(silentMs: number): void {
     const { limits, steps, network, clients } = this.#plan;
-    const isAlone = steps.every(({ action }) => action.kind === 'silence') && clients.deciders === 0;
+    const isAlone = steps.every(({ action }) => action.kind === 'silence') && clients.deciders + (clients.rivals ?? 0) === 0;
     const isCalm = isUsual(this.#plan) && network.lossChance + network.tailChance === 0;
     if (!isAlone || !isCalm || silentMs < (limits?.sessionTtlMs ?? Infinity) + tidiedWithinMs) return;
     for (const { id, replica } of this.#world.machines) {

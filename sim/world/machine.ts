@@ -2,7 +2,6 @@ import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import type { PartitionState } from '../../src/partition/partition-state.ts';
-import { isVoter } from '../../src/raft/configuration.ts';
 import type { Position } from '../../src/raft/messages.ts';
 import { isCertainLoss } from '../../src/raft/rejoin.ts';
 import type { Guard } from '../../src/replica/certificates/guard.ts';
@@ -18,6 +17,7 @@ import { DiskFailure, isDiskFailure, type OpenedDisk, type SimulatedDisk } from 
 import type { Trace } from '../trace.ts';
 import { hold } from '../violation.ts';
 import type { noFaults } from './fault-counts.ts';
+import { isVouchedFor } from './vouching.ts';
 import { MachineClock } from './machine-clock.ts';
 import type { MachineParts } from './machine-parts.ts';
 import { ofOtherVersion } from './network.ts';
@@ -28,9 +28,6 @@ import { Processor } from './processor.ts';
 /** Time after which a supervisor restarts a process that ended. */
 const supervisorUs = 300_000;
 const unknownKey = 'corrupt';
-
-/** True if the first node knows the second as a voter. */
-const votes = (replica: Replica | undefined, node: NodeId): boolean => replica !== undefined && isVoter(replica.raft.configuration, node);
 
 /** The part of the world that a machine uses. */
 export interface MachineWorld {
@@ -214,7 +211,7 @@ export class Machine {
         send: (to, frame) => this.#send(to, frame),
         quietMs: (peer) => (this.#clock.nowUs - (this.#reachedUs.get(peer) ?? 0)) / 1000,
         approvalOf: (action, mayAsk) => this.#world.approvalOf(id, action, mayAsk),
-        isVoter: (node) => machines.some(({ id: other, replica }) => votes(this.replica, other) && votes(replica, node)),
+        isVoter: (node) => isVouchedFor(this.#world, this.replica, node),
         upIds: () => machines.filter(({ isUp }) => isUp).map((machine) => machine.id),
       },
       opened,

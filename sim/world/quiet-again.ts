@@ -3,6 +3,7 @@ import type { Assembly } from '../../src/node/assembly.ts';
 import { members } from '../../src/raft/configuration.ts';
 import { People } from '../clients/people.ts';
 import { hold } from '../violation.ts';
+import { awaitWatchers } from './still-watching.ts';
 import type { World } from './world.ts';
 
 /** The gossip is swept every ten seconds, and may need several sweeps. */
@@ -14,6 +15,7 @@ const lookMs = 130;
  * become empty. Call it before a hand-over, which would empty those of the leader.
  */
 export function becomeQuiet(world: World): void {
+  awaitWatchers(world);
   world.load.stop();
   if (world.people instanceof People) world.people.stop();
   const fromUs = world.queue.nowUs;

@@ -155,7 +155,8 @@ function administer(world: World, action: Chore | Extract<Action, { readonly kin
   const nodes = resolve(world, action.who, []);
   if (action.kind === 'members') world.wantMembers(nodes);
   else if (action.kind === 'transfer') world.transfer(nodes);
-  else world.onChore?.(action, nodes, forMs);
+  else if (world.onChore === undefined) leaveOut(world);
+  else world.onChore(action, nodes, forMs);
 }
 
 function actOnLinks(world: World, action: Extract<Action, { readonly groups: unknown }>): () => void {
@@ -317,13 +318,15 @@ function actOn(world: World, action: MachineFault, nodes: readonly number[], for
 
 /**
  * True if another node is undamaged and its log is at least as up to date as that of each of these. Otherwise entries
- * that only these nodes have would be lost.
+ * that only these nodes have would be lost. One that is being repaired is damaged again only beside a whole majority.
  */
 function canRefill(world: World, nodes: readonly number[]): boolean {
   const whole = world.machines.filter(({ isWhole }) => isWhole);
   const these = whole.filter(({ index }) => nodes.includes(index));
   const others = whole.filter(({ index }) => !nodes.includes(index));
-  return these.length === nodes.length && others.some((other) => these.every(({ end }) => isAsNew(other.end, end)));
+  return (
+    (these.length === nodes.length || world.canSpare(nodes)) && others.some((other) => these.every(({ end }) => isAsNew(other.end, end)))
+  );
 }
 
 /** The nodes lack space for new data, and in the second half of the step for results too. A start finds space again. */

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
-import { whyUnchangeable } from '../../../sim/explore/change-plan.ts';
+import { whyUnchangeable, withoutDeadlines } from '../../../sim/explore/change-plan.ts';
 import { Explorer, type Trial } from '../../../sim/explore/explorer.ts';
 import { neverReached } from '../../../sim/explore/never-reached.ts';
 import { formatPlan } from '../../../sim/plan/plan-text.ts';
@@ -99,6 +99,8 @@ async function drawOf(name: string, flags: ExploreFlags): Promise<(seed: number)
   const [scenario, other] = (await chosen(name, flags)).values();
   if (scenario === undefined || other !== undefined) throw usageError('exploring begins with one scenario', 'name one, or none for random');
   const draw = (seed: number) => scenario.plan(seed, flags.nodes, flags.steps);
+  // A few drawn plans have a step with a deadline. A written scenario would lose its point without that step.
+  if (name === 'random') return (seed) => withoutDeadlines(draw(seed));
   const why = whyUnchangeable(draw(1));
   if (why !== undefined) throw usageError(`${name} can't be changed: ${why}`, `\`quorate sim run ${name} --seeds 100\` runs it as it is`);
   return draw;

@@ -48,6 +48,7 @@ const floors: Readonly<Record<string, number>> = {
   'fair-evidence': 200,
   'fences-rise': 2000,
   'first-content-wins': 10,
+  'forgetful-members-abstain': 1,
   'given-up-is-not-done': 4,
   'handed-as-claimed': 300,
   'healed-means-equal': 30,
