@@ -22,9 +22,9 @@ import { simulatedVerify } from '../world/vote-keys.ts';
 /** One vote, as the frames of the nodes show it. Statements and ballots are those of honest members. */
 export interface SeenVote {
   readonly proposal: Proposal;
-  /** The number of members in its epoch, and of the attackers among them. */
+  /** The number of members in its epoch. */
   readonly n: number;
-  readonly attackers: number;
+  readonly members: readonly Member[];
   readonly statements: (Statement | undefined)[];
   readonly ballots: Map<MemberIndex, SignedBallot>;
   outcome?: Outcome;
@@ -108,8 +108,11 @@ export class Minutes implements Approvals {
     const payload = item && this.#payloads.get(item.payloadDigest);
     if (vote === undefined || item === undefined || payload === undefined) return undefined;
     const { kind, epoch, options, minSupport } = vote.proposal;
-    const honest = [...vote.ballots.values()].filter(({ ballot }) => ballot.choices[0] === options.indexOf(approval)).length;
-    return honest + vote.attackers >= minSupport ? { kind, subject: item.subject, payload, epoch } : undefined;
+    // An attacker may have cast any ballot, also if it was honest when the vote began.
+    const support = vote.members.filter(
+      ({ nodeId }, at) => this.#isAttacker(nodeId) || vote.ballots.get(at)?.ballot.choices[0] === options.indexOf(approval),
+    );
+    return support.length >= minSupport ? { kind, subject: item.subject, payload, epoch } : undefined;
   }
 
   isSuccessor(epoch: number, voters: readonly NodeId[]): boolean {
@@ -123,8 +126,7 @@ export class Minutes implements Approvals {
   #onProposal(bytes: Uint8Array, members: readonly Member[]): void {
     const signed = decodeSignedProposal(nodeHashes, bytes);
     if (signed === undefined || this.votes.has(signed.id)) return;
-    const attackers = members.filter(({ nodeId }) => this.#isAttacker(nodeId)).length;
-    this.votes.set(signed.id, { proposal: signed.proposal, n: members.length, attackers, statements: [], ballots: new Map() });
+    this.votes.set(signed.id, { proposal: signed.proposal, n: members.length, members, statements: [], ballots: new Map() });
   }
 
   #onWord(node: NodeId, member: MemberIndex, record: FrameRecord): void {

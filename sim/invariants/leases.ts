@@ -21,6 +21,8 @@ export class LeasesHold implements Invariant {
   /** By fence: the acknowledged renewal that was sent last. */
   readonly #renewals = new Map<number, { readonly sentUs: number; readonly leaseMs: number }>();
   readonly #losses = new Map<number, { readonly atUs: number; readonly ttlMs: number; readonly what: string }>();
+  /** Fences whose tasks have arrived at their agents, by the log. */
+  readonly #received = new Set<number>();
   #isExcused = false;
 
   constructor(nowUs: () => number) {
@@ -39,11 +41,14 @@ export class LeasesHold implements Invariant {
     };
   }
 
-  onCommand(_node: NodeView, { command: { command }, effects, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { command: { command }, result, effects, isFirst }: Deed): void {
     if (!isFirst) return;
+    if (command.op === 'ReceiveTasks' && result.ok) for (const { fence } of command.tasks) this.#received.add(fence);
     for (const event of effects) {
       if (event.kind === 'agent' && command.op === 'RegisterAgent' && event.state === 'up') this.#ttlsMs.set(event.agent, command.ttlMs);
       if (event.kind !== 'task' || !isTaking(command)) continue;
+      if (command.op === 'RequeueTasks' && event.reason === 'undelivered')
+        hold(!this.#received.has(event.fence), this.name, () => `${event.task} is requeued as undelivered after it has arrived`);
       const ttlMs = command.op === 'AgentsDown' ? (this.#ttlsMs.get(event.ran?.agent) ?? 0) : Infinity;
       this.#losses.set(event.fence, { atUs: this.#nowUs(), ttlMs, what: `${command.op} took ${event.task}` });
       this.#check(event.fence);

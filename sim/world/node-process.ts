@@ -17,6 +17,7 @@ import type { SmallFiles, Start } from '../../src/storage/start-files.ts';
 import { HttpDoor } from '../clients/http-door.ts';
 import { type Door, urlOf } from '../clients/people.ts';
 import { cancellable } from '../clients/surroundings.ts';
+import { checkOneValueEach } from '../invariants/gossip.ts';
 import type { Observer } from '../invariants/observer.ts';
 import { defaultTimeouts, type Plan, type SmallLimits, type Timeouts, type WorkCosts } from '../plan/plan.ts';
 import { placeOf } from '../plan/regions.ts';
@@ -318,7 +319,10 @@ export class NodeProcess {
         },
       },
       onMove: ({ to }) => observer?.preferred(id, to),
-      onGossip: (from, refused) => observer?.gossiped(id, from, refused),
+      onGossip: (from, refused) => {
+        observer?.gossiped(id, from, refused);
+        if (observer !== undefined) checkOneValueEach(id, this.node.gossip.driver.entries());
+      },
     };
   }
 

@@ -90,6 +90,7 @@ const floors: Readonly<Record<string, number>> = {
   'one-worker-in-the-seat': 3,
   'proofs-are-sound': 50,
   'recovered-fences-are-higher': 8,
+  'one-value-each': 1000,
   'one-vote-per-term': 10_000,
   'only-able-agents': 1000,
   'only-begun-attempts-count': 2000,
