@@ -50,9 +50,12 @@ export class Waits {
    */
   async until(subject: Subject, holds: () => boolean, waitMs: number, signal?: Interruption, as: Freshness = 'local'): Promise<void> {
     if (holds()) return;
+    const needsQuorum = as === 'linearizable' || as === 'leader';
+    // The quorum may come and go between two ticks.
+    if (needsQuorum) this.#wasCutOff = false;
     const watch = (end: () => void): (() => void) =>
       this.#watch(subject, (isCutOff) => {
-        if (holds() || (isCutOff && (as === 'linearizable' || as === 'leader'))) end();
+        if (holds() || (isCutOff && needsQuorum)) end();
       });
     await waitUntil(this.#timers, watch, waitMs, signal);
   }

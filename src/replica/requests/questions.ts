@@ -4,6 +4,7 @@ import type { AgentId, NodeId } from '../../core/ids.ts';
 import type { Random } from '../../core/random.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { Sizes } from '../../core/sizes.ts';
+import { members } from '../../raft/configuration.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { type Question, type Reply, weightOfQuestion } from '../../wire/questions.ts';
@@ -186,6 +187,17 @@ export class Questions {
       if (nowMs >= open.deadlineMs || (isLeaderless && urgent.has(open.question.kind)))
         this.#fail(open, 'no_leader', 'no leader answered in time');
       else if (nowMs >= open.resendMs) this.#queueAgain(open);
+    }
+  }
+
+  /** Answers the requests for this node's own removal from its log. The commit may overtake the leader's reply. */
+  confirmRemoval(): void {
+    const { id, raft } = this.#context;
+    const { configuration } = raft;
+    if (members(configuration).includes(id)) return;
+    for (const open of this.#open.values()) {
+      const [first, more] = open.question.kind === 'members' ? open.question.change.changes : [];
+      if (first?.type === 'remove' && first.node === id && more === undefined) this.#end(open, { kind: 'members', configuration });
     }
   }
 

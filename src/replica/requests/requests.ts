@@ -201,7 +201,9 @@ export class Requests {
    */
   setRemoved(isRemoved: boolean): void {
     this.#isRemoved = isRemoved;
-    if (isRemoved) this.#failAll('unavailable', removedDetail);
+    if (!isRemoved) return;
+    this.#queues.questions.confirmRemoval();
+    this.#failAll('unavailable', removedDetail);
   }
 
   /** Fails the open claims and all later ones. Tasks on their way to them return to the queue without an attempt. */
