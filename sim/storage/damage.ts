@@ -1,6 +1,7 @@
 import type { SeededRandom } from '../../src/core/random.ts';
 import type { Entry } from '../../src/raft/messages.ts';
 import type { StoredState } from '../../src/storage/store.ts';
+import { laterCommandIn } from '../../src/wire/commands.ts';
 
 /** The first bytes of a file or record have its lengths and checksums, on which its reader depends most. */
 const frontBytes = 16;
@@ -30,5 +31,7 @@ export function rewriteOne({ hardState, snapshot, entries }: StoredLog, random: 
   const at = random.below(entry.data.length);
   const data = entry.data.slice();
   data[at] = (data[at] ?? 0) ^ (1 << random.below(8));
+  // A node stops at a command that only a later release knows, before anyone can compare its log.
+  if (laterCommandIn(data) !== undefined) return undefined;
   return [{ ...entry, data }, ...entries.slice(place + 1)];
 }

@@ -342,6 +342,8 @@ export class World implements MachineWorld {
   #isCalmSince(sinceUs: number): boolean {
     const { lossChance, tailChance } = this.network.faults;
     if (this.#options.hasGuests === true || !isUsual(this.#options.plan)) return false;
+    // Without an honest majority, nothing replaces what a liar has in its log.
+    if (this.#liars.size > 0 && !this.canGoOn(this.indices)) return false;
     return this.attackers.isIdle && lossChance === 0 && tailChance === 0 && this.#troubles.areOverAt(sinceUs);
   }
 
