@@ -112,11 +112,17 @@ export class LostDisksStayOut implements Invariant {
     this.#facts = facts;
   }
 
-  onSaving({ id, disk }: NodeView, { entries = [], hardState }: SaveBatch): void {
+  onSaving({ id, disk }: NodeView, batch: SaveBatch): void {
+    const { entries = [], hardState } = batch;
     for (const { kind, data } of entries) if (kind === 'rejoin') this.#ended.add(decodeRejoin(data).nonce);
     const { rejoining: loss, held } = disk.hardState;
     if (hardState?.rejoining === 0 && isCertainLoss(loss) && held === undefined)
       hold(this.#ended.has(loss), this.name, () => `${id} takes its disk for whole, although no entry has ended its loss`);
+    if (hardState?.rejoining !== 0 || held === undefined || this.#ended.has(loss)) return;
+    const after = disk.withInFlight();
+    after.saved(batch);
+    const end = { index: after.lastIndex, term: after.lastTerm };
+    hold(isAsNew(end, held), this.name, () => `${id} takes its log for refilled at ${end.index}; it had one up to ${held.index}`);
   }
 
   /** A member that is removed and added again is new to its leader. */
