@@ -342,8 +342,6 @@ export class World implements MachineWorld {
   #isCalmSince(sinceUs: number): boolean {
     const { lossChance, tailChance } = this.network.faults;
     if (this.#options.hasGuests === true || !isUsual(this.#options.plan)) return false;
-    // Without an honest majority, nothing replaces what a liar has in its log.
-    if (this.#liars.size > 0 && !this.canGoOn(this.indices)) return false;
     return this.attackers.isIdle && lossChance === 0 && tailChance === 0 && this.#troubles.areOverAt(sinceUs);
   }
 
@@ -487,6 +485,8 @@ export class World implements MachineWorld {
     machine.tell();
     if (!this.observer.afterTurn(id)) return;
     this.trace.event('leader', index, replica.raft.term);
+    // Without an honest majority, nothing has replaced what a liar has in its log. It sends that again.
+    if (this.#liars.has(id) && !this.canGoOn(this.indices)) this.trouble(0);
     this.onElected?.(index);
   }
 }
