@@ -30,6 +30,13 @@ export class EventQueue {
     else this.#heap.push(item);
   }
 
+  /** Ends the run with this error. Thrown within a promise, it would be lost. */
+  fail(error: unknown): void {
+    this.after(0, () => {
+      throw error;
+    });
+  }
+
   /** Advances the time to the next job and runs it. Returns false if no job is due up to `untilUs`. */
   step(untilUs: number): boolean {
     const later = this.#heap.first;

@@ -15,11 +15,7 @@ const patienceMs = 6000;
 /** Runs an administrator's job beside the events of a world. Its exception ends the run. */
 export function beginChore(world: World, job: () => Promise<unknown>): void {
   assertMicrotasksRun();
-  job().catch((error: unknown) =>
-    world.queue.after(0, () => {
-      throw error;
-    }),
-  );
+  job().catch((error: unknown) => world.queue.fail(error));
 }
 
 export const pause = ({ queue }: World, ms: number): Promise<undefined> =>

@@ -390,11 +390,8 @@ export class People {
     this.#fail(new Violation(this.#parts.isCalm ? 'no-refusal-without-a-fault' : 'errors-are-told', `${what}: ${why}`));
   }
 
-  /** Throws from a timer: within a promise the error would be lost. */
   #fail(violation: Violation): void {
-    this.#after(0, () => {
-      throw violation;
-    });
+    if (!this.#isStopped) this.#parts.queue.fail(violation);
   }
 
   get #nowMs(): number {

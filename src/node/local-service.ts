@@ -147,7 +147,7 @@ export class LocalService implements NodeService {
   }
 
   readiness(): Health {
-    return readinessOf(this.#parts, this.#parts.clock.monotonicMs());
+    return readinessOf(this.#parts);
   }
 
   onRequest(request: AnsweredRequest): void {

@@ -80,11 +80,11 @@ function roleOf(role: string, isLearner: boolean): NodeStatus['role'] {
 const awaitsFounders = ', and a node with an empty volume elects one only once all founders run and are empty too';
 
 /** Whether a node can serve requests, and the reason if not. */
-export function readinessOf({ replica, peers, disk }: StatusParts, nowMs: number): Health {
-  const { raft, links, appliedIndex, isInstalling, divergence, requests } = replica;
+export function readinessOf({ replica, peers, disk }: StatusParts): Health {
+  const { raft, appliedIndex, isInstalling, divergence, requests } = replica;
   const { isRemoved } = peers;
   const lost = lostOf(raft.status());
-  const isMinority = links.isMinority(raft.configuration.voters, nowMs);
+  const { isMinority } = requests;
   const checks = [
     {
       name: 'member',

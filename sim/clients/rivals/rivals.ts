@@ -40,7 +40,7 @@ export class Rivals {
       pause: (ms) => new Promise((resolve) => queue.after(1000 * ms, resolve)),
       now: () => queue.nowUs / 1000,
       below: (bound) => random.below(bound),
-      spawn: (work) => void work.catch((error: unknown) => this.#fail(error)),
+      spawn: (work) => void work.catch((error: unknown) => this.#parts.queue.fail(error)),
       observer,
     };
     this.#lines = new Lines({ queue, random, doorOf: (node) => this.#doorOf(node) });
@@ -97,7 +97,11 @@ export class Rivals {
     const { pause, below, spawn, observer } = this.#ports;
     const client = this.#ports.client();
     const agent = { id: agentId('rivals-worker'), capabilities: ['rivals'], concurrency: 4, ttlMs: 3000 };
-    const worker = new Worker({ client, agent, onError: (error) => (error instanceof QuorateError ? undefined : this.#fail(error)) });
+    const worker = new Worker({
+      client,
+      agent,
+      onError: (error) => (error instanceof QuorateError ? undefined : this.#parts.queue.fail(error)),
+    });
     onWithdrawal(client, () => observer.cutOff(agent.id));
     worker.onTask('batched', async ({ id, payload }) => {
       // Outside the handler, because the worker would take a violation for a failed attempt.
@@ -124,12 +128,5 @@ export class Rivals {
     const endpoints = Array.from({ length: this.#parts.nodes }, (_, node) => urlOf(node));
     const id = (): string => `id-${++this.#ids}`;
     return new QuorateClient({ endpoints, timeoutMs: 5000 }, surroundingsOf(this.#parts, lines, id, computer));
-  }
-
-  /** Throws from a timer: within a promise the error would be lost. */
-  #fail(error: unknown): void {
-    this.#parts.queue.after(0, () => {
-      throw error;
-    });
   }
 }
