@@ -23,11 +23,18 @@ describe('planted bugs', () => {
   });
 
   it('hunts a bug without a scenario where its neighbours are found, and in random worlds', () => {
-    const bugIn = (file: string, scenario?: string) =>
-      parseMutant('x', `title t\nsource s\n${scenario === undefined ? '' : `scenario ${scenario}`}\nin ${file}\n- a\n+ b`);
-    const ledger = [bugIn('src/a/b/c.ts', 'file'), bugIn('src/a/b/d.ts', 'folder'), bugIn('src/a/e.ts', 'part'), bugIn('src/f.ts', 'far')];
+    const bugIn = (file: string, scenario?: string, line = 'a') =>
+      parseMutant('x', `title t\nsource s\n${scenario === undefined ? '' : `scenario ${scenario}`}\nin ${file}\n- ${line}\n+ b`);
+    const ledger = [
+      bugIn('src/a/b/c.ts', 'line', 'if (a)'),
+      bugIn('src/a/b/c.ts', 'file', 'z'),
+      ...Array.from({ length: 2 }, () => bugIn('src/a/b/d.ts', 'folder')),
+      ...Array.from({ length: 28 }, () => bugIn('src/a/e.ts', 'part')),
+      bugIn('src/f.ts', 'far'),
+    ];
+    const shares = { line: 57 / 32, file: 25 / 32, folder: 18 / 32, part: 28 / 32, random: 16 / 32 };
 
-    expect(Object.fromEntries(scenarioSharesOf(bugIn('src/a/b/c.ts'), ledger))).to.deep.equal({ file: 16, folder: 4, part: 1, random: 7 });
+    expect(Object.fromEntries(scenarioSharesOf(bugIn('src/a/b/c.ts'), ledger))).to.deep.equal(shares);
     expect([...scenarioSharesOf(bugIn('src/g/h.ts'), ledger).keys()]).to.deep.equal(['random']);
     expect([...scenarioSharesOf(bugIn('src/a/b/c.ts', 'named'), ledger).keys()]).to.deep.equal(['named']);
   });

@@ -43,7 +43,7 @@ interface Hunted {
   readonly cpuSeconds: number;
 }
 
-/** The process of `hunter.ts`. A new one starts if a bug has ended it, or has made it exceed its time. */
+/** The process of `hunter.ts`. A new one starts if a bug has ended or hung it. */
 class Hunter {
   readonly #script: string;
   #child: ChildProcess | undefined;
@@ -53,8 +53,8 @@ class Hunter {
     this.#script = script;
   }
 
-  /** @param spent the part of `seconds` that earlier orders for this bug have used. */
-  hunt(order: HuntOrder, signal: AbortSignal, seconds?: number, spent = 0): Promise<Hunted> {
+  /** @param seconds after which a run counts as hung. */
+  hunt(order: HuntOrder, signal: AbortSignal, seconds?: number): Promise<Hunted> {
     if (this.#child === undefined) this.#cpuSeconds = 0;
     const child = (this.#child ??= fork(this.#script, { execArgv: [], stdio: ['ignore', 'ignore', 'ignore', 'ipc'] }));
     const before = this.#cpuSeconds;
@@ -77,7 +77,6 @@ class Hunter {
         if (news.kind !== 'run') return end(news);
         [runs, lastRun] = [runs + 1, news.text];
         hung?.refresh();
-        if (spent + this.#cpuSeconds - before > (seconds ?? Infinity)) stop();
       });
       child.send(order, (error) => error !== null && stop());
     });
@@ -178,7 +177,7 @@ async function huntInTurns(
     if (next === undefined) return sum;
     const seeds = Math.min(budget.seeds * next.times - next.seeds, open.length === 1 ? Infinity : Math.ceil((next.seeds + 1) / 2));
     const args = [...next.command, '--seed', String(next.seeds + 1), '--seeds', String(seeds), '--first-failure', '--output', 'json'];
-    const turn = await hunter.hunt({ bug, args }, signal, budget.seconds, sum.cpuSeconds);
+    const turn = await hunter.hunt({ bug, args, cpuSeconds: budget.seconds - sum.cpuSeconds }, signal, budget.seconds);
     if (turn.runs === 0 && turn.last?.kind === 'end') throw new MutantError(`${bug}: ${turn.last.text}`);
     next.seeds += seeds;
     next.cpuSeconds += turn.cpuSeconds;

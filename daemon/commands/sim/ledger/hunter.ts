@@ -6,6 +6,8 @@ import { bareContext } from '../../../cli/context.ts';
 export interface HuntOrder {
   readonly bug: string;
   readonly args: readonly string[];
+  /** The command ends with the run that uses up this processor time. */
+  readonly cpuSeconds?: number;
 }
 
 export interface HuntNews {
@@ -24,14 +26,20 @@ Reflect.set(globalThis, switchName, (bug: string): boolean => {
   return bug === planted;
 });
 
+let toldSeconds = 0;
+
 function tell(kind: HuntNews['kind'], text = ''): void {
   const { user, system } = process.cpuUsage();
-  process.send?.({ kind, text, cpuSeconds: (user + system) / 1e6 } satisfies HuntNews);
+  toldSeconds = (user + system) / 1e6;
+  process.send?.({ kind, text, cpuSeconds: toldSeconds } satisfies HuntNews);
 }
 
-const context = bareContext({ out: (text) => tell('run', text), err() {} });
-
-async function hunt({ bug, args }: HuntOrder): Promise<void> {
+async function hunt({ bug, args, cpuSeconds = Infinity }: HuntOrder): Promise<void> {
+  const endSeconds = toldSeconds + cpuSeconds;
+  const out = (text: string): void => {
+    tell('run', text);
+    if (toldSeconds > endSeconds) throw new Error('the time is over');
+  };
   const { createProgram } = await import('../../../program.ts');
   await import('../../../../sim/run.ts');
   await import('../../../../sim/plan/scenarios.ts');
@@ -40,7 +48,7 @@ async function hunt({ bug, args }: HuntOrder): Promise<void> {
   await import('../../../../sim/gossip/run-large.ts');
   if (askedWhileLoading.has(bug)) return tell('loaded-clean');
   planted = bug;
-  await (await createProgram(context, args)).parseAsync(args, { from: 'user' });
+  await (await createProgram(bareContext({ out, err() {} }), args)).parseAsync(args, { from: 'user' });
   return tell('end');
 }
 
