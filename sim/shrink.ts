@@ -46,7 +46,7 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
     const { [setting]: dropped, ...without } = best;
     if (dropped !== undefined) attempt(without);
   }
-  for (const kind of ['sessions', 'tenants', 'people', 'rivals', 'agents', 'readers', 'writers'] as const) {
+  for (const kind of ['claimers', 'sessions', 'tenants', 'people', 'rivals', 'agents', 'readers', 'writers'] as const) {
     const count = (): number => best.clients[kind] ?? 0;
     while (count() > 0 && attempt({ ...best, clients: { ...best.clients, [kind]: count() - 1 } }));
   }

@@ -301,16 +301,21 @@ export class People {
   }
 
   #workPlainly(): Promise<never> {
-    const url = urlOf(this.#below(this.#parts.nodes));
+    const node = this.#below(this.#parts.nodes);
+    let asked: Door | undefined;
     return runPlainAgent({
       send: async (method, path, body) => {
+        asked = this.#parts.doorOf(node);
         const late = new AbortController();
         this.#after(timeoutMs, () => late.abort());
         const init = { method, headers: {}, body: JSON.stringify(body), signal: late.signal };
-        const answer = await this.#lines.fetch(new URL(path, url), init).catch(() => undefined);
+        const answer = await this.#lines.fetch(new URL(path, urlOf(node)), init).catch(() => undefined);
         return answer?.ok === true ? parseJson(await answer.text()) : undefined;
       },
-      work: async (task, maxMs) => {
+      work: async (task, fence, maxMs) => {
+        const held = asked === this.#parts.doorOf(node) ? asked?.service.state().tasks.get(taskId(task)) : undefined;
+        if (held?.fence === fence && held.via !== undefined)
+          this.#fail(new Violation('one-agent-at-a-time', `a plain agent has ${task}, which the loss of its node would give to another`));
         const working = new AbortController();
         this.#begin('a plain agent', task, working.signal);
         await this.#pause(Math.min(maxMs, 10 + this.#below(1000)));

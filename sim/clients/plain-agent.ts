@@ -4,7 +4,7 @@ export interface PlainAgentPorts {
   /** Sends a request to the agent's node. Returns undefined unless it has succeeded in time. */
   readonly send: (method: 'PUT' | 'POST', path: string, body: object) => Promise<unknown>;
   /** Works on a task for `maxMs` at most. */
-  readonly work: (task: string, maxMs: number) => Promise<void>;
+  readonly work: (task: string, fence: number, maxMs: number) => Promise<void>;
   readonly pause: (ms: number) => Promise<void>;
   readonly now: () => number;
 }
@@ -34,6 +34,6 @@ async function workOnce({ send, work, now }: PlainAgentPorts, agent: string, gen
   const [task] = claimAnswer.parse(answer).items;
   if (task === undefined) return true;
   if (now() >= untilMs) return false;
-  await work(task.taskId, untilMs - now());
+  await work(task.taskId, task.fence, untilMs - now());
   return (await send('POST', `/v1/tasks/${task.taskId}/complete`, { fence: task.fence, result: 'done' })) !== undefined;
 }

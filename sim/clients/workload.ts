@@ -1,5 +1,6 @@
 import type { Random } from '../../src/core/random.ts';
 import type { Replica } from '../../src/replica/replica.ts';
+import { startClaimers } from './claimers.ts';
 import { type ClientPorts, Connection, type WorkloadCounts } from './clients.ts';
 import { KeyClients } from './key-clients.ts';
 import type { Burst } from '../plan/load.ts';
@@ -29,25 +30,29 @@ export class Workload {
   readonly #sessions: SessionClients;
   readonly #makeQueueClients: () => QueueClients;
   #queues: QueueClients | undefined;
+  readonly #ports: ClientPorts;
+  #stopClaimers: (() => void) | undefined;
 
   constructor(ports: ClientPorts, tenantsRandom: Random, sessionsRandom: Random, sessionChecks: SessionChecks) {
     this.#sessions = new SessionClients({ ...ports, random: sessionsRandom }, sessionChecks);
     this.#makeQueueClients = () => new QueueClients(new Connection({ ...ports, random: tenantsRandom }), ports.observer);
+    this.#ports = ports;
     this.#connection = new Connection(ports);
     this.#keys = new KeyClients(this.#connection, ports.history, ports.observer, this.counts);
     this.#tasks = new TaskClients(this.#connection, ports.history, ports.observer, this.counts);
   }
 
-  start({ writers, readers, agents, people, tenants = 0, sessions = 0, rivals = 0 }: Clients): void {
+  start({ writers, readers, agents, people, tenants = 0, sessions = 0, rivals = 0, claimers = 0 }: Clients): void {
     this.#sessions.start(sessions);
     const soon = (withinUs: number, job: () => void): void => this.#connection.after(this.#connection.below(withinUs), job);
     for (let client = 0; client < writers; client++) soon(100_000, () => this.#keys.write(client));
     for (let client = 0; client < readers; client++) soon(100_000, () => this.#keys.read(writers + client));
     if (tenants > 0) (this.#queues = this.#makeQueueClients()).start(tenants);
+    this.#stopClaimers = startClaimers(this.#ports, claimers);
     if (agents === 0) return;
     // If all agents here have lost a task without requirements, it would wait for the workers of `People`, which never
     // claim its type. The agents of tenants would take it, and not tell the history.
-    soon(200_000, () => this.#tasks.submit(people + tenants + rivals === 0 ? [] : ['a']));
+    soon(200_000, () => this.#tasks.submit(people + tenants + rivals + claimers === 0 ? [] : ['a']));
     soon(200_000, () => this.#tasks.read());
     for (let i = 0; i < agents; i++) soon(100_000, () => this.#tasks.register(i));
   }
@@ -64,6 +69,7 @@ export class Workload {
     this.#tasks.drain();
     this.#sessions.drain();
     this.#queues?.drain();
+    this.#stopClaimers?.();
   }
 
   /** Number of tasks that have not ended in this node's state. */

@@ -1,5 +1,7 @@
 import type { ClusterEvent } from '../../src/client/types.ts';
 import type { AgentId, LogIndex, NodeId, TaskId, Term } from '../../src/core/ids.ts';
+import type { Clock } from '../../src/core/clock.ts';
+import type { Replica } from '../../src/replica/replica.ts';
 import type { ReadConsistency } from '../../src/replica/requests/reads.ts';
 import type { CommandResult } from '../../src/state/results.ts';
 import type { Configuration, Entry, RaftMessage, SnapshotMeta } from '../../src/raft/messages.ts';
@@ -99,6 +101,8 @@ export interface Invariant {
   // Nodes.
   /** A process starts with this state from its disk. `disk` has the state that must be there. */
   onStart?(node: NodeId, disk: Disk, found: StoredState): void;
+  /** The process is put together, and has had no turn yet. */
+  onProcess?(replica: Replica, clock: Clock): void;
   /** A write is handed to the store; `disk` doesn't include it yet. */
   onSaving?(node: NodeView, batch: SaveBatch): void;
   onElected?(node: NodeView): void;

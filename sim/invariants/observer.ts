@@ -2,6 +2,8 @@ import { ByteReader } from '../../src/byzantine/encoding/bytes.ts';
 import type { ClusterEvent } from '../../src/client/types.ts';
 import { equalBytes } from '../../src/core/bytes.ts';
 import { type AgentId, type LogIndex, type NodeId, nodeId, type TaskId, type Term } from '../../src/core/ids.ts';
+import type { Clock } from '../../src/core/clock.ts';
+import type { Replica } from '../../src/replica/replica.ts';
 import { permitLabel, voteLabel } from '../../src/replica/certificates/elections.ts';
 import type { ReplicaPorts } from '../../src/replica/replica-options.ts';
 import type { Configuration } from '../../src/raft/messages.ts';
@@ -124,6 +126,10 @@ export class Observer {
     node.current = replica;
     node.configurations = [replica.raft.configuration];
     node.commitIndex = 0;
+  }
+
+  assembled(replica: Replica, clock: Clock): void {
+    for (const each of this.#tell.onProcess) each.onProcess?.(replica, clock);
   }
 
   checks(id: NodeId): Checks {
@@ -372,6 +378,7 @@ function audiences(all: readonly Invariant[]) {
   const of = (hook: keyof Invariant): Invariant[] => all.filter((each) => each[hook] !== undefined);
   return {
     onStart: of('onStart'),
+    onProcess: of('onProcess'),
     onSaving: of('onSaving'),
     onElected: of('onElected'),
     onVoteSigned: of('onVoteSigned'),

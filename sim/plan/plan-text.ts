@@ -137,7 +137,7 @@ export function formatPlan(plan: Plan): string {
     `network delay ${n.minDelayUs / 1000}..${n.maxDelayUs / 1000}ms loss ${n.lossChance / 100}% duplicate ${n.duplicateChance / 100}% tail ${n.tailChance / 100}%${n.isTcp === true ? ' tcp' : ''}`,
     `disk ${disk.minWriteUs / 1000}..${disk.maxWriteUs / 1000}ms${disk.byteUs === undefined ? '' : ` + ${disk.byteUs}us/byte`}`,
     `storage ${plan.storage}`,
-    `clients writers ${clients.writers} readers ${clients.readers} agents ${clients.agents}${clients.deciders === 0 ? '' : ` deciders ${clients.deciders}`}${clients.people === 0 ? '' : ` people ${clients.people}`}${clients.areLagging ? ' lagging' : ''}${clients.rivals === undefined ? '' : ` rivals ${clients.rivals}`}${clients.tenants === undefined ? '' : ` tenants ${clients.tenants}`}${clients.sessions === undefined ? '' : ` sessions ${clients.sessions}`}`,
+    `clients writers ${clients.writers} readers ${clients.readers} agents ${clients.agents}${clients.deciders === 0 ? '' : ` deciders ${clients.deciders}`}${clients.people === 0 ? '' : ` people ${clients.people}`}${clients.areLagging ? ' lagging' : ''}${clients.rivals === undefined ? '' : ` rivals ${clients.rivals}`}${clients.tenants === undefined ? '' : ` tenants ${clients.tenants}`}${clients.sessions === undefined ? '' : ` sessions ${clients.sessions}`}${clients.claimers === undefined ? '' : ` claimers ${clients.claimers}`}`,
     `snapshot ${plan.snapshotBytes}`,
     `append ${plan.appendBytes}`,
     ...(plan.stateVersion === undefined ? [] : [`state ${plan.stateVersion}`]),
@@ -260,6 +260,7 @@ function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
           ...(r.maybe('rivals') ? { rivals: r.whole(0, 100) } : {}),
           ...(r.maybe('tenants') ? { tenants: r.number('', 0, 100) } : {}),
           ...(r.maybe('sessions') ? { sessions: r.whole(0, 100) } : {}),
+          ...(r.maybe('claimers') ? { claimers: r.whole(0, 100) } : {}),
         },
       };
     }

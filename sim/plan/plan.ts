@@ -228,6 +228,7 @@ export const leastLimits = {
   maxPending: 4,
   maxUnapplied: 1,
   maxClaims: 1,
+  maxEvents: 1,
 } as const;
 
 export type SmallLimits = { readonly [Name in keyof typeof leastLimits]?: number };
@@ -257,6 +258,8 @@ export interface Clients {
   readonly tenants?: number;
   /** Clients that each keep a key with a time to live. With any, others read with `maxAge`. */
   readonly sessions?: number;
+  /** Agents that have several claims at once, withdraw them and lose answers. */
+  readonly claimers?: number;
 }
 
 /**

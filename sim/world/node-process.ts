@@ -221,6 +221,7 @@ export class NodeProcess {
     );
     this.node = node;
     this.door = { service: node.service, timers, http: new HttpDoor(node.service), logger };
+    observer?.assembled(node.replica, clock);
     observer?.started(id, node.replica);
     observer?.watchRenewals(node.replica.requests);
     this.connections = new VirtualConnections({

@@ -23,6 +23,7 @@ import { readInvariants } from '../invariants/reads.ts';
 import { regionInvariants } from '../invariants/regions.ts';
 import { ReleaseFacts, releaseInvariants } from '../invariants/releases.ts';
 import { EndedTasksStay } from '../invariants/retention.ts';
+import { ServingModels } from '../invariants/serving/all.ts';
 import { sessionChecksOf, SessionsEnd } from '../invariants/sessions.ts';
 import { treatment, type TreatmentPorts } from '../invariants/treatment.ts';
 import { WorkIsInOrder } from '../invariants/work/all.ts';
@@ -159,6 +160,7 @@ export class World implements MachineWorld {
       ...[retention, this.pilot, ...leaseInvariants(ports.nowUs)].filter((each) => each !== undefined),
       this.history,
       copies,
+      new ServingModels(limits),
       new BatchesAreWhole(ports.hadLiars),
       ...releaseInvariants(this.releases, options.plan, ports.hadLiars),
       ...((options.plan.clients.tenants ?? 0) > 0 ? [this.work] : []),

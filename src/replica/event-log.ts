@@ -102,7 +102,7 @@ export function placeAfter(place: EventPlace, event: ToldEvent): EventPlace {
  * Limit of events kept for watchers that reconnect: a few seconds of full load, or hours of normal use. A vote counts
  * once for each of its items, and a note or the report of a heal once more for each 256 characters.
  */
-const capacity = 20_000;
+const defaultCapacity = 20_000;
 const sizeOf = (event: NodeEvent): number => (event.kind === 'vote' ? event.subjects.length : 1 + Math.floor(textIn(event) / 256));
 const textIn = (event: NodeEvent): number =>
   event.kind === 'task' ? (event.note?.length ?? 0) : event.kind === 'partition' ? JSON.stringify(event).length : 0;
@@ -122,13 +122,15 @@ export type EventListener = (events: readonly (NodeEvent | EventGap)[]) => void;
 export class EventLog {
   #events: NodeEvent[] = [];
   #size = 0;
+  readonly #capacity: number;
   /** No event after this index has been dropped. */
   #completeAfter: LogIndex;
   readonly #listeners = new Set<EventListener>();
   #noticedTs = 0;
 
   /** @param index where this node's history begins: a snapshot's index, or 0. */
-  constructor(index: LogIndex) {
+  constructor(index: LogIndex, capacity = defaultCapacity) {
+    this.#capacity = capacity;
     this.#completeAfter = index;
   }
 
@@ -148,14 +150,14 @@ export class EventLog {
       this.#events.push(event);
       this.#size += sizeOf(event);
     }
-    if (this.#size > 2 * capacity) this.#shrink();
+    if (this.#size > 2 * this.#capacity) this.#shrink();
     for (const listener of this.#listeners) listener(events);
   }
 
   #shrink(): void {
     let count = 0;
     for (const event of this.#events) {
-      if (this.#size <= capacity) break;
+      if (this.#size <= this.#capacity) break;
       this.#size -= sizeOf(event);
       count++;
     }

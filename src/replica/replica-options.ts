@@ -42,6 +42,7 @@ export interface QueueLimits {
   readonly maxPending?: number;
   readonly maxUnapplied?: number;
   readonly maxClaims?: number;
+  readonly maxEvents?: number;
 }
 
 export interface ReplicaOptions extends QueueLimits {

@@ -91,7 +91,7 @@ export class Replica {
     this.guard = guard;
     this.links = new Links(id, electionTimeoutMs, nowMs);
     this.liveness = new Liveness(id, nowMs, this.links.wasWaking);
-    this.events = new EventLog(start.index);
+    this.events = new EventLog(start.index, options.maxEvents);
     const counters = (this.counters = newCounters());
     this.#inbox = new Inbox(budgets, this.counters);
     this.#leader = { id: undefined, term: 0, heardMs: nowMs, isServing: false };

@@ -71,6 +71,11 @@ export class Requests {
     this.#queues = queues;
   }
 
+  /** For the simulator, which checks what the queues ask of each other. */
+  get queues(): RequestQueues {
+    return this.#queues;
+  }
+
   get sizes(): Sizes {
     const { pipeline, questions, reads, claims, deliveries } = this.#queues;
     return { ...pipeline.sizes, ...questions.sizes, ...reads.sizes, ...claims.sizes, ...deliveries.sizes };
