@@ -76,8 +76,19 @@ class Claimer {
     const office = this.#office;
     for (let left = office.pick([1, 1, 3]); left > 0; left--) {
       const task = this.#taskOf(++this.#submitted);
-      const terms = { type: office.pick(['x', 'y']), requires: [this.#agent], swarm: undefined, priority: 0, maxAttempts: office.pick([1, 5]) };
-      const times = { leaseMs: 10_000, deadlineMs: office.pick([1000, 20_000]), delayMs: 0, backoff: { baseMs: 100, factor: 1, maxMs: 100 } };
+      const terms = {
+        type: office.pick(['x', 'y']),
+        requires: [this.#agent],
+        swarm: undefined,
+        priority: 0,
+        maxAttempts: office.pick([1, 5]),
+      };
+      const times = {
+        leaseMs: 10_000,
+        deadlineMs: office.pick([1000, 20_000]),
+        delayMs: 0,
+        backoff: { baseMs: 100, factor: 1, maxMs: 100 },
+      };
       office.send({ op: 'SubmitTask', task, digest: task, payload: `"${task}"`, ...terms, ...times });
       if (office.oneIn(8)) office.within(300, () => office.send({ op: 'CancelTask', task }));
     }

@@ -25,7 +25,11 @@ export function isTrueTo(task: Task, handed: HandedTask, { queues, ts }: Cluster
 const slotsOf = (claims: readonly ClaimRequest[]): number => claims.reduce((sum, { max }) => sum + max, 0);
 
 /** True if the report offers the leader just what these claims can take. */
-export function addsUp({ slots, types, byType, maxText = Infinity }: QuestionOf<'claim'>, claims: readonly ClaimRequest[], version: number): boolean {
+export function addsUp(
+  { slots, types, byType, maxText = Infinity }: QuestionOf<'claim'>,
+  claims: readonly ClaimRequest[],
+  version: number,
+): boolean {
   const named = new Set(claims.flatMap<string | undefined>((claim) => claim.types ?? [undefined]));
   const hasTypes = named.has(undefined) ? types === undefined : types?.length === named.size && types.every((type) => named.has(type));
   if (slots !== Math.min(slotsOf(claims), maxConcurrency) || !hasTypes) return false;

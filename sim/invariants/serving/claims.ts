@@ -49,7 +49,8 @@ export class ClaimsModel {
     this.#watchNews();
     const { questions } = replica.requests.queues;
     const ask = questions.ask.bind(questions);
-    questions.ask = (question, done, timeoutMs, by) => ask(question, question.kind === 'claim' ? this.#onReport(question, done) : done, timeoutMs, by);
+    questions.ask = (question, done, timeoutMs, by) =>
+      ask(question, question.kind === 'claim' ? this.#onReport(question, done) : done, timeoutMs, by);
   }
 
   look(nowMs: number): void {
@@ -76,7 +77,8 @@ export class ClaimsModel {
         this.#close(claim);
         done(answer);
       });
-      if (isJudged) this.#answered(claim.isReported === hasRoom, () => `${hasRoom ? 'refuses' : 'exceeds a limit with'} a claim of ${claim.agent}`);
+      if (isJudged)
+        this.#answered(claim.isReported === hasRoom, () => `${hasRoom ? 'refuses' : 'exceeds a limit with'} a claim of ${claim.agent}`);
       return () => {
         if (this.#close(claim) && !isOld) this.#reportMs.set(claim.agent, 0);
         withdraw();

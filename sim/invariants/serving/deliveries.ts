@@ -93,7 +93,8 @@ export class DeliveriesModel {
     // The pipeline submits a command again if its session has expired.
     const seen = new WeakSet<Command>();
     pipeline.submit = (command, key, deadlineMs, done, by) => {
-      if ((command.op !== 'RequeueTasks' && command.op !== 'ReleaseTask') || seen.has(command)) return submit(command, key, deadlineMs, done, by);
+      if ((command.op !== 'RequeueTasks' && command.op !== 'ReleaseTask') || seen.has(command))
+        return submit(command, key, deadlineMs, done, by);
       seen.add(command);
       if (command.op === 'RequeueTasks') this.#onRequeue(command);
       else this.#onRelease(command);

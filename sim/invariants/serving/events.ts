@@ -51,7 +51,10 @@ export class EventReader {
     const { index, ts } = this.#place;
     const read = toldOf(events.after(index, ts));
     const from = read[0]?.kind === 'gap' ? read[0].index : index;
-    this.#hold(from >= this.#origin.appliedIndex, () => `a reader after ${index} is not told of the gap up to ${this.#origin.appliedIndex}`);
+    this.#hold(
+      from >= this.#origin.appliedIndex,
+      () => `a reader after ${index} is not told of the gap up to ${this.#origin.appliedIndex}`,
+    );
     this.#hold(read[0]?.kind !== 'gap' || from > index, () => `a reader after ${index} is told of a gap up to ${from}`);
     // Only the newest progress is kept. The index of a gap may have lost any of its events.
     const isWhole = (at: number): boolean => at > from || (at === index && events.after(index - 1)[0]?.kind !== 'gap');

@@ -292,6 +292,17 @@ export class Requests {
     if (!isHung && this.#wasHung) logger.info({}, 'the disk answers again');
     this.#wasHung = isHung;
     if (isHung) this.#failAll('unavailable', hungDetail);
+    else this.#expireDuringWrite();
+  }
+
+  /** Ends requests that time out during a long write, because the next patrol may be five writes away. */
+  #expireDuringWrite(): void {
+    const { turns, clock, electionTimeoutMs } = this.#context;
+    if (turns.savingMs < electionTimeoutMs) return;
+    const { pipeline, questions, claims } = this.#queues;
+    pipeline.patrol(clock.monotonicMs(), false);
+    questions.patrol(clock.monotonicMs());
+    claims.onTick();
   }
 
   /** True while a write takes longer than a request may. */
