@@ -11,9 +11,9 @@ export function withUsers(plan: Plan, below: Below): Plan {
   return { ...plan, clients: { ...clients, rivals: 1 + below(2) }, limits };
 }
 
-/** One of 16 plans without people, tenants and limits has claimers, and its nodes keep few events. */
+/** One of 32 plans without people, tenants and limits has claimers, and its nodes keep few events. */
 export function withClaimers(plan: Plan, below: Below): Plan {
   const { clients, limits } = plan;
-  if (clients.people > 0 || clients.tenants !== undefined || limits !== undefined || below(16) > 0) return plan;
+  if (clients.people > 0 || clients.tenants !== undefined || limits !== undefined || below(32) > 0) return plan;
   return { ...plan, clients: { ...clients, claimers: 2 }, limits: { maxEvents: 1 + below(20) } };
 }

@@ -157,10 +157,9 @@ export class World implements MachineWorld {
     const copies = new OneCopy(options.plan, ports);
     const more = [
       ...((options.plan.clients.sessions ?? 0) > 0 ? [...sessionChecks, new SessionsEnd(sessionChecks[0], ports)] : []),
-      ...[retention, this.pilot, ...leaseInvariants(ports.nowUs)].filter((each) => each !== undefined),
+      ...[retention, this.pilot, new ServingModels(limits), ...leaseInvariants(ports.nowUs)].filter((each) => each !== undefined),
       this.history,
       copies,
-      new ServingModels(limits),
       new BatchesAreWhole(ports.hadLiars),
       ...releaseInvariants(this.releases, options.plan, ports.hadLiars),
       ...((options.plan.clients.tenants ?? 0) > 0 ? [this.work] : []),

@@ -25,7 +25,7 @@ const maxClaimsOfAgent = 256;
 /**
  * The open claims at one process (`src/replica/requests/claims.ts`).
  * - `claims-are-reported`: the leader is told just what is open, and again whenever it may have forgotten.
- * - `claims-are-answered`: a claim gets the tasks that it asks for. It ends without any only when none can be on its way.
+ * - `claims-are-answered`: a claim gets the tasks that it asks for. It ends empty only when none can be on its way.
  */
 export class ClaimsModel {
   readonly #replica: Replica;
