@@ -39,8 +39,11 @@ export class Deputies {
     worker.onSeat(({ isHolder }) => isHolder && this.#check(id));
     const { heartbeat } = client.agents;
     let isCutOff = false;
+    let cancelCheck = (): void => {};
     client.agents.heartbeat = async (name, generation, report, options) => {
       if (isCutOff) throw new QuorateError(failure('unavailable', 'the network is down'));
+      cancelCheck();
+      cancelCheck = client.surroundings.after(ttlMs / 1.2, () => this.#checkSilent(id));
       const answer = await heartbeat(name, generation, report, options);
       if (isCalm || answer.seat?.isHolder !== true || below(8) > 0) return answer;
       observer.stopped(id, generation);
@@ -50,6 +53,13 @@ export class Deputies {
       return answer;
     };
     while (!(await call(`start ${id}`, () => worker.start().then(() => true)))) await pause(500);
+  }
+
+  /** By a clock that is a fifth faster, the time to live has passed since the worker sent its last heartbeat. */
+  #checkSilent(id: AgentId): void {
+    evaluated('one-worker-in-the-seat');
+    if (this.#workers.get(id)?.seat?.isHolder === true)
+      this.#ports.fail(new Violation('one-worker-in-the-seat', `${id} believes that it holds the seat, which may have moved`));
   }
 
   #check(holder: AgentId): void {
