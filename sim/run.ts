@@ -5,6 +5,7 @@ import { isJoint, members } from '../src/raft/configuration.ts';
 import { hireAdministrator, keyedIds } from './admin/administrator.ts';
 import { Cells } from './cells.ts';
 import { People } from './clients/people.ts';
+import { drill } from './drill/drill.ts';
 import { Court } from './guarded/court.ts';
 import { MajoritiesServe } from './invariants/refusals.ts';
 import { isBetrayed, type Plan, type Step } from './plan/plan.ts';
@@ -17,6 +18,7 @@ import { upgradeAll, useAgain } from './world/still-usable.ts';
 import { awaitWatchers } from './world/still-watching.ts';
 import type { Listeners } from './trace.ts';
 import { countEvaluations, hold, Violation } from './violation.ts';
+import { streams } from './world/streams.ts';
 import { World } from './world/world.ts';
 
 /**
@@ -148,6 +150,7 @@ export function run(options: RunOptions): RunResult {
   let times: HealTimes | undefined;
   const evaluations = countEvaluations(world.observer.invariants);
   try {
+    if (plan.drillSteps !== undefined) drill(world.stream(streams.drill), plan.drillSteps);
     world.start();
     world.workload.start(plan.clients);
     world.people?.start(plan);

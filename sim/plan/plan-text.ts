@@ -151,6 +151,7 @@ export function formatPlan(plan: Plan): string {
     ...(timeouts === undefined ? [] : [`timeouts heartbeat ${timeouts.heartbeatMs}ms election ${timeouts.electionTimeoutMs}ms`]),
     ...links.map(({ between, delayUs }) => `link ${between.map((node) => nameOf(node, names)).join(' ')} ${delayUs / 1000}ms`),
     ...(autopilot === undefined ? [] : [`autopilot replace ${autopilot.replaceAfterMs / 1000}s stable ${autopilot.stableForMs / 1000}s`]),
+    ...(plan.drillSteps === undefined ? [] : [`drill ${plan.drillSteps}`]),
     ...(plan.isExact === true ? ['exact faults'] : []),
     ...(plan.endsQuietly === true ? ['quiet end'] : []),
     // A shrunk plan may end before some steps and expectations.
@@ -315,6 +316,7 @@ function readSurroundings(word: string, r: LineReader): Partial<Plan> {
     const { replaceAfterMs, stableForMs } = defaultPolicy;
     return { autopilot: { replaceAfterMs: time('replace', replaceAfterMs), stableForMs: time('stable', stableForMs) } };
   }
+  if (word === 'drill') return { drillSteps: r.whole(1, 10_000) };
   if (word === 'quiet') {
     r.expect('end');
     return { endsQuietly: true };

@@ -311,6 +311,8 @@ export interface Plan {
   readonly names?: readonly string[];
   /** No crash or kill is skipped to keep a majority. A kill resets all connections, and a crash none. */
   readonly isExact?: boolean;
+  /** Steps of a drill of the state machine and the scheduler, before the world starts. */
+  readonly drillSteps?: number;
   /** After the healing all clients stop, and the nodes' tables must become empty. */
   readonly endsQuietly?: boolean;
   /** For a `GatedWorld`: the genesis has only the founders, and a node is told of each link that it lets in. */

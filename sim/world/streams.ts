@@ -14,6 +14,7 @@ export const streams = {
   people: 12,
   attackers: 13,
   tenants: 14,
+  drill: 3129,
   cells: 3044,
   sessions: 3000,
   restored: 3310,

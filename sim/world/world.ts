@@ -25,6 +25,7 @@ import { ReleaseFacts, releaseInvariants } from '../invariants/releases.ts';
 import { EndedTasksStay } from '../invariants/retention.ts';
 import { ServingModels } from '../invariants/serving/all.ts';
 import { sessionChecksOf, SessionsEnd } from '../invariants/sessions.ts';
+import { SnapshotsAreWhole } from '../invariants/tables/round-trip.ts';
 import { treatment, type TreatmentPorts } from '../invariants/treatment.ts';
 import { WorkIsInOrder } from '../invariants/work/all.ts';
 import { noFaults } from './fault-counts.ts';
@@ -163,7 +164,7 @@ export class World implements MachineWorld {
       new BatchesAreWhole(ports.hadLiars),
       ...releaseInvariants(this.releases, options.plan, ports.hadLiars),
       ...((options.plan.clients.tenants ?? 0) > 0 ? [this.work] : []),
-      ...(options.hasGuests === true ? [] : [new LogTimeIsSound(() => startUnixMs + this.queue.nowUs / 1000)]),
+      ...(options.hasGuests === true ? [] : [new SnapshotsAreWhole(), new LogTimeIsSound(() => startUnixMs + this.queue.nowUs / 1000)]),
       ...treatment(ports),
       ...readInvariants(options.plan, ports.nowUs, (id) => this.observer.attackers.has(id)),
       ...regionInvariants(options.plan, ids, () => this.queue.nowUs),

@@ -113,7 +113,7 @@ class Hand {
     if (office.oneIn(3) && this.#running === 0) this.#takeOne();
     // It would be marked down for files that others want.
     if ('soft' in this.#post) this.#lookForOwn();
-    else cooperate(office, this.#agent, this.#generation);
+    else if (office.isOpen) cooperate(office, this.#agent, this.#generation);
     const { group } = this.#post;
     const seat = group === undefined ? undefined : office.state?.seats.get(group);
     if (group !== undefined && seat?.holder === this.#agent && office.isOpen)

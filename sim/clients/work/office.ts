@@ -16,6 +16,11 @@ export const crashType = 'job-crash';
 /** The type of the tasks that only the soft agent can do, and its capability for them. */
 export const thought = 'job-thought';
 
+/** The part of an office that draws and sends commands. A drill has it too. */
+export interface Desk extends Pick<Office, 'state' | 'below' | 'oneIn' | 'pick' | 'recent'> {
+  send(command: Command): void;
+}
+
 /** All that the tenants, their agents and their operator share. */
 export class Office {
   readonly connection: Connection;

@@ -4,12 +4,12 @@ import type { Rule } from '../../../src/tasks/rule.ts';
 import { strategyNames } from '../../../src/tasks/strategies/all.ts';
 import { isTerminal, type Task } from '../../../src/tasks/task.ts';
 import { handOf, hands } from './hands.ts';
-import type { Office } from './office.ts';
+import type { Desk, Office } from './office.ts';
 import { night } from './teamwork.ts';
 import { job, providerQueue, queues } from './tenants.ts';
 
 const quick = { leaseMs: 1000, backoff: { baseMs: 100, maxMs: 500 } };
-const usual = { task: quick, maxWaiting: 40, breaker: { failures: 3, openMs: 1000, trialMs: 400 }, dead: { keep: 3 } };
+export const usual = { task: quick, maxWaiting: 40, breaker: { failures: 3, openMs: 1000, trialMs: 400 }, dead: { keep: 3 } };
 
 /**
  * The operator of the tenants' queues. It changes settings, rules and schedules while work runs. It approves, cancels
@@ -25,7 +25,7 @@ export function steer(office: Office): void {
   office.every(10_000, () => office.blackout());
 }
 
-function put(office: Office, queue: string, settings: object, paused?: boolean): void {
+export function put(office: Desk, queue: string, settings: object, paused?: boolean): void {
   office.send({ op: 'PutQueue', queue, patch: JSON.stringify(settings), paused, who: undefined, reason: undefined });
 }
 
@@ -38,7 +38,7 @@ function createQueues(office: Office): void {
   if (!state.queues.has(providerQueue)) put(office, providerQueue, { ...calls, breaker: { failures: 1000, openMs: 500, trialMs: 300 } });
 }
 
-function changeQueue(office: Office): void {
+export function changeQueue(office: Desk): void {
   const queue = office.pick(queues);
   if (office.state?.queues.has(queue) !== true) return;
   const some = (most: number): number => 1 + office.below(most);
@@ -60,7 +60,7 @@ function changeQueue(office: Office): void {
   else put(office, queue, office.pick(changes)(), office.oneIn(2) ? office.oneIn(4) : undefined);
 }
 
-function drawRules(office: Office): readonly Rule[] {
+export function drawRules(office: Desk): readonly Rule[] {
   const to = (): Rule['to'] => (office.oneIn(2) ? office.pick(queues) : queues.map((queue) => ({ queue, weight: 1 + office.below(3) })));
   const conditions: readonly Rule['when'][] = [
     { tenant: 't0', type: 'job-a' },
@@ -71,7 +71,7 @@ function drawRules(office: Office): readonly Rule[] {
   return [...first, { type: 'job-*' }].map((when, at) => ({ id: `r${at}`, when, to: to(), by: office.oneIn(2) ? 'tenant' : undefined }));
 }
 
-function putSchedule(office: Office): void {
+export function putSchedule(office: Desk): void {
   const { state } = office;
   if (state === undefined) return;
   const { op: _op, ...task } = job(taskId('dated'), { type: 'job-a', queue: queues[0] });
@@ -87,7 +87,7 @@ function putSchedule(office: Office): void {
   });
 }
 
-function steerTask(office: Office): void {
+export function steerTask(office: Desk): void {
   const withOne = (task: Task | undefined, act: (task: Task) => void): void => (task === undefined ? undefined : act(task));
   const draw = office.below(12);
   if (draw < 5) withOne(office.recent('blocked'), (task) => openGate(office, task, office.oneIn(4) ? 'after' : 'approval', draw > 0));
@@ -99,7 +99,7 @@ function steerTask(office: Office): void {
     );
 }
 
-function openGate(office: Office, { id }: Task, gate: 'after' | 'approval', open: boolean): void {
+function openGate(office: Desk, { id }: Task, gate: 'after' | 'approval', open: boolean): void {
   office.send({ op: 'OpenGate', task: id, gate, open, who: 'kim', reason: undefined });
 }
 

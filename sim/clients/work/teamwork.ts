@@ -1,5 +1,5 @@
 import type { AgentId } from '../../../src/core/ids.ts';
-import type { Office } from './office.ts';
+import type { Desk } from './office.ts';
 
 /** The swarm of all the tenants' agents. */
 export const crew = 'crew';
@@ -10,9 +10,9 @@ export const night = 'night';
 const patterns = ['lib/*', 'lib/a/*', 'lib/a/one', 'lib/b/two', 'lib/b*', 'guide/*', 'guide/index', 'notes'];
 
 /** One step of an agent with its colleagues: it sends or reads messages, or reserves or releases files. */
-export function cooperate(office: Office, agent: AgentId, generation: number): void {
+export function cooperate(office: Desk, agent: AgentId, generation: number): void {
   const { state } = office;
-  if (state === undefined || state.version < 4 || !office.isOpen) return;
+  if (state === undefined || state.version < 4) return;
   const draw = office.below(10);
   if (draw < 3) {
     const colleague = office.pick([agent, ...state.registry.inSwarm(crew)]);

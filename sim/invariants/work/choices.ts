@@ -4,6 +4,7 @@ import { isBackup } from '../../../src/tasks/gates/agent.ts';
 import { closedGates } from '../../../src/tasks/gates/all.ts';
 import { schedule } from '../../../src/tasks/scheduler.ts';
 import type { Task } from '../../../src/tasks/task.ts';
+import { readyTasks } from '../tables/market.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
 // The scheduler's choices. The log can't show them wrong, because a leader chooses by claims and assignments in flight
@@ -35,11 +36,12 @@ export const urgentWorkFirst: WorkInvariant = {
   onCopy(book, state) {
     const urgencyOf = ({ id, notBeforeTs }: Task): number =>
       Math.min(9, (book.tasks.get(id)?.terms.priority ?? 0) + Math.floor((state.ts - notBeforeTs) / 30_000));
+    const ready = readyTasks(state);
     return firstFlaw(state.registry.all(), (agent) => {
       const task = choiceAmong(state, [agent])?.task;
       // The trials of an outage have an order of their own.
       if (task === undefined || book.queue(task.queue).streak.trialTs !== undefined) return undefined;
-      return firstFlaw(state.tasks, (other) => {
+      return firstFlaw(ready, (other) => {
         const isBefore = (urgencyOf(other) - urgencyOf(task) || task.notBeforeTs - other.notBeforeTs) > 0;
         return unless(other.queue !== task.queue || !isBefore || !isFree(state, other, agent), () => `${task.id} goes before ${other.id}`);
       });

@@ -1,0 +1,60 @@
+import { defined } from '../../src/core/assert.ts';
+import type { Random } from '../../src/core/random.ts';
+import type { Command, SessionCommand } from '../../src/state/commands.ts';
+import { ClusterState } from '../../src/state/state.ts';
+import type { StateEvent } from '../../src/tasks/events.ts';
+import type { StateLimits } from '../../src/tasks/limits.ts';
+import type { Task, TaskState } from '../../src/tasks/task.ts';
+import type { Desk } from '../clients/work/office.ts';
+
+/** A state machine without a cluster. It applies each command at once. */
+export class Bench implements Desk {
+  readonly random: Random;
+  readonly state: ClusterState;
+  /** The time of the next command. */
+  ts = 1_800_000_000_000;
+  onAccepted: ((command: Command, events: readonly StateEvent[]) => void) | undefined;
+
+  constructor(random: Random, limits: Partial<StateLimits> = {}) {
+    this.random = random;
+    this.state = new ClusterState(limits);
+  }
+
+  below(bound: number): number {
+    return this.random.below(bound);
+  }
+
+  oneIn(count: number): boolean {
+    return this.below(count) === 0;
+  }
+
+  /** The value once in `count` times. */
+  maybe<const T>(count: number, value: T): T | undefined {
+    return this.oneIn(count) ? value : undefined;
+  }
+
+  pick<const T>(items: readonly T[]): T {
+    return defined(items[this.below(items.length)], 'there is something to pick');
+  }
+
+  one<T>(items: Iterable<T>): T | undefined {
+    const all = [...items];
+    return all.length === 0 ? undefined : this.pick(all);
+  }
+
+  recent(...states: readonly TaskState[]): Task | undefined {
+    return this.one([...this.state.tasks].filter(({ state }) => states.includes(state)));
+  }
+
+  send(command: Command, sender: Partial<SessionCommand> = {}): void {
+    const events: StateEvent[] = [];
+    const index = this.state.index + 1;
+    const result = this.state.apply(
+      index,
+      this.ts,
+      { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, ...sender, command },
+      events,
+    );
+    if (result.ok && result.index === index) this.onAccepted?.(command, events);
+  }
+}

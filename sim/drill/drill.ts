@@ -1,0 +1,87 @@
+import type { Random } from '../../src/core/random.ts';
+import { strategyNames } from '../../src/tasks/strategies/all.ts';
+import { changeQueue, drawRules, put, putSchedule, steerTask, usual } from '../clients/work/steering.ts';
+import { queues } from '../clients/work/tenants.ts';
+import { checkIndexes } from '../invariants/tables/indexes.ts';
+import { beginRoundTrip } from '../invariants/tables/round-trip.ts';
+import { maxJudged, Rounds } from '../invariants/tables/rounds.ts';
+import { workInvariants, WorkIsInOrder } from '../invariants/work/all.ts';
+import { Bench } from './bench.ts';
+import { senderOf, writeRecord } from './record-steps.ts';
+import { drillTurns } from './turns.ts';
+import { actAsAgent, drawAgent, endAgent, submit, work } from './work-steps.ts';
+
+/** Gives drawn commands to the state machine and the scheduler, without a cluster (docs/simulator.md, "Drills"). */
+export function drill(random: Random, steps: number): void {
+  drillTurns(new Bench(random));
+  drillWork(new Bench(random, { maxTasks: maxJudged, maxTerminal: 10, maxPurgedIds: 10, maxOrphans: 3, maxAgents: 8 }), steps);
+  if (random.below(4) === 0) drillCrowd(new Bench(random));
+}
+
+function drillWork(bench: Bench, steps: number): void {
+  const { state, random } = bench;
+  const rounds = new Rounds(random);
+  // Here leases end by chance, and not by a leader's judgement.
+  const book = new WorkIsInOrder(workInvariants().filter(({ name }) => name !== 'thinkers-are-left-alone'));
+  bench.onAccepted = (command, events) => {
+    book.take(command, events, state);
+    rounds.onApplied(events, state);
+  };
+  const budget = { perMs: 2000, units: { usd: { limit: 8 } } };
+  for (const queue of queues) put(bench, queue, { ...usual, strategy: bench.pick(strategyNames), budget: bench.maybe(3, budget) });
+  const mix = drawMix(bench, () => rounds.play(state, (command) => bench.send(command)));
+  checkAmid(bench, steps, 50, () => bench.pick(mix)());
+}
+
+/** The kinds of steps, each as often as it is likely. The seed also decides whether all attempts fail. */
+function drawMix(bench: Bench, assign: () => void): readonly (() => void)[] {
+  const [agents, rarity, isFailing] = [3 + bench.below(8), 2 + bench.below(6), bench.oneIn(5)];
+  const kinds: readonly (readonly [share: number, step: () => void])[] = [
+    [isFailing ? 30 : 12, () => work(bench, isFailing)],
+    [8, assign],
+    [5, () => submit(bench, rarity)],
+    [4, () => passTime(bench)],
+    [4, () => writeRecord(bench)],
+    [3, () => steerTask(bench)],
+    [3, () => actAsAgent(bench)],
+    [3, () => bench.send(drawAgent(bench, agents), senderOf(bench))],
+    [1, () => endAgent(bench, agents)],
+    [1, () => changeQueue(bench)],
+    [1, () => plan(bench)],
+  ];
+  return kinds.flatMap(([share, step]) => Array.from({ length: share + bench.below(share + 1) }, () => step));
+}
+
+/** Moves the time, often just to the next timer. At times no `Tick` comes, so that timers are overdue. */
+function passTime(bench: Bench): void {
+  const ts = bench.ts + bench.below(bench.oneIn(10) ? 40_000 : 1000);
+  bench.ts = Math.max(bench.ts, Math.min(ts, bench.maybe(3, bench.state.nextDueTs()) ?? ts));
+  bench.send({ op: bench.oneIn(4) ? 'AuditState' : 'Tick' });
+}
+
+/** Sets the rules or the schedule, or fires its next date. */
+function plan(bench: Bench): void {
+  const [{ name = '', nextTs: atTs = Infinity } = {}] = bench.state.schedules.values();
+  if (bench.oneIn(4)) bench.send({ op: 'PutRoutes', rules: drawRules(bench), ifVersion: undefined });
+  else if (atTs > bench.ts || bench.oneIn(3)) putSchedule(bench);
+  else bench.send({ op: 'FireSchedule', schedule: name, atTs, dateTs: atTs, nextTs: atTs + 1000 });
+}
+
+/** So many agents come and go that sorted lists have several chunks, and the registry keeps its sets in order. */
+function drillCrowd(bench: Bench): void {
+  const agents = 1000;
+  checkAmid(bench, 1600, 400, () => (bench.oneIn(4) ? endAgent(bench, agents) : bench.send(drawAgent(bench, agents))));
+}
+
+/** Takes steps, and checks the tables after each `span` of them. Snapshots overlap. */
+function checkAmid({ state, random }: Bench, steps: number, span: number, step: () => void): void {
+  const open: (() => unknown)[] = [];
+  for (let taken = 1; taken <= steps; taken++) {
+    step();
+    if (taken % span !== 0) continue;
+    checkIndexes(state, random);
+    if (taken < steps) open.push(beginRoundTrip(state));
+    if (open.length > 2) open.shift()?.();
+  }
+  for (const restore of open) restore();
+}

@@ -1,0 +1,46 @@
+import { defined } from '../../src/core/assert.ts';
+import { taskId } from '../../src/core/ids.ts';
+import { schedule } from '../../src/tasks/scheduler.ts';
+import { SchedulerMemory } from '../../src/tasks/scheduler-memory.ts';
+import { put } from '../clients/work/steering.ts';
+import { job, queues } from '../clients/work/tenants.ts';
+import { hold } from '../violation.ts';
+import type { Bench } from './bench.ts';
+import { drawAgent } from './work-steps.ts';
+
+const slots = 4;
+
+/**
+ * Queues with backlogs take turns by their weights, and one that comes back has saved up no turns (docs/work.md, "Which
+ * task is next"). In any span in which two are open, their starts / weight differ by at most one start of each queue.
+ */
+export function drillTurns(bench: Bench): void {
+  const { state } = bench;
+  const lines = queues.slice(bench.below(2)).map((queue) => ({ queue, weight: 1 + bench.below(4) }));
+  const pairs = lines.flatMap((a) => lines.filter((b) => b !== a).map((b) => ({ a, b, lead: 0 })));
+  const most = lines.reduce((sum, { weight }) => sum + 1 / weight, 1e-9);
+  const registration = { ...drawAgent(bench, 1), concurrency: slots };
+  const { agent } = registration;
+  const memory = new SchedulerMemory();
+  bench.onAccepted = (_command, events) => memory.onApplied(events, state.queues);
+  for (const { queue, weight } of lines) {
+    put(bench, queue, { weight });
+    for (let at = 0; at < slots; at++) bench.send(job(taskId(`${queue}-${at}`), { type: 'job-a', queue }));
+  }
+  for (let round = 0; round < 200; round++) {
+    if (bench.oneIn(6)) put(bench, bench.pick(lines).queue, {}, bench.oneIn(3));
+    if (bench.oneIn(6)) bench.send({ op: 'DeregisterAgent', agent });
+    if (state.registry.size === 0) bench.send(registration);
+    // No choice is applied, so the backlogs stay.
+    const demand = new Map([[agent, { slots: 1 + bench.below(slots), types: undefined }]]);
+    for (const { task } of schedule(state, demand, state.ts, new Map(), slots, { memory })) {
+      const { queue } = defined(state.tasks.get(task), 'the scheduler chooses tasks that exist');
+      for (const pair of pairs) {
+        const { a, b } = pair;
+        const step = Number(queue === a.queue) / a.weight - Number(queue === b.queue) / b.weight;
+        pair.lead = [a, b].every((line) => state.queues.of(line).pause === undefined) ? Math.max(0, pair.lead + step) : 0;
+        hold(pair.lead <= most, 'queues-take-turns', () => `${a.queue} is ${pair.lead * a.weight} starts ahead of ${b.queue}`);
+      }
+    }
+  }
+}

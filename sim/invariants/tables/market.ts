@@ -1,0 +1,104 @@
+import type { AgentId } from '../../../src/core/ids.ts';
+import { type Random, sample } from '../../../src/core/random.ts';
+import type { Agent } from '../../../src/registry/agent.ts';
+import type { ClusterState } from '../../../src/state/state.ts';
+import { isAble, isAgentClosed, isBackup } from '../../../src/tasks/gates/agent.ts';
+import { closedGates, roomIn } from '../../../src/tasks/gates/all.ts';
+import { handedLength, textsOf } from '../../../src/tasks/handed-texts.ts';
+import { maxReturns } from '../../../src/tasks/limits.ts';
+import type { StoredTask, Task } from '../../../src/tasks/task.ts';
+import type { DemandEntry } from '../../../src/tasks/workers.ts';
+
+/** Claims of most agents: for all types or some, with slots by type, or with a limit of text. */
+export function drawClaims({ registry, tasks }: ClusterState, random: Random): ReadonlyMap<AgentId, DemandEntry> {
+  const all = [...new Set([...tasks].map(({ type }) => type))];
+  const draw = (): DemandEntry => {
+    const [slots, types] = [random.below(5), sample(all, 1 + random.below(2), random)];
+    const kind = random.below(6);
+    if (kind > 0) return { slots, types: kind === 1 ? new Set(types) : undefined, maxText: kind === 2 ? 1 + random.below(20) : undefined };
+    return { slots: types.length + 1, types: undefined, byType: new Map([undefined, ...types].map((type) => [type, 1])) };
+  };
+  return new Map([...registry.all()].filter(() => random.below(4) > 0).map(({ id }) => [id, draw()]));
+}
+
+/**
+ * Says which task may go to which agent, pair by pair, without the scheduler's lanes and pools (docs/work.md, "Which
+ * task is next"). It asks the gates, which have invariants of their own.
+ */
+export class Market {
+  readonly claims: Map<AgentId, DemandEntry>;
+  readonly agents: readonly Agent[];
+  readonly #state: ClusterState;
+  /** Agents for whose slot a task has waited. They may be refused work ahead of need. */
+  readonly #awaited = new Set<Agent>();
+
+  constructor(state: ClusterState, claims: ReadonlyMap<AgentId, DemandEntry>) {
+    this.#state = state;
+    this.claims = new Map(claims);
+    this.agents = [...state.registry.all()];
+  }
+
+  /** The ready tasks. Also notes for whose slots they wait. */
+  ready(): readonly StoredTask[] {
+    const ready = readyTasks(this.#state);
+    for (const agent of this.agents)
+      if (ready.some((task) => this.lacksSlot(task, agent) && this.suits(task, agent))) this.#awaited.add(agent);
+    return ready;
+  }
+
+  /** True if nothing speaks against the pair, except perhaps `lacksSlot`. */
+  suits(task: StoredTask, agent: Agent): boolean {
+    const { slots = 0, types, byType } = this.claims.get(agent.id) ?? {};
+    if (slots < 1 || types?.has(task.type) === false) return false;
+    if (byType !== undefined && !byType.has(task.type) && !byType.has(undefined)) return false;
+    return !isAgentClosed(this.#state, task, agent, this.#state.ts, true) && !this.#avoids(task, agent);
+  }
+
+  /** True if the task would come ahead of need, and may not. */
+  lacksSlot(task: Task, { load, concurrency }: Agent): boolean {
+    const state = this.#state;
+    if (load < concurrency) return false;
+    return task.extras?.key !== undefined || task.releases >= maxReturns / 2 || roomIn(state, state.queues.of(task), state.ts) < Infinity;
+  }
+
+  /** The agents beside which the task must not wait. */
+  freeFor(task: StoredTask): readonly Agent[] {
+    return this.agents.filter((agent) => !this.#awaited.has(agent) && this.suits(task, agent));
+  }
+
+  /** Takes the task off the agent's claim. A drawn claim has one slot for each type that it counts. */
+  give(task: Task, agent: AgentId): void {
+    const { slots = 0, types, byType, maxText } = this.claims.get(agent) ?? {};
+    const textLeft = maxText === undefined ? undefined : maxText - handedLength(textsOf(task, this.#state.tasks));
+    const rest = byType && new Map(byType);
+    if (rest?.delete(task.type) === false) rest.delete(undefined);
+    this.claims.set(agent, { slots: (textLeft ?? 1) > 0 ? slots - 1 : 0, types, byType: rest, maxText: textLeft });
+  }
+
+  #avoids(task: StoredTask, { id }: Agent): boolean {
+    const state = this.#state;
+    if (!task.excluded.includes(id) || state.ts >= task.exclusionEndsTs) return false;
+    return this.agents.some((other) => {
+      const claim = this.claims.get(other.id);
+      const asks = claim === undefined ? other.soft === true : claim.types?.has(task.type) !== false;
+      return asks && other.state === 'up' && !task.excluded.includes(other.id) && !isBackup(state, other) && isAble(state, task, other);
+    });
+  }
+}
+
+/** The tasks with open gates, longest due first. Of those with one key and of one kind, only the first counts. */
+export function readyTasks(state: ClusterState): readonly StoredTask[] {
+  const open = [...state.tasks]
+    .filter((task) => task.state === 'pending' && closedGates(state, task, undefined, state.ts).length === 0)
+    .toSorted((a, b) => a.notBeforeTs - b.notBeforeTs);
+  return open.filter(
+    (task) =>
+      (task.deadlineTs ?? Infinity) > state.ts && (task.extras?.key === undefined || open.find((each) => isAlike(each, task)) === task),
+  );
+}
+
+const isAlike = (a: StoredTask, b: StoredTask): boolean =>
+  a.signature === b.signature &&
+  a.priority === b.priority &&
+  a.extras?.key === b.extras?.key &&
+  (a.extras?.inOrder === true) === (b.extras?.inOrder === true);

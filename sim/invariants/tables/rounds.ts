@@ -1,0 +1,131 @@
+import { defined } from '../../../src/core/assert.ts';
+import type { AgentId, TaskId } from '../../../src/core/ids.ts';
+import type { Random } from '../../../src/core/random.ts';
+import type { Agent } from '../../../src/registry/agent.ts';
+import type { Command } from '../../../src/state/commands.ts';
+import type { ClusterState } from '../../../src/state/state.ts';
+import type { StateEvent } from '../../../src/tasks/events.ts';
+import { hasOutage } from '../../../src/tasks/gates/outage.ts';
+import type { QueueSettings } from '../../../src/tasks/queues.ts';
+import { type Assignment, hasWork, schedule } from '../../../src/tasks/scheduler.ts';
+import { SchedulerMemory } from '../../../src/tasks/scheduler-memory.ts';
+import type { StoredTask, Task } from '../../../src/tasks/task.ts';
+import { hold } from '../../violation.ts';
+import { drawClaims, Market } from './market.ts';
+
+/** Up to so many unfinished tasks, no limit on the cost of a round changes its choices. */
+export const maxJudged = 60;
+/** A score compares so many agents. */
+const maxScored = 16;
+
+const [right, complete] = ['choices-are-right', 'no-pair-is-left'];
+
+const reportOf = ({ generation }: Agent) => ({
+  load: generation % 7,
+  latencyMs: 1 + 300 * (generation % 5),
+  successRate: 1 - (generation % 3) / 10,
+});
+
+const taskOf = ({ tasks }: ClusterState, id: TaskId): StoredTask => defined(tasks.record(id), 'the scheduler chooses tasks that exist');
+
+/**
+ * Runs the scheduler with drawn claims, and judges each choice by docs/work.md, "Which task is next" and "Strategies".
+ * A world's log can't show a wrong choice, because claims and assignments in flight are not in it.
+ */
+export class Rounds {
+  readonly #random: Random;
+  readonly #memory = new SchedulerMemory(reportOf);
+  /** The number of each agent's last start, and its tasks / weight. */
+  readonly #given = new Map<AgentId, { readonly turn: number; readonly share: number }>();
+  /** The share at which an agent last got a task of each kind. */
+  readonly #levels = new Map<string, number>();
+  /** The number of the last trial, by queue and type. */
+  readonly #trials = new Map<string, Map<string, number>>();
+  #starts = 0;
+
+  constructor(random: Random) {
+    this.#random = random;
+  }
+
+  onApplied(events: readonly StateEvent[], { queues }: ClusterState): void {
+    this.#memory.onApplied(events, queues);
+    for (const event of events)
+      if (event.kind === 'agent' && (event.state === 'down' || event.state === 'gone')) this.#given.delete(event.agent);
+  }
+
+  /** Assigns all that can be assigned. `apply` must not move the state's time. */
+  play(state: ClusterState, apply: (command: Command) => void): void {
+    const claims = drawClaims(state, this.#random);
+    const market = new Market(state, claims);
+    for (const assignment of this.#choose(state, new Market(state, claims))) {
+      const [task, agent] = [taskOf(state, assignment.task), defined(state.registry.get(assignment.agent), 'a chosen agent exists')];
+      const flaw = this.#flawOf(state, market, task, agent);
+      hold(flaw === undefined, right, () => `${task.id} goes to ${agent.id}, but ${flaw}`);
+      this.#count(state, task, agent);
+      market.give(task, agent.id);
+      apply({ op: 'AssignTasks', assignments: [assignment], nodes: ['n1'] });
+      hold(task.state === 'assigned', right, () => `the state refuses to give ${task.id} to ${agent.id}`);
+    }
+    for (const task of market.ready()) {
+      const [free] = market.freeFor(task);
+      hold(free === undefined, complete, () => `${task.id} waits, although ${free?.id} is free for it`);
+    }
+  }
+
+  /** Runs rounds until one stays below its limit. The choices of earlier ones are in flight. */
+  #choose(state: ClusterState, market: Market): readonly Assignment[] {
+    const all: Assignment[] = [];
+    for (let isFull = hasWork(state); isFull; ) {
+      const [limit, inFlight] = [1 + this.#random.below(8), new Map(all.map(({ task, agent }) => [task, agent]))];
+      const chosen = schedule(state, market.claims, state.ts, inFlight, limit, { memory: this.#memory });
+      hold(chosen.length <= limit, right, () => `a round of ${limit} has ${chosen.length} assignments`);
+      for (const { task, agent } of chosen) market.give(taskOf(state, task), agent);
+      isFull = all.push(...chosen) <= maxJudged && chosen.length === limit;
+    }
+    return all;
+  }
+
+  #flawOf(state: ClusterState, market: Market, task: StoredTask, agent: Agent): string | undefined {
+    const line = market.ready().filter(({ queue }) => queue === task.queue);
+    if (!line.includes(task)) return 'it is not ready';
+    if (!market.suits(task, agent) || market.lacksSlot(task, agent)) return 'that agent may not get it';
+    const order = line.toSorted((a, b) => this.#byUrgency(state, a, b));
+    const earlier = order.slice(0, order.indexOf(task)).find((other) => market.suits(other, agent) || market.freeFor(other).length > 0);
+    if (earlier !== undefined) return `${earlier.id} comes first`;
+    if (market.agents.length > maxScored) return undefined;
+    const { settings } = state.queues.of(task);
+    const better = market.freeFor(task).find((other) => this.#figureOf(other, settings) < this.#figureOf(agent, settings) - 1e-9);
+    return better && `${settings.strategy} prefers ${better.id}`;
+  }
+
+  #byUrgency({ queues, ts }: ClusterState, a: Task, b: Task): number {
+    const urgencyOf = ({ priority, notBeforeTs }: Task): number => Math.min(9, priority + Math.floor((ts - notBeforeTs) / 30_000));
+    const trialOf = ({ queue, type }: Task): number => this.#trials.get(queue)?.get(type) ?? 0;
+    return hasOutage(queues.of(a)) ? trialOf(a) - trialOf(b) || a.attempt - b.attempt : urgencyOf(b) - urgencyOf(a);
+  }
+
+  /** The lowest wins. The strategies that learn may choose any agent. */
+  #figureOf(agent: Agent, { strategy, weights }: QueueSettings): number {
+    const { turn = 0, share = 0 } = this.#given.get(agent.id) ?? {};
+    const { load, latencyMs, successRate } = reportOf(agent);
+    return {
+      'round-robin': turn,
+      weighted: share,
+      'least-connections': agent.load,
+      'least-used': agent.load / agent.concurrency,
+      'load-aware': (weights.load * load) / 10 + (weights.latency * latencyMs) / 1000 + weights.failures * (1 - successRate) * 10,
+      adaptive: ((agent.load + 1) / agent.concurrency) * latencyMs,
+      learned: 0,
+      'q-learning': 0,
+    }[strategy];
+  }
+
+  #count({ queues }: ClusterState, task: StoredTask, { id, weight }: Agent): void {
+    const [queue, turn, share] = [queues.of(task), ++this.#starts, this.#given.get(id)?.share ?? 0];
+    const level = queue.settings.strategy === 'weighted' ? Math.max(share, this.#levels.get(task.signature) ?? 0) : undefined;
+    if (level !== undefined) this.#levels.set(task.signature, level);
+    this.#given.set(id, { turn, share: level === undefined ? share : level + 1 / weight });
+    if (hasOutage(queue)) this.#trials.set(queue.name, new Map(this.#trials.get(queue.name)).set(task.type, turn));
+    else this.#trials.delete(queue.name);
+  }
+}

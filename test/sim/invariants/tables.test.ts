@@ -1,0 +1,33 @@
+import { expect } from 'chai';
+import { SeededRandom } from '../../../src/core/random.ts';
+import { drill } from '../../../sim/drill/drill.ts';
+import { differenceOf } from '../../../sim/invariants/tables/contents.ts';
+import { beginRoundTrip } from '../../../sim/invariants/tables/round-trip.ts';
+import { countEvaluations, Violation } from '../../../sim/violation.ts';
+import { a1, Log, registration } from '../../state/support.ts';
+
+describe('invariants of tables', () => {
+  it('name a field that only one side has, unless it is undefined', () => {
+    expect(differenceOf({ a: [1, 2] }, { a: [1] })).to.equal('.a.1 is 2, and not undefined');
+    expect(differenceOf({}, { a: 0 })).to.equal('.a is undefined, and not 0');
+    expect(differenceOf({ a: undefined }, {})).to.equal(undefined);
+  });
+
+  it('notice a field that no snapshot holds', () => {
+    const log = new Log();
+    log.must(registration());
+
+    log.state.registry.changeLoad(a1, 1);
+
+    expect(beginRoundTrip(log.state)).to.throw(Violation, 'state.registry.all.0.load is 0, and not 1');
+  });
+
+  it('all run and hold in a drill', () => {
+    const names = ['snapshots-are-whole', 'indexes-match', 'choices-are-right', 'no-pair-is-left', 'queues-take-turns'];
+    const evaluations = countEvaluations([]);
+
+    drill(new SeededRandom(1), 200);
+
+    expect(evaluations()).to.include.keys(names);
+  });
+});
