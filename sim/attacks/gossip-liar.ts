@@ -2,6 +2,7 @@ import { defined } from '../../src/core/assert.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { BatchHeader, SealedBatch, Sealer, Update } from '../../src/gossip/batch.ts';
+import { bucketCount } from '../../src/gossip/buckets.ts';
 import { bootOf, counterOf, vectorOf } from '../../src/gossip/dot.ts';
 import type { GossipEntry } from '../../src/gossip/entry.ts';
 import type { DeltaMessage, GossipMessage } from '../../src/gossip/messages.ts';
@@ -45,7 +46,7 @@ export class GossipLiar {
     if (batch === undefined) return undefined;
     if (kind === 2) return { type: 'batch', batch };
     if (kind === 5) return this.#retold(batch);
-    if (kind === 6) return invented(batch.header, this.#random.below(2 ** 24));
+    if (kind === 6) return invented(batch.header, this.#random.below(2 ** 24), this.#self);
     return { type: 'batch', batch: kind === 3 ? this.#inTheName(batch.header, keys) : this.#changed(batch) };
   }
 
@@ -94,8 +95,11 @@ export class GossipLiar {
   }
 }
 
-/** Claims to include more of a node's writes than exist. A node that believes it would ignore the next ones as old. */
-function invented({ origin: node, high }: BatchHeader, more: number): DeltaMessage {
+/**
+ * Claims to include more of a node's writes than exist, and that none of them is left in some buckets. A node that
+ * believes it would erase those, and ignore the next ones as old. A liar is free to erase its own.
+ */
+function invented({ origin: node, high }: BatchHeader, more: number, liar: NodeId): DeltaMessage {
   const ranges = [{ node, after: counterOf(bootOf(high), 0), upTo: high + 1 + more }];
-  return { type: 'delta', ranges, entries: [], whole: 0, isPart: false };
+  return { type: 'delta', ranges, entries: [], whole: node === liar ? 0 : more % 2 ** bucketCount, isPart: false };
 }

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { codeOf } from '../../src/core/errors.ts';
+import { drawLinksPlan } from './draw-links.ts';
 import { drawAttackedPlan, drawBarePlan, drawBetrayedPlan, drawPlan } from './draw-plan.ts';
 import { drawRandomPlan } from './draw-random.ts';
 import { drawRegionsPlan } from './draw-regions.ts';
@@ -26,6 +27,7 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map<string, Scenario
   ['random', { title: 'faults of every kind, drawn from the seed', plan: drawRandomPlan }],
   ['bare-raft', bare('drawn faults for Raft alone, without tasks, watch and gossip; cheap runs', 'memory')],
   ['bare-store', bare('the same with the production store on simulated disks', 'level')],
+  ['broken-links', { title: 'drawn networks that last until every node must report them rightly; cheap runs', plan: drawLinksPlan }],
   [
     'attackers',
     {

@@ -53,6 +53,7 @@ const invariants = [
   'fair-evidence',
   'forgotten-never-votes',
   'honest-support',
+  'journal-keeps-records',
   'liars-move-nobody',
   'monotonic',
   'no-damage-by-itself',

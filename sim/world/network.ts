@@ -27,6 +27,8 @@ export class VirtualNetwork {
   faults: NetworkFaults = calmNetwork;
   /** Number of lost frames. */
   lost = 0;
+  /** Number of cuts and clogs so far. */
+  faultsBegun = 0;
   readonly #size: number;
   readonly #queue: EventQueue;
   readonly #random: Random;
@@ -68,6 +70,7 @@ export class VirtualNetwork {
 
   cut(from: number, to: number): void {
     this.#link(from, to).cuts++;
+    this.faultsBegun++;
   }
 
   isCut(from: number, to: number): boolean {
@@ -82,6 +85,7 @@ export class VirtualNetwork {
   /** Holds back the link's frames until `unclog`; then all arrive at once, in order. */
   clog(from: number, to: number): void {
     this.#link(from, to).clogs++;
+    this.faultsBegun++;
   }
 
   unclog(from: number, to: number): void {

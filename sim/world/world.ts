@@ -29,6 +29,7 @@ import { SnapshotsAreWhole } from '../invariants/tables/round-trip.ts';
 import { treatment, type TreatmentPorts } from '../invariants/treatment.ts';
 import { WorkIsInOrder } from '../invariants/work/all.ts';
 import { noFaults } from './fault-counts.ts';
+import { LinksAreKnown } from './links/links-are-known.ts';
 import { Load } from './load.ts';
 import { Machine, type MachineWorld } from './machine.ts';
 import { startUnixMs } from './machine-clock.ts';
@@ -151,11 +152,12 @@ export class World implements MachineWorld {
         (id) => this.replica(ids.indexOf(id))?.state,
       );
     this.history = new ClientHistory(() => this.queue.nowUs, retention?.purgedUs);
-    const { canary, onTla, invariants = [] } = options;
+    const { plan, hasGuests, canary, onTla, invariants = [] } = options;
     this.pilot = options.plan.autopilot && new Pilot(this, options.plan);
     const sessionChecks = sessionChecksOf(() => this.queue.nowUs, options.plan);
     const ports = this.#treatmentPorts();
     const copies = new OneCopy(options.plan, ports);
+    const logTime = new LogTimeIsSound(() => startUnixMs + ports.nowUs() / 1000);
     const more = [
       ...((options.plan.clients.sessions ?? 0) > 0 ? [...sessionChecks, new SessionsEnd(sessionChecks[0], ports)] : []),
       ...[retention, this.pilot, new ServingModels(limits), ...leaseInvariants(ports.nowUs)].filter((each) => each !== undefined),
@@ -164,7 +166,7 @@ export class World implements MachineWorld {
       new BatchesAreWhole(ports.hadLiars),
       ...releaseInvariants(this.releases, options.plan, ports.hadLiars),
       ...((options.plan.clients.tenants ?? 0) > 0 ? [this.work] : []),
-      ...(options.hasGuests === true ? [] : [new SnapshotsAreWhole(), new LogTimeIsSound(() => startUnixMs + this.queue.nowUs / 1000)]),
+      ...(hasGuests === true ? [] : [new SnapshotsAreWhole(), logTime, new LinksAreKnown(this, plan)]),
       ...treatment(ports),
       ...readInvariants(options.plan, ports.nowUs, (id) => this.observer.attackers.has(id)),
       ...regionInvariants(options.plan, ids, () => this.queue.nowUs),

@@ -4,7 +4,7 @@ import type { ProposalId } from '../../../src/byzantine/proposal.ts';
 import { byzantineQuorum } from '../../../src/byzantine/quorum.ts';
 import type { Outcome } from '../../../src/byzantine/ballots/witness.ts';
 import type { NodeId } from '../../../src/core/ids.ts';
-import type { Random } from '../../../src/core/random.ts';
+import { type Random, SeededRandom } from '../../../src/core/random.ts';
 import { EventQueue } from '../../event-queue.ts';
 import { Trace } from '../../trace.ts';
 import { hold } from '../../violation.ts';
@@ -13,6 +13,7 @@ import type { VoteCounts } from '../vote-world.ts';
 import { type DriverListener, DriverProcess } from './driver-process.ts';
 import { Electorate } from './electorate.ts';
 import { type Attack, FrameLiar } from './frame-liar.ts';
+import { checkJournalFuture } from './journal-future.ts';
 import { StoredVoteDisk, VoteDisk } from './vote-disk.ts';
 import { epochOf, recordsIn, Watcher } from './watcher.ts';
 
@@ -245,6 +246,7 @@ export class FrameWorld implements DriverListener {
     this.counts.crashes++;
     this.trace.event('crash', process.index);
     process.crash();
+    if (this.counts.crashes <= 2) checkJournalFuture(process.disk.records, new SeededRandom(this.queue.nowUs));
     if (lie === 'amnesiac') this.#forget(process);
     else if (process.disk instanceof StoredVoteDisk) process.disk.survives(false);
     this.queue.after(downMs * 1000, () => this.#start(process));

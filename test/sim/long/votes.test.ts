@@ -34,6 +34,7 @@ const frameFloors = {
   'bad-frames-refused': 60,
   'durable-survives': 3,
   'forgotten-never-votes': 20,
+  'journal-keeps-records': 30,
   'no-damage-by-itself': 3,
   'own-epoch': 2000,
   'sound-certificate': 45,
