@@ -16,6 +16,8 @@ import { allInvariants } from './all.ts';
 import { Coverage } from './coverage.ts';
 import { Disk } from './disk.ts';
 import type { Invariant, KeyRead, NodeView, ReplicaView } from './invariant.ts';
+import type { PartFacts } from './parts/checked-parts.ts';
+import { FramesAreReadAsSent } from './parts/frames.ts';
 import { Transitions } from './transitions.ts';
 
 /** A node with the facts that were last recorded of it. */
@@ -68,6 +70,8 @@ export class Observer {
   readonly forgers = new Set<NodeId>();
   /** The true permits. A node whose epoch has only the signer as a voter checks one as a vote too. */
   readonly #permits = new Set<string>();
+  /** Undefined if the parts of the nodes are not checked. */
+  partFacts: PartFacts | undefined;
   #tell: ReturnType<typeof audiences>;
 
   constructor(nodes: readonly NodeId[], founding: Configuration, more: readonly Invariant[], hasGuests = false, heartbeatMs?: number) {
@@ -89,7 +93,13 @@ export class Observer {
   /** Drops all other invariants. Call it before the first node starts. */
   keepOnly(kept: readonly Invariant[]): void {
     this.invariants = namesOf(kept);
+    this.partFacts = undefined;
     this.#tell = audiences(kept);
+  }
+
+  /** Checks single parts of each node too. Call it before the first node starts. */
+  checkParts(reads: PartFacts['reads'], nowUs: () => number): void {
+    this.partFacts = { reads, nowUs, attackers: this.attackers, frames: new FramesAreReadAsSent() };
   }
 
   /** Adds an invariant that needs only the events from now on. */

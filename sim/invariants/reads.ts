@@ -95,10 +95,13 @@ export class ReadsAreConfirmed implements Invariant {
 
   onRead({ consistency, key, beganUs }: KeyRead): void {
     if (consistency !== 'linearizable') return;
-    const isConfirmed = [...this.#confirmedUs].some(
-      ([leader, atUs]) => atUs + (beganUs <= (this.#reigns.get(leader)?.handedUs ?? Infinity) ? this.#leaseUs : 0) >= beganUs,
-    );
+    const isConfirmed = [...this.#confirmedUs.keys()].some((leader) => this.isConfirmed(leader, beganUs));
     hold(isConfirmed, this.name, () => `${key} was read, although no quorum has confirmed a leader since the read began`);
+  }
+
+  isConfirmed(leader: NodeId, sinceUs: number): boolean {
+    const leaseUs = sinceUs <= (this.#reigns.get(leader)?.handedUs ?? Infinity) ? this.#leaseUs : 0;
+    return (this.#confirmedUs.get(leader) ?? -Infinity) + leaseUs >= sinceUs;
   }
 
   #confirm({ id, replica, configurations }: NodeView): void {
@@ -112,9 +115,13 @@ export class ReadsAreConfirmed implements Invariant {
 }
 
 /** Checks what the plan's linearizable reads rest on. */
-export const readInvariants = (plan: Plan, nowUs: () => number, isAttacker: (node: NodeId) => boolean): readonly Invariant[] => [
-  ...(plan.reads === 'lease' ? [new PromisesHold(nowUs, plan.timeouts ?? defaultTimeouts)] : []),
+export const readInvariants = (
+  plan: Plan,
+  nowUs: () => number,
+  isAttacker: (node: NodeId) => boolean,
+): readonly [ReadsAreConfirmed, ...Invariant[]] => [
   new ReadsAreConfirmed(nowUs, isAttacker),
+  ...(plan.reads === 'lease' ? [new PromisesHold(nowUs, plan.timeouts ?? defaultTimeouts)] : []),
 ];
 
 /** The value of a key from an index on. */

@@ -153,7 +153,7 @@ export class VirtualNetwork {
 
 /** The frame as another version of the program sends it. The version's byte follows the array's header. */
 export function ofOtherVersion(frame: Uint8Array): Uint8Array {
-  const other = frame.slice();
+  const other = new Uint8Array(frame);
   other[1] = (other[1] ?? 0) + 1;
   return other;
 }

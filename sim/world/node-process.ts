@@ -19,6 +19,7 @@ import { type Door, urlOf } from '../clients/people.ts';
 import { cancellable } from '../clients/surroundings.ts';
 import { checkOneValueEach } from '../invariants/gossip.ts';
 import type { Observer } from '../invariants/observer.ts';
+import { type CheckedParts, checkedParts } from '../invariants/parts/checked-parts.ts';
 import { defaultTimeouts, type Plan, type SmallLimits, type Timeouts, type WorkCosts } from '../plan/plan.ts';
 import { placeOf } from '../plan/regions.ts';
 import type { OpenedDisk } from '../storage/simulated-disk.ts';
@@ -194,6 +195,7 @@ export class NodeProcess {
     const { limits, stateVersion } = settings;
     const logger = this.#logger;
     observer?.starting(id, stored);
+    const checked = observer?.partFacts && checkedParts(observer.partFacts);
     const node = new Assembly(
       optionsOf(parts),
       {
@@ -215,11 +217,12 @@ export class NodeProcess {
           this.isOutdated = parts.release < newestVersion && error.message.includes('start this node with that release');
           if (!this.isOutdated) parts.onFatal(error);
         },
-        checks: this.#checks(),
+        checks: this.#checks(checked),
       },
       { stored, votes, state: stored.snapshot === undefined ? new ClusterState(limits, stateVersion) : restoreState(chunks, limits) },
     );
     this.node = node;
+    checked?.watch(node.replica);
     this.door = { service: node.service, timers, http: new HttpDoor(node.service), logger };
     observer?.assembled(node.replica, clock);
     observer?.started(id, node.replica);
@@ -288,13 +291,14 @@ export class NodeProcess {
     };
   }
 
-  #checks(): NonNullable<AssemblyPorts['checks']> {
+  #checks(checked: CheckedParts | undefined): NonNullable<AssemblyPorts['checks']> {
     const parts = this.#parts;
     const { observer, trace, id, index } = parts;
     const checks = observer?.checks(id);
     return {
       replica: {
         ...checks,
+        ...(checked && { outboxOf: checked.outboxOf }),
         onStep: (from, message, roleBefore) => {
           trace.note(index, () => `${message.type} from ${from} ${shown(message)}`);
           checks?.onStep(from, message, roleBefore);
@@ -312,7 +316,9 @@ export class NodeProcess {
         isVoter: (node) => parts.isVoter(node),
         ...(!parts.settings.hasVotes && { approvalOf: (action, mayAsk) => parts.approvalOf(action, mayAsk) }),
       },
+      promotionsOf: checked?.promotionsOf,
       partition: {
+        encode: checked?.encodePartitionFrame,
         onLost: (peer, isTorn) => observer?.linkLost(id, peer, parts.quietMs(peer), isTorn),
         onSettled: (at) => {
           trace.event('healed', index, at);

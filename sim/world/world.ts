@@ -11,25 +11,20 @@ import type { Replica } from '../../src/replica/replica.ts';
 import { ClientHistory } from '../clients/client-history.ts';
 import { EventQueue } from '../event-queue.ts';
 import { Canary } from '../invariants/all.ts';
-import { BatchesAreWhole } from '../invariants/batches.ts';
 import { OneCopy } from '../invariants/copies.ts';
 import type { Invariant } from '../invariants/invariant.ts';
 import { leaseInvariants } from '../invariants/leases.ts';
-import { LogTimeIsSound } from '../invariants/log.ts';
 import { Observer } from '../invariants/observer.ts';
 import { majority } from '../../src/core/quorum.ts';
 import { isQuorum } from '../invariants/quorums.ts';
 import { readInvariants } from '../invariants/reads.ts';
-import { regionInvariants } from '../invariants/regions.ts';
-import { ReleaseFacts, releaseInvariants } from '../invariants/releases.ts';
+import { ReleaseFacts } from '../invariants/releases.ts';
 import { EndedTasksStay } from '../invariants/retention.ts';
 import { ServingModels } from '../invariants/serving/all.ts';
 import { sessionChecksOf, SessionsEnd } from '../invariants/sessions.ts';
-import { SnapshotsAreWhole } from '../invariants/tables/round-trip.ts';
-import { treatment, type TreatmentPorts } from '../invariants/treatment.ts';
+import type { TreatmentPorts } from '../invariants/treatment.ts';
 import { WorkIsInOrder } from '../invariants/work/all.ts';
 import { noFaults } from './fault-counts.ts';
-import { LinksAreKnown } from './links/links-are-known.ts';
 import { Load } from './load.ts';
 import { Machine, type MachineWorld } from './machine.ts';
 import { startUnixMs } from './machine-clock.ts';
@@ -40,6 +35,7 @@ import { Rivals } from '../clients/rivals/rivals.ts';
 import { VirtualNetwork } from './network.ts';
 import { Operator } from './operator.ts';
 import { Pilot } from './pilot.ts';
+import { planInvariants } from './plan-invariants.ts';
 import { calmDisk, type Chore, isBetrayed, isUsual, type Plan } from '../plan/plan.ts';
 import { linksBetween } from '../plan/regions.ts';
 import { LevelDisk } from '../storage/level-disk.ts';
@@ -153,40 +149,32 @@ export class World implements MachineWorld {
       );
     this.history = new ClientHistory(() => this.queue.nowUs, retention?.purgedUs);
     const { plan, hasGuests, canary, onTla, invariants = [] } = options;
-    this.pilot = options.plan.autopilot && new Pilot(this, options.plan);
-    const sessionChecks = sessionChecksOf(() => this.queue.nowUs, options.plan);
+    this.pilot = plan.autopilot && new Pilot(this, plan);
+    const sessionChecks = sessionChecksOf(() => this.queue.nowUs, plan);
     const ports = this.#treatmentPorts();
-    const copies = new OneCopy(options.plan, ports);
-    const logTime = new LogTimeIsSound(() => startUnixMs + ports.nowUs() / 1000);
+    const copies = new OneCopy(plan, ports);
+    const reads = readInvariants(plan, ports.nowUs, (id) => this.observer.attackers.has(id));
     const more = [
-      ...((options.plan.clients.sessions ?? 0) > 0 ? [...sessionChecks, new SessionsEnd(sessionChecks[0], ports)] : []),
+      ...((plan.clients.sessions ?? 0) > 0 ? [...sessionChecks, new SessionsEnd(sessionChecks[0], ports)] : []),
       ...[retention, this.pilot, new ServingModels(limits), ...leaseInvariants(ports.nowUs)].filter((each) => each !== undefined),
       this.history,
       copies,
-      new BatchesAreWhole(ports.hadLiars),
-      ...releaseInvariants(this.releases, options.plan, ports.hadLiars),
-      ...((options.plan.clients.tenants ?? 0) > 0 ? [this.work] : []),
-      ...(hasGuests === true ? [] : [new SnapshotsAreWhole(), logTime, new LinksAreKnown(this, plan)]),
-      ...treatment(ports),
-      ...readInvariants(options.plan, ports.nowUs, (id) => this.observer.attackers.has(id)),
-      ...regionInvariants(options.plan, ids, () => this.queue.nowUs),
+      ...planInvariants(this, options, ids, ports),
+      ...reads,
       ...invariants,
       this.cues,
       ...(canary === true ? [new Canary()] : []),
       ...(onTla === undefined ? [] : [new TlaTrace(() => this.queue.nowUs, onTla)]),
     ];
-    this.observer = new Observer(ids, foundingOf(options.plan, ids), more, options.hasGuests, options.plan.timeouts?.heartbeatMs);
-    if (isBetrayed(options.plan)) this.observer.keepOnly([...invariants, this.cues]);
+    this.observer = new Observer(ids, foundingOf(plan, ids), more, hasGuests, plan.timeouts?.heartbeatMs);
+    if (hasGuests !== true) this.observer.checkParts(reads[0], ports.nowUs);
+    if (isBetrayed(plan)) this.observer.keepOnly([...invariants, this.cues]);
     this.machines = this.#makeMachines(ids);
-    const operator = (purpose: number): Operator =>
-      new Operator({
-        queue: this.queue,
-        random: this.stream(purpose),
-        anyReplica: () => this.machines[this.#operatorRandom.below(nodes)]?.replica,
-      });
+    const anyReplica = (): Replica | undefined => this.machines[this.#operatorRandom.below(nodes)]?.replica;
+    const operator = (purpose: number): Operator => new Operator({ queue: this.queue, random: this.stream(purpose), anyReplica });
     this.#operators = [operator(streams.operator), operator(streams.secondOperator)];
-    if (options.plan.clients.people + (options.plan.clients.rivals ?? 0) > 0) this.people = this.#invitePeople();
-    this.load = new Load(this, options.plan);
+    if (plan.clients.people + (plan.clients.rivals ?? 0) > 0) this.people = this.#invitePeople();
+    this.load = new Load(this, plan);
     this.workload = new Workload(clientPortsOf(this, copies), this.stream(streams.tenants), this.stream(streams.sessions), sessionChecks);
   }
 

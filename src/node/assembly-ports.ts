@@ -5,6 +5,7 @@ import type { Random } from '../core/random.ts';
 import type { LeaderMove } from '../placement/leader-choice.ts';
 import type { NodeKeys } from '../replica/audit/log-head.ts';
 import type { Guard } from '../replica/certificates/guard.ts';
+import type { PromotionPorts, Promotions } from '../replica/leader/promotions.ts';
 import type { ReplicaOptions, ReplicaPorts } from '../replica/replica-options.ts';
 import type { ClusterState } from '../state/state.ts';
 import type { SmallFiles, Start } from '../storage/start-files.ts';
@@ -73,9 +74,11 @@ export interface AssemblyPorts {
   readonly checks?: {
     readonly replica: Pick<
       ReplicaPorts,
-      'onConfiguration' | 'onApplied' | 'onCommand' | 'onGuarded' | 'onStep' | 'onInstalled' | 'isVoter' | 'approvalOf'
+      'onConfiguration' | 'onApplied' | 'onCommand' | 'onGuarded' | 'onStep' | 'onInstalled' | 'isVoter' | 'approvalOf' | 'outboxOf'
     >;
     readonly partition: PartitionChecks;
+    /** Makes promotions that check their own work. */
+    readonly promotionsOf?: ((ports: PromotionPorts) => Promotions) | undefined;
     /** This leader asks a preferred voter to take over. */
     readonly onMove: (move: LeaderMove) => void;
     /** A frame of gossip was read, and so many things in it were malformed or forged. */

@@ -160,7 +160,8 @@ export class Assembly {
   #makeReplica({ stored, state }: StoreContents): Replica {
     const ports = this.#ports;
     const { clock, timers, keys, voteKeys, disk, logger, checks } = ports;
-    const promotions = voteKeys && new Promotions({ votes: () => this.#epochs?.newest, hashes: voteKeys.hashes, clock, logger });
+    const promotionsOf = checks?.promotionsOf ?? ((parts) => new Promotions(parts));
+    const promotions = voteKeys && promotionsOf({ votes: () => this.#epochs?.newest, hashes: voteKeys.hashes, clock, logger });
     return new Replica(
       this.#options.replica,
       {

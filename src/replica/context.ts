@@ -61,7 +61,8 @@ export function sendingParts(
   raft: Raft,
   room: DiskRoom,
 ): Pick<Context, 'outbox' | 'elections' | 'time'> {
-  const outbox = new FrameOutbox(options.clusterTag, {
+  const { outboxOf = (...parts) => new FrameOutbox(...parts) } = ports;
+  const outbox = outboxOf(options.clusterTag, {
     ...ports,
     diskShortage: () => room.told,
     electionFor: (to, messages) => elections.with(to, messages),

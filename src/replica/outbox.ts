@@ -1,12 +1,17 @@
+import type { Clock } from '../core/clock.ts';
 import { directMembers } from '../core/direct-members.ts';
 import { empty } from '../core/empty.ts';
 import type { NodeId } from '../core/ids.ts';
 import type { RaftMessage } from '../raft/messages.ts';
 import { type Election, encodeFrame, type Frame } from '../wire/frames.ts';
 import type { Reply } from '../wire/questions.ts';
-import type { ReplicaPorts } from './replica-options.ts';
 
-interface OutboxPorts extends Pick<ReplicaPorts, 'clock' | 'send' | 'flush' | 'linkVersion' | 'diskShortage'> {
+export interface OutboxPorts {
+  readonly clock: Clock;
+  send(to: NodeId, frame: Uint8Array): void;
+  flush?(): void;
+  linkVersion?(to: NodeId): number | undefined;
+  diskShortage?(): number;
   /** The election that a frame with these messages of Raft must prove to the node. */
   electionFor?(to: NodeId, messages: readonly RaftMessage[]): Election | undefined;
 }

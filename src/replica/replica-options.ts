@@ -20,6 +20,7 @@ import type { StateEvent } from '../tasks/events.ts';
 import type { ClusterState } from '../state/state.ts';
 import type { Guard } from './certificates/guard.ts';
 import type { NodeKeys } from './audit/log-head.ts';
+import type { FrameOutbox, OutboxPorts } from './outbox.ts';
 
 /** Ticks in one heartbeat interval: the resolution of all timers of a replica. */
 export const ticksPerHeartbeat = 5;
@@ -156,6 +157,8 @@ export interface ReplicaPorts {
   /** A frame of this peer was dropped, because the peer has spent its budget. */
   readonly onRefused?: (peer: NodeId) => void;
   // Hooks for the simulator's checks.
+  /** Makes an outbox that checks its own work. */
+  readonly outboxOf?: (clusterTag: number, ports: OutboxPorts) => FrameOutbox;
   /** Called when a configuration takes effect. */
   onConfiguration?(index: LogIndex, configuration: Configuration): void;
   /** Called for each entry as it is applied. */

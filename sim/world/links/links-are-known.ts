@@ -9,7 +9,7 @@ import type { Invariant, NodeView } from '../../invariants/invariant.ts';
 import { checkStanding, checkView } from './reports.ts';
 import { TrueNetwork } from './true-network.ts';
 
-interface LinkedWorld extends Pick<MachineWorld, 'queue' | 'observer' | 'counts' | 'machines'> {
+export interface LinkedWorld extends Pick<MachineWorld, 'queue' | 'observer' | 'counts' | 'machines'> {
   readonly network: VirtualNetwork;
   readonly leader: number | undefined;
 }

@@ -11,7 +11,7 @@ import { type PartitionPorts, type PartitionView, partitionView, type SplitGossi
 import { type NameOf, type PartitionStatus, partitionStatus, splitView } from './partition-views.ts';
 import { Partition } from './partition.ts';
 
-export type PartitionChecks = Pick<PartitionPorts, 'onLost' | 'onSettled'>;
+export type PartitionChecks = Pick<PartitionPorts, 'onLost' | 'onSettled' | 'encode'>;
 
 interface NodePartitionPorts {
   readonly replica: Replica;

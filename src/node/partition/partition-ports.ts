@@ -17,6 +17,7 @@ import type { Replica } from '../../replica/replica.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { isTerminal } from '../../tasks/task.ts';
 import type { Hold, Tallies } from './split-notes.ts';
+import type { encodePartitionFrame } from '../../wire/partition.ts';
 
 /** The state of the node that partition detection needs. */
 export interface PartitionView extends Tallies {
@@ -77,6 +78,8 @@ export interface PartitionPorts {
   onLost?(peer: NodeId, isTorn: boolean): void;
   /** This leader has found that all voters have the same log up to `index`. */
   onSettled?(index: LogIndex): void;
+  /** For the simulator: an encoder that checks its own work. */
+  readonly encode?: typeof encodePartitionFrame | undefined;
 }
 
 export interface PartitionOptions {

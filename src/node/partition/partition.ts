@@ -494,6 +494,6 @@ export class Partition {
   }
 
   #encode(frame: PartitionFrame): Uint8Array {
-    return encodePartitionFrame(this.#options.clusterTag, this.#rows.places, frame);
+    return (this.#ports.encode ?? encodePartitionFrame)(this.#options.clusterTag, this.#rows.places, frame);
   }
 }

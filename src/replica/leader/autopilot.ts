@@ -85,6 +85,11 @@ export class Autopilot {
     this.#asking.clear();
   }
 
+  /** The number of reports and requests of this term. */
+  get size(): number {
+    return this.#asking.size + Number(this.#report !== undefined);
+  }
+
   /** Called once per heartbeat interval on every node. */
   patrol(nowMs: number): void {
     const { leader, applier, heartbeatMs } = this.#context;

@@ -30,6 +30,10 @@ export class Enactments {
     this.#pipeline = pipeline;
   }
 
+  get size(): number {
+    return this.#pending.size;
+  }
+
   answer({ action, certificate }: QuestionOf<'enact'>, respond: Respond): void {
     const { raft, guard, applier } = this.#context;
     const { state } = applier;

@@ -16,6 +16,10 @@ const maxKept = 1024;
 export class FirstReplies {
   readonly #byNode = new Map<NodeId, Asked>();
 
+  get size(): number {
+    return [...this.#byNode.values()].reduce((sum, { size }) => sum + size, 0);
+  }
+
   /** Calls `answer` for the first copy only. If it `mayDrop` a question, also for the others until one is answered. */
   once(from: NodeId, id: number, mayDrop: boolean, respond: Respond, answer: (respond: Respond) => void): void {
     const asked: Asked = this.#byNode.get(from) ?? new AgingMap();
@@ -32,9 +36,8 @@ export class FirstReplies {
   }
 
   #makeRoom(): void {
-    const all = [...this.#byNode.values()];
-    if (all.reduce((sum, { size }) => sum + size, 0) <= maxKept) return;
-    const most = all.reduce((a, b) => (b.size > a.size ? b : a));
+    if (this.size <= maxKept) return;
+    const most = [...this.#byNode.values()].reduce((a, b) => (b.size > a.size ? b : a));
     if (most.oldest !== undefined) most.delete(most.oldest);
   }
 

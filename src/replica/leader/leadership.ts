@@ -107,6 +107,20 @@ export class Leader {
     return { ...this.#duties.sizes, ...this.#keyTimers.sizes, earlyQuestions: this.#early.length };
   }
 
+  /** Each is 0 on a follower, which the simulator checks. */
+  get sizesOfTerm(): Sizes {
+    return {
+      ...this.sizes,
+      handleKeys: Number(this.#hasProposedKey),
+      commitTimes: this.#commitTimes.size,
+      changes: Number(this.#membership.isBusy),
+      firstReplies: this.#firstReplies.size,
+      autopilot: this.autopilot.size,
+      enactments: this.#enactments.size,
+      upgrade: this.#upgrade.size,
+    };
+  }
+
   /** Starts serving. */
   begin(nowMs: number): void {
     const { id, raft, applier, placing } = this.#context;

@@ -19,6 +19,10 @@ const precision = 1 / 16;
 export class CommitTimes {
   #marks: Mark[] = [];
 
+  get size(): number {
+    return this.#marks.length;
+  }
+
   note(index: LogIndex, nowMs: number): void {
     const last = this.#marks.at(-1);
     if (last !== undefined && (nowMs - last.atMs < 1 || index <= last.index)) last.index = Math.max(last.index, index);

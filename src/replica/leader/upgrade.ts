@@ -201,6 +201,11 @@ export class Upgrade {
     this.#waiting = [];
   }
 
+  /** The number of reports and requests of this term. */
+  get size(): number {
+    return this.#words.size + this.#rises.size + this.#waiting.length + Number(this.#isRaising);
+  }
+
   /** The state version of the log. */
   get #version(): number {
     return this.#context.applier.state.version;
