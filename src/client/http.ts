@@ -3,7 +3,6 @@ import { codeOf, type Failure, failure, failureCode, type FailureCode, QuorateEr
 import { jsonOf } from './arguments.ts';
 import { type Look, NodeWatch, watchMs } from './node-watch.ts';
 import { Lane } from './lane.ts';
-import { LateAnswers } from './late-answers.ts';
 import { piecesOf } from './pieces.ts';
 import type { HttpAnswer } from './secure-fetch.ts';
 import type { Surroundings } from './surroundings.ts';
@@ -72,7 +71,6 @@ interface Attempt extends RequestOptions {
   readonly isRepeatable: boolean;
   /** True for a repeatable request that doesn't wait for a frozen node. */
   readonly mayLeave?: boolean;
-  readonly late?: LateAnswers | undefined;
 }
 
 /** A read whose response may have any length. */
@@ -131,17 +129,14 @@ export class Http {
   async request(method: Method, path: string, init: RequestOptions = {}): Promise<unknown> {
     const lane = (init.waitMs ?? init.patienceMs ?? 0) > 0 ? this.#waits : this.#calls;
     if (!(await lane.enter(init.signal))) throw new HttpError(failure('aborted', 'the caller aborted the request'), 0);
-    const { endpoints, surroundings } = this.#options;
-    const late = method === 'GET' && lane === this.#calls && endpoints.length > 1 ? new LateAnswers(surroundings) : undefined;
     try {
-      return await this.#request(method, path, init, late);
+      return await this.#request(method, path, init);
     } finally {
-      late?.close();
       lane.leave();
     }
   }
 
-  async #request(method: Method, path: string, init: RequestOptions, late?: LateAnswers): Promise<unknown> {
+  async #request(method: Method, path: string, init: RequestOptions): Promise<unknown> {
     const { endpoints, surroundings, timeoutMs } = this.#options;
     const isRepeatable = method === 'GET' || init.isRepeatable === true;
     const body = init.body === undefined ? undefined : textOf(init.body);
@@ -164,7 +159,7 @@ export class Http {
         const waitMs = init.waitMs === undefined ? undefined : Math.max(0, Math.ceil(waitEndsMs - surroundings.now()));
         // If another node has answered, the links aren't slow.
         const mayLeave = isRepeatable && (!isLast || (worst?.status ?? 0) > 0);
-        return await this.#once(endpoint, method, path, { ...init, body, isRepeatable, waitMs, mayLeave, late });
+        return await this.#once(endpoint, method, path, { ...init, body, isRepeatable, waitMs, mayLeave });
       } catch (error) {
         if (init.signal?.aborted === true) void this.#passIfSilent(endpoint, at);
         if (!(error instanceof HttpError) || !mayGoOn(error, isRepeatable)) throw lastWord(worst, error);
@@ -293,8 +288,7 @@ export class Http {
     ];
     try {
       const wait = waitMs === undefined ? undefined : `${waitMs}ms`;
-      const url = urlOf(endpoint, path, { ...init.query, ...(wait !== undefined && { wait }) });
-      const response = await (init.late ?? surroundings).fetch(url, {
+      const response = await surroundings.fetch(urlOf(endpoint, path, { ...init.query, ...(wait !== undefined && { wait }) }), {
         method,
         headers: this.#headers(init, 'application/json'),
         signal: abort.signal,

@@ -65,29 +65,6 @@ describe('client: HTTP', () => {
     expect(asked).to.deep.equal([]);
   });
 
-  const slow =
-    (ms: number, given: HttpAnswer): Handler =>
-    (url, init) =>
-      Promise.race([hang(url, init), new Promise<HttpAnswer>((resolve) => void cluster.after(ms, () => resolve(given)))]);
-
-  it('takes the answer to a read that comes after the share of its node, and ends the other attempts', async () => {
-    const signals: AbortSignal[] = [];
-    const frozen: Handler = (url, init) => {
-      signals.push(init.signal);
-      return hang(url, init);
-    };
-    serve(frozen, slow(900, answer('late')), frozen);
-
-    expect(await cluster.outcome(http(2000).request('GET', '/x'))).to.equal('late');
-    expect(signals.map(({ aborted }) => aborted)).to.deep.equal([true, true]);
-  });
-
-  it('lets no late refusal end the attempt at another node', async () => {
-    serve(slow(900, problem(503, 'no_quorum')), slow(500, answer('second')), absent);
-
-    expect(await cluster.outcome(http(2000).request('GET', '/x'))).to.equal('second');
-  });
-
   it('sends a key with a DELETE, so that a late copy undoes nothing', async () => {
     serve((_url, { headers }) => answer(headers));
     const client = cluster.client();
