@@ -34,4 +34,27 @@ describe('replica: a disk that hangs', () => {
     expect(warnings.filter((message) => message.includes('check the disk'))).to.have.length(1);
     expect(answers).to.deep.equal(['before: done', 'during: outcome_unknown', 'read: refused', 'later: unavailable']);
   });
+
+  it('lets requests time out during a long write, neither early nor late', () => {
+    const world = new World({ seed: 3, plan: { ...calmPlan, nodes: 1, founders: 1 } });
+    const put = { op: 'PutKey', key: 'k', ifVersion: undefined } as const;
+    const ended: string[] = [];
+    world.start();
+    world.runUntil(3 * second);
+    const requests = world.replica(0)?.requests;
+    requests?.submit({ ...put, value: 'opens the session' }, undefined, undefined, () => {});
+    world.runUntil(4 * second);
+    world.trouble(60_000);
+    world.machine(0).slowDisk(60_000);
+    requests?.submit({ ...put, value: 'hangs' }, undefined, undefined, () => {});
+    world.runUntil(5 * second);
+
+    requests?.submit({ ...put, value: 'waits' }, undefined, 2000, () => ended.push('write'));
+    requests?.read('linearizable', 2000, () => ended.push('read'));
+
+    world.runUntil(6.9 * second);
+    expect(ended).to.deep.equal([]);
+    world.runUntil(7.3 * second);
+    expect(ended).to.deep.equal(['write', 'read']);
+  });
 });

@@ -286,18 +286,20 @@ export class Pipeline {
     this.#isRefused = false;
   }
 
-  /**
-   * Fails commands that have timed out, and retries those that may have been lost. Called once per heartbeat interval.
-   */
+  /** Fails commands that have waited too long, and retries those that may have been lost. Called once per heartbeat. */
   patrol(nowMs: number, mayBeLost: boolean): void {
+    this.expire(nowMs);
     for (const pending of this.#all()) {
-      if (nowMs >= pending.deadlineMs) this.#giveUp(pending, 'no_leader', late);
-      else if (this.#hasWaitedLong(pending, nowMs)) this.#end(pending, { ok: false, failure: overloaded });
+      if (this.#hasWaitedLong(pending, nowMs)) this.#end(pending, { ok: false, failure: overloaded });
       else if (mayBeLost && nowMs >= pending.resendMs) this.#retry(pending, nowMs);
     }
+    if (this.#drafts.length > 0 && !this.#isOpening) this.#openSession();
+  }
+
+  expire(nowMs: number): void {
+    for (const pending of this.#all()) if (nowMs >= pending.deadlineMs) this.#giveUp(pending, 'no_leader', late);
     for (const { done } of this.#takeDrafts(({ deadlineMs }) => nowMs >= deadlineMs))
       done({ ok: false, failure: failure('no_leader', late) });
-    if (this.#drafts.length > 0 && !this.#isOpening) this.#openSession();
   }
 
   /** Passes on some commands of clients. Returns false if there are none, or too many on their way. */

@@ -139,22 +139,29 @@ export class Reads {
    * slow leader would confirm no read at all.
    */
   onTick(nowMs: number, lostAfterMs: number): readonly number[] {
-    const isLate = ({ deadlineMs }: Read): boolean => nowMs >= deadlineMs;
-    const unconfirmed = this.#queued.filter(isLate);
+    this.expire(nowMs, lostAfterMs);
     const again: number[] = [];
     for (const [context, { reads, began, askedMs }] of this.#rounds) {
       if (nowMs - askedMs < lostAfterMs) continue;
+      this.#rounds.set(context, { reads, began, askedMs: nowMs });
+      again.push(context);
+    }
+    return again;
+  }
+
+  /** Fails the reads that have timed out, except in rounds that were asked for within `graceMs`. */
+  expire(nowMs: number, graceMs = 0): void {
+    const isLate = ({ deadlineMs }: Read): boolean => nowMs >= deadlineMs;
+    const unconfirmed = this.#queued.filter(isLate);
+    for (const [context, { reads, began, askedMs }] of this.#rounds) {
+      if (nowMs - askedMs < graceMs) continue;
       unconfirmed.push(...reads.filter(isLate));
       const rest = reads.filter((read) => !isLate(read));
-      if (rest.length > 0) {
-        this.#rounds.set(context, { reads: rest, began, askedMs: nowMs });
-        again.push(context);
-      } else {
-        this.#rounds.delete(context);
-      }
+      if (rest.length > 0) this.#rounds.set(context, { reads: rest, began, askedMs });
+      else this.#rounds.delete(context);
     }
     const unapplied = this.#waiting.flatMap(({ reads }) => reads.filter(isLate));
-    if (unconfirmed.length + unapplied.length === 0) return again;
+    if (unconfirmed.length + unapplied.length === 0) return;
     this.#queued = this.#queued.filter((read) => !isLate(read));
     this.#waiting = this.#waiting
       .map((round) => ({ ...round, reads: round.reads.filter((read) => !isLate(read)) }))
@@ -167,7 +174,6 @@ export class Reads {
       ok: false,
       failure: failure('unavailable', 'this node has not caught up with the log in time; ask another node'),
     });
-    return again;
   }
 
   failAll(code: 'no_quorum' | 'unavailable', detail: string): void {

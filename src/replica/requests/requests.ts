@@ -65,6 +65,8 @@ export class Requests {
   #tellVersionMs = 0;
   /** When to tell the leader again that clients wait here. */
   #tellWaitingMs = 0;
+  /** When to look for timeouts again during a long write. */
+  #expireMs = 0;
 
   constructor(context: Context, queues: RequestQueues) {
     this.#context = context;
@@ -298,10 +300,13 @@ export class Requests {
   /** Ends requests that time out during a long write, because the next patrol may be five writes away. */
   #expireDuringWrite(): void {
     const { turns, clock, electionTimeoutMs } = this.#context;
-    if (turns.savingMs < electionTimeoutMs) return;
-    const { pipeline, questions, claims } = this.#queues;
-    pipeline.patrol(clock.monotonicMs(), false);
-    questions.patrol(clock.monotonicMs());
+    const nowMs = clock.monotonicMs();
+    if (turns.savingMs < electionTimeoutMs || nowMs < this.#expireMs) return;
+    this.#expireMs = nowMs + electionTimeoutMs / 5;
+    const { pipeline, questions, reads, claims } = this.#queues;
+    pipeline.expire(nowMs);
+    reads.expire(nowMs);
+    questions.patrol(nowMs);
     claims.onTick();
   }
 
