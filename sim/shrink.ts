@@ -42,7 +42,7 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
     if (on?.repeats === true) attempt({ ...best, steps: best.steps.with(at, { ...step, on: { ...on, repeats: false } }) });
   attempt({ ...best, network: calmNetwork });
   attempt({ ...best, disk: calmDisk });
-  for (const setting of ['work', 'limits', 'endsQuietly'] as const) {
+  for (const setting of ['drillSteps', 'work', 'limits', 'endsQuietly'] as const) {
     const { [setting]: dropped, ...without } = best;
     if (dropped !== undefined) attempt(without);
   }

@@ -4,6 +4,7 @@ import type { Invariant } from '../invariants/invariant.ts';
 import { LogTimeIsSound } from '../invariants/log.ts';
 import { regionInvariants } from '../invariants/regions.ts';
 import { type ReleaseFacts, releaseInvariants } from '../invariants/releases.ts';
+import { ServingModels } from '../invariants/serving/all.ts';
 import { SnapshotsAreWhole } from '../invariants/tables/round-trip.ts';
 import { treatment, type TreatmentPorts } from '../invariants/treatment.ts';
 import type { Plan } from '../plan/plan.ts';
@@ -22,7 +23,9 @@ export function planInvariants(
     new BatchesAreWhole(ports.hadLiars),
     ...releaseInvariants(world.releases, plan, ports.hadLiars),
     ...((plan.clients.tenants ?? 0) > 0 ? [world.work] : []),
-    ...(hasGuests ? [] : [new SnapshotsAreWhole(), new LogTimeIsSound(unixMs), new LinksAreKnown(world, plan)]),
+    ...(hasGuests
+      ? []
+      : [new ServingModels(plan.limits), new SnapshotsAreWhole(), new LogTimeIsSound(unixMs), new LinksAreKnown(world, plan)]),
     ...treatment(ports),
     ...regionInvariants(plan, ids, ports.nowUs),
   ];

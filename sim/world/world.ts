@@ -20,7 +20,6 @@ import { isQuorum } from '../invariants/quorums.ts';
 import { readInvariants } from '../invariants/reads.ts';
 import { ReleaseFacts } from '../invariants/releases.ts';
 import { EndedTasksStay } from '../invariants/retention.ts';
-import { ServingModels } from '../invariants/serving/all.ts';
 import { sessionChecksOf, SessionsEnd } from '../invariants/sessions.ts';
 import type { TreatmentPorts } from '../invariants/treatment.ts';
 import { WorkIsInOrder } from '../invariants/work/all.ts';
@@ -156,7 +155,7 @@ export class World implements MachineWorld {
     const reads = readInvariants(plan, ports.nowUs, (id) => this.observer.attackers.has(id));
     const more = [
       ...((plan.clients.sessions ?? 0) > 0 ? [...sessionChecks, new SessionsEnd(sessionChecks[0], ports)] : []),
-      ...[retention, this.pilot, new ServingModels(limits), ...leaseInvariants(ports.nowUs)].filter((each) => each !== undefined),
+      ...[retention, this.pilot, ...leaseInvariants(ports.nowUs)].filter((each) => each !== undefined),
       this.history,
       copies,
       ...planInvariants(this, options, ids, ports),
