@@ -73,14 +73,14 @@ function drillCrowd(bench: Bench): void {
   checkAmid(bench, 1600, 400, () => (bench.oneIn(4) ? endAgent(bench, agents) : bench.send(drawAgent(bench, agents))));
 }
 
-/** Takes steps, and checks the tables after each `span` of them. Snapshots overlap. */
+/** Takes steps, and checks the tables after each `span` of them and after the last. Snapshots overlap. */
 function checkAmid({ state, random }: Bench, steps: number, span: number, step: () => void): void {
   const open: (() => unknown)[] = [];
   for (let taken = 1; taken <= steps; taken++) {
     step();
-    if (taken % span !== 0) continue;
+    if (taken % span !== 0 && taken < steps) continue;
     checkIndexes(state, random);
-    if (taken < steps) open.push(beginRoundTrip(state));
+    open.push(beginRoundTrip(state));
     if (open.length > 2) open.shift()?.();
   }
   for (const restore of open) restore();

@@ -11,14 +11,15 @@ import { drawAgent } from './work-steps.ts';
 const slots = 4;
 
 /**
- * Queues with backlogs take turns by their weights, and one that comes back has saved up no turns (docs/work.md, "Which
- * task is next"). In any span in which two are open, their starts / weight differ by at most one start of each queue.
+ * Queues with backlogs take turns by their weights, also after a pause (docs/work.md, "Which task is next"). In any
+ * span in which two are open, their starts / weight differ by at most one start of each queue, the third included.
  */
 export function drillTurns(bench: Bench): void {
   const { state } = bench;
   const lines = queues.slice(bench.below(2)).map((queue) => ({ queue, weight: 1 + bench.below(4) }));
   const pairs = lines.flatMap((a) => lines.filter((b) => b !== a).map((b) => ({ a, b, lead: 0 })));
   const most = lines.reduce((sum, { weight }) => sum + 1 / weight, 1e-9);
+  const isOpen = (line: { readonly queue: string }): boolean => state.queues.of(line).pause === undefined;
   const registration = { ...drawAgent(bench, 1), concurrency: slots };
   const { agent } = registration;
   const memory = new SchedulerMemory();
@@ -32,13 +33,16 @@ export function drillTurns(bench: Bench): void {
     if (bench.oneIn(6)) bench.send({ op: 'DeregisterAgent', agent });
     if (state.registry.size === 0) bench.send(registration);
     // No choice is applied, so the backlogs stay.
-    const demand = new Map([[agent, { slots: 1 + bench.below(slots), types: undefined }]]);
-    for (const { task } of schedule(state, demand, state.ts, new Map(), slots, { memory })) {
+    const claim = { slots: 1 + bench.below(slots), types: undefined };
+    const chosen = schedule(state, new Map([[agent, claim]]), state.ts, new Map(), slots, { memory });
+    const due = lines.some(isOpen) ? claim.slots : 0;
+    hold(chosen.length === due, 'queues-take-turns', () => `${chosen.length} tasks start instead of ${due}`);
+    for (const { task } of chosen) {
       const { queue } = defined(state.tasks.get(task), 'the scheduler chooses tasks that exist');
       for (const pair of pairs) {
         const { a, b } = pair;
         const step = Number(queue === a.queue) / a.weight - Number(queue === b.queue) / b.weight;
-        pair.lead = [a, b].every((line) => state.queues.of(line).pause === undefined) ? Math.max(0, pair.lead + step) : 0;
+        pair.lead = isOpen(a) && isOpen(b) ? Math.max(0, pair.lead + step) : 0;
         hold(pair.lead <= most, 'queues-take-turns', () => `${a.queue} is ${pair.lead * a.weight} starts ahead of ${b.queue}`);
       }
     }

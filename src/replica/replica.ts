@@ -156,7 +156,7 @@ export class Replica {
     const { turns } = this.#context;
     this.#tickPending = true;
     turns.ask();
-    turns.run(() => this.requests.failHung());
+    turns.run(() => this.requests.patrolDuringWrite());
   }
 
   /** Handles a frame of a member. The caller may reuse the bytes afterwards. */

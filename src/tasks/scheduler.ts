@@ -14,7 +14,7 @@ import { type QueueTurns, SchedulerMemory } from './scheduler-memory.ts';
 import { strategies } from './strategies/all.ts';
 import type { Strategy } from './strategies/strategy.ts';
 import { needsOf } from './signature.ts';
-import { byTurn, isSuspect, type StoredTask, type Task } from './task.ts';
+import { byTurn, isSuspect, namedAgentOf, type StoredTask, type Task } from './task.ts';
 import { hasSlot, takeSlot } from './typed-slots.ts';
 import { type Demand, type RoundFacts, Workers } from './workers.ts';
 
@@ -325,10 +325,10 @@ const hasTurnBefore = (a: Head, b: Head): boolean => (a.urgency === b.urgency ? 
 /**
  * True if the task avoids this agent because it lost the task before. That holds for a limited time, and only while
  * another agent that is up could take the task. Without the time limit, a task could wait forever for an agent that
- * never claims work.
+ * never claims work. A task that was passed to this agent can go to no other.
  */
 export function isPassedOver(task: StoredTask, agent: Agent, ts: number, takers: () => Iterable<AgentId>): boolean {
-  if (ts >= task.exclusionEndsTs || !task.excluded.includes(agent.id)) return false;
+  if (ts >= task.exclusionEndsTs || !task.excluded.includes(agent.id) || namedAgentOf(task) === agent.id) return false;
   for (const id of takers()) if (!task.excluded.includes(id)) return true;
   return false;
 }

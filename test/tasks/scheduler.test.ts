@@ -274,6 +274,16 @@ describe('tasks: scheduler', () => {
     expect(later).to.deep.equal(['t1→a1', 't2→a1']);
   });
 
+  it('gives a task at once to the agent to which it was passed, although that one has lost it before', () => {
+    const log = new Log();
+    for (const agent of [a1, a2]) log.must(registration({ agent }));
+    log.must(submission({ task: t1, maxAttempts: 9 }));
+    log.must({ op: 'ExpireLeases', leases: [{ task: t1, fence: log.assign(t1, a1) }] });
+    log.must({ op: 'ReleaseTask', task: t1, fence: log.assign(t1, a2), to: 'agent:a1' });
+
+    expect(choose(log, demand([a1, 9], [a2, 9]))).to.deep.equal(['t1→a1']);
+  });
+
   it('keeps an agent busy that has lost many tasks at once, although another could take them later', () => {
     const chosenIn = (version: number): readonly string[] => {
       const log = new Log();

@@ -3,7 +3,7 @@ import { decodeFrame, type Frame } from '../../../src/wire/frames.ts';
 import { decodePartitionFrame, type PartitionFrame } from '../../../src/wire/partition.ts';
 import { type Places, placesOf } from '../../../src/wire/rows.ts';
 import { hold } from '../../violation.ts';
-import { differenceOf } from './difference.ts';
+import { differenceOf } from '../difference.ts';
 
 const slots = 2 ** 14;
 /** After so many frames of Raft, only every seventh is looked at. */
@@ -72,7 +72,7 @@ function check(sent: Frame | PartitionFrame, bytes: Uint8Array, decode: (bytes: 
   const buffer = Buffer.from(bytes);
   const read = decode(buffer);
   buffer.fill(0);
-  const flaw = typeof read === 'string' ? ` is refused: ${read}` : differenceOf(sent, read);
+  const flaw = typeof read === 'string' ? ` is refused: ${read}` : differenceOf(read, sent);
   hold(flaw === undefined, 'frames-are-read-as-sent', () => `the frame ${sent.kind}${flaw}`);
 }
 

@@ -3,7 +3,7 @@ import type { Replica } from '../../../src/replica/replica.ts';
 import type { Question, Reply } from '../../../src/wire/questions.ts';
 import { hold } from '../../violation.ts';
 import type { ReadsAreConfirmed } from '../reads.ts';
-import { differenceOf } from './difference.ts';
+import { differenceOf } from '../difference.ts';
 
 export interface LeaderFacts {
   readonly reads: Pick<ReadsAreConfirmed, 'isConfirmed'>;

@@ -73,14 +73,3 @@ function plain(value: unknown): unknown {
   for (const name in copy) if (isNested(copy[name])) copy[name] = plain(copy[name]);
   return copy;
 }
-
-/** The path to the first difference in plain data, with both values. An absent field equals an undefined one. */
-export function differenceOf(found: unknown, expected: unknown): string | undefined {
-  if (found === expected) return undefined;
-  if (!isNested(found) || !isNested(expected)) return ` is ${JSON.stringify(found)}, and not ${JSON.stringify(expected)}`;
-  for (const name of [...Object.keys(expected), ...Object.keys(found).filter((each) => !(each in expected))]) {
-    const difference = differenceOf(found[name], expected[name]);
-    if (difference !== undefined) return `.${name}${difference}`;
-  }
-  return undefined;
-}

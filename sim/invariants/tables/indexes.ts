@@ -4,7 +4,8 @@ import type { Registry } from '../../../src/registry/registry.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import { namedAgentOf } from '../../../src/tasks/task.ts';
 import { hold } from '../../violation.ts';
-import { differenceOf, idsOf } from './contents.ts';
+import { differenceOf } from '../difference.ts';
+import { idsOf } from './contents.ts';
 
 function same(what: string, found: unknown, expected: unknown): void {
   const difference = differenceOf(found, expected);

@@ -2,7 +2,7 @@ import type { AgentId } from '../../../src/core/ids.ts';
 import { type Random, sample } from '../../../src/core/random.ts';
 import type { Agent } from '../../../src/registry/agent.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
-import { isAble, isAgentClosed, isBackup } from '../../../src/tasks/gates/agent.ts';
+import { isAble, isAgentClosed, isBackup, isForOther } from '../../../src/tasks/gates/agent.ts';
 import { closedGates, roomIn } from '../../../src/tasks/gates/all.ts';
 import { handedLength, textsOf } from '../../../src/tasks/handed-texts.ts';
 import { maxReturns } from '../../../src/tasks/limits.ts';
@@ -81,7 +81,8 @@ export class Market {
     return this.agents.some((other) => {
       const claim = this.claims.get(other.id);
       const asks = claim === undefined ? other.soft === true : claim.types?.has(task.type) !== false;
-      return asks && other.state === 'up' && !task.excluded.includes(other.id) && !isBackup(state, other) && isAble(state, task, other);
+      const mayTake = other.state === 'up' && !isBackup(state, other) && isAble(state, task, other) && !isForOther(state, task, other);
+      return asks && mayTake && !task.excluded.includes(other.id);
     });
   }
 }

@@ -4,7 +4,8 @@ import { ClusterState } from '../../../src/state/state.ts';
 import { newestVersion } from '../../../src/state/versions.ts';
 import { hold } from '../../violation.ts';
 import type { Deed, Invariant, NodeView } from '../invariant.ts';
-import { contentsOf, differenceOf } from './contents.ts';
+import { differenceOf } from '../difference.ts';
+import { contentsOf } from './contents.ts';
 import { checkIndexes } from './indexes.ts';
 import { maxJudged, Rounds } from './rounds.ts';
 

@@ -286,8 +286,8 @@ export class Requests {
     if (this.isMinority) this.#failAll('no_quorum', minorityDetail);
   }
 
-  /** Fails all pending requests if the disk hangs. No turn begins then, so no other patrol does. */
-  failHung(): void {
+  /** Stands in for `patrol`, which can't run during a write. If the disk hangs, all pending requests fail. */
+  patrolDuringWrite(): void {
     const { isHung } = this;
     const { logger } = this.#context;
     if (isHung && !this.#wasHung) logger.warn({}, "the disk doesn't answer, and this node refuses requests until it does: check the disk");

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { SeededRandom } from '../../../src/core/random.ts';
 import { drill } from '../../../sim/drill/drill.ts';
-import { differenceOf } from '../../../sim/invariants/tables/contents.ts';
+import { differenceOf } from '../../../sim/invariants/difference.ts';
 import { beginRoundTrip } from '../../../sim/invariants/tables/round-trip.ts';
 import { countEvaluations, Violation } from '../../../sim/violation.ts';
 import { a1, Log, registration } from '../../state/support.ts';
