@@ -32,7 +32,6 @@ export class Cells {
   readonly #plan: Plan;
   readonly #lines: readonly Lines[];
   readonly #clients: CellClients;
-  #bug: { readonly error: unknown } | undefined;
 
   constructor(options: WorldOptions, of: number) {
     assertMicrotasksRun();
@@ -58,7 +57,7 @@ export class Cells {
       id: () => `id${++ids}`,
       random: () => random.below(1000) / 1000,
     };
-    this.#clients = new CellClients(surroundings, this.#endpoints(), (error) => (this.#bug ??= { error }));
+    this.#clients = new CellClients(surroundings, this.#endpoints(), (error) => queue.fail(error));
   }
 
   start(): void {
@@ -73,7 +72,6 @@ export class Cells {
 
   /** Ends the faults of the other cells. The clients begin nothing new. */
   drain(): void {
-    if (this.#bug !== undefined) throw this.#bug.error;
     for (const world of this.first.neighbours) world.heal(world.indices);
     this.#clients.drain();
   }
@@ -84,8 +82,7 @@ export class Cells {
     const statesNow = () => this.#worlds.flatMap((world) => (world.leader === undefined ? [] : (world.replica(world.leader)?.state ?? [])));
     const isDone = (): boolean => statesNow().length === this.#worlds.length && this.#clients.isDone(statesNow());
     const endUs = queue.nowUs + 1000 * patienceMs;
-    for (let atUs = queue.nowUs; atUs < endUs && this.#bug === undefined && !isDone(); atUs += 500_000) this.first.runUntil(atUs);
-    if (this.#bug !== undefined) throw this.#bug.error;
+    for (let atUs = queue.nowUs; atUs < endUs && !isDone(); atUs += 500_000) this.first.runUntil(atUs);
     hold(isDone(), 'cells-work', () => 'clients still wait, or tasks are unfinished, although all cells have healed');
     this.#clients.judge(statesNow());
     for (const world of this.first.neighbours) world.observer.end();
@@ -101,17 +98,13 @@ export class Cells {
 
   #doorsOf(world: World): LinesParts['doorOf'] {
     const doors = new WeakMap<NodeService, HttpDoor>();
-    const failed = (error: unknown) => {
-      this.#bug ??= { error };
-      return { status: 500, text: '' };
-    };
     return (node) => {
       const { door, isRewritten } = world.machine(node);
       if (door === undefined || isRewritten) return undefined;
-      const { service, timers, logger } = door;
+      const { service, timers } = door;
       const http = doors.get(service) ?? this.#open(service, timers);
       doors.set(service, http);
-      return { service, timers, logger, http: { answer: (request) => http.answer(request).catch(failed) } };
+      return { service, timers, http };
     };
   }
 

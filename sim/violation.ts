@@ -1,3 +1,5 @@
+import { InvariantError } from '../src/core/assert.ts';
+
 /** Thrown when a run violates an invariant. */
 export class Violation extends Error {
   override readonly name = 'Violation';
@@ -7,6 +9,12 @@ export class Violation extends Error {
     super(`${invariant}: ${detail}`);
     this.invariant = invariant;
   }
+}
+
+/** The bug that a caught error is or wraps, if any. No fault of a disk or a network throws these. */
+export function bugIn(error: unknown): Error | undefined {
+  if (error instanceof Violation || error instanceof InvariantError || error instanceof TypeError) return error;
+  return error instanceof Error ? bugIn(error.cause) : undefined;
 }
 
 /** How often each invariant was evaluated. With 0 it proves nothing. */

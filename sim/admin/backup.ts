@@ -4,7 +4,7 @@ import type { SnapshotMeta } from '../../src/raft/messages.ts';
 import type { SessionCommand } from '../../src/state/commands.ts';
 import type { SnapshotRecord } from '../../src/state/snapshot/snapshot-fields.ts';
 import type { Deed, Invariant, NodeView } from '../invariants/invariant.ts';
-import { hold } from '../violation.ts';
+import { bugIn, hold } from '../violation.ts';
 import type { Machine } from '../world/machine.ts';
 import type { World } from '../world/world.ts';
 import { beginChore, persist, sendInSession } from './chores.ts';
@@ -80,7 +80,8 @@ export class Backup implements Invariant {
     const pieces: Uint8Array[] = [];
     try {
       for await (const piece of file) pieces.push(piece);
-    } catch {
+    } catch (error) {
+      if (bugIn(error) !== undefined) throw error;
       // The download breaks off if the disk fails, or if the node replaces its snapshot.
       return undefined;
     }

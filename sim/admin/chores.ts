@@ -4,6 +4,7 @@ import type { SessionCommand } from '../../src/state/commands.ts';
 import type { CommandResult } from '../../src/state/results.ts';
 import { settle } from '../../src/node/waits.ts';
 import { encodeSessionCommand } from '../../src/wire/commands.ts';
+import { bugIn } from '../violation.ts';
 import type { Machine } from '../world/machine.ts';
 import type { World } from '../world/world.ts';
 import { assertMicrotasksRun } from '../clients/microtasks.ts';
@@ -39,7 +40,7 @@ export async function persist<T>(
 }
 
 function ignoreRefusal(error: unknown): undefined {
-  if (!(error instanceof QuorateError)) throw error;
+  if (!(error instanceof QuorateError) || bugIn(error) !== undefined) throw bugIn(error) ?? error;
 }
 
 /** Sends a command in a client's own session, as the stream does. */

@@ -90,12 +90,12 @@ export const falseRanges = ({ clusterTag, others }: Liar): readonly Uint8Array[]
 /** A number that no honest session reaches in a run. */
 export const forgedSeq = 2 ** 25;
 
-/** Uses up the numbers of the sessions of others, so that their next commands would fail. */
+/** Uses up the numbers of others' sessions, so that their next commands would fail. Session 0 is the leader's. */
 function usedNumbers({ clusterTag, sessions }: Liar): readonly Uint8Array[] {
   const command = { op: 'DeleteKey', key: 'none', ifVersion: undefined } as const;
   const given = { seq: forgedSeq, acked: forgedSeq - 1, idempotencyKey: undefined, command };
-  const commands = [...sessions].map((session) => encodeSessionCommand({ session, ...given }));
-  return commands.length === 0 ? [] : [encodeFrame(clusterTag, { kind: 'forward', commands })];
+  const commands = [...sessions, 0].map((session) => encodeSessionCommand({ session, ...given }));
+  return [encodeFrame(clusterTag, { kind: 'forward', commands })];
 }
 
 export const lies: readonly Lie[] = [usurpation, disturbance, nagging, lastTerms, falseSnapshots, falseRanges, usedNumbers];

@@ -1,4 +1,6 @@
+import { QuorateError } from '../../src/core/errors.ts';
 import type { EventQueue } from '../event-queue.ts';
+import { runMicrotasks } from './microtasks.ts';
 import type { Door } from './people.ts';
 
 const everyUs = 200_000;
@@ -10,7 +12,12 @@ const everyUs = 200_000;
 export function chatter(queue: EventQueue, doorOf: (turn: number) => Door | undefined, goesOn: () => boolean, turn = 0): void {
   if (!goesOn()) return;
   const service = doorOf(turn)?.service;
-  service?.broadcast('chatter', '1').catch(() => {});
-  service?.readOutput(1, 0).catch(() => {});
-  queue.after(everyUs, () => chatter(queue, doorOf, goesOn, turn + 1));
+  const onError = (error: unknown): void => (error instanceof QuorateError ? undefined : queue.fail(error));
+  service?.broadcast('chatter', '1').catch(onError);
+  service?.readOutput(1, 0).catch(onError);
+  queue.after(everyUs, () => {
+    // A world without the client library settles no promises by itself.
+    runMicrotasks();
+    chatter(queue, doorOf, goesOn, turn + 1);
+  });
 }

@@ -2,7 +2,7 @@ import { ClientConnection } from '../../src/api/connection.ts';
 import { type StreamRoom, streamRoom } from '../../src/api/stream-room.ts';
 import type { HttpAnswer, HttpInit } from '../../src/client/secure-fetch.ts';
 import type { Timers } from '../../src/core/clock.ts';
-import type { Logger } from '../../src/core/logger.ts';
+import { type Logger, silentLogger } from '../../src/core/logger.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import type { EventQueue } from '../event-queue.ts';
@@ -14,7 +14,6 @@ interface Answering {
   readonly service: NodeService;
   readonly http: Pick<HttpDoor, 'answer'>;
   readonly timers: Timers;
-  readonly logger: Logger;
 }
 
 export interface LinesParts {
@@ -67,7 +66,7 @@ export class Lines {
             queue.after(1000, () => resolve({ ok: status < 300, status, body: null, text: () => Promise.resolve(text) })),
           );
         };
-        return door.timers.defer(() => void reply());
+        return door.timers.defer(() => void reply().catch((error: unknown) => queue.fail(error)));
       });
     });
   }
@@ -82,7 +81,9 @@ export class Lines {
     const socket = VirtualSocket.connect(travel, () => {
       const door = this.#parts.doorOf(node);
       if (door === undefined || socket.isCut || pathname !== '/v1/stream') return undefined;
-      const { service, timers, logger } = door;
+      const { service, timers } = door;
+      // A stream catches what its requests throw, broken invariants included, and only logs it.
+      const logger: Logger = { ...silentLogger, error: ({ err }) => queue.fail(err) };
       this.#sockets.set(node, (this.#sockets.get(node) ?? new Set()).add(socket));
       const room = { ...streamRoom(timers), ...this.#parts.rooms };
       return { enter: (job) => timers.defer(job), accept: (far) => void new ClientConnection(far, service, logger, timers, room) };

@@ -5,7 +5,6 @@ import { defined } from '../../src/core/assert.ts';
 import type { Timers } from '../../src/core/clock.ts';
 import { isDefinite, QuorateError } from '../../src/core/errors.ts';
 import { type AgentId, agentId, taskId, type TaskId } from '../../src/core/ids.ts';
-import type { Logger } from '../../src/core/logger.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import type { NodeService } from '../../src/node/service.ts';
@@ -29,7 +28,6 @@ export interface Door {
   readonly http: HttpDoor;
   /** Timers of the node's process: they never fire after its end. */
   readonly timers: Timers;
-  readonly logger: Logger;
 }
 
 export interface PeopleParts {

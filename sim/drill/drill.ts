@@ -7,15 +7,17 @@ import { beginRoundTrip } from '../invariants/tables/round-trip.ts';
 import { maxJudged, Rounds } from '../invariants/tables/rounds.ts';
 import { workInvariants, WorkIsInOrder } from '../invariants/work/all.ts';
 import { Bench } from './bench.ts';
+import { drillIntake } from './intake.ts';
 import { senderOf, writeRecord } from './record-steps.ts';
 import { drillTurns } from './turns.ts';
 import { actAsAgent, drawAgent, endAgent, submit, work } from './work-steps.ts';
 
-/** Gives drawn commands to the state machine and the scheduler, without a cluster (docs/simulator.md, "Drills"). */
+/** Takes drawn steps in the state machine, scheduler and intake, without a cluster (docs/simulator.md, "Drills"). */
 export function drill(random: Random, steps: number): void {
   drillTurns(new Bench(random));
   drillWork(new Bench(random, { maxTasks: maxJudged, maxTerminal: 10, maxPurgedIds: 10, maxOrphans: 3, maxAgents: 8 }), steps);
   if (random.below(4) === 0) drillCrowd(new Bench(random));
+  drillIntake(new Bench(random));
 }
 
 function drillWork(bench: Bench, steps: number): void {

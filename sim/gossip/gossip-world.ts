@@ -12,6 +12,7 @@ import { GossipLiar } from '../attacks/gossip-liar.ts';
 import type { GossipPlan, PlannedWrite } from './gossip-plan.ts';
 import { clusterTag, encodeMessage, type GossipListener, GossipProcess } from './gossip-process.ts';
 import { LightSignatures } from './light-signatures.ts';
+import { Reunions } from './reunions.ts';
 
 export interface GossipCounts {
   messages: number;
@@ -30,6 +31,8 @@ export class GossipWorld implements GossipListener {
   readonly #plan: GossipPlan;
   readonly #random: Random;
   readonly #checks = new GossipChecks();
+  /** Undefined with a liar, which can end a merge early. */
+  readonly #reunions: Reunions | undefined;
   readonly #processes = new Map<NodeId, GossipProcess>();
   readonly #ids: readonly NodeId[];
   readonly #keys: readonly string[];
@@ -60,6 +63,7 @@ export class GossipWorld implements GossipListener {
       this.#processes.set(id, new GossipProcess({ ...parts, clockOffsetMs: plan.clockOffsetsMs[i] ?? 0 }));
     }
     const liar = plan.liar === undefined ? undefined : this.#ids[plan.liar];
+    this.#reunions = liar === undefined ? new Reunions() : undefined;
     this.#liar = liar === undefined ? undefined : { id: liar, lies: new GossipLiar(liar, sealerOf(liar), random) };
   }
 
@@ -91,6 +95,7 @@ export class GossipWorld implements GossipListener {
   runOn(ms: number): void {
     this.#runUntil(this.#nowMs + ms);
     hold(this.difference() === undefined, 'converged', () => `the nodes no longer agree: ${this.difference()}`);
+    this.#reunions?.end();
     this.#checks.end(defined(this.#running[0], 'all run'), new Set(this.#lifeOf.values()));
   }
 
@@ -106,12 +111,12 @@ export class GossipWorld implements GossipListener {
       this.counts.lost++;
       return;
     }
-    const frame = encodeMessage(message, hops);
+    const [frame, sentUs] = [encodeMessage(message, hops), this.queue.nowUs];
     const copies = !this.#isCalm && this.#random.below(100) < doubled ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
       const isLate = !this.#isCalm && this.#random.below(100) < late;
       const delayUs = 200 + this.#random.below((isLate ? lateMs : maxDelayMs) * 1000);
-      this.queue.after(delayUs, () => this.#deliver(from, to, frame));
+      this.queue.after(delayUs, () => this.#deliver(from, to, frame, sentUs));
     }
   }
 
@@ -133,7 +138,7 @@ export class GossipWorld implements GossipListener {
     return [...this.#processes.values()].flatMap(({ gossip }) => (gossip === undefined ? [] : [gossip]));
   }
 
-  #deliver(from: NodeId, to: NodeId, frame: Uint8Array): void {
+  #deliver(from: NodeId, to: NodeId, frame: Uint8Array, sentUs: number): void {
     const process = this.#process(to);
     if (process.gossip === undefined) return;
     const read = decodeGossip(clusterTag, frame);
@@ -141,6 +146,7 @@ export class GossipWorld implements GossipListener {
     if (read === undefined) return process.driver.onFrame(from, frame);
     if (to === this.#liar?.id) this.#liar.lies.hear(read.message);
     const verdict = process.driver.onMessage(from, read.message, read.hops);
+    this.#reunions?.delivered(from, to, sentUs);
     const isRefused = verdict?.type === 'ignored' && verdict.why === 'flood';
     hold(!isRefused || from === this.#liar?.id, 'fair-budgets', () => `${to} refuses gossip of ${from}, which is honest`);
   }
@@ -177,6 +183,7 @@ export class GossipWorld implements GossipListener {
     if (process.gossip === undefined || this.#isCalm) return;
     this.counts.crashes++;
     this.trace.event('crash', this.#ids.indexOf(id));
+    this.#reunions?.crash(process);
     process.crash();
     for (const peer of this.#processes.values()) peer.onLink(id, false);
     this.queue.after(downMs * 1000, () => {
@@ -191,8 +198,10 @@ export class GossipWorld implements GossipListener {
       for (const [j, b] of this.#ids.entries()) {
         const [was, is] = [before[i] === before[j], groups[i] === groups[j]];
         if (i === j || was === is) continue;
-        if (is && this.#process(b).gossip !== undefined) this.#process(a).onLink(b, true);
-        else this.#process(a).onLink(b, false);
+        const [process, peer] = [this.#process(a), this.#process(b)];
+        process.onLink(b, is && peer.gossip !== undefined);
+        if (is) this.#reunions?.meet(process, peer, this.queue.nowUs);
+        else this.#reunions?.part(process, b);
       }
     }
   }

@@ -25,6 +25,7 @@ const invariants = [
   'dots-once',
   'fair-budgets',
   'fair-suspicion',
+  'merged-means-arrived',
   'no-lost-update',
   'no-revival',
   'no-sibling-explosion',

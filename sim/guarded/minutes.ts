@@ -30,6 +30,8 @@ export interface SeenVote {
   outcome?: Outcome;
 }
 
+const hasWinner = ({ proposal, outcome }: SeenVote): boolean => proposal.options[outcome?.[0] ?? -1] !== undefined;
+
 /**
  * Reads the frames of votes as the nodes send them, and so knows what the members have really approved. It checks that
  * no honest member casts two ballots in a vote or is accused, that no vote has two outcomes and no epoch two
@@ -40,6 +42,8 @@ export class Minutes implements Approvals {
   readonly #isAttacker: (node: NodeId) => boolean;
   /** The `changeKey` of the approved change of the members, by epoch. */
   readonly #successors = new Map<number, string>();
+  /** The vote on the members that ended last. */
+  #lastChange: SeenVote | undefined;
   readonly #payloads = new Map([[digestOf(nodeHashes.sha256(emptyBytes)), '']]);
 
   constructor(isAttacker: (node: NodeId) => boolean) {
@@ -48,7 +52,7 @@ export class Minutes implements Approvals {
 
   /** Number of votes in which an option has won. */
   get decided(): number {
-    return [...this.votes.values()].filter(({ proposal, outcome }) => proposal.options[outcome?.[0] ?? -1] !== undefined).length;
+    return [...this.votes.values()].filter(hasWinner).length;
   }
 
   onSent(node: NodeId, votes: Voting, frame: Uint8Array): void {
@@ -75,6 +79,19 @@ export class Minutes implements Approvals {
     }
   }
 
+  /** A node calls a change of the members rejected only if an option has won. Otherwise its leader would give up. */
+  checkLastChange(node: NodeId, votes: Voting): void {
+    const { proposal, members = [] } = this.#lastChange ?? {};
+    const [item] = proposal?.items ?? [];
+    const payload = item && this.#payloads.get(item.payloadDigest);
+    if (proposal?.epoch !== votes.configuration.epoch || item === undefined || payload === undefined) return;
+    // The minutes lack the proposals that an attacker has changed on their way.
+    if (members.some(({ nodeId }) => this.#isAttacker(nodeId))) return;
+    if (votes.succession({ kind: proposal.kind, subject: item.subject, payload }).state !== 'rejected') return;
+    const isTrue = [...this.votes.values()].some((vote) => hasWinner(vote) && changeKey(vote.proposal) === changeKey(proposal));
+    hold(isTrue, 'wanted-changes-get-votes', () => `${node} takes ${item.subject} for rejected, but no vote on it had a winner`);
+  }
+
   /** Checks a certificate that a node hands out. All its signatures must be valid, also those of liars. */
   checkCertificate(node: NodeId, votes: Voting, certificate: Certificate): void {
     const { proposal, outcome, epoch } = certificate.attestation;
@@ -95,7 +112,9 @@ export class Minutes implements Approvals {
       () => `vote ${id} has the outcome ${outcome.join()} at ${node}, and ${first.join()} elsewhere`,
     );
     const { proposal } = vote;
-    if (!isSuccession(proposal.kind) || proposal.options[outcome[0] ?? -1] !== approval) return;
+    if (!isSuccession(proposal.kind)) return;
+    this.#lastChange = vote;
+    if (proposal.options[outcome[0] ?? -1] !== approval) return;
     // A person may void an approved addition by a renewal (docs/decisions/0023). No simulated client does.
     const successor = this.#successors.get(proposal.epoch) ?? changeKey(proposal);
     this.#successors.set(proposal.epoch, successor);

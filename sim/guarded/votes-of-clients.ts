@@ -47,6 +47,7 @@ export function castBallots(ports: DeciderPorts): void {
   for (const { id, votes } of ports.running()) {
     if (votes === undefined) continue;
     minutes.checkEvidence(id, votes);
+    minutes.checkLastChange(id, votes);
     for (const question of votes.questionsFor(capabilities))
       if (random.below(2) === 0) votes.cast(question.id, random.below(8) === 0 ? 'reject' : approval, () => {});
   }

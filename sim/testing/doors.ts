@@ -35,7 +35,7 @@ export function doorsOf(world: World, onBug: (error: unknown) => void): LinesPar
   return (node) => {
     const { door } = world.machine(node);
     if (door === undefined) return undefined;
-    const { service, timers, logger } = door;
-    return { service, timers, logger, http: { answer: (request) => httpOf(service).answer(request).catch(failed) } };
+    const { service, timers } = door;
+    return { service, timers, http: { answer: (request) => httpOf(service).answer(request).catch(failed) } };
   };
 }

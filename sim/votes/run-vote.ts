@@ -58,6 +58,7 @@ const invariants = [
   'monotonic',
   'no-damage-by-itself',
   'one-ballot',
+  'one-vote-per-key',
   'one-vote-per-phase',
   'own-epoch',
   'sound-certificate',

@@ -24,6 +24,7 @@ import { defaultTimeouts, type Plan, type SmallLimits, type Timeouts, type WorkC
 import { placeOf } from '../plan/regions.ts';
 import type { OpenedDisk } from '../storage/simulated-disk.ts';
 import type { Trace } from '../trace.ts';
+import { bugIn } from '../violation.ts';
 import { simulatedKeys } from './simulated-keys.ts';
 import { VirtualConnections } from './virtual-connections.ts';
 import { simulatedAgreementKey, simulatedHashes, simulatedSign, simulatedVerify } from './vote-keys.ts';
@@ -193,7 +194,6 @@ export class NodeProcess {
     const { id, settings, clock, files, observer, after } = parts;
     const timers: Timers = { after: (ms, job) => cancellable(job, (later) => after(later, ms)), defer: (job) => after(job, 0) };
     const { limits, stateVersion } = settings;
-    const logger = this.#logger;
     observer?.starting(id, stored);
     const checked = observer?.partFacts && checkedParts(observer.partFacts);
     const node = new Assembly(
@@ -202,7 +202,7 @@ export class NodeProcess {
         clock,
         timers,
         randomOf: (part) => parts.randomOf(part),
-        logger,
+        logger: this.#logger,
         store,
         watchedStore: observer?.watch(id, store) ?? store,
         files,
@@ -223,7 +223,7 @@ export class NodeProcess {
     );
     this.node = node;
     checked?.watch(node.replica);
-    this.door = { service: node.service, timers, http: new HttpDoor(node.service), logger };
+    this.door = { service: node.service, timers, http: new HttpDoor(node.service) };
     observer?.assembled(node.replica, clock);
     observer?.started(id, node.replica);
     observer?.watchRenewals(node.replica.requests);
@@ -338,6 +338,9 @@ export class NodeProcess {
     const info = (fields: LogFields, message: string): void => this.#parts.coverage.logged(fields, message);
     const warn = (fields: LogFields, message: string): void => {
       info(fields, message);
+      // A reader may throw anything at the data of a liar.
+      const bug = this.#parts.observer?.attackers.size === 0 ? bugIn(fields['err']) : undefined;
+      if (bug !== undefined) this.#parts.after(() => this.#parts.onFatal(bug), 0);
       if (!message.startsWith('this node was removed')) this.#parts.observer?.warned(this.#parts.id, message);
     };
     return { debug() {}, info, warn, error: warn };

@@ -25,6 +25,7 @@ import {
   commandIn,
   failureOf,
   greetingOf,
+  logBug,
   maxRequests,
   type Message,
   requestsIn,
@@ -240,7 +241,7 @@ export class ClientConnection {
     if (kind === 'cancel' || kind === 'unsub') {
       this.#serve(id, kind, new FieldReader(args), undefined).then(
         (value) => this.#replies.send([id, 0, value]),
-        (error: unknown) => this.#replies.send(failureReply(id, failureOf(error))),
+        (error: unknown) => this.#replies.send(failureReply(id, failureOf(error, this.#logger))),
       );
       return;
     }
@@ -250,10 +251,7 @@ export class ClientConnection {
       );
       return;
     }
-    if (kind === 'w') {
-      this.#write(id, args[0]);
-      return;
-    }
+    if (kind === 'w') return this.#write(id, args[0]);
     if (this.#requests.has(id)) {
       this.#replies.send(failureReply(id, failure('invalid_argument', `request ${id} is still unanswered; use a new id for each request`)));
       return;
@@ -272,7 +270,7 @@ export class ClientConnection {
     };
     this.#requests.set(id, wait);
     const answer = (value: unknown): void => end([id, 0, value]);
-    const fail = (error: unknown): void => end(failureReply(id, failureOf(error)));
+    const fail = (error: unknown): void => end(failureReply(id, failureOf(error, this.#logger)));
     const fields = new FieldReader(args);
     if (kind === 'get') this.#get(id, fields, answer, fail);
     else this.#serve(id, kind, fields, wait?.signal).then(answer, fail);
@@ -353,7 +351,8 @@ export class ClientConnection {
       case 'beats': {
         const beats = r.list(maxSharedBeats, beatIn);
         check();
-        const answers = beats.map(async (beat) => (this.#caller.refusalOf('work', () => beat) ? null : this.#beat(beat).catch(() => null)));
+        const tryBeat = async (beat: Beat) => (await this.#beat(beat).catch((error: unknown) => logBug(error, this.#logger))) ?? null;
+        const answers = beats.map(async (beat) => (this.#caller.refusalOf('work', () => beat) ? null : tryBeat(beat)));
         return this.#withMessages(id, await Promise.all(answers));
       }
       case 'tbeat': {

@@ -2,6 +2,7 @@ import { type Cell, cellOfKey } from '../core/cell.ts';
 import { wrongCell } from '../state/cells.ts';
 import { type Failure, failure, QuorateError } from '../core/errors.ts';
 import { type AgentId, agentId } from '../core/ids.ts';
+import { type Logger, silentLogger } from '../core/logger.ts';
 import { merged } from '../core/merged.ts';
 import { isObject } from '../core/object-of.ts';
 import type { HeardReport, KeyLife, NodeService, NodeStatus, TaskReport } from '../node/service.ts';
@@ -139,8 +140,15 @@ export async function touchFor(caller: Caller, node: Pick<NodeService, 'timeToLi
 /** The part of a node's status that every client may know. Agents are registered with the name. */
 export const greetingOf = ({ nodeId, name, version, leader }: NodeStatus) => ({ nodeId, name, version, leader: leader?.http ?? null });
 
-export const failureOf = (error: unknown): Failure =>
-  error instanceof QuorateError ? error.failure : failure('internal', error instanceof Error ? error.message : String(error));
+/** Any other error than a `QuorateError` is a bug. Workers repeat such a request silently, so only the log shows it. */
+export function logBug(error: unknown, logger: Logger): void {
+  if (!(error instanceof QuorateError)) logger.error({ err: error }, 'request failed');
+}
+
+export function failureOf(error: unknown, logger = silentLogger): Failure {
+  logBug(error, logger);
+  return error instanceof QuorateError ? error.failure : failure('internal', error instanceof Error ? error.message : String(error));
+}
 
 const invalid = (detail: string): QuorateError => new QuorateError(failure('invalid_argument', detail));
 

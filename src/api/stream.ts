@@ -78,7 +78,7 @@ export function attachStream(
         socket.on('data', () => reads.charge(client, systemClock.monotonicMs() - beganMs));
       });
     if (!access.asksFor('token')) return accept(anyone);
-    return access.admit('token', tokenOf(request)).then(accept, (error: unknown) => refuse(problemOf(failureOf(error))));
+    return access.admit('token', tokenOf(request)).then(accept, (error: unknown) => refuse(problemOf(failureOf(error, logger))));
   });
   const letGo = (why: string): void => {
     for (const client of sockets.clients) client.close(1001, why);

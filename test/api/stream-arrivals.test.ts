@@ -47,10 +47,10 @@ describe('api: what arrives on a stream', () => {
   after(() => local.stop());
 
   /** A stream with a room of 1 MiB, in a turn that never ends. */
-  function stream(node = service) {
+  function stream(node = service, logger = silentLogger) {
     const timers = { after: () => () => {}, defer() {} };
     const [socket, room] = [new QuietSocket(), streamRoom(timers, 2 ** 20)];
-    const connection = new ClientConnection(socket, node, silentLogger, timers, room);
+    const connection = new ClientConnection(socket, node, logger, timers, room);
     const arrive = (event: 'message' | 'ping' | 'pong', data: Buffer = Buffer.alloc(0)): void => {
       connection.onBytes(frame({ message: 0x82, ping: 0x89, pong: 0x8a }[event], data.length));
       socket.emit(event, data);
@@ -65,6 +65,20 @@ describe('api: what arrives on a stream', () => {
     for (let i = 0; i < 5000; i++) arrive('message', message);
 
     expect(socket.readyState).to.equal(3);
+  });
+
+  it('may meet a bug of the node, which is logged, unlike a mistake of the client', async () => {
+    const [bug, logged] = [new TypeError('a bug'), new Array<unknown>()];
+    const node = { leader: service.leader, status: () => service.status() };
+    const { arrive } = stream(node as never, { ...silentLogger, error: ({ err }) => logged.push(err) });
+    node.status = () => {
+      throw bug;
+    };
+
+    for (const [id, kind] of ['unknown', 'status'].entries()) arrive('message', Buffer.from(encodeStreamMessage([[id + 1, kind]])));
+    await new Promise(setImmediate);
+
+    expect(logged).to.deep.equal([bug]);
   });
 
   it('is not kept by a request that waits, whose unread fields may take far more memory than it counts with', async () => {

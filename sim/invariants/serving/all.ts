@@ -5,6 +5,7 @@ import type { Invariant } from '../invariant.ts';
 import { ClaimsModel } from './claims.ts';
 import { DeliveriesModel } from './deliveries.ts';
 import { EventReader } from './events.ts';
+import { checkOwnAnswers } from './heartbeats.ts';
 
 const lookMs = 150;
 
@@ -23,6 +24,7 @@ export class ServingModels implements Invariant {
   }
 
   onProcess(replica: Replica, clock: Clock): void {
+    checkOwnAnswers(replica);
     const deliveries = new DeliveriesModel(replica, clock, this.#fences);
     const { maxClaims, maxEvents } = this.#limits;
     const models = [new ClaimsModel(replica, clock, deliveries, maxClaims), deliveries, new EventReader(replica, maxEvents)];

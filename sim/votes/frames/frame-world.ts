@@ -5,6 +5,7 @@ import { byzantineQuorum } from '../../../src/byzantine/quorum.ts';
 import type { Outcome } from '../../../src/byzantine/ballots/witness.ts';
 import type { NodeId } from '../../../src/core/ids.ts';
 import { type Random, SeededRandom } from '../../../src/core/random.ts';
+import type { VoteRequest } from '../../../src/voting/vote-views.ts';
 import { EventQueue } from '../../event-queue.ts';
 import { Trace } from '../../trace.ts';
 import { hold } from '../../violation.ts';
@@ -29,6 +30,7 @@ function electorateOf(n: number): Electorate {
 const optionNames = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
 const opineEveryMs = 20;
 const seekEveryMs = 200;
+const repeatEveryMs = 500;
 /** Calm time after which every message in flight has arrived. */
 const settleUs = 300_000;
 const lookEveryUs = 20_000;
@@ -178,8 +180,18 @@ export class FrameWorld implements DriverListener {
 
   get #isOver(): boolean {
     return (
-      this.watcher.isOver(this.#honest.map(({ member }) => member)) && [...this.#opened].every(([id, by]) => this.#isCertified(id, by))
+      this.watcher.isOver(this.#honest.map(({ member }) => member)) &&
+      [...this.#opened].every(([id, by]) => this.#isCertified(id, by)) &&
+      !this.#processes.some((process) => this.#awaitsOutcome(process))
     );
+  }
+
+  /** A member that has lost its disk casts no ballot. But its clients wait for the votes that it shows as open. */
+  #awaitsOutcome(process: DriverProcess): boolean {
+    if (!process.hasLostStore) return false;
+    const peers = this.#honest.filter(({ nodeId }) => this.isReachable(process, nodeId));
+    const open = process.votes?.list(Infinity).filter(({ state }) => state === 'open') ?? [];
+    return open.some(({ id }) => peers.some(({ votes }) => votes?.view(id)?.certificate !== undefined));
   }
 
   #isCertified(id: ProposalId, by: DriverProcess): boolean {
@@ -287,9 +299,24 @@ export class FrameWorld implements DriverListener {
     };
     const again = (): void => this.queue.after(50_000, () => this.#open(process, number));
     if (process?.votes === undefined) return again();
-    process.votes.open(request, undefined, (answer) => {
-      if (answer.ok) this.#opened.set(answer.value.proposal, process);
-      else again();
+    process.votes.open(request, request.subject, (answer) => {
+      if (!answer.ok) return again();
+      this.#opened.set(answer.value.proposal, process);
+      if (this.#honest.includes(process)) this.#repeat(process, request, answer.value.proposal);
+    });
+  }
+
+  /** Keeps repeating a request. Its idempotency key names the same vote, also after a restart and in a later epoch. */
+  #repeat(process: DriverProcess, request: VoteRequest, id: ProposalId): void {
+    const ask = (asked: VoteRequest, expected: string): void =>
+      process.votes?.open(asked, request.subject, (answer) => {
+        const found = answer.ok ? answer.value.proposal : answer.failure.code;
+        hold(found === expected, 'one-vote-per-key', () => `member ${process.member} answers a repeat with ${found}, and not ${expected}`);
+      });
+    this.queue.after(repeatEveryMs * 1000, () => {
+      ask(request, id);
+      ask({ ...request, payload: Uint8Array.of(0) }, 'idempotency_conflict');
+      this.#repeat(process, request, id);
     });
   }
 

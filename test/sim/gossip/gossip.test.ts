@@ -14,6 +14,7 @@ const floors = {
   'dots-once': 300,
   'fair-budgets': 10_000,
   'fair-suspicion': 5,
+  'merged-means-arrived': 100,
   'no-lost-update': 300,
   'no-revival': 300,
   'no-sibling-explosion': 1000,

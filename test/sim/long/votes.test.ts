@@ -36,6 +36,7 @@ const frameFloors = {
   'forgotten-never-votes': 20,
   'journal-keeps-records': 30,
   'no-damage-by-itself': 3,
+  'one-vote-per-key': 30,
   'own-epoch': 2000,
   'sound-certificate': 45,
 };
