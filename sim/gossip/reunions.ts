@@ -10,7 +10,8 @@ interface Meeting {
   readonly own: Gossip;
   readonly peer: NodeId;
   readonly theirs: Gossip;
-  readonly digest: readonly Dot[];
+  /** What the node must get. */
+  digest: readonly Dot[];
 }
 
 const name = 'merged-means-arrived';
@@ -43,12 +44,11 @@ export class Reunions {
   delivered(from: NodeId, to: NodeId, sentUs: number): void {
     const meeting = this.#open.get(`${to} ${from}`);
     if (meeting === undefined) return;
-    const { atUs, own, theirs, digest } = meeting;
     // An older digest lowers what the node waits for.
-    const isStale = sentUs <= atUs;
-    if (!isStale && !own.isMerged(from)) return;
+    if (sentUs <= meeting.atUs) meeting.digest = [];
+    const { own, theirs, digest } = meeting;
+    if (!own.isMerged(from)) return;
     this.#open.delete(`${to} ${from}`);
-    if (isStale) return;
     for (const [key, { siblings }] of theirs.entries())
       for (const { dot, value } of siblings) {
         if (value === undefined || !digest.some((each) => covers(each, dot) && bootOf(each.counter) === bootOf(dot.counter))) continue;
