@@ -10,7 +10,7 @@ interface Meeting {
   readonly own: Gossip;
   readonly peer: NodeId;
   readonly theirs: Gossip;
-  /** What the node must get. */
+  /** The writes that the node must get. */
   digest: readonly Dot[];
 }
 
