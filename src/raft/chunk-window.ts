@@ -49,6 +49,8 @@ export class ChunkWindow {
 
   /** Returns the chunk to read and send now, if there is room for one. */
   take(): number | undefined {
+    // Only a liar asks beyond the end. Its node would get nothing more in this term, not even once it is honest again.
+    if (this.#wanted >= this.#chunks) this.goBack(0);
     const next = this.#wanted + this.#sent.length;
     if (this.#isReading || next >= this.#chunks || (this.#bytes > 0 && this.#bytes >= this.#limit)) return undefined;
     this.#isReading = true;

@@ -169,7 +169,7 @@ export interface InstallSnapshotResponse {
   readonly type: 'InstallSnapshotResponse';
   readonly term: Term;
   readonly index: LogIndex;
-  /** The chunk wanted next; equal to the number of chunks when all have arrived. */
+  /** The chunk that is wanted next. The last one is answered like an append. */
   readonly nextChunk: number;
 }
 

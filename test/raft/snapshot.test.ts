@@ -64,6 +64,14 @@ describe('raft: sending a snapshot (§7)', () => {
     expect(drainSends().map((send) => send.chunk)).to.deep.equal([1]);
   });
 
+  it('begins again if the follower wants a chunk that the snapshot does not have', () => {
+    const { leader, drainSends } = leaderWithSnapshot();
+
+    leader.step(n3, { type: 'InstallSnapshotResponse', term: 1, index: 6, nextChunk: 2 ** 31 });
+
+    expect(drainSends().map((send) => send.chunk)).to.deep.equal([0]);
+  });
+
   it('sends a chunk again after an election timeout if the follower has answered a later heartbeat', () => {
     const { leader, drainSends } = leaderWithSnapshot();
     leader.step(n3, { type: 'InstallSnapshotResponse', term: 1, index: 6, nextChunk: 1 });
