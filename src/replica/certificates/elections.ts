@@ -158,6 +158,7 @@ export class Elections {
     // since 1970. All nodes have the same limit: with one of its own, a node could be led where no other can follow.
     if (message.term > Math.max(this.#parts.clock.unixMs(), clockFloor)) return false;
     if (guard === undefined) return true;
+    if ('commitTerm' in message) this.#rotation.onCommitted(from, message.commitTerm, votersOf(guard));
     if (message.type === 'RequestVote' && !this.#mayStand(from, guard)) return false;
     // An answer also says what is committed. A spare is only asked whether it is empty, by a founder that is.
     if (message.type === 'RequestVoteResponse' && !this.#knowsVoter(from) && !saysEmpty(message)) return false;
@@ -189,7 +190,7 @@ export class Elections {
   /** One wrong clock must not keep a voter out of step: a liar withholds its vote, so all others may be needed. */
   #candidacy(guard: Guard): Candidacy {
     const { raft, clock, time } = this.#parts;
-    const voters = guard.current.members.map(({ nodeId }) => nodeId);
+    const voters = votersOf(guard);
     return { raft, voters, unixMs: raft.leader === undefined ? time.agreed(voters, faultTolerance(voters.length)) : clock.unixMs() };
   }
 
@@ -376,6 +377,8 @@ export class Elections {
     return keys.verify(voter, voteMessage(clusterId, term, leader, voter), signature);
   }
 }
+
+const votersOf = ({ current }: Guard): readonly NodeId[] => current.members.map(({ nodeId }) => nodeId);
 
 const isVote = (message: RaftMessage): boolean => message.type === 'RequestVoteResponse' && message.voteGranted && !message.preVote;
 

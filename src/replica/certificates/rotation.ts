@@ -40,6 +40,8 @@ export class Rotation {
   #beganMs: number | undefined;
   /** The turn in which each voter last named a later term to this node. */
   readonly #named = new Map<NodeId, number>();
+  /** The highest term of which each voter has said that an entry is committed. */
+  readonly #committed = new Map<NodeId, Term>();
 
   constructor(electionTimeoutMs: number, term: Term) {
     this.#turnMs = turnTimeouts * electionTimeoutMs;
@@ -51,9 +53,23 @@ export class Rotation {
     this.#ledTerm = term;
   }
 
+  /**
+   * A voter says that an entry of this term is committed. If F+1 do, the term had a leader. Otherwise a node that was
+   * away would take the terms that it has missed for failed elections, and withhold its vote for most of a round.
+   */
+  onCommitted(from: NodeId, term: Term, voters: readonly NodeId[]): void {
+    if (voters.includes(from) && term > (this.#committed.get(from) ?? 0)) this.#committed.set(from, term);
+  }
+
+  /** The newest term known to have had a leader. It isn't kept, because a liar's word may be enough among fewer voters. */
+  #lastLed(voters: readonly NodeId[]): Term {
+    const terms = voters.map((voter) => this.#committed.get(voter) ?? 0).toSorted((a, b) => b - a);
+    return Math.max(this.#ledTerm, terms[faultTolerance(voters.length)] ?? 0);
+  }
+
   /** The only voter that may stand now; undefined if all may. */
   candidate({ raft, voters, unixMs }: Candidacy): NodeId | undefined {
-    const isFree = raft.leader !== undefined || raft.term < this.#ledTerm + maxFailed || faultTolerance(voters.length) === 0;
+    const isFree = raft.leader !== undefined || raft.term < this.#lastLed(voters) + maxFailed || faultTolerance(voters.length) === 0;
     this.#beganMs = isFree ? undefined : (this.#beganMs ?? unixMs);
     if (this.#beganMs === undefined) return undefined;
     // The clock may have been set back.

@@ -18,6 +18,20 @@ describe('replica: voters that stand in turn', () => {
     expect(candidateOf(6, { voters: [n1, n2, n3] })).to.equal(undefined);
   });
 
+  it('counts no terms as failed up to one of which F+1 voters have committed an entry', () => {
+    const rotation = new Rotation(1000, 1);
+    const candidateAfter = (from: typeof n1, committed: number, term = 9) => {
+      rotation.onCommitted(from, committed, voters);
+      return rotation.candidate({ raft: { term, leader: undefined }, voters, unixMs: 0 });
+    };
+
+    rotation.onCommitted(n2, 1000, [n1, n2, n3]);
+    for (const from of [n2, n2, nodeId('learner')]) expect(candidateAfter(from, 1000)).to.equal(n1);
+    expect(candidateAfter(n3, 8)).to.equal(undefined);
+    expect(candidateAfter(n2, 0, 12)).to.equal(undefined);
+    expect(candidateAfter(n2, 1000, 13)).to.equal(n1);
+  });
+
   it('gives each voter a turn of eight election timeouts, until there is a leader', () => {
     const rotation = new Rotation(1000, 1);
     const candidateAt = (unixMs: number) => rotation.candidate({ raft: { term: 9, leader: undefined }, voters, unixMs });
