@@ -61,7 +61,7 @@ export class Rotation {
     if (voters.includes(from) && term > (this.#committed.get(from) ?? 0)) this.#committed.set(from, term);
   }
 
-  /** The newest term known to have had a leader. It isn't kept, because a liar's word may be enough among fewer voters. */
+  /** The newest term with a known leader. It isn't kept, because a liar's word may be enough among fewer voters. */
   #lastLed(voters: readonly NodeId[]): Term {
     const terms = voters.map((voter) => this.#committed.get(voter) ?? 0).toSorted((a, b) => b - a);
     return Math.max(this.#ledTerm, terms[faultTolerance(voters.length)] ?? 0);
