@@ -14,7 +14,7 @@ describe('end to end: bench ha', function () {
     expect(bench.code, bench.stdout + bench.stderr).to.equal(0);
     const figures = JSON.parse(bench.stdout) as HaFigures;
     expect(figures).to.include({ scenario: 'upgrade', lost: 0 });
-    expect(figures.library.firstError ?? figures.http.firstError).to.equal(undefined);
+    expect(figures.library.firstError ?? figures.http.firstError, bench.stdout).to.equal(undefined);
     expect(Math.min(figures.library.requests, figures.http.requests)).to.be.above(20);
     expect(figures.notes).to.include(`the state version rose from ${newestVersion - 1} to ${newestVersion}`);
     expect(figures.budgetShare).to.equal(figures.downMs / 259_200);

@@ -140,9 +140,11 @@ export class ChaosLoad {
     const at = lane + i + this.#loops.repeated;
     const put = (node: number): Promise<unknown> =>
       this.#http(endpoints[node % endpoints.length] ?? '').request('PUT', `/v1/kv/${key}`, { body: { value } });
-    return put(at).catch(() => {
+    return put(at).catch((first: unknown) => {
       this.#retried++;
-      return put(at + Math.floor(endpoints.length / 2));
+      return put(at + Math.floor(endpoints.length / 2)).catch((cause: unknown) => {
+        throw new Error(`${messageOf(first)}; at the retry: ${messageOf(cause)}`, { cause });
+      });
     });
   }
 

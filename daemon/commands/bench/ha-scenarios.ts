@@ -20,7 +20,7 @@ export interface Stage {
   readonly wait: (ms: number) => Promise<void>;
   /** Waits for as long as a failure lasts. */
   readonly hold: () => Promise<void>;
-  /** Waits until all nodes are healthy and ready. */
+  /** Waits until all nodes are healthy and ready, and the requests from before have ended. */
   readonly settle: () => Promise<void>;
 }
 
@@ -67,7 +67,8 @@ async function roll(stage: Stage): Promise<void> {
   while (left.size > 0) {
     const leading = await checks.leader();
     const node = [...left].find((each) => each !== leading) ?? leading;
-    if (node === leading) await insist(stage, () => http.request('POST', '/v1/leader/transfer'));
+    // A transfer that timed out may still take effect, and its repeat may then give the lead back.
+    while (node === (await checks.leader())) await insist(stage, () => http.request('POST', '/v1/leader/transfer'));
     await cluster.restart(node, stage.executable);
     await stage.settle();
     left.delete(node);

@@ -79,7 +79,7 @@ export function benchHa(scenario: ScenarioName, options: HaOptions): Promise<HaF
     const load = new ChaosLoad({ ...options, endpoints, rttMs: shape.rttMs, hasMisbehaviour: false });
     try {
       await load.start();
-      return await measure(scenario, options, load, stageOf(cluster, endpoints, options));
+      return await measure(scenario, options, load, stageOf(cluster, endpoints, options, load));
     } finally {
       await load.close();
     }
@@ -110,6 +110,7 @@ export function stageOf(
   cluster: DevCluster,
   endpoints: readonly string[],
   { executable, interrupt, seconds }: Pick<HaOptions, 'executable' | 'interrupt' | 'seconds'>,
+  load?: Pick<ChaosLoad, 'untilAnswered'>,
 ): Stage {
   const checks = new ChaosChecks(endpoints, interrupt);
   const wait = async (ms: number): Promise<void> => {
@@ -136,6 +137,8 @@ export function stageOf(
     settle: async () => {
       if ((await checks.healed()) === undefined || !(await checks.areReady()))
         throw new CliError(exitCodes.unhealthy, 'the nodes did not become healthy', `see ${await cluster.logOf(1)} and the other logs`);
+      // A write may have waited at a node that was starting. Its one retry must not meet the next failure.
+      await load?.untilAnswered();
     },
   };
 }
