@@ -1,4 +1,5 @@
 import { InvariantError } from '../src/core/assert.ts';
+import { QuorateError } from '../src/core/errors.ts';
 
 /** Thrown when a run violates an invariant. */
 export class Violation extends Error {
@@ -15,6 +16,12 @@ export class Violation extends Error {
 export function bugIn(error: unknown): Error | undefined {
   if (error instanceof Violation || error instanceof InvariantError || error instanceof TypeError) return error;
   return error instanceof Error ? bugIn(error.cause) : undefined;
+}
+
+/** Turns an expected failure into a value. @throws any other error, and the bug that a failure wraps. */
+export function refusalOf(error: unknown): QuorateError {
+  if (error instanceof QuorateError && bugIn(error) === undefined) return error;
+  throw bugIn(error) ?? error;
 }
 
 /** How often each invariant was evaluated. With 0 it proves nothing. */

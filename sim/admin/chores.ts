@@ -1,10 +1,9 @@
-import { QuorateError } from '../../src/core/errors.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import type { SessionCommand } from '../../src/state/commands.ts';
 import type { CommandResult } from '../../src/state/results.ts';
 import { settle } from '../../src/node/waits.ts';
 import { encodeSessionCommand } from '../../src/wire/commands.ts';
-import { bugIn } from '../violation.ts';
+import { refusalOf } from '../violation.ts';
 import type { Machine } from '../world/machine.ts';
 import type { World } from '../world/world.ts';
 import { assertMicrotasksRun } from '../clients/microtasks.ts';
@@ -39,9 +38,7 @@ export async function persist<T>(
   return undefined;
 }
 
-function ignoreRefusal(error: unknown): undefined {
-  if (!(error instanceof QuorateError) || bugIn(error) !== undefined) throw bugIn(error) ?? error;
-}
+const ignoreRefusal = (error: unknown): undefined => void refusalOf(error);
 
 /** Sends a command in a client's own session, as the stream does. */
 export const sendInSession = (service: NodeService, sent: SessionCommand): Promise<CommandResult> =>

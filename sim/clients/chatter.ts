@@ -1,5 +1,5 @@
-import { QuorateError } from '../../src/core/errors.ts';
 import type { EventQueue } from '../event-queue.ts';
+import { refusalOf } from '../violation.ts';
 import { runMicrotasks } from './microtasks.ts';
 import type { Door } from './people.ts';
 
@@ -12,9 +12,8 @@ const everyUs = 200_000;
 export function chatter(queue: EventQueue, doorOf: (turn: number) => Door | undefined, goesOn: () => boolean, turn = 0): void {
   if (!goesOn()) return;
   const service = doorOf(turn)?.service;
-  const onError = (error: unknown): void => (error instanceof QuorateError ? undefined : queue.fail(error));
-  service?.broadcast('chatter', '1').catch(onError);
-  service?.readOutput(1, 0).catch(onError);
+  for (const call of [service?.broadcast('chatter', '1'), service?.readOutput(1, 0)])
+    call?.catch(refusalOf).catch((bug: unknown) => queue.fail(bug));
   queue.after(everyUs, () => {
     // A world without the client library settles no promises by itself.
     runMicrotasks();

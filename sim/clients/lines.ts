@@ -92,4 +92,4 @@ export class Lines {
   }
 }
 
-const nodeOf = (url: string): number => Number(/n(\d+):/.exec(url)?.[1]) - 1;
+export const nodeOf = (url: string): number => Number(/n(\d+):/.exec(url)?.[1]) - 1;

@@ -1,6 +1,6 @@
 import type { Surroundings } from '../../src/client/surroundings.ts';
 import type { Plan } from '../plan/plan.ts';
-import type { Lines, LinesParts } from './lines.ts';
+import { type Lines, type LinesParts, nodeOf } from './lines.ts';
 import type { VirtualSocket } from './virtual-socket.ts';
 
 /**
@@ -18,7 +18,7 @@ export interface Computer {
   readonly rate?: number;
   /** Once this is true, none of its timers fires. */
   readonly isOff?: () => boolean;
-  readonly onConnect?: (socket: VirtualSocket) => void;
+  readonly onConnect?: (socket: VirtualSocket, node: number) => void;
 }
 
 /** The virtual surroundings of one client of the library. */
@@ -35,7 +35,7 @@ export function surroundingsOf(
     defer: (job) => after(0, job),
     connect: (url) => {
       const socket = lines.connect(new URL(url));
-      onConnect?.(socket);
+      onConnect?.(socket, nodeOf(url));
       return socket;
     },
     fetch: (url, init) => lines.fetch(new URL(url), init),

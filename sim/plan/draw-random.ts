@@ -2,7 +2,7 @@ import { SeededRandom } from '../../src/core/random.ts';
 import { withChores } from './draw-chores.ts';
 import { type Below, withFeatures } from './draw-machines.ts';
 import { drawPlan } from './draw-plan.ts';
-import { withClaimers, withUsers } from './draw-users.ts';
+import { withClaimers, withImpatience, withUsers } from './draw-users.ts';
 import { withLoad } from './load.ts';
 import type { Plan, Step } from './plan.ts';
 
@@ -16,6 +16,7 @@ export const drawRandomPlan = (seed: number, founders = drawFounders(seed), faul
     withChores,
     withRewrittenLog,
     withClaimers,
+    withImpatience,
   ]);
 
 /** Three or five, and one fewer in one plan of eight: half of the voters are no majority. */

@@ -17,3 +17,10 @@ export function withClaimers(plan: Plan, below: Below): Plan {
   if (clients.people > 0 || clients.tenants !== undefined || limits !== undefined || below(32) > 0) return plan;
   return { ...plan, clients: { ...clients, claimers: 2 }, limits: { maxEvents: 1 + below(20) } };
 }
+
+/** One of 16 plans without people, tenants, limits and a quiet end has impatient rivals, and keeps few events. */
+export function withImpatience(plan: Plan, below: Below): Plan {
+  const { clients, limits, endsQuietly } = plan;
+  if (clients.people > 0 || clients.tenants !== undefined || limits !== undefined || endsQuietly === true || below(16) > 0) return plan;
+  return { ...plan, clients: { ...clients, rivals: 1 + below(3), areImpatient: true }, limits: { maxEvents: 1 + below(50) } };
+}

@@ -252,6 +252,8 @@ export interface Clients {
   readonly areLagging?: true;
   /** Users of the client library that submit in bulk. With any, others compete for ids, and one reads slowly. */
   readonly rivals?: number;
+  /** The rivals instead read at all nodes what they write, and give up on calls. */
+  readonly areImpatient?: true;
   /**
    * Clients that use queues, gates, groups and schedules. With any, six agents and an operator of their own join them.
    */

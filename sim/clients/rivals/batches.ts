@@ -3,8 +3,8 @@ import { QuorateError } from '../../../src/core/errors.ts';
 import { taskId } from '../../../src/core/ids.ts';
 import { readResult } from '../../../src/wire/commands.ts';
 import { decodeReplies } from '../../../src/wire/stream.ts';
-import { hold } from '../../violation.ts';
-import { refusalOf, type RivalPorts, usual } from './ports.ts';
+import { hold, refusalOf } from '../../violation.ts';
+import { type RivalPorts, usual } from './ports.ts';
 
 /** Submits more tasks than the cluster has room for. Each has its name as payload, and must exist exactly once. */
 export class Batches {

@@ -1,10 +1,14 @@
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { type FailureCode, QuorateError } from '../../../src/core/errors.ts';
 import type { Observer } from '../../invariants/observer.ts';
+import { refusalOf } from '../../violation.ts';
 import type { Computer } from '../surroundings.ts';
+import type { Uplink } from '../uplink.ts';
 
 export interface RivalPorts {
-  readonly client: (computer?: Computer) => QuorateClient;
+  /** The client knows all nodes, or only `node`. */
+  readonly client: (computer?: Computer, node?: number) => QuorateClient;
+  readonly uplink: () => Uplink;
   readonly pause: (ms: number) => Promise<void>;
   readonly now: () => number;
   readonly below: (bound: number) => number;
@@ -15,12 +19,6 @@ export interface RivalPorts {
 
 /** The common fields of the rivals' tasks. Each must reach a handler in the end. */
 export const usual = { requires: ['rivals'], maxAttempts: 100, leaseMs: 2000, backoff: { baseMs: 100, factor: 2, maxMs: 1000 } };
-
-/** Turns an expected failure into a value. */
-export function refusalOf(error: unknown): QuorateError {
-  if (error instanceof QuorateError) return error;
-  throw error;
-}
 
 /** Repeats a call until it succeeds, or fails with one of these codes. */
 export async function insist<T>({ pause }: RivalPorts, call: () => Promise<T>, ...final: FailureCode[]): Promise<T | FailureCode> {

@@ -7,21 +7,26 @@ import type { Replica } from '../../../src/replica/replica.ts';
 import { isTerminal } from '../../../src/tasks/task.ts';
 import { doKeysExpire } from '../../invariants/idempotency.ts';
 import type { Plan } from '../../plan/plan.ts';
+import { refusalOf } from '../../violation.ts';
 import { HttpDoor } from '../http-door.ts';
 import { Lines, type LinesParts } from '../lines.ts';
 import { onWithdrawal, type PeopleParts, urlOf } from '../people.ts';
 import { type Computer, surroundingsOf } from '../surroundings.ts';
+import { Uplink } from '../uplink.ts';
 import type { Watcher } from '../watcher.ts';
 import { Batches } from './batches.ts';
 import { Contests } from './contests.ts';
-import { insist, refusalOf, type RivalPorts } from './ports.ts';
+import { Onlooker } from './onlooker.ts';
+import { insist, type RivalPorts } from './ports.ts';
+import { Races } from './races.ts';
 import { SlowReader } from './slow-reader.ts';
 
 /**
  * Users of the unmodified client library who compete: for room, for ids and results, and for a node's memory. They take
- * the place of `People`, who count on never being refused.
+ * the place of `People`, who count on never being refused. Impatient ones only race their reads against their writes.
  */
 export class Rivals {
+  readonly watchers: Watcher[] = [];
   readonly #parts: PeopleParts;
   readonly #ports: RivalPorts;
   readonly #lines: Lines;
@@ -36,7 +41,8 @@ export class Rivals {
     const { queue, random, observer } = parts;
     this.#parts = parts;
     this.#ports = {
-      client: (computer) => this.#client(this.#lines, computer),
+      client: (computer, node) => this.#client(this.#lines, computer, node),
+      uplink: () => new Uplink(queue),
       pause: (ms) => new Promise((resolve) => queue.after(1000 * ms, resolve)),
       now: () => queue.nowUs / 1000,
       below: (bound) => random.below(bound),
@@ -48,11 +54,22 @@ export class Rivals {
     this.#readersLines = new Lines({ ...parts, rooms: this.#reader.rooms });
   }
 
-  get watchers(): readonly Watcher[] {
-    return this.#reader.watchers;
+  start({ clients: { rivals = 0, areImpatient }, limits }: Plan): void {
+    if (areImpatient === true) this.#race(rivals);
+    else this.#compete(rivals, limits);
   }
 
-  start({ clients: { rivals = 0 }, limits }: Plan): void {
+  #race(rivals: number): void {
+    const ports = this.#ports;
+    const races = new Races(ports, this.#parts.nodes);
+    for (let rival = 0; rival < rivals; rival++) ports.spawn(this.#repeat(300, () => races.round()));
+    const onlooker = new Onlooker(ports, (node) => this.#parts.doorOf(node)?.service.leader !== undefined);
+    this.watchers.push(onlooker.watcher);
+    ports.spawn(onlooker.watch());
+    ports.spawn(this.#repeat(200, () => onlooker.look()));
+  }
+
+  #compete(rivals: number, limits: Plan['limits']): void {
     const ports = this.#ports;
     const [batches, contests] = [new Batches(ports, !doKeysExpire(limits)), new Contests(ports)];
     const repeat = (withinMs: number, round: () => Promise<unknown>): void => ports.spawn(this.#repeat(withinMs, round));
@@ -65,6 +82,7 @@ export class Rivals {
     // Executed again whenever the key has expired: see `KeysAreRemembered`.
     if (doKeysExpire(limits)) repeat(1000, () => client.kv.put('again', 'the same', { idempotencyKey: 'again' }).catch(refusalOf));
     this.#reader.start((computer) => this.#client(this.#readersLines, computer));
+    this.watchers.push(...this.#reader.watchers);
     this.#work(batches, contests);
   }
 
@@ -83,7 +101,7 @@ export class Rivals {
     return this.#rounds + [...state.tasks].filter((task) => task.requires.includes('rivals') && !isTerminal(task.state)).length;
   }
 
-  async #repeat(withinMs: number, round: () => Promise<unknown>): Promise<void> {
+  async #repeat(withinMs: number, round: () => unknown): Promise<void> {
     for (;;) {
       await this.#ports.pause(this.#ports.below(withinMs));
       if (!this.#isOpen) return;
@@ -121,11 +139,14 @@ export class Rivals {
   /** Adds the routes of queues. They are built for each request, because only a few are made. */
   #doorOf(node: number): ReturnType<LinesParts['doorOf']> {
     const door = this.#parts.doorOf(node);
-    return door && { ...door, http: { answer: (request) => new HttpDoor(door.service, queueRoutes(door.service)).answer(request) } };
+    if (door === undefined) return undefined;
+    const httpFor = ({ pathname }: URL): HttpDoor =>
+      pathname.startsWith('/v1/queues') ? new HttpDoor(door.service, queueRoutes(door.service)) : door.http;
+    return { ...door, http: { answer: (request) => httpFor(request.url).answer(request) } };
   }
 
-  #client(lines: Lines, computer: Computer = {}): QuorateClient {
-    const endpoints = Array.from({ length: this.#parts.nodes }, (_, node) => urlOf(node));
+  #client(lines: Lines, computer: Computer = {}, only?: number): QuorateClient {
+    const endpoints = only !== undefined ? [urlOf(only)] : Array.from({ length: this.#parts.nodes }, (_, node) => urlOf(node));
     const id = (): string => `id-${++this.#ids}`;
     return new QuorateClient({ endpoints, timeoutMs: 5000 }, surroundingsOf(this.#parts, lines, id, computer));
   }
