@@ -35,6 +35,7 @@ export class WatchersMissNothing implements Invariant {
     // The last events of a gap's own index may still come.
     const isMissing = ({ index, text }: Due): boolean => index < this.#gapIndex || (index === this.#gapIndex && text !== textOf(event));
     while (this.#due[0] !== undefined && isMissing(this.#due[0])) this.#due.shift();
+    this.#gapIndex = 0;
     const next = this.#due.shift()?.text;
     hold(next === textOf(event), this.name, () => `a watcher is told ${textOf(event)}, and the next event is ${next}`);
   }

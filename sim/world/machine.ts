@@ -172,6 +172,7 @@ export class Machine {
     const onFatal = (error: unknown): void => {
       const isDamage = codeOf(error) === 'damaged' && (this.disk.isRotten || this.#process?.node.startCount.isOlderCopy === true);
       if (!isDiskFailure(error) && !isDamage) throw error;
+      if (isDamage && !this.disk.isRotten) this.olderCopy?.onForsaken(this.#process);
       soon(() => this.#endAfterDiskFailure(isDamage || this.disk.isRotten));
     };
     const files = this.disk.files.openedBy(later);
@@ -189,6 +190,7 @@ export class Machine {
     const randoms = { replica: random, partition: partitionRandom(), gossip: gossipRandom(), store: { below: () => 0 } };
     this.#steadySinceUs = queue.nowUs;
     if (isCertainLoss(opened.state.hardState.rejoining)) this.olderCopy = undefined;
+    this.olderCopy?.onKept(id);
     const process = new NodeProcess(
       {
         ...start,

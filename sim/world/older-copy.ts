@@ -1,6 +1,9 @@
 import { hold } from '../violation.ts';
 import type { NodeProcess } from './node-process.ts';
 
+/** With fewer voters, a node keeps its older store, because no other could repair it. */
+export const minVoters = 3;
+
 /**
  * A data directory that was put back from a copy, until its node knows that. The node has forgotten what it promised,
  * so neither invariants nor clients look at it meanwhile.
@@ -10,6 +13,7 @@ import type { NodeProcess } from './node-process.ts';
  */
 export class OlderCopy {
   readonly #witnesses: ReadonlySet<NodeProcess>;
+  #isForsaken = false;
 
   /** @param witnesses the processes that heard the node until it ended. */
   constructor(witnesses: readonly NodeProcess[]) {
@@ -21,6 +25,16 @@ export class OlderCopy {
     const { partition, peers } = other.node;
     const isLater = (partition.protocol.row(id)?.row.boot ?? 0) > own.lastBoot;
     return isLater && this.#witnesses.has(other) && peers.dialable().some(({ nodeId }) => nodeId === id);
+  }
+
+  /** Called when a process that has noticed the copy has prepared the next start. */
+  onForsaken(own: NodeProcess | undefined): void {
+    this.#isForsaken = [own, ...this.#witnesses].every((each) => (each?.node.replica.raft.configuration.voters.length ?? 0) >= minVoters);
+  }
+
+  /** Called when a process begins with the copy's store. */
+  onKept(id: string): void {
+    hold(!this.#isForsaken, 'older-copy-is-noticed', () => `${id} has noticed an older copy, and starts with its store again`);
   }
 
   /** Called when the first frames of a connection have arrived. */

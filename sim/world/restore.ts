@@ -1,10 +1,8 @@
 import type { Step } from '../plan/plan.ts';
 import type { Machine } from './machine.ts';
-import { OlderCopy } from './older-copy.ts';
+import { minVoters, OlderCopy } from './older-copy.ts';
 import type { World } from './world.ts';
 
-/** With fewer voters, a node keeps its older store, because no other could repair it. */
-const minVoters = 3;
 const lookUs = 250_000;
 /** Looks at a running node that has not noticed its older copy, after which an operator empties its disk. */
 const patience = 12;

@@ -68,7 +68,8 @@ async function roll(stage: Stage): Promise<void> {
     const leading = await checks.leader();
     const node = [...left].find((each) => each !== leading) ?? leading;
     // A transfer that timed out may still take effect, and its repeat may then give the lead back.
-    while (node === (await checks.leader())) await insist(stage, () => http.request('POST', '/v1/leader/transfer'));
+    for (let tries = 0; tries < 3 && node === (await checks.leader()); tries++)
+      await insist(stage, () => http.request('POST', '/v1/leader/transfer'));
     await cluster.restart(node, stage.executable);
     await stage.settle();
     left.delete(node);

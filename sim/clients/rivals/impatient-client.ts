@@ -12,17 +12,17 @@ export const maxTimeoutMs = 1600;
 /** Timers of one stream are shared, and the shares of endpoints are rounded up. */
 const graceMs = 300;
 
-/** A client with short timeouts. It aborts calls, and its network breaks, while they are on their way. */
+/** A client with short timeouts. It aborts calls, and its stream breaks, while they are on their way. */
 export class ImpatientClient {
   readonly #ports: RivalPorts;
-  readonly #client: QuorateClient;
+  readonly client: QuorateClient;
   readonly #uplink: Uplink;
 
   /** @param node the only node that it knows; by default it knows all. */
   constructor(ports: RivalPorts, node?: number) {
     this.#ports = ports;
     this.#uplink = ports.uplink();
-    this.#client = ports.client({ onConnect: (socket) => this.#uplink.add(socket) }, node);
+    this.client = ports.client({ onConnect: (socket) => this.#uplink.add(socket) }, node);
   }
 
   /** Makes a call that must end with its timeout or its signal, or at most `lateMs` after them. */
@@ -36,7 +36,7 @@ export class ImpatientClient {
     let isOpen = true;
     const withinMs = (isAborted ? soonMs + 1 : timeoutMs + graceMs) + lateMs;
     after(withinMs, () => hold(!isOpen, 'answered-in-time', () => `${what} has not ended after ${withinMs} ms`));
-    const answer = await call(this.#client, { timeoutMs, signal: caller.signal }).catch(refusalOf);
+    const answer = await call(this.client, { timeoutMs, signal: caller.signal }).catch(refusalOf);
     isOpen = false;
     if (answer instanceof QuorateError) {
       const isWrong = ['internal', 'session_expired'].includes(answer.code) || (answer.code === 'aborted' && !caller.signal.aborted);

@@ -5,7 +5,7 @@ import type { VirtualSocket } from '../virtual-socket.ts';
 import { watcherOfEvents } from '../watcher.ts';
 import type { RivalPorts } from './ports.ts';
 
-/** A watcher asks a quiet node after 3 s, may wait 8 s for the answer, and stays for 10 s once it knows. */
+/** A watcher leaves a silent node after 12 s at most, and one that says it knows no leader after 10.5 s. */
 const patienceMs = 13_000;
 
 /** A client that only watches tasks. It must leave a node that knows no leader, although no call of its own fails. */

@@ -1,12 +1,12 @@
 import { defined } from '../../../src/core/assert.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { ttlMs } from '../../../src/state/bounds.ts';
-import { hold } from '../../violation.ts';
+import { hold, refusalOf } from '../../violation.ts';
 import { type Call, ImpatientClient, maxTimeoutMs } from './impatient-client.ts';
 import type { RivalPorts } from './ports.ts';
 
-/** A withdrawn claim awaits its answer, until the client leaves a silent node. */
-const withdrawalMs = 10_000;
+/** A withdrawn claim awaits its answer: while a lagging node catches up, and then until the client finds it silent. */
+const withdrawalMs = 16_000;
 
 /**
  * Writes a key, a task or an agent through one node, and at once reads it at every node, over the stream or HTTP. Only
@@ -66,14 +66,22 @@ export class Races {
     );
     if (submitted instanceof QuorateError) return;
     hold(submitted.created, 'one-write-per-request', () => `the only submission of ${id} is told that the task exists`);
+    for (const client of this.#clients) this.#ports.spawn(this.#resume(client, submitted.index));
     await this.#readEverywhere(id, submitted.index, async (client, options) => {
       const read = this.#ports.below(2) === 0 ? firstOf(client.tasks.list({ type: id }, options)) : client.tasks.get(id, options);
-      const found = await read.catch((error: unknown) =>
-        error instanceof QuorateError && error.code === 'unknown_task' ? undefined : Promise.reject(error),
-      );
-      return found === undefined ? 0 : submitted.index;
+      return (await read) === undefined ? 0 : submitted.index;
     });
     await this.#any.call(`the cancellation of ${id}`, (client, options) => client.tasks.cancel(id, options));
+  }
+
+  /** Watches from just before or after a task's event. At a node that lags, several such watchers wait together. */
+  async #resume({ client }: ImpatientClient, index: number): Promise<void> {
+    const [from, late] = [index - this.#ports.below(2), new AbortController()];
+    void this.#ports.pause(3000).then(() => late.abort());
+    const first = await firstOf(client.events({ from, kinds: ['task'], signal: late.signal })).catch(refusalOf);
+    if (first instanceof QuorateError || first?.kind !== 'task' || first.progress !== undefined) return;
+    const isNext = from < index ? first.index === index : first.index > index;
+    hold(isNext, 'watchers-miss-nothing', () => `a watcher after ${from} begins at ${first.index}; a task was submitted at ${index}`);
   }
 
   async #agent(): Promise<void> {
@@ -95,7 +103,8 @@ export class Races {
   async #readEverywhere(what: string, least: number, read: Call<number>): Promise<void> {
     await Promise.all(
       this.#clients.map(async (client) => {
-        const found = await client.call(`a read of ${what}`, read);
+        const answer = await client.call(`a read of ${what}`, read);
+        const found = answer instanceof QuorateError && ['unknown_task', 'unknown_agent'].includes(answer.code) ? 0 : answer;
         if (typeof found === 'number') hold(found >= least, 'no-stale-read', () => `a read of ${what} finds ${found} after ${least}`);
       }),
     );

@@ -19,6 +19,7 @@ import { Contests } from './contests.ts';
 import { Onlooker } from './onlooker.ts';
 import { insist, type RivalPorts } from './ports.ts';
 import { Races } from './races.ts';
+import { Scripts } from './scripts.ts';
 import { SlowReader } from './slow-reader.ts';
 
 /**
@@ -62,7 +63,8 @@ export class Rivals {
   #race(rivals: number): void {
     const ports = this.#ports;
     const races = new Races(ports, this.#parts.nodes);
-    for (let rival = 0; rival < rivals; rival++) ports.spawn(this.#repeat(300, () => races.round()));
+    const scripts = new Scripts({ ...this.#parts, ...ports, fetch: (url, init) => this.#lines.fetch(url, init) });
+    for (let rival = 0; rival < rivals; rival++) ports.spawn(this.#repeat(300, () => (ports.below(3) === 0 ? scripts : races).round()));
     const onlooker = new Onlooker(ports, (node) => this.#parts.doorOf(node)?.service.leader !== undefined);
     this.watchers.push(onlooker.watcher);
     ports.spawn(onlooker.watch());
