@@ -190,7 +190,7 @@ export class Machine {
     const randoms = { replica: random, partition: partitionRandom(), gossip: gossipRandom(), store: { below: () => 0 } };
     this.#steadySinceUs = queue.nowUs;
     if (isCertainLoss(opened.state.hardState.rejoining)) this.olderCopy = undefined;
-    this.olderCopy?.onKept(id);
+    if (opened.state.hardState.rejoining === 0) this.olderCopy?.onKept(id);
     const process = new NodeProcess(
       {
         ...start,

@@ -13,6 +13,8 @@ type Request = readonly [method: 'GET' | 'PUT' | 'POST' | 'DELETE', path: string
 
 interface Body {
   readonly index?: number;
+  readonly version?: number;
+  readonly state?: string;
   readonly code?: string;
   readonly queue?: string;
   readonly items?: readonly Body[];
@@ -48,13 +50,13 @@ export class Scripts {
     const first = await this.#write(['PUT', path, { value: 'first', ifVersion: 0 }]);
     if (first === undefined) return;
     const changes = [{ key, value: 'second', ifVersion: first }];
-    const second = await this.#wake(`${path}?index=${first}&`, ['POST', '/v1/txn', { changes }]);
-    if (second !== undefined) await this.#wake(`${path}?index=${second}&`, ['DELETE', `${path}?ifVersion=${second}`]);
+    const second = await this.#wake(path, first, ['POST', '/v1/txn', { changes }]);
+    if (second !== undefined) await this.#wake(path, second, ['DELETE', `${path}?ifVersion=${second}`]);
   }
 
   async #task(id: string): Promise<void> {
     const path = `/v1/tasks/${id}`;
-    if ((await this.#write(['POST', '/v1/tasks', taskOf(id)])) !== undefined) await this.#wake(`${path}?`, ['DELETE', path]);
+    if ((await this.#write(['POST', '/v1/tasks', taskOf(id)])) !== undefined) await this.#wake(path, undefined, ['DELETE', path]);
   }
 
   async #agent(id: string): Promise<void> {
@@ -85,13 +87,16 @@ export class Scripts {
 
   /** True if task number `at` has taken the place of the one before it. */
   async #replace(node: number, queue: string, at: number): Promise<boolean> {
-    const applied = this.#follow(node);
+    const stateNow = (): unknown => this.#ports.doorOf(node)?.service.state();
+    const [applied, state] = [this.#follow(node), stateNow()];
     const waiting = this.#send(['POST', `/v1/tasks?wait=${waitMs}ms`, taskOf(`${queue}-${at}`, queue)], node, 2 * waitMs);
     await this.#ports.pause(wakeMs);
     const index = await this.#write(['DELETE', `/v1/tasks/${queue}-${at - 1}`]);
     if (index === undefined) return false;
     const check = async (): Promise<void> => {
       await applied(index);
+      // After a snapshot, the node may learn of the first refusal too late.
+      if (stateNow() !== state) return;
       const { code, queue: full } = await waiting;
       hold(code !== 'overloaded' || full !== queue, 'waits-end-in-time', () => `a submission waits to its end although ${queue} has room`);
     };
@@ -99,12 +104,19 @@ export class Scripts {
     return (await Promise.race([waiting, this.#ports.pause(timeoutMs)]))?.status === 201;
   }
 
-  /** Makes a write for which a local read waits at every node. Returns its index. */
-  async #wake(read: string, write: Request): Promise<number | undefined> {
+  /** Makes a write for which a local read waits at every node: of a task, or of a key `after` a version. */
+  async #wake(path: string, after: number | undefined, write: Request): Promise<number | undefined> {
+    const read = `${path}?consistency=local&wait=${waitMs}ms${after === undefined ? '' : `&index=${after}`}`;
+    // A node's clock may be fast.
+    const soonMs = this.#ports.now() + waitMs / 4;
     const waits = Array.from({ length: this.#ports.nodes }, (_, node) => {
       const wait = { node, hasEnded: false, applied: this.#follow(node) };
-      const answer = this.#send(['GET', `${read}consistency=local&wait=${waitMs}ms`], node, waitMs);
-      this.#ports.spawn(answer.then(() => (wait.hasEnded = true)));
+      const onEnd = ({ status, state, version = 0 }: Answer): void => {
+        wait.hasEnded = true;
+        const isNew = after === undefined ? state === 'cancelled' : version > after;
+        if (status === 200 && this.#ports.now() < soonMs) hold(isNew, 'waits-end-in-time', () => `${read} ends without a change`);
+      };
+      this.#ports.spawn(this.#send(['GET', read], node, waitMs).then(onEnd));
       return wait;
     });
     const index = await this.#write(write);
@@ -142,10 +154,10 @@ export class Scripts {
     let first: number | undefined;
     for (let tries = 0; tries < (first === undefined ? 3 : 2); tries++) {
       const answer = await this.#send(request, this.#anyNode(), timeoutMs, headers);
-      if (answer.status === 0 || answer.status === 429 || answer.status > 500) continue;
+      if (answer.status === 0 || answer.status === 429 || answer.status > 500 || answer.code === 'upgrade_unfinished') continue;
       first ??= answer.index;
       const detail = (): string => `${request[0]} ${request[1]} gets ${JSON.stringify(answer)}; its index was ${first}`;
-      hold(answer.status < 300 && answer.index === first, 'one-write-per-request', detail);
+      hold(answer.status < 300 && first !== undefined && answer.index === first, 'one-write-per-request', detail);
     }
     return first;
   }
@@ -155,8 +167,11 @@ export class Scripts {
     void this.#ports.pause(withinMs).then(() => late.abort());
     const init = { method, headers, signal: late.signal, ...(body && { body: JSON.stringify(body) }) };
     const answer = await this.#ports.fetch(new URL(path, urlOf(node)), init).catch(() => undefined);
-    // The cast is safe: the production routes build the answer.
-    return answer === undefined ? { status: 0 } : { ...(JSON.parse(await answer.text()) as Body), status: answer.status };
+    if (answer === undefined) return { status: 0 };
+    const [{ status }, text] = [answer, await answer.text()];
+    const fields: unknown = JSON.parse(text);
+    hold(typeof fields === 'object' && status !== 400 && status !== 500, 'errors-are-told', () => `${method} ${path} gets ${text}`);
+    return { ...fields, status };
   }
 
   #anyNode(): number {
