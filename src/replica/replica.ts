@@ -153,10 +153,9 @@ export class Replica {
   // Inputs.
 
   tick(): void {
-    const { turns } = this.#context;
     this.#tickPending = true;
-    turns.ask();
-    turns.run(() => this.requests.patrolDuringWrite());
+    this.#context.turns.ask();
+    this.#context.turns.run(() => this.requests.patrolDuringWrite());
   }
 
   /** Handles a frame of a member. The caller may reuse the bytes afterwards. */
@@ -265,8 +264,7 @@ export class Replica {
       this.#onTick(nowMs);
     }
     this.#work(nowMs);
-    const { configuration } = raft;
-    if (isTick) outbox.ping(pinged(this.id, members(configuration), configuration.voters), ticksPerHeartbeat);
+    if (isTick) outbox.ping(pinged(this.id, members(raft.configuration), raft.configuration.voters), ticksPerHeartbeat);
     this.counters.turnMs += clock.monotonicMs() - nowMs;
     if (!this.#inbox.isEmpty) turns.ask();
   }
@@ -349,6 +347,8 @@ export class Replica {
         this.room.hear(from, frame.shortage);
         if (frame.election !== undefined) this.#context.elections.hear(from, frame.election);
         for (const message of frame.messages) this.#door.step(from, message);
+        // If they have deposed this node, it must not answer the next frames as the leader.
+        if (this.isServing) this.#noticeLeader(nowMs);
         if (frame.messages.at(-1)?.type === 'InstallSnapshot') this.#inbox.endTurn();
         return;
       case 'unproven':

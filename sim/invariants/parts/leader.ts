@@ -38,6 +38,8 @@ export class LeaderChecks {
         const asked = this.#asked.get(from) ?? new Map<number, Asked>();
         if (!asked.has(id)) this.#asked.set(from, asked.set(id, { question, atUs: facts.nowUs(), committed: raft.appliedIndex }));
       }
+      const isDeposed = replica.isServing && replica.appliedTerm !== raft.term;
+      hold(!isDeposed, 'only-leaders-answer', () => `${replica.id} takes a question as the leader of a term that it knows is over`);
       onQuestion(from, id, question, nowMs);
     };
   }

@@ -4,7 +4,7 @@ import { World } from '../../../sim/world/world.ts';
 import { defined } from '../../../src/core/assert.ts';
 import type { Answer } from '../../../src/core/errors.ts';
 import { nodeId } from '../../../src/core/ids.ts';
-import { decodeFrame } from '../../../src/wire/frames.ts';
+import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
 import type { Question } from '../../../src/wire/questions.ts';
 import { a1, registration } from '../../state/support.ts';
 
@@ -48,6 +48,43 @@ describe('replica: a leader that was frozen while its successor went on', () => 
 
     expect(next.raft.configuration.learners).to.deep.equal(['n4']);
     expect(codes).to.deep.equal(['no_quorum', 'no_quorum', 'outcome_unknown', 'outcome_unknown']);
+  });
+
+  // It may campaign in the same turn. Its next term would then confirm an answer from its old state.
+  it('answers no question that it reads after a frame of a later term, in the same turn', () => {
+    const world = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3 } });
+    const pass = (ms: number): void => world.runUntil(world.queue.nowUs + ms * 1000);
+    world.observer.keepOnly([]);
+    world.trouble(Infinity);
+    world.start();
+    pass(3000);
+    const frozen = world.machine(defined(world.leader, 'one node leads'));
+    const old = defined(frozen.replica, 'it is up');
+    old.requests.submit(registration(), undefined, 5000, () => {});
+    pass(200);
+    const { generation } = defined(old.state.registry.get(a1), 'the agent is registered');
+    frozen.pause();
+    pass(3000);
+    const next = defined(
+      world.machines.find((each) => each !== frozen && each.replica?.isServing),
+      'another node leads',
+    );
+    const sent = new Set<string>();
+    world.network.send = (from, _to, bytes) => {
+      const frame = decodeFrame(7, bytes);
+      if (from === frozen.index && typeof frame !== 'string') sent.add(frame.kind);
+    };
+
+    frozen.receive(
+      next,
+      encodeFrame(7, { kind: 'ask', questions: [{ id: 1, question: { kind: 'beat', agent: a1, generation, report: {} } }] }),
+    );
+    frozen.resume();
+    pass(100);
+
+    expect([...sent])
+      .to.include('raft')
+      .and.not.include('reply');
   });
 });
 
