@@ -294,7 +294,7 @@ export class People {
     const { trouble } = this.#parts;
     const isOutage = trouble !== undefined && this.#isOpen && this.#below(3) === 0;
     if (isOutage) trouble(outageMs);
-    this.#parts.observer.cutOff(agent);
+    this.#parts.observer.cutOff(agent, true);
     uplink.breakFor(isOutage ? outageMs : 0);
   }
 

@@ -166,8 +166,8 @@ export interface Invariant {
   onSubmitted?(task: TaskId): void;
   /** The agent now wants work and has room for more, or no longer. */
   onAsking?(agent: AgentId, isAsking: boolean): void;
-  /** The agent's connection broke, and its claims with it, or it has withdrawn a claim. */
-  onCutOff?(agent: AgentId): void;
+  /** The agent's connection broke, and its claims with it, or it has withdrawn a claim. `mustSearch`: for a node. */
+  onCutOff?(agent: AgentId, mustSearch: boolean): void;
   /** The process of this registration has ended, perhaps without a word. */
   onStopped?(agent: AgentId, generation: number): void;
   onClaimed?(agent: AgentId, task: TaskId, fence: number): void;

@@ -315,8 +315,8 @@ export class Observer {
     for (const each of this.#tell.onAsking) each.onAsking?.(agent, isAsking);
   }
 
-  cutOff(agent: AgentId): void {
-    for (const each of this.#tell.onCutOff) each.onCutOff?.(agent);
+  cutOff(agent: AgentId, mustSearch = false): void {
+    for (const each of this.#tell.onCutOff) each.onCutOff?.(agent, mustSearch);
   }
 
   stopped(agent: AgentId, generation: number): void {

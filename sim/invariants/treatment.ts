@@ -123,6 +123,11 @@ export class StartsInTime implements Invariant {
     else this.#asking.delete(agent);
   }
 
+  /** The time begins again: a search for a node takes a second if only the one that it has just lost can serve. */
+  onCutOff(agent: AgentId, mustSearch: boolean): void {
+    if (mustSearch) this.#servedUs.set(agent, this.#ports.nowUs());
+  }
+
   onCommand(_node: NodeView, { effects, isFirst }: Deed): void {
     if (!isFirst) return;
     for (const event of effects) {
