@@ -7,7 +7,7 @@ import type { Action, Plan } from '../plan/plan.ts';
 import { schedule } from '../world/steps.ts';
 import type { World } from '../world/world.ts';
 import type { Aim, Program } from './program.ts';
-import { type AimedBlow, type Blow, readScript, type Script } from './script.ts';
+import { type AimedBlow, type Blow, type ProcessFault, readScript, type Script } from './script.ts';
 import type { Story } from './story.ts';
 
 export interface FaultsParts {
@@ -26,6 +26,32 @@ const [waveMs, stormMs] = [30_000, 8000];
  * it may last until `lateMs`, so that another worker finishes the task meanwhile.
  */
 const [longMs, lateMs] = [11_000, 20_000];
+const longFaults: readonly ProcessFault[] = ['pause', 'pause', 'disconnect'];
+const shortFaults: readonly ProcessFault[] = ['kill', 'kill', 'kill', 'crash', 'disconnect'];
+
+/** When a fault strikes a call of a handler. Without a kind, one is drawn. */
+type Moment = Pick<Aim, 'wait' | 'afterMs'> & { readonly kind?: ProcessFault };
+
+/** What each wait gets in the sweep. After 1 ms, a request of the client has left and its answer hasn't come. */
+const sweptFaults = [
+  { kind: 'kill', afterMs: 1 },
+  { kind: 'pause', afterMs: 0 },
+  { kind: 'kill', afterMs: 0 },
+] as const;
+/** So many fit into the default of 50 seeds. */
+const sweptWaits = 12;
+
+/** Three seeds of four try the waits of a handler one by one, because draws would miss a single one too often. */
+function sweptMoment(seed: number): Moment | undefined {
+  const [wait, fault] = [Math.ceil(seed / 4), sweptFaults[(seed - 1) % 4]];
+  return fault === undefined || wait > sweptWaits ? undefined : { wait, ...fault };
+}
+
+/** Half of the faults strike up to a second into a wait, when only some of the concurrent operations have ended. */
+const drawMoment = (random: Random): Moment => ({
+  wait: oneOf(random, [1, 1, 2, 2, 3, 4 + random.below(4 << random.below(4)), Infinity, Infinity]),
+  afterMs: random.below(2) === 0 ? 0 : 1 + random.below(2 << random.below(10)),
+});
 
 /**
  * Carries out a script of faults, and draws faults. Drawn ones are written down as lines of a script, which can be
@@ -46,7 +72,9 @@ export class Faults {
   /** For lines that are added during the run: the calls before them don't count. */
   readonly #callsBefore = new Map<AimedBlow, number>();
   #random: Random | undefined;
-  /** The first task of a type is hit with the chance 3 / (4 * odds). */
+  /** When the first call for each type of task is hit, if this seed is one of the sweep. */
+  #swept: Moment | undefined;
+  /** Otherwise the first task of a type is hit with the chance 3 / (4 * odds). */
   #odds = 1;
   #recent: readonly { readonly atMs: number; readonly isLong: boolean }[] = [];
   readonly #hit = new Set<string>();
@@ -86,8 +114,9 @@ export class Faults {
   }
 
   /** Draws faults from now on. Each seed has its own mixture (swarm testing, Groce et al. 2012). */
-  draw(random: Random): void {
+  draw(random: Random, seed: number): void {
     this.#random = random;
+    this.#swept = sweptMoment(seed);
     this.#odds = oneOf(random, [1, 1, 1, 4]);
     this.#wave(random);
   }
@@ -99,18 +128,22 @@ export class Faults {
       (blow.task === id || blow.task === type) && this.#calls.get(blow.task) === blow.call + (this.#callsBefore.get(blow) ?? 0);
     const aims = [...this.#waiting].filter(isDue).map((blow): Aim => {
       this.#waiting.delete(blow);
-      return { wait: blow.wait, strike: () => this.#strike(program, blow) };
+      return { wait: blow.wait, afterMs: blow.afterMs, strike: () => this.#strike(program, blow) };
     });
     const random = this.#random;
+    if (random === undefined || this.#hit.has(id)) return aims;
+    const ofType = this.#calls.get(type) ?? 1;
+    const swept = ofType === 1 ? this.#swept : undefined;
     // Ever rarer, so that the first task is hit as often as one of the hundredth to the two hundredth.
-    if (random === undefined || this.#hit.has(id) || random.below(4 * this.#odds * (this.#calls.get(type) ?? 1)) > 2) return aims;
+    if (swept === undefined && random.below(4 * this.#odds * ofType) > 2) return aims;
+    const { wait, afterMs, kind } = swept ?? drawMoment(random);
     const call = this.#calls.get(id) ?? 1;
-    const strike = (wait: number | undefined): void => {
+    const strike = (hasEnded: boolean): void => {
       const task = `${id}${call === 1 ? '' : ` call ${call}`}`;
-      const when = wait === undefined ? `after ${task}` : `during ${task} wait ${wait}`;
-      if (this.#strikeDrawn(random, program, when, 'worker')) this.#hit.add(id);
+      const when = hasEnded ? `after ${task}` : `during ${task} wait ${wait}${afterMs === 0 ? '' : ` after ${afterMs}ms`}`;
+      if (this.#strikeDrawn(random, program, when, 'worker', hasEnded ? undefined : kind)) this.#hit.add(id);
     };
-    return [...aims, { wait: oneOf(random, [1, 1, 2, 2, 3, 4 + random.below(8), Infinity, Infinity]), strike }];
+    return [...aims, { wait, afterMs, strike }];
   }
 
   #schedule(plan: Plan): void {
@@ -131,17 +164,15 @@ export class Faults {
   }
 
   /** Returns false if processes have had enough faults for now. */
-  #strikeDrawn(random: Random, program: Program, when: string, name: string): boolean {
+  #strikeDrawn(random: Random, program: Program, when: string, name: string, wanted?: ProcessFault): boolean {
     const atMs = this.#parts.story.now();
     this.#recent = this.#recent.filter((each) => atMs - each.atMs < waveMs);
     if (this.#recent.length >= 2 || program.life.isOver) return false;
-    const isLong = !this.#recent.some((each) => each.isLong) && random.below(2) === 0;
-    const kind = oneOf(
-      random,
-      isLong ? (['pause', 'pause', 'disconnect'] as const) : (['kill', 'kill', 'kill', 'crash', 'disconnect'] as const),
-    );
-    const spreadMs = isLong ? Math.max(1000, lateMs - longMs - (atMs % waveMs)) : 2000;
-    const forMs = (isLong ? longMs : 100) + 100 * random.below(Math.ceil(spreadMs / 100));
+    const mayBeLong = !this.#recent.some((each) => each.isLong);
+    const isLong = mayBeLong && (wanted === undefined ? random.below(2) === 0 : wanted === 'pause');
+    const kind = wanted ?? oneOf(random, isLong ? longFaults : shortFaults);
+    const tenths = Math.ceil((isLong ? Math.max(1000, lateMs - longMs - (atMs % waveMs)) : 2000) / 100);
+    const forMs = (isLong ? longMs : 100) + 100 * (wanted === 'pause' ? tenths - 1 : random.below(tenths));
     this.#recent = [...this.#recent, { atMs, isLong }];
     this.drawn.push(`${when} for ${forMs / 1000}s ${kind} ${name}`);
     this.#strike(program, { kind, forMs });
@@ -163,7 +194,8 @@ export class Faults {
       });
       atMs += forMs + soon();
     }
-    if (random.below(4) === 0)
+    // A second fault could undo that of the sweep, as a kill ends a paused handler.
+    if (this.#swept === undefined && random.below(4) === 0)
       at(soon(), (when) => {
         const program = programs.size === 0 ? undefined : oneOf(random, [...programs.values()]);
         if (program !== undefined) this.#strikeDrawn(random, program, when, program.name);

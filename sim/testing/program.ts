@@ -5,15 +5,13 @@ import { checkLimits } from '../../src/client/timers.ts';
 import { Worker } from '../../src/client/worker.ts';
 import { runAt, type Place } from './ambient.ts';
 import { Life, type Stage } from './life.ts';
-import type { Blow } from './script.ts';
+import type { AimedBlow, Blow } from './script.ts';
 import { type Story, wordsOf } from './story.ts';
 import type { SimulatedAgent, SimulatedWorker } from './types.ts';
 
-/** A fault that waits for a call of a handler to begin its `wait`th wait, or else to end. */
-export interface Aim {
-  readonly wait: number;
-  /** @param wait undefined at the end of the call. */
-  strike(wait: number | undefined): void;
+/** A fault that strikes `afterMs` after a call of a handler has begun its `wait`th wait, or else when the call ends. */
+export interface Aim extends Pick<AimedBlow, 'wait' | 'afterMs'> {
+  strike(hasEnded: boolean): void;
 }
 
 export interface ProgramParts {
@@ -103,18 +101,19 @@ export class Program {
     while (life.isHalted) await new Promise<void>((resolve) => life.enter(resolve));
     const tell = (text: string): void => (life.isOver ? undefined : story.tell(this.name, text, task.id));
     const call = story.add(this.name, task.id);
-    let aims = this.#parts.aimsAt(this, task);
+    const aims = new Set(this.#parts.aimsAt(this, task));
     let [waits, waitedAtMs] = [0, -1];
-    const strike = (wait: number | undefined): void => {
-      const due = aims.filter((aim) => wait === undefined || aim.wait === wait);
-      aims = aims.filter((aim) => !due.includes(aim));
-      for (const aim of due) aim.strike(wait);
-    };
+    const strike = (aim: Aim, hasEnded = false): void => (aims.delete(aim) && !life.isOver ? aim.strike(hasEnded) : undefined);
     const onWait = (): void => {
       // One call of the client sets several timers.
       if (life.now() === waitedAtMs) return;
       waitedAtMs = life.now();
-      strike(++waits);
+      waits++;
+      for (const aim of aims) {
+        if (aim.wait !== waits) continue;
+        if (aim.afterMs === 0) strike(aim);
+        else stage.queue.after(aim.afterMs * 1000, () => strike(aim));
+      }
     };
     const place: Place = { host: life, who: `the handler of ${task.id}`, onWait };
     tell(`begins ${task.id} (attempt ${context.attempt}, fence ${context.fence})`);
@@ -132,7 +131,7 @@ export class Program {
       throw error;
     } finally {
       stage.check(place.who);
-      strike(undefined);
+      for (const aim of aims) strike(aim, true);
       while (life.isHalted) await new Promise<void>((resolve) => life.enter(resolve));
     }
   }

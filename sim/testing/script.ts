@@ -20,6 +20,8 @@ export interface AimedBlow extends Blow {
   readonly call: number;
   /** Strikes when the handler begins this wait, from 1, or else when it ends. */
   readonly wait: number;
+  /** Strikes so long after that wait has begun, unless the handler ends before. */
+  readonly afterMs: number;
 }
 
 export interface TimedBlow extends Blow {
@@ -42,10 +44,12 @@ const repeatSeconds = 3600;
 /** Bytes of log after which a node takes a snapshot. The few of a scenario would only slow a test down. */
 const snapshotBytes = 1_000_000;
 
-const seconds = String.raw`(\d{1,5}(?:\.\d+)?)s`;
-const blow = String.raw`for ${seconds} (${processFaults.join('|')})`;
-const timedLine = new RegExp(String.raw`^at ${seconds} ${blow} (\S+)$`);
-const aimedLine = new RegExp(String.raw`^(after|during) (\S+)(?: call ([1-9]\d*))?(?: wait ([1-9]\d*))? ${blow} worker$`);
+const time = String.raw`(\d{1,5}(?:\.\d+)?m?s)`;
+const blow = String.raw`for ${time} (${processFaults.join('|')})`;
+const timedLine = new RegExp(String.raw`^at ${time} ${blow} (\S+)$`);
+const aimedLine = new RegExp(
+  String.raw`^(after|during) (\S+)(?: call ([1-9]\d*))?(?: wait ([1-9]\d*))?(?: after ${time})? ${blow} worker$`,
+);
 
 /** True for the words that name nodes in a script. */
 export const namesNodes = (word: string): boolean => /^(n\d+|leader|follower|others|all|it)$/.test(word);
@@ -70,14 +74,21 @@ export function readFault(line: string, nodes: number): Script {
   throw new ScenarioError(`'${line}' holds for the whole test; write it in the option faults`);
 }
 
-const msOf = (text = ''): number => Math.round(1000 * Number(text));
+const msOf = (text = '0s'): number => Math.round(Number.parseFloat(text) * (text.endsWith('ms') ? 1 : 1000));
 const blowOf = (kind = '', length = ''): Blow => ({ kind: processFaults.find((each) => each === kind) ?? 'kill', forMs: msOf(length) });
 
 function readAimed(words: string, line: string): AimedBlow {
-  const [, when, task, call = '1', wait, length, kind] = aimedLine.exec(words) ?? [];
-  if (task === undefined || (when === 'after' && wait !== undefined))
-    throw refusal(line, `write 'after TASK for 1s kill worker' or 'during TASK wait 2 for 12s pause worker'`);
-  return { line, task, call: Number(call), wait: when === 'after' ? Infinity : Number(wait ?? 1), ...blowOf(kind, length) };
+  const [, when, task, call = '1', wait, delay, length, kind] = aimedLine.exec(words) ?? [];
+  if (task === undefined || (when === 'after' && (wait ?? delay) !== undefined))
+    throw refusal(line, `write 'after TASK for 1s kill worker' or 'during TASK wait 2 after 5ms for 12s pause worker'`);
+  return {
+    line,
+    task,
+    call: Number(call),
+    wait: when === 'after' ? Infinity : Number(wait ?? 1),
+    afterMs: msOf(delay),
+    ...blowOf(kind, length),
+  };
 }
 
 function readPlan(lines: readonly string[], nodes: number): Plan {

@@ -19,8 +19,13 @@ let lastRun: Promise<unknown> = Promise.resolve();
 /**
  * Runs a test against a simulated cluster that fails, once for each seed (docs/testing.md).
  *
+ * @typeParam Result becomes `void` where a test runner's types allow no result, as those of node:test.
  * @throws SimulationFailure with the first seed that fails.
  */
+export function simulate<Result extends SimulationSummary | void = SimulationSummary>(
+  options: SimulateOptions,
+  test: SimulatedTest,
+): Promise<Result>;
 export async function simulate(options: SimulateOptions, test: SimulatedTest): Promise<SimulationSummary> {
   if (typeof options !== 'object' || options === null || typeof test !== 'function')
     throw new TypeError('simulate takes options and a test: simulate({ seeds: 50 }, async ({ client, worker, run }) => …)');

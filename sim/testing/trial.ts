@@ -131,7 +131,7 @@ export class Trial {
     while (world.leader === undefined && world.step(foundingUs));
     this.#startUs = world.queue.nowUs;
     this.faults.add(this.#script);
-    if (this.#options.faults === 'random') this.faults.draw(world.stream(streams.faults));
+    if (this.#options.faults === 'random') this.faults.draw(world.stream(streams.faults), this.#options.seed);
     const main = async (): Promise<void> => {
       try {
         await test(this.#simulation(program));

@@ -41,6 +41,41 @@ describe('quorate/testing with drawn faults', () => {
     expect(String((await failureOf({ seed, faults }, test)).cause)).to.equal(String(cause));
   });
 
+  for (const page of [1, 2, 3, 4])
+    it(`finds a worker that saves its checkpoint beside the upload of page ${page}`, async () => {
+      const { faults } = await failureOf({ seed: undefined, faults: 'random' }, async ({ client, worker, sleep, settle }) => {
+        const uploaded = new Set<number>();
+        worker().onTask('export', async () => {
+          for (let at = Number((await client.kv.get('done'))?.value ?? 0) + 1; at <= 4; at++) {
+            const save = () => client.kv.put('done', `${at}`);
+            const upload = () => sleep(80).then(() => uploaded.add(at));
+            await (at === page ? Promise.all([save(), upload()]) : upload().then(save));
+          }
+        });
+        await client.tasks.submit({ id: 'a', type: 'export' });
+        await settle();
+        expect(uploaded).to.have.length(4);
+      });
+
+      expect(faults.join()).to.match(/^during a wait \d+ after \d+ms for \S+ (kill|crash) worker$/);
+    });
+
+  it('finds a worker that marks its work as done right after it', async () => {
+    const { faults } = await failureOf({ seed: undefined, seeds: 8, faults: 'random' }, async ({ client, worker, settle }) => {
+      let sent = 0;
+      worker().onTask('mail', async ({ id }) => {
+        if ((await client.kv.get(id)) !== undefined) return;
+        sent++;
+        await client.kv.put(id, 'sent');
+      });
+      await client.tasks.submit({ id: 'a', type: 'mail' });
+      await settle();
+      expect(sent).to.equal(1);
+    });
+
+    expect(faults).to.have.length(1);
+  });
+
   it('finds a worker that overwrites the result of its successor', async () => {
     const { faults } = await failureOf({ seed: undefined, faults: 'random' }, async ({ client, worker, sleep, settle }) => {
       let stored = 0;

@@ -44,7 +44,10 @@ describe('quorate/testing', () => {
       ['after job-1 for 0.1s kill worker', 'begin effect end begin effect end'],
       ['after job-1 for 2s disconnect worker', 'begin effect end begin effect end'],
       ['during job-1 for 2s pause worker', 'begin aborted end begin effect end'],
-      ['at 0.1s for 0.1s kill worker-1', 'begin begin effect end'],
+      ['at 100ms for 0.1s kill worker-1', 'begin begin effect end'],
+      ['during job after 199ms for 0.1s kill worker', 'begin begin effect end'],
+      ['during job after 201ms for 0.1s kill worker', 'begin effect begin effect end'],
+      ['during job after 1s for 0.1s kill worker', 'begin effect end begin effect end'],
     ] as const)
       it(`${fault}: ${steps}`, async () => expect(await stepsWith(fault)).to.equal(steps));
 
