@@ -32,7 +32,7 @@ const shortFaults: readonly ProcessFault[] = ['kill', 'kill', 'kill', 'crash', '
 /** When a fault strikes a call of a handler. Without a kind, one is drawn. */
 type Moment = Pick<Aim, 'wait' | 'afterMs'> & { readonly kind?: ProcessFault };
 
-/** What each wait gets in the sweep. After 1 ms, a request of the client has left and its answer hasn't come. */
+/** The faults of each wait in the sweep. After 1 ms, a request of the client has left and its answer hasn't come. */
 const sweptFaults = [
   { kind: 'kill', afterMs: 1 },
   { kind: 'pause', afterMs: 0 },
@@ -47,10 +47,17 @@ function sweptMoment(seed: number): Moment | undefined {
   return fault === undefined || wait > sweptWaits ? undefined : { wait, ...fault };
 }
 
-/** Half of the faults strike up to a second into a wait, when only some of the concurrent operations have ended. */
+/**
+ * Half of the faults come up to a second late. In a wait, only some of its concurrent operations have ended by then.
+ * After a handler, the cluster has its result, and the work that it has left behind may not be done.
+ */
+const drawDelay = (random: Random): number => (random.below(2) === 0 ? 0 : 1 + random.below(2 << random.below(10)));
+
+const delayOf = (ms: number): string => (ms === 0 ? '' : ` after ${ms}ms`);
+
 const drawMoment = (random: Random): Moment => ({
   wait: oneOf(random, [1, 1, 2, 2, 3, 4 + random.below(4 << random.below(4)), Infinity, Infinity]),
-  afterMs: random.below(2) === 0 ? 0 : 1 + random.below(2 << random.below(10)),
+  afterMs: drawDelay(random),
 });
 
 /**
@@ -128,7 +135,9 @@ export class Faults {
       (blow.task === id || blow.task === type) && this.#calls.get(blow.task) === blow.call + (this.#callsBefore.get(blow) ?? 0);
     const aims = [...this.#waiting].filter(isDue).map((blow): Aim => {
       this.#waiting.delete(blow);
-      return { wait: blow.wait, afterMs: blow.afterMs, strike: () => this.#strike(program, blow) };
+      // The test may end during the delay.
+      if (blow.afterEndMs > 0) this.#due.set(blow, blow.line);
+      return { ...blow, strike: () => this.#strike(program, blow) };
     });
     const random = this.#random;
     if (random === undefined || this.#hit.has(id)) return aims;
@@ -137,13 +146,14 @@ export class Faults {
     // Ever rarer, so that the first task is hit as often as one of the hundredth to the two hundredth.
     if (swept === undefined && random.below(4 * this.#odds * ofType) > 2) return aims;
     const { wait, afterMs, kind } = swept ?? drawMoment(random);
+    const afterEndMs = drawDelay(random);
     const call = this.#calls.get(id) ?? 1;
     const strike = (hasEnded: boolean): void => {
       const task = `${id}${call === 1 ? '' : ` call ${call}`}`;
-      const when = hasEnded ? `after ${task}` : `during ${task} wait ${wait}${afterMs === 0 ? '' : ` after ${afterMs}ms`}`;
+      const when = hasEnded ? `after ${task}${delayOf(afterEndMs)}` : `during ${task} wait ${wait}${delayOf(afterMs)}`;
       if (this.#strikeDrawn(random, program, when, 'worker', hasEnded ? undefined : kind)) this.#hit.add(id);
     };
-    return [...aims, { wait, afterMs, strike }];
+    return [...aims, { wait, afterMs, afterEndMs, strike }];
   }
 
   #schedule(plan: Plan): void {

@@ -9,8 +9,8 @@ import type { AimedBlow, Blow } from './script.ts';
 import { type Story, wordsOf } from './story.ts';
 import type { SimulatedAgent, SimulatedWorker } from './types.ts';
 
-/** A fault that strikes `afterMs` after a call of a handler has begun its `wait`th wait, or else when the call ends. */
-export interface Aim extends Pick<AimedBlow, 'wait' | 'afterMs'> {
+/** A fault that waits for a moment in a call of a handler, or else for its end. */
+export interface Aim extends Pick<AimedBlow, 'wait' | 'afterMs' | 'afterEndMs'> {
   strike(hasEnded: boolean): void;
 }
 
@@ -103,17 +103,19 @@ export class Program {
     const call = story.add(this.name, task.id);
     const aims = new Set(this.#parts.aimsAt(this, task));
     let [waits, waitedAtMs] = [0, -1];
-    const strike = (aim: Aim, hasEnded = false): void => (aims.delete(aim) && !life.isOver ? aim.strike(hasEnded) : undefined);
+    let hasEnded = false;
+    const strikeAfter = (ms: number, aim: Aim): void => {
+      const wasEnded = hasEnded;
+      const strike = (): void => (wasEnded === hasEnded && aims.delete(aim) && !life.isOver ? aim.strike(hasEnded) : undefined);
+      if (ms === 0) strike();
+      else stage.queue.after(ms * 1000, strike);
+    };
     const onWait = (): void => {
       // One call of the client sets several timers.
-      if (life.now() === waitedAtMs) return;
+      if (life.now() === waitedAtMs || hasEnded) return;
       waitedAtMs = life.now();
       waits++;
-      for (const aim of aims) {
-        if (aim.wait !== waits) continue;
-        if (aim.afterMs === 0) strike(aim);
-        else stage.queue.after(aim.afterMs * 1000, () => strike(aim));
-      }
+      for (const aim of aims) if (aim.wait === waits) strikeAfter(aim.afterMs, aim);
     };
     const place: Place = { host: life, who: `the handler of ${task.id}`, onWait };
     tell(`begins ${task.id} (attempt ${context.attempt}, fence ${context.fence})`);
@@ -131,7 +133,8 @@ export class Program {
       throw error;
     } finally {
       stage.check(place.who);
-      for (const aim of aims) strike(aim, true);
+      hasEnded = true;
+      for (const aim of aims) strikeAfter(aim.afterEndMs, aim);
       while (life.isHalted) await new Promise<void>((resolve) => life.enter(resolve));
     }
   }

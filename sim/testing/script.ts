@@ -22,6 +22,8 @@ export interface AimedBlow extends Blow {
   readonly wait: number;
   /** Strikes so long after that wait has begun, unless the handler ends before. */
   readonly afterMs: number;
+  /** Strikes so long after the handler's end, if it hasn't before. */
+  readonly afterEndMs: number;
 }
 
 export interface TimedBlow extends Blow {
@@ -58,7 +60,11 @@ export const namesNodes = (word: string): boolean => /^(n\d+|leader|follower|oth
 export function readScript(lines: readonly string[], nodes: number): Script {
   const [timed, aimed, others]: [TimedBlow[], AimedBlow[], string[]] = [[], [], []];
   for (const line of lines) {
-    const words = line.trim().replaceAll(/\s+/g, ' ').replace(/^for /, 'at 0s for ');
+    const words = line
+      .trim()
+      .replaceAll(/\s+/g, ' ')
+      .replaceAll(/\b(\d+) (m?s)\b/g, '$1$2')
+      .replace(/^for /, 'at 0s for ');
     const [, at, length, kind, name] = timedLine.exec(words) ?? [];
     if (name !== undefined && !namesNodes(name)) timed.push({ line, atMs: msOf(at), name, ...blowOf(kind, length) });
     else if (/^(after|during) /.test(words)) aimed.push(readAimed(words, line));
@@ -79,16 +85,13 @@ const blowOf = (kind = '', length = ''): Blow => ({ kind: processFaults.find((ea
 
 function readAimed(words: string, line: string): AimedBlow {
   const [, when, task, call = '1', wait, delay, length, kind] = aimedLine.exec(words) ?? [];
-  if (task === undefined || (when === 'after' && (wait ?? delay) !== undefined))
+  if (task === undefined || (when === 'after' && wait !== undefined))
     throw refusal(line, `write 'after TASK for 1s kill worker' or 'during TASK wait 2 after 5ms for 12s pause worker'`);
-  return {
-    line,
-    task,
-    call: Number(call),
-    wait: when === 'after' ? Infinity : Number(wait ?? 1),
-    afterMs: msOf(delay),
-    ...blowOf(kind, length),
-  };
+  const moment =
+    when === 'after'
+      ? { wait: Infinity, afterMs: 0, afterEndMs: msOf(delay) }
+      : { wait: Number(wait ?? 1), afterMs: msOf(delay), afterEndMs: 0 };
+  return { line, task, call: Number(call), ...moment, ...blowOf(kind, length) };
 }
 
 function readPlan(lines: readonly string[], nodes: number): Plan {

@@ -158,7 +158,7 @@ const halfPair = /\p{Cs}/u;
 /** @throws QuorateError if the value is too long or not valid text: untyped programs may pass anything. */
 export function checkLength(what: string, text: unknown, max: number): void {
   if (typeof text !== 'string')
-    throw new QuorateError(failure('invalid_argument', `the ${what.slice(0, 200)} is a ${typeof text}, not text`));
+    throw new QuorateError(failure('invalid_argument', `the ${what.slice(0, 200)} must be text, not ${typeof text}`));
   const kib = (length: number): string => (length < 4096 ? `${length} characters` : `${Math.ceil(length / 1024)} KiB`);
   if (text.length > max)
     throw new QuorateError(failure('too_large', `the ${what.slice(0, 200)} is ${kib(text.length)}; the limit is ${kib(max)}`));

@@ -76,6 +76,19 @@ describe('quorate/testing with drawn faults', () => {
     expect(faults).to.have.length(1);
   });
 
+  it('finds a worker that answers before it has written', async () => {
+    const { faults } = await failureOf({ seed: undefined, faults: 'random' }, async ({ client, worker, settle, run }) => {
+      let isWritten = false;
+      worker().onTask('meter', async () => void setTimeout(() => (isWritten = true), 200));
+      await client.tasks.submit({ id: 'a', type: 'meter' });
+      await settle();
+      await run('30 s');
+      expect(isWritten).to.equal(true);
+    });
+
+    expect(faults.join()).to.match(/^after a after \d+ms for \S+ (kill|crash) worker$/);
+  });
+
   it('finds a worker that overwrites the result of its successor', async () => {
     const { faults } = await failureOf({ seed: undefined, faults: 'random' }, async ({ client, worker, sleep, settle }) => {
       let stored = 0;
