@@ -35,13 +35,16 @@ export class Cells {
 
   constructor(options: WorldOptions, of: number) {
     assertMicrotasksRun();
-    const { plan, seed } = options;
+    const { plan, seed, earlier } = options;
     this.#plan = plan;
     this.first = new World({ ...options, hasGuests: true, plan: { ...plan, cell: { number: 0, of } } });
     const { queue } = this.first;
     const others = cellsFrom(0, of)
       .slice(1)
-      .map((number) => new World({ seed: seed + number * 1_000_003, queue, hasGuests: true, plan: { ...plan, cell: { number, of } } }));
+      .map(
+        (number) =>
+          new World({ seed: seed + number * 1_000_003, queue, earlier, hasGuests: true, plan: { ...plan, cell: { number, of } } }),
+      );
     this.first.neighbours = others;
     this.#worlds = [this.first, ...others];
     const random = this.first.stream(streams.cells);

@@ -10,16 +10,17 @@ import { Court } from './guarded/court.ts';
 import { MajoritiesServe } from './invariants/refusals.ts';
 import { isBetrayed, type Plan, type Step } from './plan/plan.ts';
 import type { Machine } from './world/machine.ts';
-import { expectAll, onSkipped, Unmet } from './world/expectations.ts';
+import { expectAll, type Held, onSkipped, Unmet } from './world/expectations.ts';
+import { worldOf } from './world/gated-world.ts';
 import { becomeQuiet } from './world/quiet-again.ts';
 import { watchRegionLosses } from './world/region-loss.ts';
 import { schedule } from './world/steps.ts';
-import { upgradeAll, useAgain } from './world/still-usable.ts';
+import { serveCalmly, upgradeAll, useAgain } from './world/still-usable.ts';
 import { awaitWatchers } from './world/still-watching.ts';
 import type { Listeners } from './trace.ts';
 import { countEvaluations, hold, Violation } from './violation.ts';
 import { streams } from './world/streams.ts';
-import { World } from './world/world.ts';
+import type { World, WorldOptions } from './world/world.ts';
 
 /**
  * `no-quorum`: the run was safe, but the healed nodes could not recover, because too few of the voters were among them.
@@ -29,7 +30,7 @@ export type Verdict = 'ok' | 'unsafe' | 'stuck' | 'no-quorum' | 'crash' | 'unmet
 
 export const isFailure = (verdict: Verdict): boolean => verdict !== 'ok' && verdict !== 'no-quorum';
 
-export interface RunOptions extends Listeners {
+export interface RunOptions extends Listeners, Pick<WorldOptions, 'earlier'> {
   readonly seed: number;
   /** The name of the plan, for the result. */
   readonly scenario: string;
@@ -48,6 +49,8 @@ export interface RunResult {
   readonly violation: string | undefined;
   /** The name of the invariant that was violated first. */
   readonly invariant: string | undefined;
+  /** The scenario's `expect` lines that held. */
+  readonly held: readonly Held[];
   readonly counts: RunCounts;
   /** How often each invariant was evaluated. With 0 it proves nothing about this run. */
   readonly evaluations: Readonly<Record<string, number>>;
@@ -143,11 +146,12 @@ export function run(options: RunOptions): RunResult {
   const { seed, plan } = options;
   const court = plan.clients.deciders > 0 ? new Court(options) : undefined;
   const cells = plan.cells === undefined ? undefined : new Cells(options, plan.cells);
-  const world = court?.world ?? cells?.first ?? new World({ ...options, ...keyedIds(plan) });
+  const world = court?.world ?? cells?.first ?? worldOf({ ...options, ...keyedIds(plan) });
   let verdict: Verdict = 'ok';
   let violation: string | undefined;
   let invariant: string | undefined;
   let times: HealTimes | undefined;
+  let held: readonly Held[] = [];
   const evaluations = countEvaluations(world.observer.invariants);
   try {
     if (plan.drillSteps !== undefined) drill(world.stream(streams.drill), plan.drillSteps);
@@ -159,7 +163,7 @@ export function run(options: RunOptions): RunResult {
     cells?.start();
     hireAdministrator(world, plan);
     schedule(world, plan, (step, outcome) => (outcome === 'skipped' ? onSkipped(plan, step) : undefined));
-    expectAll(world, plan);
+    held = expectAll(world, plan);
     world.runUntil(plan.faultyMs * 1000);
     world.workload.drain();
     world.people?.drain();
@@ -170,11 +174,8 @@ export function run(options: RunOptions): RunResult {
       if (verdict === 'ok') cells?.end();
       world.endAttacks();
       world.pilot?.share();
-      if (verdict === 'ok' && plan.endsQuietly === true) becomeQuiet(world);
       if (verdict === 'stuck') invariant = 'liveness';
-      else if (verdict === 'ok') useAgain(world, court === undefined, plan.timeouts);
-      if (verdict === 'ok' && plan.release !== undefined) upgradeAll(world);
-      if (verdict === 'ok' && plan.endsQuietly !== true) awaitWatchers(world);
+      else if (verdict === 'ok') goOn(world, plan, court);
     }
     world.observer.end();
   } catch (error) {
@@ -190,6 +191,7 @@ export function run(options: RunOptions): RunResult {
     simulatedMs: Math.round(world.queue.nowUs / 1000),
     violation,
     invariant,
+    held,
     counts: countsOf(world, court),
     evaluations: evaluations(),
     leaderMs: times?.leaderMs,
@@ -201,10 +203,24 @@ export function run(options: RunOptions): RunResult {
   return verdict === 'no-quorum' && lostDisks(world).length > 0 ? withDisksKept(options, result) : result;
 }
 
+/** Uses a cluster that has healed, and in which no one lies any more. */
+function goOn(world: World, plan: Plan, court: Court | undefined): void {
+  if (plan.calmMs !== undefined) {
+    serveCalmly(world, plan.calmMs);
+    const why = becomeWhole(world, world.indices);
+    if (typeof why === 'string') throw new Violation('still-usable', `the cluster had healed, but ${why}`);
+  }
+  if (plan.endsQuietly === true) becomeQuiet(world);
+  useAgain(world, court === undefined, plan.timeouts);
+  if (plan.release !== undefined) upgradeAll(world);
+  if (plan.endsQuietly !== true) awaitWatchers(world);
+  court?.changeAgain();
+}
+
 const lostDisks = (world: World): readonly string[] => world.machines.filter(({ isWhole }) => !isWhole).map(({ id }) => id);
 
 /** Tests the excuse of a run that lacked disks: the same plan with `crash` in place of each loss must heal. */
-function withDisksKept({ seed, scenario, plan }: RunOptions, excused: RunResult): RunResult {
+function withDisksKept({ seed, scenario, plan, earlier }: RunOptions, excused: RunResult): RunResult {
   const steps = plan.steps.map((step): Step => {
     const { action } = step;
     const isLoss =
@@ -212,7 +228,7 @@ function withDisksKept({ seed, scenario, plan }: RunOptions, excused: RunResult)
     return isLoss ? { ...step, action: { kind: 'crash', who: action.who } } : step;
   });
   if (steps.every((step, i) => step === plan.steps[i])) return excused;
-  const { verdict, violation, invariant } = run({ seed, scenario, plan: { ...plan, steps } });
+  const { verdict, violation, invariant } = run({ seed, scenario, earlier, plan: { ...plan, steps } });
   return isFailure(verdict) ? { ...excused, verdict, invariant, violation: `with crashes in place of lost disks: ${violation}` } : excused;
 }
 
@@ -271,6 +287,7 @@ function heal(world: World): { readonly verdict: Verdict; readonly violation: st
   let violation: string | undefined;
   const core = drawCore(world);
   for (const healed of core.length < world.size ? [core, world.indices] : [core]) {
+    world.heal(healed);
     const why = becomeWhole(world, healed);
     if (typeof why !== 'string') {
       times = { leaderMs: Math.max(times.leaderMs, why.leaderMs), healMs: Math.max(times.healMs, why.healMs) };
@@ -305,10 +322,9 @@ function drawCore(world: World): readonly number[] {
   return core;
 }
 
-/** Ends all faults for the core. Returns how long it took to recover, or the reason if it didn't in time. */
+/** Runs until the core has recovered. Returns how long that took, or the reason if it didn't in time. */
 function becomeWhole(world: World, core: readonly number[]): HealTimes | string {
   const fromUs = world.queue.nowUs;
-  world.heal(core);
   // The times are exact to a tenth, or to 5 ms. Under attack looks are rare, so that a lucky moment doesn't count.
   const leastSteps = world.attackers.isIdle ? 1 : 50;
   const nextUs = (atUs: number): number => atUs + 5000 * Math.min(50, Math.max(leastSteps, Math.floor((atUs - fromUs) / 50_000)));

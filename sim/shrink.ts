@@ -1,5 +1,5 @@
 import { formatPlan } from './plan/plan-text.ts';
-import { calmDisk, calmNetwork, type Plan, type Step } from './plan/plan.ts';
+import { calmDisk, calmNetwork, type Clients, type Plan, type Step } from './plan/plan.ts';
 import type { RunResult } from './run.ts';
 
 export interface Shrunk {
@@ -42,13 +42,12 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
     if (on?.repeats === true) attempt({ ...best, steps: best.steps.with(at, { ...step, on: { ...on, repeats: false } }) });
   attempt({ ...best, network: calmNetwork });
   attempt({ ...best, disk: calmDisk });
-  for (const setting of ['drillSteps', 'work', 'limits', 'endsQuietly'] as const) {
+  for (const setting of ['drillSteps', 'work', 'limits', 'hasGates', 'calmMs', 'endsQuietly'] as const) {
     const { [setting]: dropped, ...without } = best;
     if (dropped !== undefined) attempt(without);
   }
   for (const kind of ['claimers', 'sessions', 'tenants', 'people', 'rivals', 'agents', 'readers', 'writers'] as const) {
-    const count = (): number => best.clients[kind] ?? 0;
-    while (count() > 0 && attempt({ ...best, clients: { ...best.clients, [kind]: count() - 1 } }));
+    while ((best.clients[kind] ?? 0) > 0 && attempt({ ...best, clients: oneFewer(best.clients, kind) }));
   }
   while (
     best.nodes > 3 &&
@@ -61,6 +60,12 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
     while (best.faultyMs > part && attempt({ ...best, faultyMs: Math.ceil(best.faultyMs - part) }));
   dropSteps(() => best, attempt);
   return { plan: { ...best, title: `${found.invariant ?? found.verdict}, found with seed ${found.seed}` }, result, runs };
+}
+
+/** The last of the people or rivals takes their manner with it. */
+function oneFewer(clients: Clients, kind: Exclude<keyof Clients, 'areLagging' | 'areImpatient'>): Clients {
+  const { areLagging, areImpatient, ...left } = { ...clients, [kind]: (clients[kind] ?? 0) - 1 };
+  return { ...left, ...(areLagging && left.people > 0 && { areLagging }), ...(areImpatient && left.rivals !== 0 && { areImpatient }) };
 }
 
 /** The invariant that broke, or the line of the scenario that did not hold. */
@@ -82,5 +87,5 @@ function names({ action }: Step, node: number): boolean {
 }
 
 /** The text of a shrunk plan, as a scenario that fails until the bug is fixed. */
-export const scenarioFile = ({ plan, result, runs }: Shrunk): string =>
-  `# ${result.violation?.split('\n')[0] ?? result.verdict}\n# Shrunk in ${runs} runs; replay with: quorate sim replay ${result.seed} FILE\n${formatPlan(plan)}`;
+export const scenarioFile = ({ plan, result, runs }: Shrunk, flags = ''): string =>
+  `# ${result.violation?.split('\n')[0] ?? result.verdict}\n# Shrunk in ${runs} runs; replay with: quorate sim replay ${result.seed} FILE${flags}\n${formatPlan(plan)}`;

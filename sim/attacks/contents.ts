@@ -1,9 +1,12 @@
-import { decodeConfigurationChange, encodeConfigurationChange } from '../../src/raft/configuration-change.ts';
+import { type Certificate, decodeCertificate, encodeCertificate } from '../../src/byzantine/certificates/certificate.ts';
+import { nodeHashes } from '../../src/crypto/node.ts';
+import { type ConfigurationChange, decodeConfigurationChange, encodeConfigurationChange } from '../../src/raft/configuration-change.ts';
 import type { Entry } from '../../src/raft/messages.ts';
+import type { SessionCommand } from '../../src/state/commands.ts';
 import { Flaw } from '../../src/state/field.ts';
 import { decodeEntry, encodeEntry, encodeSessionCommand } from '../../src/wire/commands.ts';
 import { decodeAgentWord, encodeAgentWord } from '../../src/wire/gossip.ts';
-import { decodeGuarded, encodeGuarded } from '../../src/wire/guarded.ts';
+import { decodeGuarded, encodeGuarded, type GuardedEntry } from '../../src/wire/guarded.ts';
 import { decodeRow, encodeRow, type Places, signedRow } from '../../src/wire/rows.ts';
 import type { IsChanged } from './fields.ts';
 import type { Liar } from './liar.ts';
@@ -11,11 +14,27 @@ import type { Liar } from './liar.ts';
 // Entries and the values of gossip are bytes to their protocols. Here they get their decoded `content` beside the
 // bytes, so that a liar can change either.
 
-type OpenEntry = Entry & { readonly content?: ReturnType<typeof contentOfEntry> };
+type EntryContent =
+  | ((ConfigurationChange | GuardedEntry) & { readonly approval?: Certificate })
+  | { readonly ts: number; readonly commands: readonly SessionCommand[] };
 
-function contentOfEntry({ kind, data }: Entry) {
-  if (kind === 'configuration') return decodeConfigurationChange(data);
-  if (kind === 'guarded') return decodeGuarded(data);
+type OpenEntry = Entry & { readonly content?: EntryContent };
+
+/** The decoded certificate, if the bytes are one. */
+function approvalIn(bytes: Uint8Array): { readonly approval?: Certificate } {
+  const approval = decodeCertificate(nodeHashes, bytes);
+  return approval === undefined ? {} : { approval };
+}
+
+function contentOfEntry({ kind, data }: Entry): EntryContent | undefined {
+  if (kind === 'configuration') {
+    const change = decodeConfigurationChange(data);
+    return change && { ...change, ...approvalIn(Buffer.from(change.context, 'base64')) };
+  }
+  if (kind === 'guarded') {
+    const guarded = decodeGuarded(data);
+    return guarded && { ...guarded, ...approvalIn(guarded.certificate) };
+  }
   const batch = kind === 'command' ? decodeEntry(data) : undefined;
   if (batch === undefined) return undefined;
   // A checksum isn't sent: the receiver computes it.
@@ -31,7 +50,10 @@ export function openEntry(entry: Entry): OpenEntry {
 export function sealEntry({ content, ...entry }: OpenEntry, isChanged: IsChanged): Entry {
   if (content === undefined || !isChanged(content)) return entry;
   if ('commands' in content) return { ...entry, data: encodeEntry(content.ts, content.commands.map(encodeSessionCommand)) };
-  return { ...entry, data: 'changes' in content ? encodeConfigurationChange(content) : encodeGuarded(content) };
+  const certificate = content.approval && isChanged(content.approval) ? encodeCertificate(content.approval) : undefined;
+  if (!('changes' in content)) return { ...entry, data: encodeGuarded({ ...content, certificate: certificate ?? content.certificate }) };
+  const context = certificate === undefined ? content.context : Buffer.from(certificate).toString('base64');
+  return { ...entry, data: encodeConfigurationChange({ ...content, context }) };
 }
 
 interface Written {

@@ -28,7 +28,7 @@ const believed = new RegExp(
   [
     String.raw`^replica\.(forward|ask|reply|progress)\.`,
     String.raw`^replica\.raft\.messages(?!.*\.(conflictIndex|conflictTerm|transfer|nextChunk)$)`,
-    String.raw`^watch\.relay\.relayed\.frame`,
+    String.raw`^watch\.relay\.relayed\.(frame|content)`,
   ].join('|'),
 );
 
@@ -94,8 +94,10 @@ export class FieldLiar {
     // Without its key for them, no member could check its MACs.
     if (frame === undefined || frame.protocol === 'key') return undefined;
     let { message } = frame;
+    // The bytes of an entry or a relayed frame stay as they are.
     for (const { path, value } of fieldsOf(message, frame.protocol))
-      if (path.at(-1) === 'signature' && value instanceof Uint8Array) message = withField(message, path, flipped(value, this.#random));
+      if (path.at(-1) === 'signature' && !path.includes('content') && value instanceof Uint8Array)
+        message = withField(message, path, flipped(value, this.#random));
     return message === frame.message ? undefined : frame.seal(message, () => false);
   }
 
@@ -112,15 +114,18 @@ function withValue(sender: Sender, frame: Opened, field: Field, value: unknown):
   }
   const copies = new Set<unknown>();
   const message = withField(frame.message, field.path, value, copies);
+  // A changed signature isn't made again, but the bytes that enclose it are.
+  const depth = field.path.findLastIndex((key) => key === 'content' || key === 'approval');
+  const enclosing = field.path.slice(0, depth + 1).map((_, at) => valueAt(message, field.path.slice(0, at + 1)));
   let sealed: Uint8Array;
   try {
-    sealed = frame.seal(message, (part) => copies.has(part) && !field.path.includes('signature'));
+    sealed = frame.seal(message, (part) => (field.path.includes('signature') ? enclosing.includes(part) : copies.has(part)));
   } catch {
     return undefined;
   }
   // Outside the `try`: a decoder that throws has a bug.
   const read = openFrame(sender, sealed)?.message;
   // A lie inside an entry or a value must pass that decoder too.
-  const isRead = valueAt(read, field.path.slice(0, field.path.indexOf('content') + 1)) !== undefined;
+  const isRead = valueAt(read, field.path.slice(0, depth + 1)) !== undefined;
   return isRead ? { frame: sealed, field: field.name, value, truth: field.value } : undefined;
 }

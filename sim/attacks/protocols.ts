@@ -28,7 +28,14 @@ import { decodeFrame, type Election, encodeFrame, type Frame } from '../../src/w
 import { createSealer } from '../../src/wire/gossip-batch.ts';
 import { decodeGossip, encodeBatchFrame, encodeGossip, isGossipFrame } from '../../src/wire/gossip.ts';
 import { decodeOutput, encodeOutput, isOutputFrame } from '../../src/wire/output.ts';
-import { decodePartitionFrame, encodePartitionFrame, isPartitionFrame, signedRelayed } from '../../src/wire/partition.ts';
+import {
+  decodePartitionFrame,
+  encodePartitionFrame,
+  isPartitionFrame,
+  type PartitionFrame,
+  type Relayed,
+  signedRelayed,
+} from '../../src/wire/partition.ts';
 import { type Places, placesOf, signedRow } from '../../src/wire/rows.ts';
 import { openEntry, openValue, sealEntry, sealValue } from './contents.ts';
 import type { IsChanged } from './fields.ts';
@@ -106,18 +113,32 @@ function mapEntries(frame: Frame, change: (entry: Entry) => Entry): Frame {
   return { ...frame, messages };
 }
 
-function openPartition({ id, others, clusterTag, keys }: Sender, bytes: Uint8Array): Opened | undefined {
+function openPartition(sender: Sender, bytes: Uint8Array): Opened | undefined {
+  const { id, others, clusterTag, keys } = sender;
   const places = placesOf([id, ...others]);
   const frame = decodePartitionFrame(clusterTag, places, bytes);
-  return opened('watch', typeof frame === 'string' ? undefined : frame, (changed, isChanged) => {
+  if (typeof frame === 'string') return undefined;
+  if (frame.kind === 'relay') return openRelayed(sender, places, frame.relayed);
+  return opened('watch', frame, (changed, isChanged) => {
     const signed = (row: Row, among: Places): Row =>
       isChanged(row) ? { ...row, signature: keys.sign(signedRow(clusterTag, among, row)) } : row;
-    let sent = changed;
+    let sent: PartitionFrame = changed;
     if (changed.kind === 'rows') sent = { ...changed, rows: changed.rows.map((row) => signed(row, places)) };
     if (changed.kind === 'own') sent = { ...changed, row: signed(changed.row, placesOf(changed.members)) };
-    if (changed.kind === 'relay' && isChanged(changed.relayed))
-      sent = { ...changed, relayed: { ...changed.relayed, signature: keys.sign(signedRelayed(clusterTag, changed.relayed)) } };
     return encodePartitionFrame(clusterTag, places, sent);
+  });
+}
+
+/** The liar's own frame is decoded too, as `content`. */
+function openRelayed(sender: Sender, places: Places, relayed: Relayed): Opened | undefined {
+  const { id, clusterTag, keys } = sender;
+  const inner = relayed.from === id ? openFrame(sender, relayed.frame) : undefined;
+  const message = { kind: 'relay', relayed: { ...relayed, ...(inner && { content: { [inner.protocol]: inner.message } }) } } as const;
+  return opened('watch', message, ({ kind, relayed: changed }, isChanged) => {
+    const { content } = changed;
+    const frame = inner && content && isChanged(content) ? inner.seal(content[inner.protocol], isChanged) : changed.frame;
+    const signature = isChanged(changed) ? keys.sign(signedRelayed(clusterTag, { ...changed, frame })) : changed.signature;
+    return encodePartitionFrame(clusterTag, places, { kind, relayed: { ...changed, frame, signature } });
   });
 }
 

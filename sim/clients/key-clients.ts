@@ -7,12 +7,12 @@ import type { Connection, WorkloadCounts } from './clients.ts';
 import type { Observer } from '../invariants/observer.ts';
 import type { RegisterInput, RegisterOutput } from '../linearizability/register.ts';
 
-const keys = 8;
-
 type Write = Exclude<RegisterInput, { readonly kind: 'get' }>;
 
-/** Clients that write, compare and set, delete and read a few keys. Some change, check or read two keys at once. */
+/** Clients that write, compare and set, delete and read keys. Some change, check or read two keys at once. */
 export class KeyClients {
+  /** The number of keys. */
+  size = 8;
   readonly #connection: Connection;
   readonly #history: ClientHistory;
   readonly #observer: Observer;
@@ -89,7 +89,7 @@ export class KeyClients {
 
   /** Draws a key. Transactions change it together with the other key of its pair. */
   #pick(): { readonly pair: readonly string[]; readonly key: string; readonly other: string } {
-    const drawn = this.#connection.below(keys);
+    const drawn = this.#connection.below(this.size);
     const [key, other] = [`key-${drawn}`, `key-${drawn ^ 1}`];
     return { pair: [key, other].toSorted(), key, other };
   }

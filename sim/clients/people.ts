@@ -85,6 +85,8 @@ export class People {
   /** Of the workers' clocks. */
   #rate = 1;
   #isOpen = true;
+  /** False once the faults are over: an outage would end the calm after them. */
+  #hasOutages = true;
   #isStopped = false;
   #ids = 0;
   #nextSubmissionMs = 0;
@@ -128,7 +130,11 @@ export class People {
 
   /** Stops submitting tasks; the workers go on. */
   drain(): void {
-    this.#isOpen = false;
+    this.#isOpen = this.#hasOutages = false;
+  }
+
+  resume(): void {
+    this.#isOpen = true;
   }
 
   /** Kills their processes: connections break, and no timer fires any more. */
@@ -164,10 +170,10 @@ export class People {
   }
 
   #submit(client: QuorateClient): void {
-    if (!this.#isOpen) return;
     const pauseMs = 100 + this.#below(600);
     this.#nextSubmissionMs = this.#nowMs + pauseMs;
     this.#after(pauseMs, () => this.#submit(client));
+    if (!this.#isOpen) return;
     const state = this.#anyState();
     if (state !== undefined && this.#openErrands(state).length > maxOpen * this.#workers) return;
     const errands = Array.from({ length: this.#below(10) === 0 ? 40 : 1 }, (): Errand => {
@@ -292,7 +298,7 @@ export class People {
   #disturb(agent: AgentId, uplink: Uplink): void {
     if (this.#parts.isCalm || this.#below(30) > 0) return;
     const { trouble } = this.#parts;
-    const isOutage = trouble !== undefined && this.#isOpen && this.#below(3) === 0;
+    const isOutage = trouble !== undefined && this.#hasOutages && this.#below(3) === 0;
     if (isOutage) trouble(outageMs);
     this.#parts.observer.cutOff(agent, true);
     uplink.breakFor(isOutage ? outageMs : 0);

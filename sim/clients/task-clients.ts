@@ -38,6 +38,10 @@ export class TaskClients {
     this.#isSubmitting = false;
   }
 
+  resume(): void {
+    this.#isSubmitting = true;
+  }
+
   /** Number of acknowledged tasks that have not ended in this node's state. */
   open({ state }: Replica): number {
     return this.#tasks.filter((id) => {
@@ -49,9 +53,8 @@ export class TaskClients {
   /** @param others capabilities that every other task requires. */
   submit(others: readonly string[]): void {
     const connection = this.#connection;
-    if (!this.#isSubmitting) return;
     connection.after(300_000 + connection.below(500_000), () => this.submit(others));
-    this.submitOne(connection.below(2) === 0 ? ['a'] : others, '{}');
+    if (this.#isSubmitting) this.submitOne(connection.below(2) === 0 ? ['a'] : others, '{}');
   }
 
   submitOne(requires: readonly string[], payload: string): void {

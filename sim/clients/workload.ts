@@ -42,7 +42,8 @@ export class Workload {
     this.#tasks = new TaskClients(this.#connection, ports.history, ports.observer, this.counts);
   }
 
-  start({ writers, readers, agents, people, tenants = 0, sessions = 0, rivals = 0, claimers = 0 }: Clients): void {
+  start({ writers, readers, agents, people, tenants = 0, sessions = 0, rivals = 0, claimers = 0, keys }: Clients): void {
+    if (keys !== undefined) this.#keys.size = keys;
     this.#sessions.start(sessions);
     const soon = (withinUs: number, job: () => void): void => this.#connection.after(this.#connection.below(withinUs), job);
     for (let client = 0; client < writers; client++) soon(100_000, () => this.#keys.write(client));
@@ -70,6 +71,11 @@ export class Workload {
     this.#sessions.drain();
     this.#queues?.drain();
     this.#stopClaimers?.();
+  }
+
+  /** The basic client submits tasks again. */
+  resume(): void {
+    this.#tasks.resume();
   }
 
   /** Number of tasks that have not ended in this node's state. */

@@ -1,5 +1,7 @@
 import { defined } from '../../src/core/assert.ts';
 import type { Random } from '../../src/core/random.ts';
+import { targetsOf } from '../plan/check-plan.ts';
+import { suitsVotes } from '../plan/draw-machines.ts';
 import { type Action, hasDeadline, type Plan, type Step } from '../plan/plan.ts';
 
 /**
@@ -77,9 +79,11 @@ export function changePlan(plan: Plan, donor: Plan, random: Random): Plan {
   return { ...anyOf(random, changes)(), expectations: [] };
 }
 
-function fits({ atMs, action }: Step, { nodes, faultyMs, steps, clients }: Plan): boolean {
-  const targets = 'who' in action ? action.who : 'groups' in action ? action.groups.flat() : [];
+function fits({ atMs, action }: Step, plan: Plan): boolean {
+  const { nodes, faultyMs, steps, clients, hasGates } = plan;
+  const targets = targetsOf(action);
   if (!free.has(action.kind) || atMs >= faultyMs || targets.some((target) => typeof target === 'number' && target >= nodes)) return false;
+  if (clients.deciders > 0) return suitsVotes(action, plan);
   // With fewer voters, a plan's liars could be too many.
-  return action.kind !== 'members' || (clients.deciders === 0 && steps.every((step) => free.has(step.action.kind)));
+  return action.kind !== 'members' || (hasGates !== true && steps.every((step) => free.has(step.action.kind)));
 }

@@ -5,6 +5,7 @@ import { isGossipFrame } from '../../src/wire/gossip.ts';
 import { isPartitionFrame } from '../../src/wire/partition.ts';
 import { StatusLies } from '../attacks/status-lies.ts';
 import { CertifiedOnly } from '../invariants/approvals.ts';
+import { isBetrayed } from '../plan/plan.ts';
 import type { Machine } from '../world/machine.ts';
 import { foundingOf } from '../world/node-process.ts';
 import { simulatedKeys } from '../world/simulated-keys.ts';
@@ -14,7 +15,7 @@ import { Deciders } from './deciders.ts';
 import { LyingGuard } from './lying-guard.ts';
 import { Minutes } from './minutes.ts';
 import { rules, Signers } from './signers.ts';
-import { voteAgain } from './still-voting.ts';
+import { changeAgain, voteAgain } from './still-voting.ts';
 import { VoteLies } from './vote-lies.ts';
 
 const streams = { deciders: 11, lies: 14 };
@@ -61,6 +62,7 @@ export class Court {
       isAttacker,
       isHealed: () => this.world.isHealed,
       hasAutopilot: this.world.pilot !== undefined,
+      isBetrayed: isBetrayed(options.plan),
     });
   }
 
@@ -75,6 +77,11 @@ export class Court {
   /** Call it once the world has healed. */
   voteAgain(): void {
     voteAgain(this.world);
+  }
+
+  /** Call it once the attacks have ended too. */
+  changeAgain(): void {
+    changeAgain(this.world);
   }
 
   /** Notes the frames of votes, and lets an attacker change the frames of its node. */

@@ -18,4 +18,6 @@ export interface DeciderPorts {
   isHealed(): boolean;
   /** Autopilot alone changes the members. */
   readonly hasAutopilot: boolean;
+  /** True if members change the requests that they pass on. */
+  readonly isBetrayed: boolean;
 }

@@ -90,8 +90,15 @@ export class Holders {
       if (secret === undefined) continue;
       const { shares } = secret.value;
       const held = shares.filter(({ sealed }) => sealed !== '');
-      hold(held.length >= shares.length - faultTolerance(shares.length), 'certified-only', () => `${id}: too few have a share of ${name}`);
-      this.#checkShares(id, name, held, name);
+      // No one signs the first shares, so a traitor that passes a new secret on can change them.
+      if (!this.#ports.isBetrayed) {
+        hold(
+          held.length >= shares.length - faultTolerance(shares.length),
+          'certified-only',
+          () => `${id}: too few have a share of ${name}`,
+        );
+        this.#checkShares(id, name, held, name);
+      }
       for (const { proposal, to, shares: handed } of secret.openings) {
         const approved = this.#ports.minutes.get(proposal);
         const isGenuine = approved?.subject === `secret:${name}` && approved.payload.includes(to);

@@ -68,7 +68,7 @@ export const allInvariants = (facts: Facts): readonly Invariant[] => [
   new TaskNeverLost(),
   new NoStaleRead(),
   new ReadsMatchLog(),
-  new HealedMeansEqual(),
+  new HealedMeansEqual(facts),
   new NoFalseLoss(facts.heartbeatMs),
   new NoFalseBlame(facts),
 ];

@@ -184,3 +184,6 @@ export interface Invariant {
   /** The run is over. */
   atEnd?(): void;
 }
+
+/** False for the stand-ins of tests. True for the state of an earlier build too, unlike `instanceof`. */
+export const isRealState = (state: ReplicaView['state']): state is ClusterState => 'freeze' in state;

@@ -53,12 +53,17 @@ export class NoFalseBlame implements Invariant {
  */
 export class HealedMeansEqual implements Invariant {
   readonly name = 'healed-means-equal';
+  readonly #facts: Pick<Facts, 'agreed'>;
+
+  constructor(facts: Pick<Facts, 'agreed'>) {
+    this.#facts = facts;
+  }
 
   onHealed(node: NodeView, index: LogIndex, voters: readonly NodeView[]): void {
-    const term = node.replica.raft.termAt(index);
+    const term = node.replica.raft.termAt(index) ?? this.#facts.agreed.at(index)?.term;
     if (index === 0) return;
     for (const { id, disk } of voters) {
-      // If the leader has compacted the entry, its term is unknown, and the length of the log must do.
+      // No entry ends at an index that a liar has named, so the length of the log must do.
       const hasEntry = term === undefined ? disk.lastIndex >= index : disk.holds(index, term);
       hold(
         disk.lost !== undefined || disk.snapshotIndex >= index || hasEntry,

@@ -1,8 +1,7 @@
 import type { LogIndex } from '../../src/core/ids.ts';
-import { ClusterState } from '../../src/state/state.ts';
 import type { Plan } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
-import type { Deed, Invariant, NodeView } from './invariant.ts';
+import { type Deed, type Invariant, isRealState, type NodeView } from './invariant.ts';
 import type { TreatmentPorts } from './treatment.ts';
 
 /** The rates of the machines' monotonic clocks in a plan, as multiples of true time. */
@@ -87,7 +86,7 @@ export class SessionsEnd implements Invariant {
 
   /** A new leader finds the sessions by the state's index of them. So that must equal a recount. */
   onCommand({ replica: { state } }: NodeView, { command: { command }, effects, isFirst }: Deed): void {
-    if (!isFirst || !(state instanceof ClusterState)) return;
+    if (!isFirst || !isRealState(state)) return;
     for (const event of effects) {
       if (event.kind !== 'key') continue;
       const isSession = event.version !== undefined && command.op === 'PutKey' && command.ttlMs !== undefined;
@@ -99,7 +98,7 @@ export class SessionsEnd implements Invariant {
 
   onCommitted({ replica: { raft, state } }: NodeView): void {
     const nowUs = this.#ports.nowUs();
-    if (raft.role !== 'leader' || !(state instanceof ClusterState) || !this.#ports.isCalmSince(nowUs)) return;
+    if (raft.role !== 'leader' || !isRealState(state) || !this.#ports.isCalmSince(nowUs)) return;
     for (const key of this.#keys) {
       const { version = 0, ttlMs } = state.keys.get(key) ?? {};
       if (ttlMs === undefined) continue;

@@ -1,11 +1,15 @@
 import type { Below } from './draw-machines.ts';
-import type { Plan, Step } from './plan.ts';
+import { mayHaveGates, type Plan, type Step } from './plan.ts';
 
 /** Adds the work of administrators to a drawn plan. */
 export const withChores = (plan: Plan, below: Below): Plan => ({
   ...plan,
   steps: [...plan.steps, ...drawBackup(plan, below), ...drawJoins(plan, below), ...drawErasure(plan, below)],
 });
+
+/** Nodes that join have to find the others, unless an operator adds nodes besides. */
+export const withGates = (plan: Plan): Plan =>
+  mayHaveGates(plan) && plan.steps.some(({ action }) => action.kind === 'join') ? { ...plan, hasGates: true } : plan;
 
 function drawBackup({ founders, faultyMs }: Plan, below: Below): readonly Step[] {
   if (below(12) > 0) return [];

@@ -1,12 +1,20 @@
 import { faultTolerance } from '../../src/byzantine/quorum.ts';
 import { SeededRandom } from '../../src/core/random.ts';
 import { newestVersion } from '../../src/state/versions.ts';
-import type { Plan, Step } from './plan.ts';
+import { type Action, limitsOfPeople, type Plan, type Step } from './plan.ts';
 
 export type Below = (bound: number) => number;
 
 /** Each has a random stream of its own, so that the rest of a plan is the same with and without it. */
-const features: readonly ((plan: Plan, below: Below) => Plan)[] = [withVotes, withLimits, withWork, withCopies, withReleases, withoutWatch];
+const features: readonly ((plan: Plan, below: Below) => Plan)[] = [
+  withVotes,
+  withLimits,
+  withWork,
+  withCopies,
+  withReleases,
+  withoutWatch,
+  withSlowSnapshots,
+];
 
 /** Draws what the machines of a plan have besides their faults: votes, small limits, slow work, copies and releases. */
 export const drawMachines = (seed: number, drawn: Plan): Plan => withFeatures(drawn, seed + 3000 * 2 ** 32, features);
@@ -21,18 +29,22 @@ export function withFeatures(drawn: Plan, firstStream: number, offered: typeof f
 }
 
 /**
- * Guards one of three clusters that are large enough. Their voters change only by votes. The store is in memory,
- * because a node that loses its disk without a trace may vote twice (docs/backup.md).
+ * False for faults that a guarded cluster isn't given. Its voters change only by votes. A node that loses the
+ * production store may vote twice, and loses the counters of its keys (docs/byzantine.md).
  */
+export const suitsVotes = ({ kind }: Action, { storage }: Plan): boolean =>
+  kind !== 'members' && kind !== 'usurp' && (kind !== 'lose' || storage === 'memory');
+
+/** Guards one of three clusters that are large enough. */
 function withVotes(plan: Plan, below: Below): Plan {
   if (faultTolerance(plan.founders) === 0 || below(3) > 0) return plan;
-  const steps = plan.steps.filter(({ action }) => action.kind !== 'members' && action.kind !== 'usurp');
-  return { ...plan, storage: 'memory', clients: { ...plan.clients, deciders: 1 }, steps };
+  const steps = plan.steps.filter(({ action }) => suitsVotes(action, plan));
+  return { ...plan, clients: { ...plan.clients, deciders: 1 }, steps };
 }
 
 /** Each limit is small in half of these plans. People and tenants count on room for their tasks. */
 function withLimits(plan: Plan, below: Below): Plan {
-  if (plan.clients.people > 0 || plan.clients.tenants !== undefined || below(3) > 0) return plan;
+  if (plan.clients.tenants !== undefined || below(3) > 0) return plan;
   const drawn = {
     maxTasks: 1 + below(8),
     maxTerminal: 1 + below(8),
@@ -46,13 +58,17 @@ function withLimits(plan: Plan, below: Below): Plan {
     maxUnapplied: 1 + below(4),
     maxClaims: 1 + below(3),
   };
-  const small = Object.entries(drawn).filter(() => below(2) === 0);
+  const small = Object.entries(drawn).filter(([name]) => below(2) === 0 && (plan.clients.people === 0 || limitsOfPeople.includes(name)));
   return small.length === 0 ? plan : { ...plan, limits: Object.fromEntries(small) };
 }
 
 function withWork(plan: Plan, below: Below): Plan {
   if (below(4) > 0) return plan;
   return { ...plan, work: { jobUs: 5 + below(200), byteUs: below(100) / 100, commandUs: below(3000) } };
+}
+
+export function withSlowSnapshots(plan: Plan, below: Below): Plan {
+  return below(4) > 0 ? plan : { ...plan, disk: { ...plan.disk, snapshotMs: 100 * (1 + below(40)) } };
 }
 
 function withCopies(plan: Plan, below: Below): Plan {

@@ -1,7 +1,7 @@
 import { faultTolerance } from '../../src/byzantine/quorum.ts';
 import { SeededRandom } from '../../src/core/random.ts';
 import { drawCuedSteps } from './draw-cues.ts';
-import { drawMachines } from './draw-machines.ts';
+import { drawMachines, withFeatures, withSlowSnapshots } from './draw-machines.ts';
 import { type Action, maxNodes, type Plan, type Step, type Target } from './plan.ts';
 
 /** A kind of fault, the mean time between two of them, and how long one lasts. */
@@ -77,7 +77,7 @@ function drawFaults(seed: number, founders: number, faultyMs: number): Plan {
  * a run, and the watch hides some bugs of Raft by refusing requests first.
  */
 export function drawBarePlan(seed: number, founders: number, faultyMs: number, storage: Plan['storage']): Plan {
-  const plan = drawFaults(seed, founders, faultyMs);
+  const plan = withFeatures(drawFaults(seed, founders, faultyMs), seed + 3600 * 2 ** 32, [withSlowSnapshots]);
   return { ...plan, storage, watch: 'off', clients: { writers: 1 + (seed % 3), readers: 1, agents: 0, deciders: 0, people: 0 } };
 }
 

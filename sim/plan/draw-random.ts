@@ -1,10 +1,10 @@
 import { SeededRandom } from '../../src/core/random.ts';
-import { withChores } from './draw-chores.ts';
+import { withChores, withGates } from './draw-chores.ts';
 import { type Below, withFeatures } from './draw-machines.ts';
 import { drawPlan } from './draw-plan.ts';
-import { withClaimers, withImpatience, withUsers } from './draw-users.ts';
+import { withClaimers, withImpatience, withKeys, withUsers } from './draw-users.ts';
 import { withLoad } from './load.ts';
-import type { Plan, Step } from './plan.ts';
+import { isUsual, type Plan, type Step } from './plan.ts';
 
 /** The plan of the scenario `random`: drawn faults and machines, and at times what is rare in a cluster's life. */
 export const drawRandomPlan = (seed: number, founders = drawFounders(seed), faultyMs = 20_000): Plan =>
@@ -17,6 +17,9 @@ export const drawRandomPlan = (seed: number, founders = drawFounders(seed), faul
     withRewrittenLog,
     withClaimers,
     withImpatience,
+    withKeys,
+    withCalm,
+    withGates,
   ]);
 
 /** Three or five, and one fewer in one plan of eight: half of the voters are no majority. */
@@ -28,10 +31,14 @@ function withTimeouts(plan: Plan, below: Below): Plan {
   return { ...plan, timeouts: { heartbeatMs, electionTimeoutMs: heartbeatMs * (5 + below(8)) } };
 }
 
-/** In one of three guarded clusters a founder lies for some seconds. */
+/** The checks of how clients are treated need a calm world, and drawn faults leave none before they end. */
+const withCalm = (plan: Plan, below: Below): Plan => (isUsual(plan) && below(4) === 0 ? { ...plan, calmMs: 4000 + below(4000) } : plan);
+
+/** A founder lies for seconds in one of three guarded clusters, and in one of eight others that keep their voters. */
 function withLiar(plan: Plan, below: Below): Plan {
-  if (plan.clients.deciders === 0 || below(3) > 0) return plan;
-  const kind = (['lie', 'forge'] as const)[below(4)] ?? 'twist';
+  const isGuarded = plan.clients.deciders > 0;
+  if (plan.steps.some(({ action }) => action.kind === 'members' || action.kind === 'usurp') || below(isGuarded ? 3 : 8) > 0) return plan;
+  const kind = (isGuarded ? (['lie', 'forge'] as const)[below(4)] : undefined) ?? 'twist';
   const half = Math.ceil(plan.faultyMs / 2);
   return { ...plan, steps: [...plan.steps, { atMs: below(half), forMs: below(half), action: { kind, who: [below(plan.founders)] } }] };
 }

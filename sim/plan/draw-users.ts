@@ -24,3 +24,7 @@ export function withImpatience(plan: Plan, below: Below): Plan {
   if (clients.people > 0 || clients.tenants !== undefined || limits !== undefined || endsQuietly === true || below(16) > 0) return plan;
   return { ...plan, clients: { ...clients, rivals: 1 + below(3), areImpatient: true }, limits: { maxEvents: 1 + below(50) } };
 }
+
+/** One plan of four has from 1 to 10,000 keys, on a logarithmic scale. */
+export const withKeys = (plan: Plan, below: Below): Plan =>
+  below(4) > 0 ? plan : { ...plan, clients: { ...plan.clients, keys: Math.round(10 ** (below(17) / 4)) } };

@@ -30,11 +30,14 @@ export class LineReader {
     return isTarget(word) || this.#names.includes(word) || nodesIn(this.#regions, word).length > 0;
   }
 
+  /** True if the next word has this unit. */
+  isAt(unit: string): boolean {
+    return this.#words[this.#at]?.endsWith(unit) === true;
+  }
+
   /** Reads `300ms` or `3s`, in milliseconds. */
   duration(): number {
-    return Math.round(
-      this.#words[this.#at]?.endsWith('ms') === true ? this.number('ms', 0, 86_400_000) : this.number('s', 0, 86_400) * 1000,
-    );
+    return Math.round(this.isAt('ms') ? this.number('ms', 0, 86_400_000) : this.number('s', 0, 86_400) * 1000);
   }
 
   fail(message: string): never {
@@ -107,8 +110,9 @@ export class LineReader {
   targets(): Target[] {
     const found: Target[] = [];
     while (this.isAtTarget) found.push(...this.target());
-    if (found.length === 0) this.fail(`expected n1, leader, follower, others or all instead of ${this.#words[this.#at] ?? 'the end'}`);
-    return found;
+    if (found.length > 0) return found;
+    const nodes = this.#names.length === 0 ? 'n1' : this.#names.join(', ');
+    return this.fail(`expected ${nodes}, leader, follower, others or all instead of ${this.#words[this.#at] ?? 'the end'}`);
   }
 
   groups(separator: string, min: number, max: number): Target[][] {

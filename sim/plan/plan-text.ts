@@ -1,14 +1,15 @@
-import { flawOfLayout, totalOf } from '../../src/placement/layout.ts';
 import { defaultPolicy } from '../../src/placement/policy.ts';
 import { newestVersion } from '../../src/state/versions.ts';
+import { checkPlan, targetsOf } from './check-plan.ts';
 import { isTarget, LineReader, ScenarioError } from './line-reader.ts';
 import { readBurst } from './load.ts';
 import {
   type Action,
   calmPlan,
+  type Clients,
   cues,
+  type DiskSpeed,
   type Expectation,
-  isChore,
   leastLimits,
   type LinkDelay,
   maxNodes,
@@ -86,44 +87,8 @@ export function parsePlan(text: string): Plan {
   if (late !== undefined)
     throw new ScenarioError(`a step begins at ${late.atMs / 1000}s, and the scenario ends at ${plan.faultyMs / 1000}s; raise seconds`);
   if (expecting.length > 0) plan = { ...plan, expectations: expecting.map((reader) => readExpectation(reader, plan.faultyMs)) };
-  const { links = [], expectations = [], names = [] } = plan;
-  if (plan.regions !== undefined && (plan.nodes !== totalOf(plan.regions.nodes) || plan.founders !== totalOf(plan.regions.layout.voters)))
-    throw new ScenarioError('the regions say how many nodes there are; leave out nodes and names');
-  const flaw = plan.regions && flawOfLayout(plan.regions.layout, plan.clients.deciders > 0);
-  if (flaw !== undefined) throw new ScenarioError(flaw);
-  if (names.length > plan.nodes) throw new ScenarioError(`there are ${names.length} names for ${plan.nodes} nodes`);
-  for (const targets of [
-    ...steps.map(({ action }) => targetsOf(action)),
-    ...links.map((l) => l.between),
-    ...expectations.map((e) => e.who),
-  ]) {
-    const unknown = targets.find((named) => typeof named === 'number' && named >= plan.nodes);
-    if (typeof unknown === 'number') throw new ScenarioError(`there is no n${unknown + 1} among ${plan.nodes} nodes`);
-  }
-  // The store in memory has no data at rest, and reads nothing.
-  const ofDisk = steps.find(({ action }) => action.kind === 'rot' || action.kind === 'unreadable');
-  if (ofDisk !== undefined && plan.storage !== 'level') throw new ScenarioError(`${ofDisk.action.kind} needs the line: storage level`);
-  if (plan.cells !== undefined && (plan.clients.people + plan.clients.deciders > 0 || (plan.stateVersion ?? plan.release ?? 5) < 5))
-    throw new ScenarioError('cells have users of their own, and need state version 5: leave out people, deciders, state and release');
-  const chore = steps.find(({ action }) => isChore(action));
-  if (chore !== undefined && (plan.cells !== undefined || steps.some(({ action }) => action.kind === 'betray')))
-    throw new ScenarioError(`${chore.action.kind} needs one agreed log: leave out cells and betray`);
-  if (plan.clients.people > 0 && plan.limits !== undefined)
-    throw new ScenarioError('people count on room for their tasks and keys: leave out people or limits');
-  checkRivals(plan);
-  if ((plan.clients.tenants ?? 0) > 0 && plan.stateVersion === 1)
-    throw new ScenarioError('tenants need state version 2 or later, or their agents are not registered');
-  if ((plan.stateVersion ?? 0) > (plan.release ?? newestVersion))
-    throw new ScenarioError(`release ${plan.release} doesn't know state version ${plan.stateVersion}`);
+  checkPlan({ ...plan, steps });
   return { ...plan, founders: Math.min(plan.founders, plan.nodes), steps: steps.toSorted((a, b) => a.atMs - b.atMs) };
-}
-
-function checkRivals({ clients: { rivals = 0, people, tenants = 0 }, cells = 0, limits, endsQuietly }: Plan): void {
-  if (rivals === 0) return;
-  if (endsQuietly === true) throw new ScenarioError('rivals never stop: leave out quiet end');
-  if (people + tenants + cells > 0) throw new ScenarioError('rivals need the cluster for themselves: leave out people, tenants and cells');
-  if ((limits?.maxSessions ?? limits?.maxClaims) !== undefined)
-    throw new ScenarioError('rivals keep sessions and claims open: leave out maxSessions and maxClaims');
 }
 
 /** Formats a plan as text that `parsePlan` reads back as the same plan. */
@@ -135,9 +100,9 @@ export function formatPlan(plan: Plan): string {
     ...(plan.cells === undefined ? [] : [`cells ${plan.cells}`]),
     `seconds ${plan.faultyMs / 1000}`,
     `network delay ${n.minDelayUs / 1000}..${n.maxDelayUs / 1000}ms loss ${n.lossChance / 100}% duplicate ${n.duplicateChance / 100}% tail ${n.tailChance / 100}%${n.isTcp === true ? ' tcp' : ''}`,
-    `disk ${disk.minWriteUs / 1000}..${disk.maxWriteUs / 1000}ms${disk.byteUs === undefined ? '' : ` + ${disk.byteUs}us/byte`}`,
+    formatDisk(disk),
     `storage ${plan.storage}`,
-    `clients writers ${clients.writers} readers ${clients.readers} agents ${clients.agents}${clients.deciders === 0 ? '' : ` deciders ${clients.deciders}`}${clients.people === 0 ? '' : ` people ${clients.people}`}${clients.areLagging ? ' lagging' : ''}${clients.rivals === undefined ? '' : ` rivals ${clients.rivals}`}${clients.areImpatient ? ' impatient' : ''}${clients.tenants === undefined ? '' : ` tenants ${clients.tenants}`}${clients.sessions === undefined ? '' : ` sessions ${clients.sessions}`}${clients.claimers === undefined ? '' : ` claimers ${clients.claimers}`}`,
+    formatClients(clients),
     `snapshot ${plan.snapshotBytes}`,
     `append ${plan.appendBytes}`,
     ...(plan.stateVersion === undefined ? [] : [`state ${plan.stateVersion}`]),
@@ -152,13 +117,45 @@ export function formatPlan(plan: Plan): string {
     ...links.map(({ between, delayUs }) => `link ${between.map((node) => nameOf(node, names)).join(' ')} ${delayUs / 1000}ms`),
     ...(autopilot === undefined ? [] : [`autopilot replace ${autopilot.replaceAfterMs / 1000}s stable ${autopilot.stableForMs / 1000}s`]),
     ...(plan.drillSteps === undefined ? [] : [`drill ${plan.drillSteps}`]),
+    ...(plan.hasGates === true ? ['own connections'] : []),
     ...(plan.isExact === true ? ['exact faults'] : []),
+    ...(plan.calmMs === undefined ? [] : [`calm ${plan.calmMs / 1000}s`]),
     ...(plan.endsQuietly === true ? ['quiet end'] : []),
     // A shrunk plan may end before some steps and expectations.
     ...plan.steps.filter(({ atMs }) => expectations.length === 0 || atMs <= plan.faultyMs).map((step) => formatStep(step, names)),
     ...expectations.filter(({ afterMs, withinMs }) => afterMs + withinMs <= plan.faultyMs).map((one) => formatExpectation(one, names)),
   ];
   return `${lines.join('\n')}\n`;
+}
+
+function formatClients({ writers, readers, agents, deciders, people, areLagging, rivals, areImpatient, ...more }: Clients): string {
+  const count = (name: string, value: number | undefined): string => (value === undefined ? '' : ` ${name} ${value}`);
+  return [
+    `clients writers ${writers} readers ${readers} agents ${agents}`,
+    deciders === 0 ? '' : ` deciders ${deciders}`,
+    people === 0 ? '' : ` people ${people}`,
+    areLagging ? ' lagging' : '',
+    count('rivals', rivals),
+    areImpatient ? ' impatient' : '',
+    ...(['tenants', 'sessions', 'claimers', 'keys'] as const).map((name) => count(name, more[name])),
+  ].join('');
+}
+
+const formatDisk = ({ minWriteUs, maxWriteUs, byteUs, snapshotMs }: DiskSpeed): string =>
+  [
+    `disk ${minWriteUs / 1000}..${maxWriteUs / 1000}ms`,
+    ...(byteUs === undefined ? [] : [`${byteUs}us/byte`]),
+    ...(snapshotMs === undefined ? [] : [`${snapshotMs / 1000}s/snapshot`]),
+  ].join(' + ');
+
+function readDisk(r: LineReader): DiskSpeed {
+  const [minWriteUs, maxWriteUs] = r.range();
+  let disk: DiskSpeed = { minWriteUs, maxWriteUs };
+  while (r.maybe('+')) {
+    if (r.isAt('/snapshot')) disk = { ...disk, snapshotMs: Math.round(1000 * r.number('s/snapshot', 0, 60)) };
+    else disk = { ...disk, byteUs: r.number('us/byte', 0, 1000) };
+  }
+  return disk;
 }
 
 const formatNodes = ({ names, nodes, founders }: Plan): readonly string[] => [
@@ -219,11 +216,6 @@ export function formatAction(action: Action, own?: readonly string[]): string {
 const isPlain = (action: Action): action is Extract<Action, { readonly kind: (typeof plainKinds | typeof lyingKinds)[number] }> =>
   [...plainKinds, ...lyingKinds].some((kind) => kind === action.kind);
 
-const targetsOf = (action: Action): readonly Target[] => {
-  if ('who' in action) return action.who;
-  return 'groups' in action ? action.groups.flat() : [];
-};
-
 function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
   switch (word) {
     case 'title':
@@ -239,10 +231,8 @@ function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
       const chances = { lossChance: chance('loss'), duplicateChance: chance('duplicate'), tailChance: chance('tail') };
       return { network: { minDelayUs, maxDelayUs, ...chances, ...(r.maybe('tcp') ? { isTcp: true } : {}) } };
     }
-    case 'disk': {
-      const [minWriteUs, maxWriteUs] = r.range();
-      return { disk: { minWriteUs, maxWriteUs, ...(r.maybe('+') && { byteUs: r.number('us/byte', 0, 1000) }) } };
-    }
+    case 'disk':
+      return { disk: readDisk(r) };
     case 'storage': {
       if (r.maybe('level')) return { storage: 'level' };
       r.expect('memory');
@@ -263,6 +253,7 @@ function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
           ...(r.maybe('tenants') ? { tenants: r.number('', 0, 100) } : {}),
           ...(r.maybe('sessions') ? { sessions: r.whole(0, 100) } : {}),
           ...(r.maybe('claimers') ? { claimers: r.whole(0, 100) } : {}),
+          ...(r.maybe('keys') ? { keys: r.whole(1, 10_000) } : {}),
         },
       };
     }
@@ -318,6 +309,11 @@ function readSurroundings(word: string, r: LineReader): Partial<Plan> {
     return { autopilot: { replaceAfterMs: time('replace', replaceAfterMs), stableForMs: time('stable', stableForMs) } };
   }
   if (word === 'drill') return { drillSteps: r.whole(1, 10_000) };
+  if (word === 'own') {
+    r.expect('connections');
+    return { hasGates: true };
+  }
+  if (word === 'calm') return { calmMs: r.duration() };
   if (word === 'quiet') {
     r.expect('end');
     return { endsQuietly: true };
@@ -391,10 +387,9 @@ function readLimits(r: LineReader): SmallLimits {
 
 /** The steps of a line depend on `seconds`, which may follow it. `room` is the number that may still be added. */
 function readSteps(word: 'at' | 'every' | 'on', r: LineReader): (faultyMs: number, room: number) => readonly Step[] {
-  const seconds = (): number => Math.round(r.number('s', 0, 86_400) * 1000);
-  const firstMs = word === 'on' ? 0 : seconds();
+  const firstMs = word === 'on' ? 0 : r.duration();
   const cued = word === 'on' || r.maybe('on') ? { on: readCue(r, word === 'on') } : undefined;
-  const forMs = r.maybe('for') ? seconds() : 0;
+  const forMs = r.maybe('for') ? r.duration() : 0;
   const action = readAction(r);
   if (cued === undefined && targetsOf(action).includes('it')) r.fail('`it` needs an event, as in: on election kill it');
   if ('who' in action && action.who.includes('others'))

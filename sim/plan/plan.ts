@@ -205,6 +205,8 @@ export interface DiskSpeed {
   readonly maxWriteUs: number;
   /** Added for each byte of the log and of snapshots. */
   readonly byteUs?: number;
+  /** Half of a node's own snapshots take up to so much longer, as those of a large state do. */
+  readonly snapshotMs?: number;
 }
 
 /** How long a machine is busy for each job, each byte that it sends or receives, and each applied command. */
@@ -230,6 +232,9 @@ export const leastLimits = {
   maxClaims: 1,
   maxEvents: 1,
 } as const;
+
+/** The limits that may be small beside people: they refuse no task and no key. */
+export const limitsOfPeople: readonly string[] = ['sessionTtlMs', 'maxMovesPerTick', 'maxUnapplied'];
 
 export type SmallLimits = { readonly [Name in keyof typeof leastLimits]?: number };
 
@@ -262,6 +267,8 @@ export interface Clients {
   readonly sessions?: number;
   /** Agents that have several claims at once, withdraw them and lose answers. */
   readonly claimers?: number;
+  /** The keys of the writers and readers; 8 by default. */
+  readonly keys?: number;
 }
 
 /**
@@ -315,9 +322,11 @@ export interface Plan {
   readonly isExact?: boolean;
   /** Steps of a drill of the state machine and the scheduler, before the world starts. */
   readonly drillSteps?: number;
+  /** After the healing the clients submit tasks again, and go on for so long once no fault has an effect. */
+  readonly calmMs?: number;
   /** After the healing all clients stop, and the nodes' tables must become empty. */
   readonly endsQuietly?: boolean;
-  /** For a `GatedWorld`: the genesis has only the founders, and a node is told of each link that it lets in. */
+  /** The genesis has only the founders, and nodes connect only to those that they know (`GatedWorld`). */
   readonly hasGates?: boolean;
   readonly expectations?: readonly Expectation[];
   /** `off`: nodes neither watch their links nor gossip. Both calm elections, and so may hide bugs of Raft. */
@@ -328,6 +337,10 @@ export interface Plan {
 
 /** True if members lie in fields that Raft has to believe. */
 export const isBetrayed = ({ steps }: Plan): boolean => steps.some(({ action }) => action.kind === 'betray');
+
+/** False if nodes become members without a join. The others would not know their addresses. */
+export const mayHaveGates = ({ steps, clients, regions, cells }: Plan): boolean =>
+  clients.deciders === 0 && (regions ?? cells) === undefined && !steps.some(({ action }) => action.kind === 'members');
 
 /** Maximum number of nodes in a plan. */
 export const maxNodes = 15;

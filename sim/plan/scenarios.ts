@@ -72,6 +72,7 @@ function withCells({ stateVersion: _version, release: _release, limits: _limits,
 
 /** Makes a scenario of a text. The number of nodes and the duration can be overridden; the steps stay. */
 export function scenarioOf(text: string): Scenario {
+  if (text.replaceAll(/#.*/g, '').trim() === '') throw new ScenarioError('the scenario is empty');
   const plan = parsePlan(text);
   return {
     title: plan.title,

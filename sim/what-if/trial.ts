@@ -2,7 +2,8 @@ import { isDefinite } from '../../src/core/errors.ts';
 import { members } from '../../src/raft/configuration.ts';
 import { defaultTimeouts, type Plan, type Timeouts } from '../plan/plan.ts';
 import { listening, workingLeader, write } from '../world/expectations.ts';
-import { World } from '../world/world.ts';
+import { worldOf } from '../world/gated-world.ts';
+import type { World } from '../world/world.ts';
 
 /** Thrown if a cluster doesn't work even without a fault, so that there is nothing to measure. */
 export class NeverWhole extends Error {
@@ -42,7 +43,7 @@ export class Trial {
     this.timeouts = plan.timeouts ?? defaultTimeouts;
     const clients = { writers: 0, readers: 0, agents: 0, deciders: 0, people: 0 };
     // With timeouts of its own, a plan is not held to the bounds on time, which are measured here instead.
-    this.world = new World({ seed, plan: { ...plan, clients, timeouts: this.timeouts } });
+    this.world = worldOf({ seed, plan: { ...plan, clients, timeouts: this.timeouts } });
     this.world.start();
     if (this.timeUntil(() => workingLeader(this.world) !== undefined) === undefined)
       throw new NeverWhole(`the nodes elected no leader in ${this.patienceMs / 1000} s, without any fault`);

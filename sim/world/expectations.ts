@@ -19,12 +19,29 @@ const looksPerWrite = 5;
 const dueIn = ({ expectations = [], faultyMs }: Plan): readonly Expectation[] =>
   expectations.filter(({ afterMs, withinMs }) => afterMs + withinMs <= faultyMs);
 
-/** Schedules the checks of a plan's `expect` lines. `onUnmet` gets the line and what happened instead. */
-export function expectAll(world: World, plan: Plan, onUnmet: (words: string, expectation: Expectation) => void = fail): void {
+/** An `expect` line that held. */
+export interface Held {
+  readonly line: string;
+  /** The event, and how long after the start of the line's window it came. Both are absent for a line with `not`. */
+  readonly happened?: string;
+  readonly afterMs?: number;
+}
+
+/**
+ * Schedules the checks of a plan's `expect` lines. Returns a list that gets each line once it has held.
+ *
+ * @param onUnmet gets the line and what happened instead.
+ */
+export function expectAll(world: World, plan: Plan, onUnmet: (words: string, expectation: Expectation) => void = fail): readonly Held[] {
+  const held: Held[] = [];
   for (const expectation of dueIn(plan)) {
-    const unmet = (instead: string): void => onUnmet(`${formatExpectation(expectation, plan.names)}: ${instead}`, expectation);
-    world.queue.after(expectation.afterMs * 1000, () => watch(world, plan, expectation, unmet));
+    const line = formatExpectation(expectation, plan.names);
+    const unmet = (instead: string): void => onUnmet(`${line}: ${instead}`, expectation);
+    const met = (happened: string | undefined): void =>
+      void held.push(happened === undefined ? { line } : { line, happened, afterMs: world.queue.nowUs / 1000 - expectation.afterMs });
+    world.queue.after(expectation.afterMs * 1000, () => watch(world, plan, expectation, unmet, met));
   }
+  return held;
 }
 
 /** Fails a run with `expect` lines, because they prove nothing without the fault. */
@@ -39,7 +56,13 @@ function fail(words: string): never {
   throw new Unmet(words);
 }
 
-function watch(world: World, { names }: Plan, expectation: Expectation, unmet: (instead: string) => void): void {
+function watch(
+  world: World,
+  { names }: Plan,
+  expectation: Expectation,
+  unmet: (instead: string) => void,
+  met: (happened?: string) => void,
+): void {
   const { what, isNegated, who, afterMs, withinMs } = expectation;
   const { queue } = world;
   const nodes = who.length === 0 ? world.indices : resolve(world, who, []);
@@ -68,6 +91,7 @@ function watch(world: World, { names }: Plan, expectation: Expectation, unmet: (
     if (happened === undefined && leftUs > 0) queue.after(Math.min(lookUs, leftUs), () => look(count + 1));
     else if (happened !== undefined && isNegated) unmet(happened);
     else if (happened === undefined && !isNegated) unmet(what !== 'writable' ? `${instead} ${now()}` : `no write succeeded; ${instead}`);
+    else met(happened);
   };
   look(0);
 }

@@ -24,6 +24,7 @@ import { ofOtherVersion } from './network.ts';
 import { NodeProcess, type ProcessParts } from './node-process.ts';
 import type { OlderCopy } from './older-copy.ts';
 import { Processor } from './processor.ts';
+import { delaySnapshots } from './slow-snapshots.ts';
 
 /** Time after which a supervisor restarts a process that ended. */
 const supervisorUs = 300_000;
@@ -43,6 +44,7 @@ export interface MachineWorld {
   mayConnect(a: number, b: number): boolean;
   /** Draws the duration of a disk write that begins now. */
   drawWriteUs(bytes: number): number;
+  drawSnapshotUs(): number;
   /** Returns the guard that verifies certificates for the node; a new one for each start. */
   guardOf(id: NodeId): Guard;
   approvalOf(id: NodeId, action: GuardedAction, mayAsk: boolean): string | undefined;
@@ -191,6 +193,7 @@ export class Machine {
     this.#steadySinceUs = queue.nowUs;
     if (isCertainLoss(opened.state.hardState.rejoining)) this.olderCopy = undefined;
     if (opened.state.hardState.rejoining === 0) this.olderCopy?.onKept(id);
+    delaySnapshots(opened.store, processor, () => this.#world.drawSnapshotUs());
     const process = new NodeProcess(
       {
         ...start,
@@ -208,6 +211,7 @@ export class Machine {
         observer: this.olderCopy === undefined ? observer : undefined,
         coverage: observer.coverage,
         release: this.release,
+        earlier: this.#parts.earlier,
         spend: (us) => processor.spend(us),
         after: (job, ms) => processor.after(Math.max(1, Math.round(ms * 1000)), job),
         send: (to, frame) => this.#send(to, frame),
@@ -227,10 +231,6 @@ export class Machine {
         if (process.connections.openCount < machines.length - 1) for (const peer of machines) this.#connect(peer);
       },
     );
-  }
-
-  #peer(id: NodeId): Machine | undefined {
-    return this.#world.machines.find((machine) => machine.id === id);
   }
 
   /** Records in the trace how the node has changed. */
@@ -259,7 +259,7 @@ export class Machine {
   }
 
   #send(id: NodeId, frame: Uint8Array): void {
-    const to = this.#peer(id);
+    const to = this.#world.machines.find((machine) => machine.id === id);
     const allowance = this.#allowance;
     // A frame for a member that has no machine yet is lost.
     if (to === undefined) return;

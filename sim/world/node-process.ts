@@ -2,7 +2,7 @@ import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import type { Clock, Timers } from '../../src/core/clock.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import type { LogFields, Logger } from '../../src/core/logger.ts';
-import { Assembly } from '../../src/node/assembly.ts';
+import type { Assembly } from '../../src/node/assembly.ts';
 import type { AssemblyOptions, AssemblyPorts } from '../../src/node/assembly-ports.ts';
 import { Shortage } from '../../src/node/shortage.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
@@ -10,8 +10,6 @@ import type { Configuration } from '../../src/raft/messages.ts';
 import type { NodeKeys } from '../../src/replica/audit/log-head.ts';
 import type { Guard } from '../../src/replica/certificates/guard.ts';
 import type { ReplicaOptions } from '../../src/replica/replica-options.ts';
-import { restoreState } from '../../src/replica/snapshots/snapshots.ts';
-import { ClusterState } from '../../src/state/state.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import type { SmallFiles, Start } from '../../src/storage/start-files.ts';
 import { HttpDoor } from '../clients/http-door.ts';
@@ -25,6 +23,7 @@ import { placeOf } from '../plan/regions.ts';
 import type { OpenedDisk } from '../storage/simulated-disk.ts';
 import type { Trace } from '../trace.ts';
 import { bugIn } from '../violation.ts';
+import { type Build, buildOf, ownBuild } from './build.ts';
 import { simulatedKeys } from './simulated-keys.ts';
 import { VirtualConnections } from './virtual-connections.ts';
 import { simulatedAgreementKey, simulatedHashes, simulatedSign, simulatedVerify } from './vote-keys.ts';
@@ -94,6 +93,7 @@ export interface ProcessParts extends Start, Pick<AssemblyPorts, 'randomOf' | 'o
   readonly observer: Observer | undefined;
   readonly coverage: Observer['coverage'];
   readonly release: number;
+  readonly earlier: Build | undefined;
   /** Keeps the machine busy for this much longer. */
   spend(us: number): void;
   /** Runs a job in this process, unless it has ended by then. */
@@ -192,11 +192,15 @@ export class NodeProcess {
     this.clock = parts.clock;
     this.lastBoot = parts.lastBoot;
     const { id, settings, clock, files, observer, after } = parts;
+    const build = buildOf(parts.index, parts.release, parts.earlier);
     const timers: Timers = { after: (ms, job) => cancellable(job, (later) => after(later, ms)), defer: (job) => after(job, 0) };
     const { limits, stateVersion } = settings;
     observer?.starting(id, stored);
-    const checked = observer?.partFacts && checkedParts(observer.partFacts);
-    const node = new Assembly(
+    // The checks of single parts know only the parts of this build.
+    const inspector = build === ownBuild ? observer : undefined;
+    const checked = inspector?.partFacts && checkedParts(inspector.partFacts);
+    const state = stored.snapshot === undefined ? new build.ClusterState(limits, stateVersion) : build.restoreState(chunks, limits);
+    const node = new build.Assembly(
       optionsOf(parts),
       {
         clock,
@@ -219,12 +223,12 @@ export class NodeProcess {
         },
         checks: this.#checks(checked),
       },
-      { stored, votes, state: stored.snapshot === undefined ? new ClusterState(limits, stateVersion) : restoreState(chunks, limits) },
+      { stored, votes, state },
     );
     this.node = node;
     checked?.watch(node.replica);
     this.door = { service: node.service, timers, http: new HttpDoor(node.service) };
-    observer?.assembled(node.replica, clock);
+    inspector?.assembled(node.replica, clock);
     observer?.started(id, node.replica);
     observer?.watchRenewals(node.replica.requests);
     this.connections = new VirtualConnections({

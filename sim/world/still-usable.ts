@@ -1,8 +1,11 @@
-import type { NodeId } from '../../src/core/ids.ts';
+import { agentId, type NodeId, taskId } from '../../src/core/ids.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { type Answer, failure } from '../../src/core/errors.ts';
 import type { MemberChange } from '../../src/raft/configuration-change.ts';
+import type { Command } from '../../src/state/commands.ts';
+import type { ResultValue } from '../../src/state/results.ts';
 import { newestVersion } from '../../src/state/versions.ts';
+import { People } from '../clients/people.ts';
 import { defaultTimeouts } from '../plan/plan.ts';
 import { install } from './releases.ts';
 import type { World } from './world.ts';
@@ -14,9 +17,19 @@ type Done = (answer: Answer<unknown>) => void;
 const patience = 5;
 const lookUs = 10_000;
 
+/** Lets the clients of a healed cluster submit tasks for so long, once no fault has an effect any more. */
+export function serveCalmly(world: World, forMs: number): void {
+  const { calmFromUs, workload, people } = world;
+  const clients = people instanceof People ? [workload, people] : [workload];
+  world.runUntil(calmFromUs);
+  for (const each of clients) each.resume();
+  world.runUntil(calmFromUs + 1000 * forMs);
+  for (const each of clients) each.drain();
+}
+
 /**
- * Repeats the common operations in a healed cluster: write a key, end sessions, take a snapshot, transfer leadership,
- * change members. A fault must leave nothing behind that blocks them.
+ * Repeats the common operations in a healed cluster: write a key, finish a task, end sessions, take a snapshot,
+ * transfer leadership, change members. A fault must leave nothing behind that blocks them.
  *
  * @param mayChange true if the members can change without a vote.
  */
@@ -30,6 +43,7 @@ export function useAgain(world: World, mayChange: boolean, { electionTimeoutMs }
       (answer) => done(answer.ok && !answer.value.ok && answer.value.failure.data?.['maxKeys'] === undefined ? answer.value : answer),
     ),
   );
+  finishTask(world);
   // Their clients have stopped. Before the hand-over, because a new leader begins their time again.
   use(world, 'end its sessions', ({ state }, done) => {
     const [left] = state.keys.expiring.keys();
@@ -47,6 +61,33 @@ export function useAgain(world: World, mayChange: boolean, { electionTimeoutMs }
   // A leader takes a voter whose answers need an election timeout for unreachable, and refuses the change.
   if (!mayChange || changed === undefined || 2 * slowestUs(world) >= electionTimeoutMs * 1000) return;
   for (const type of ['add-learner', 'add-voter'] as const) change(world, { type, node: changed });
+}
+
+/** Each try registers the agent again, which takes the task from the try before. */
+function finishTask(world: World): void {
+  const [agent, task] = [agentId('still-usable'), taskId('still-usable')];
+  const registration = { agent, capabilities: [agent], swarms: [], concurrency: 1, weight: 1, labels: {}, ttlMs: 300_000 };
+  const submission = { task, type: task, payload: '{}', digest: task, requires: [agent], priority: 0, maxAttempts: 100, leaseMs: 2000 };
+  const timing = { deadlineMs: undefined, delayMs: 0, backoff: { baseMs: 100, factor: 1, maxMs: 100 } };
+  use(world, 'finish a task', ({ id, requests, state }, done) => {
+    const send = (command: Command, then: (value: ResultValue) => void): void =>
+      requests.submit(command, undefined, timeoutOf(world), (answer) => {
+        const result = answer.ok ? answer.value : answer;
+        world.queue.after(1, () => (result.ok ? then(result.value) : done(result)));
+      });
+    const complete = (generation: number): void => {
+      requests.claim({ agent, generation, max: 1, waitMs: timeoutOf(world), types: [task] }, (answer) => {
+        const fence = answer.ok ? answer.value[0]?.fence : undefined;
+        if (fence === undefined) return done(answer.ok ? { ok: false, failure: failure('timeout', 'it was not assigned') } : answer);
+        world.observer.claimed(agent, task, fence);
+        return send({ op: 'CompleteTask', task, fence, result: `${fence}` }, (value) => done({ ok: true, value }));
+      });
+    };
+    if (state.tasks.get(task)?.state === 'succeeded') return done({ ok: true, value: 'an answer was lost' });
+    return send({ op: 'RegisterAgent', ...registration, role: undefined, group: undefined, node: id }, (value) =>
+      send({ op: 'SubmitTask', ...submission, ...timing, swarm: undefined }, () => complete(value.kind === 'agent' ? value.generation : 0)),
+    );
+  });
 }
 
 /** Gives the newest release to the nodes of a healed cluster that lack it, and finishes the upgrade. */

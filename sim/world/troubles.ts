@@ -26,8 +26,12 @@ export class Troubles {
     this.#isCutOff = !isWhole;
   }
 
+  get overUs(): number {
+    return this.#untilUs + aftermathUs;
+  }
+
   areOverAt(us: number): boolean {
-    return !this.#isCutOff && us > this.#untilUs + aftermathUs;
+    return !this.#isCutOff && us > this.overUs;
   }
 
   #lastUntil(untilUs: number): void {

@@ -4,6 +4,7 @@ import { SeededRandom } from '../../src/core/random.ts';
 import type { Guard } from '../../src/replica/certificates/guard.ts';
 import type { Liar } from '../attacks/liar.ts';
 import { Attackers, type Manner } from './attackers.ts';
+import type { Build } from './build.ts';
 import { clientPortsOf } from './client-ports.ts';
 import { Cues } from './cues.ts';
 import { openGuard } from './open-guard.ts';
@@ -48,6 +49,8 @@ import { Workload } from '../clients/workload.ts';
 export interface WorldOptions extends Listeners {
   readonly seed: number;
   readonly plan: Plan;
+  /** Another build of the program, which every second node runs. */
+  readonly earlier?: Build | undefined;
   /** That of another world, which runs the events of both. */
   readonly queue?: EventQueue;
   /** Ids of the nodes; by default n1, n2 and so on. */
@@ -214,7 +217,7 @@ export class World implements MachineWorld {
   }
 
   #makeMachines(ids: readonly NodeId[]): readonly Machine[] {
-    const { plan, seed } = this.#options;
+    const { plan, seed, earlier } = this.#options;
     const crashRandom = this.#crashRandom;
     return ids.map(
       (id, index) =>
@@ -223,6 +226,7 @@ export class World implements MachineWorld {
             index,
             id,
             settings: settingsOf(plan, ids, index),
+            earlier,
             disk: plan.storage === 'level' ? new LevelDisk(id, crashRandom) : new MemoryDisk(crashRandom),
             random: this.stream(streams.nodes + index),
             partitionRandom: () => this.stream(streams.partitions + index),
@@ -327,6 +331,11 @@ export class World implements MachineWorld {
   /** Records that a fault begins and lasts this long. */
   trouble(forMs: number): void {
     this.#troubles.begin(this.queue.nowUs, forMs);
+  }
+
+  /** When the faults so far have no effect any more. */
+  get calmFromUs(): number {
+    return Math.max(this.queue.nowUs, this.#troubles.overUs);
   }
 
   /** True if no fault has had an effect since then. */
@@ -439,6 +448,12 @@ export class World implements MachineWorld {
   drawWriteUs(bytes: number): number {
     const { minWriteUs, maxWriteUs, byteUs = 0 } = this.#disks;
     return minWriteUs + this.#diskRandom.below(maxWriteUs - minWriteUs + 1) + Math.round(bytes * byteUs);
+  }
+
+  /** Draws how much longer a node's own snapshot takes. */
+  drawSnapshotUs(): number {
+    const { snapshotMs = 0 } = this.#disks;
+    return snapshotMs === 0 || this.#diskRandom.below(2) === 0 ? 0 : this.#diskRandom.below(1000 * snapshotMs);
   }
 
   guardOf(id: NodeId): Guard {

@@ -27,3 +27,15 @@ function spreadOf(timesMs: readonly number[]): string | undefined {
   if (sorted.length === 0) return undefined;
   return sorted.length === 1 ? `${sorted[0]} ms` : `${sorted[sorted.length >> 1]} ms at the median, ${sorted.at(-1)} ms at worst`;
 }
+
+/** For each `expect` line: in how many runs it held, and what happened in the slowest of them. */
+export function heldLines(results: readonly RunResult[]): string[] {
+  const all = results.flatMap(({ seed, held }) => held.map((each) => ({ ...each, seed })));
+  return [...new Set(all.map(({ line }) => line))].map((line) => {
+    const own = all.filter((each) => each.line === line).toSorted((a, b) => (b.afterMs ?? 0) - (a.afterMs ?? 0));
+    const [slowest] = own;
+    const runs = new Set(own.map(({ seed }) => seed)).size;
+    const detail = slowest?.happened === undefined ? '' : `; the latest: ${slowest.happened} (seed ${slowest.seed})`;
+    return `${line}: held in ${runs} ${runs === 1 ? 'run' : 'runs'}${detail}`;
+  });
+}

@@ -5,12 +5,13 @@ import type { Scenario } from '../../../sim/plan/scenarios.ts';
 import type { RunCounts, RunResult } from '../../../sim/run.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
-import { checkLines } from './check-lines.ts';
+import { checkLines, heldLines } from './check-lines.ts';
 import { failWith, type JobFlags, seedsInProcesses, seedsOf, simulate, worstOf } from './seed-runs.ts';
 
 export interface SimFlags extends JobFlags {
   readonly nodes?: number;
   readonly steps?: number;
+  readonly earlier?: string;
   readonly canary?: boolean;
   readonly svg?: string;
   readonly html?: string;
@@ -37,6 +38,16 @@ export async function chosen(name: string, { nodes, steps }: Pick<SimFlags, 'nod
     if (error instanceof ScenarioError) throw usageError(`${name}: ${error.message}`, 'docs/simulator.md describes the language');
     throw usageError(`${name} can't be read (${messageOf(error)})`, '`quorate sim list` names the built-in scenarios');
   }
+}
+
+/** Returns the plan of a seed, with the build that some of its nodes run. @throws CliError */
+export async function worldsOf({ nodes, steps, earlier: folder }: Pick<SimFlags, 'nodes' | 'steps' | 'earlier'>) {
+  const { besideEarlier } = await import('../../../sim/world/build.ts');
+  const earlier = folder === undefined ? undefined : await (await import('./earlier-build.ts')).loadEarlier(folder);
+  return (scenario: Scenario, seed: number) => {
+    const plan = scenario.plan(seed, nodes, steps);
+    return { plan: earlier === undefined ? plan : besideEarlier(plan, earlier), earlier };
+  };
 }
 
 /** Runs seeds and prints a summary. @throws CliError if a run failed, with the exit code of the worst. */
@@ -80,18 +91,18 @@ async function runHere(
   const { Recorder, recordingOf } = await import('../../../sim/picture/recording.ts');
   const isDrawn = flags.svg !== undefined || flags.html !== undefined;
   let drawn: Recording | undefined;
-  const scenarios = await chosen(name, flags);
+  const [scenarios, worldOf] = [await chosen(name, flags), await worldsOf(flags)];
   for await (const seed of seedsOf(flags)) {
-    for (const [scenario, { plan: planOf }] of scenarios) {
+    for (const [scenario, known] of scenarios) {
       if (context.interrupt.aborted) return drawn;
-      const plan = planOf(seed, flags.nodes, flags.steps);
+      const { plan, earlier } = worldOf(known, seed);
       const startedMs = performance.now();
       const recorder = isDrawn && (drawn === undefined || !isFailure(drawn.verdict)) ? new Recorder() : undefined;
       const onLine = flags.trace === true ? (line: string): void => context.out(`${line}\n`) : undefined;
       const tla: string[] = [];
       const onTla = flags.tla === undefined ? undefined : (line: string): void => void tla.push(`${line}\n`);
       const result = await simulate(context, () =>
-        run({ seed, scenario, plan, onLine, onMark: recorder?.add, onTla, canary: flags.canary }),
+        run({ seed, scenario, plan, earlier, onLine, onMark: recorder?.add, onTla, canary: flags.canary }),
       );
       if (flags.tla !== undefined) await save(flags.tla, tla.join(''));
       if (recorder !== undefined && (drawn === undefined || isFailure(result.verdict))) drawn = recordingOf(result, plan, recorder);
@@ -118,12 +129,12 @@ async function runInProcesses(context: Context, name: string, flags: SimFlags, r
   if (flags.trace === true || flags.svg !== undefined || flags.html !== undefined)
     throw usageError('--trace, --svg and --html need a process of their own', 'leave out --jobs');
   await chosen(name, flags);
+  await worldsOf(flags);
   const { isFailure } = await import('../../../sim/run.ts');
   await seedsInProcesses(context, flags, {
     command: ['sim', 'run', name],
     flags: [
-      ...(flags.nodes === undefined ? [] : ['--nodes', String(flags.nodes)]),
-      ...(flags.steps === undefined ? [] : ['--steps', String(flags.steps)]),
+      ...worldFlags(flags),
       ...(flags.firstFailure === true ? ['--first-failure'] : []),
       ...(flags.canary === true ? ['--canary'] : []),
     ],
@@ -153,19 +164,28 @@ export async function save(path: string, text: string): Promise<void> {
 const describe = (r: RunResult, flags: SimFlags): string =>
   `seed ${r.seed} ${r.scenario}: ${r.verdict}: ${r.violation ?? ''}\n  again: ${again(r, flags)}`;
 
-function again({ seed, scenario }: RunResult, { nodes, steps }: SimFlags): string {
-  const flags = `${nodes === undefined ? '' : ` --nodes ${nodes}`}${steps === undefined ? '' : ` --steps ${steps}`}`;
-  return `quorate sim replay ${seed} ${scenario}${flags}`;
-}
+const worldFlags = (flags: SimFlags): readonly string[] =>
+  (['nodes', 'steps', 'earlier'] as const).flatMap((name) => (flags[name] === undefined ? [] : [`--${name}`, String(flags[name])]));
+
+const again = ({ seed, scenario }: RunResult, flags: SimFlags): string =>
+  ['quorate sim replay', seed, scenario, ...worldFlags(flags)].join(' ');
+
+type Counters = readonly (readonly [name: keyof RunCounts, words: string])[];
+
+/** Counters of what a passing run has not shown. */
+const doubts: Counters = [
+  ['faultsLeftOut', 'faults left out'],
+  ['gaveUp', 'histories not judged'],
+];
 
 /** Counters of all runs with their names. Low counts mean that the runs tested little. */
-const summed: readonly (readonly [name: keyof RunCounts, words: string])[] = [
+const summed: Counters = [
   ['elections', 'elections'],
   ['commits', 'entries committed'],
   ['writes', 'writes'],
   ['reads', 'reads'],
   ['completions', 'tasks completed'],
-  ['failures', 'failed'],
+  ['failures', 'attempts failed'],
   ['errands', 'errands of people'],
   ['votesDecided', 'votes decided'],
   ['decisionsApplied', 'decisions applied'],
@@ -182,25 +202,30 @@ const summed: readonly (readonly [name: keyof RunCounts, words: string])[] = [
   ['lostDisks', 'lost disks'],
   ['bitFlips', 'flipped bits'],
   ['rewrittenLogs', 'rewritten logs'],
-  ['faultsLeftOut', 'faults left out'],
   ['repairedDisks', 'repaired'],
-  ['gaveUp', 'histories not judged'],
+  ...doubts,
 ];
 
 function summary(results: readonly RunResult[], wallMs: number): string {
+  const hasExpectations = results.some(({ held, verdict }) => held.length > 0 || verdict === 'unmet');
   const sum = (of: (r: RunResult) => number): number => results.reduce((total, r) => total + of(r), 0);
   const good = sum(({ verdict }) => Number(verdict === 'ok'));
   const withoutQuorum = sum(({ verdict }) => Number(verdict === 'no-quorum'));
   const simulatedMs = sum((r) => r.simulatedMs);
-  const counts = summed
-    .map(([name, words]) => ({ count: sum((r) => r.counts[name]), words }))
-    .flatMap(({ count, words }) => (count === 0 ? [] : `${count} ${words}`));
+  const countsOf = (counters: Counters): readonly string[] =>
+    counters
+      .map(([name, words]) => ({ count: sum((r) => r.counts[name]), words }))
+      .flatMap(({ count, words }) => (count === 0 ? [] : `${count} ${words}`));
   const transitions = new Set(results.flatMap((r) => r.transitions)).size;
   const others = new Set(results.flatMap((r) => r.coverage)).size - transitions;
   const hash = results.length === 1 ? `\ntrace ${results[0]?.traceHash ?? ''}` : '';
+  const headline = `${good} of ${results.length} runs ok${withoutQuorum === 0 ? '' : `, ${withoutQuorum} had no quorum to heal`}`;
+  // The author of `expect` lines asks about those, and whether they prove anything. `-o json` has the rest.
+  if (hasExpectations && new Set(results.map(({ scenario }) => scenario)).size === 1)
+    return `${[headline, ...heldLines(results), ...countsOf(doubts)].join('\n')}${hash}`;
   return [
-    `${good} of ${results.length} runs ok${withoutQuorum === 0 ? '' : `, ${withoutQuorum} had no quorum to heal`}`,
-    `${counts.join(', ')}; ${transitions} kinds of transition, ${others} of log messages, results and task states`,
+    headline,
+    `${countsOf(summed).join(', ')}; ${transitions} kinds of transition, ${others} of log messages, results and task states`,
     ...checkLines(results),
     `${(simulatedMs / 1000).toFixed(0)} simulated seconds in ${(wallMs / 1000).toFixed(1)} s: ${(simulatedMs / wallMs).toFixed(0)} to 1${hash}`,
   ].join('\n');

@@ -5,7 +5,7 @@ import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { openSession, wantsJson } from '../../cli/session.ts';
 import { addMutantsCommand } from './ledger/command.ts';
-import { chosen, runSeeds, save, type SimFlags } from './runs.ts';
+import { chosen, runSeeds, save, type SimFlags, worldsOf } from './runs.ts';
 import { simulate, withJobs, withSeeds } from './seed-runs.ts';
 import { addByzantineCommand } from './sim-byzantine.ts';
 import { addExploring } from './sim-explore.ts';
@@ -20,6 +20,9 @@ const withWorld = (command: Command): Command =>
     .option('--nodes <n>', 'number of nodes (default: from the scenario, else drawn from the seed)', wholeNumber(1, maxNodes))
     .option('--steps <n>', 'simulated milliseconds with faults (default: from the scenario, else 20000)', milliseconds);
 
+const withBuilds = (command: Command): Command =>
+  withWorld(command).option('--earlier <dir>', 'another build of Quorate, which every second node runs: a compiled checkout or a package');
+
 const withPictures = (command: Command): Command =>
   command
     .option('--svg <file>', 'SVG file to draw the first failed run to, or the first one if none fails')
@@ -31,13 +34,13 @@ const withPictures = (command: Command): Command =>
  */
 export function addSimCommands(program: Command, context: Context): void {
   const sim = program.command('sim').description('run the cluster in a deterministic simulator with faults');
-  withPictures(withWorld(withJobs(withSeeds(sim.command('run'), 'run', 'seeds', 1))))
+  withPictures(withBuilds(withJobs(withSeeds(sim.command('run'), 'run', 'seeds', 1))))
     .argument('[scenario]', 'name from `quorate sim list`, file of a scenario, or all', 'random')
     .description('run seeds and check every invariant after every event; exit 8 if unsafe, 9 if stuck, 10 if crashed, 11 if unmet')
     .option('--junit <file>', 'file for a JUnit report, with a test case for each run')
     .option('--canary', 'add an invariant that always fails, to test the checks; must exit 8')
     .action((name: string, flags: SimFlags, command: Command) => runSeeds(context, name, flags, wantsJson(command, context)));
-  withPictures(withWorld(sim.command('replay')))
+  withPictures(withBuilds(sim.command('replay')))
     .argument(...seedArgument)
     .argument('[scenario]', 'scenario of the run', 'random')
     .description('run one seed again and print every event')
@@ -45,7 +48,7 @@ export function addSimCommands(program: Command, context: Context): void {
     .action((seed: number, name: string, flags: SimFlags, command: Command) =>
       runSeeds(context, name, { ...flags, seed, seeds: 1, jobs: 1, trace: true }, wantsJson(command, context)),
     );
-  withWorld(sim.command('shrink'))
+  withBuilds(sim.command('shrink'))
     .argument(...seedArgument)
     .argument('[scenario]', 'scenario of the run', 'random')
     .description('reduce a failed run to the smallest scenario that still fails')
@@ -67,9 +70,7 @@ export function addSimCommands(program: Command, context: Context): void {
     });
 }
 
-interface ShrinkFlags {
-  readonly nodes?: number;
-  readonly steps?: number;
+interface ShrinkFlags extends Pick<SimFlags, 'nodes' | 'steps' | 'earlier'> {
   readonly budget: number;
   readonly out?: string;
 }
@@ -77,25 +78,22 @@ interface ShrinkFlags {
 async function shrinkSeed(context: Context, seed: number, name: string, flags: ShrinkFlags): Promise<void> {
   const { isFailure, run } = await import('../../../sim/run.ts');
   const { shrink, scenarioFile } = await import('../../../sim/shrink.ts');
-  for (const [scenario, { plan: planOf }] of await chosen(name, flags)) {
-    const plan = planOf(seed, flags.nodes, flags.steps);
-    const found = await simulate(context, () => run({ seed, scenario, plan }));
+  const worldOf = await worldsOf(flags);
+  for (const [scenario, known] of await chosen(name, flags)) {
+    const { plan, earlier } = worldOf(known, seed);
+    const found = await simulate(context, () => run({ seed, scenario, plan, earlier }));
     if (!isFailure(found.verdict))
-      throw new CliError(
-        exitCodes.error,
-        `seed ${seed} of ${scenario} does not fail`,
-        'give the seed, nodes and steps of a run that failed',
-      );
+      throw new CliError(exitCodes.error, `seed ${seed} of ${scenario} does not fail`, 'give the seed and the flags of a run that failed');
     const untilMs = performance.now() + flags.budget * 1000;
     const shrunk = await simulate(context, () =>
       shrink(
         plan,
         found,
-        (smaller) => run({ seed, scenario, plan: smaller }),
+        (smaller) => run({ seed, scenario, plan: smaller, earlier }),
         () => performance.now() < untilMs,
       ),
     );
-    const text = scenarioFile(shrunk);
+    const text = scenarioFile(shrunk, flags.earlier === undefined ? '' : ` --earlier ${flags.earlier}`);
     if (flags.out === undefined) context.out(text);
     else await save(flags.out, text);
     context.err(

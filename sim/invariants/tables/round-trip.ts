@@ -53,7 +53,8 @@ export class SnapshotsAreWhole implements Invariant {
   }
 
   onWhole(state: ClusterState): void {
-    if (isSmall(state)) beginRoundTrip(state)();
+    // The state of an earlier build may have other fields.
+    if (state instanceof ClusterState && isSmall(state)) beginRoundTrip(state)();
   }
 }
 

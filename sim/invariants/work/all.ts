@@ -3,7 +3,7 @@ import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
 import { evaluated, Violation } from '../../violation.ts';
-import type { Deed, Invariant, NodeView } from '../invariant.ts';
+import { type Deed, type Invariant, isRealState, type NodeView } from '../invariant.ts';
 import * as attempts from './attempts.ts';
 import { Book } from './book.ts';
 import * as choices from './choices.ts';
@@ -73,7 +73,7 @@ export class WorkIsInOrder implements Invariant {
 
   onCommand({ replica: { state } }: NodeView, { index, command: { command }, result, effects, isFirst }: Deed): void {
     // A repeat gets the result of the first time.
-    if (isFirst && result.ok && result.index === index && state instanceof ClusterState) this.take(command, effects, state);
+    if (isFirst && result.ok && result.index === index && isRealState(state)) this.take(command, effects, state);
   }
 
   /** Books an accepted command. `state` is the one right after it. */

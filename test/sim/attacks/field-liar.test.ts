@@ -78,7 +78,7 @@ describe('simulator: the liar by fields', () => {
     // These lists are empty in the true frame, or can have no other length.
     const lists = /(raft\.messages|updates|siblings|frozen|previous|current)\[\]$/;
     // The id of a proposal isn't sent: it is the hash of the rest.
-    const ids = /(proposal\.signed|certificate\.proposal)\.id$/;
+    const ids = /(proposal\.signed|(certificate|approval)\.proposal)\.id$/;
     expect(spared.filter((field) => !lists.test(field) && !ids.test(field))).to.deep.equal([]);
   });
 
@@ -104,6 +104,7 @@ describe('simulator: the liar by fields', () => {
     'replica.raft.messages.AppendEntries.entries.content.commands.command.PutKey.ifVersion',
     'replica.raft.messages.AppendEntries.entries.content.changes.remove.node',
     'replica.raft.messages.AppendEntries.entries.content.subject',
+    'watch.relay.relayed.content.replica.unproven.epoch',
     'gossip.batch.signed.updates.content.said.report.load',
     'gossip.delta.entries.siblings.content.row.score',
   ]) {
@@ -118,6 +119,16 @@ describe('simulator: the liar by fields', () => {
         expect(contentOf(frame)).to.deep.equal(truth.map((one) => (one.name === field ? { ...one, value } : one)));
     });
   }
+
+  it('changes one field of a certificate inside an entry', () => {
+    const field = 'replica.raft.messages.AppendEntries.entries.content.approval.attestation.epoch';
+
+    const lies = [...liesIn(field, 12)];
+
+    expect(lies).not.to.have.lengthOf(0);
+    for (const { frame, value, truth } of lies)
+      expect(fieldsIn(frame).flatMap((one) => (one.name === field ? [one.value] : []))).to.have.members([value, truth]);
+  });
 
   it('signs what it changed with its own key, which is of no use in the name of another', () => {
     const isValid = ({ frame }: Twisted): boolean => {

@@ -83,6 +83,7 @@ const expiry = { expiry: lapsed, signature: signatureOf({ type: 'expiry', expiry
 const attestation = { cluster: 'simulated', epoch: 0, configuration: configurationDigest(hashes, configuration), proposal, outcome };
 const attester = { member: 0, signature: signatureOf({ type: 'attestation', attestation }) };
 const vote = { view: 1, value };
+const certificate = encodeCertificate({ attestation, memberCount: 4, attesters: [attester], proposal: signed, ballots: [ballot] });
 const records: { readonly [Type in FrameRecord['type']]: FrameRecord & { readonly type: Type } } = {
   statement: {
     type: 'statement',
@@ -99,10 +100,7 @@ const records: { readonly [Type in FrameRecord['type']]: FrameRecord & { readonl
   want: { type: 'want', proposal, value },
   attestation: { type: 'attestation', attestation: { proposal, outcome, ...attester } },
   proposal: { type: 'proposal', bytes: encodeSignedProposal(signed) },
-  certificate: {
-    type: 'certificate',
-    bytes: encodeCertificate({ attestation, memberCount: 4, attesters: [attester], proposal: signed, ballots: [ballot] }),
-  },
+  certificate: { type: 'certificate', bytes: certificate },
   get: { type: 'get', digest: value },
   blob: { type: 'blob', bytes: outcome },
   policy: { type: 'policy', kinds: ['membership'], asks: true },
@@ -121,16 +119,32 @@ const commands = [encodeSessionCommand({ session: 5, seq: 9, acked: 8, idempoten
 const entries = (
   [
     ['command', encodeEntry(1000, commands)],
-    ['configuration', encodeConfigurationChange({ transition: 'auto', changes: [{ type: 'remove', node: n3 }], context: '' })],
-    ['guarded', encodeGuarded({ ts: 1000, certificate: macKey, kind: 'decision', subject: 's', payload: '1' })],
+    [
+      'configuration',
+      encodeConfigurationChange({
+        transition: 'auto',
+        changes: [{ type: 'remove', node: n3 }],
+        context: Buffer.from(certificate).toString('base64'),
+      }),
+    ],
+    ['guarded', encodeGuarded({ ts: 1000, certificate, kind: 'decision', subject: 's', payload: '1' })],
   ] as const
 ).map(([kind, data], i) => ({ term: 2, index: 4 + i, count: 1, kind, data }));
 const append = { type: 'AppendEntries', term: 2, prevLogIndex: 3, prevLogTerm: 1, leaderCommit: 2, entries } as const;
+const relayed = {
+  from: sender.id,
+  to: n3,
+  boot: 5,
+  seq: 6,
+  frame: encodeFrame(7, { kind: 'unproven', epoch: 4 }),
+  signature: new Uint8Array(64),
+};
 
 export const trueFrames: readonly Uint8Array[] = [
   encodeFrame(7, { kind: 'raft', unixMs: 1000, messages: [append] }),
   ...frames.map((frame) => encodeFrame(7, frame.kind === 'forward' ? { ...frame, commands } : frame)),
   ...partitionFrames.map((frame) => encodePartitionFrame(7, places, frame)),
+  encodePartitionFrame(7, places, { kind: 'relay', relayed }),
   ...Object.values(gossip),
   ...Object.values(records).map(voteFrame),
   encodeAnnouncement({ cluster: 'simulated', nodeId: n1, generation: 2, boot: 2, publicKey: macKey }, votes.sign),

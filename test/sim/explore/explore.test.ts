@@ -42,6 +42,16 @@ describe('sim: exploring', () => {
     expect(explorer.kept).to.equal(1);
   });
 
+  it('loses no production store of a guarded cluster', () => {
+    const random = new SeededRandom(1);
+    const donor = parsePlan('every 1s lose n1\nevery 1s crash n2');
+    let plan = parsePlan('storage level\nclients deciders 1');
+
+    const kinds = Array.from({ length: 50 }, () => (plan = changePlan(plan, donor, random)).steps.map(({ action }) => action.kind));
+
+    expect([...new Set(kinds.flat())]).to.deep.equal(['crash']);
+  });
+
   it('changes plans into scenarios that can be read back, with the same liars and no other voters', () => {
     const random = new SeededRandom(1);
     const first = drawAttackedPlan(1, 4, 3000);

@@ -53,6 +53,10 @@ function forget(value: string): void {
   invariant.onUnknown(`put ${value}`);
 }
 
+/** A leader with the first log reports a heal, while a voter has the second. */
+const healAt = (index: number, own: readonly Entry[], other: readonly Entry[]): void =>
+  new HealedMeansEqual(factsOf(log, [])).onHealed(node({ log: own }), index, [node({ id: n2, disk: diskOf(other) })]);
+
 const stamped = (ts: number): Entry => ({ ...entry(1, 1), data: encodeEntry(ts, []) });
 
 interface Story {
@@ -482,22 +486,10 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
     },
   ],
   'healed-means-equal': [
-    {
-      of: 'a log that is behind',
-      good: () =>
-        new HealedMeansEqual().onHealed(node({ log }), 3, [node({ id: n1, disk: diskOf(log) }), node({ id: n2, disk: diskOf(log) })]),
-      bad: () => new HealedMeansEqual().onHealed(node({ log }), 3, [node({ id: n2, disk: diskOf(log.slice(0, 2)) })]),
-    },
-    {
-      of: "an index whose entry the leader doesn't have any more",
-      good: () => new HealedMeansEqual().onHealed(node({}), 3, [node({ id: n2, disk: diskOf(log) })]),
-      bad: () => new HealedMeansEqual().onHealed(node({}), 3, [node({ id: n2, disk: diskOf(log.slice(0, 2)) })]),
-    },
-    {
-      of: 'another entry at that index',
-      good: () => new HealedMeansEqual().onHealed(node({ log }), 0, [node({ id: n2 })]),
-      bad: () => new HealedMeansEqual().onHealed(node({ log }), 3, [node({ id: n2, disk: diskOf([...log.slice(0, 2), entry(3, 1)]) })]),
-    },
+    { of: 'a log that is behind', good: () => healAt(3, log, log), bad: () => healAt(3, log, log.slice(0, 2)) },
+    { of: 'another entry at that index', good: () => healAt(0, log, []), bad: () => healAt(3, log, log.with(2, entry(3, 1))) },
+    { of: 'an index that the leader has compacted', good: () => healAt(3, [], log), bad: () => healAt(3, [], log.with(2, entry(3, 1))) },
+    { of: 'an index at which no entry ends', good: () => healAt(4, [], [...log, entry(4, 2)]), bad: () => healAt(4, [], log) },
   ],
   'no-false-loss': [
     {

@@ -4,6 +4,7 @@ import { scenarios } from '../../../sim/plan/scenarios.ts';
 import { isFailure, run, type RunCounts, type RunResult } from '../../../sim/run.ts';
 import { defined } from '../../../src/core/assert.ts';
 import { firstSeed } from '../seeds.ts';
+import { unreached } from './coverage-floors.ts';
 import { broadScenarios, rarelyEvaluated } from './evaluation-floors.ts';
 import { shareTime } from './time-share.ts';
 
@@ -101,19 +102,23 @@ describe('simulated scenarios', () => {
 
     for (const scenario of broadScenarios) testScenario(scenario, () => first, results);
 
-    it('evaluate every invariant, and often', function () {
-      if (new Set(results.map(({ scenario }) => scenario)).size < broadScenarios.length) this.skip();
+    for (const [title, lacking] of [
+      ['evaluate every invariant, and often', rarelyEvaluated],
+      ['reach every command, state of a task and log message that is not excused', unreached],
+    ] as const)
+      it(title, function () {
+        if (new Set(results.map(({ scenario }) => scenario)).size < broadScenarios.length) this.skip();
 
-      // With some seeds they fall a little short. The other scenarios make up for that.
-      for (const scenario of otherScenarios) if (rarelyEvaluated(results).length > 0) results.push(runWell(scenario, first).result);
+        // With some seeds they fall a little short. The other scenarios make up for that.
+        for (const scenario of otherScenarios) if (lacking(results).length > 0) results.push(runWell(scenario, first).result);
 
-      expect(rarelyEvaluated(results)).to.deep.equal([]);
-    });
+        expect(lacking(results)).to.deep.equal([]);
+      });
   });
 
-  describe('that take turns', function () {
+  describe('that take turns if the suite has a time limit', function () {
     for (const scenario of otherScenarios) testScenario(scenario, () => first);
 
-    shareTime(this, 30);
+    if (process.env['LAST_START_MS'] !== undefined) shareTime(this, 30);
   });
 });

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { join } from 'node:path';
-import { drawPlan } from '../../../sim/plan/draw-plan.ts';
+import { drawRandomPlan } from '../../../sim/plan/draw-random.ts';
 import { calmPlan, type Plan, type Step } from '../../../sim/plan/plan.ts';
 import { ScenarioError } from '../../../sim/plan/line-reader.ts';
 import { formatPlan, parsePlan } from '../../../sim/plan/plan-text.ts';
@@ -16,7 +16,7 @@ describe('simulator: plans as text', () => {
   it('reads back what it wrote, for every kind of fault', () => {
     const kinds = new Set<string>();
     for (let seed = 1; seed <= 300; seed++) {
-      const plan = drawPlan(seed, 3 + 2 * (seed % 2), 20_000);
+      const plan = drawRandomPlan(seed);
 
       expect(parsePlan(formatPlan(plan))).to.deep.equal(plan);
       for (const { action } of plan.steps) kinds.add(action.kind);
@@ -56,10 +56,18 @@ describe('simulator: plans as text', () => {
       ['at 1s for 1s crash others', 'line 1: `others` needs a fault with groups'],
       ['at 1s for 3s rot n1', 'rot needs the line: storage level'],
       ['at 1s for 3s unreadable n1', 'unreadable needs the line: storage level'],
+      ['clients impatient', 'impatient needs rivals'],
+      ['clients lagging', 'lagging needs people'],
+      ['own connections\nat 1s members n1', 'only join adds nodes'],
+      ['names east west\nat 1s crash eats', 'line 2: expected east, west, leader'],
       ['mood bad', 'line 1: unknown word mood'],
     ] as const) {
       expect(() => parsePlan(text), text).to.throw(ScenarioError, message);
     }
+  });
+
+  it('refuses an empty scenario, which would pass', () => {
+    expect(() => scenarioOf('# nothing\n')).to.throw(ScenarioError, 'empty');
   });
 
   it('gives a scenario more nodes or more time on request', () => {
@@ -91,6 +99,7 @@ describe('simulator: shrinking', () => {
     violation: isBroken ? 'n1 wrote this' : undefined,
     counts: {} as RunResult['counts'],
     evaluations: {},
+    held: [],
     leaderMs: undefined,
     healMs: undefined,
     transitions: [],

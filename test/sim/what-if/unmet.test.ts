@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { heldLines } from '../../../daemon/commands/sim/check-lines.ts';
 import { parsePlan } from '../../../sim/plan/plan-text.ts';
 import type { Plan } from '../../../sim/plan/plan.ts';
 import { run, type RunResult } from '../../../sim/run.ts';
@@ -14,6 +15,17 @@ describe('simulator: a scenario with expect lines', () => {
       expect(verdict).to.equal('unmet');
       expect(violation).to.include(`${step}: skipped`);
     });
+
+  it('says in how many runs each line held, and how late', () => {
+    const plan = parsePlan('nodes 3\nseconds 5\nclients\nat 2s for 3s crash leader\nexpect writable within 3s after 2s');
+    const results = [1, 2].map((seed) => run({ seed, scenario: 'mine', plan }));
+    const [late] = results.toSorted((a, b) => (b.held[0]?.afterMs ?? 0) - (a.held[0]?.afterMs ?? 0));
+
+    expect(late?.held[0]?.happened).to.match(/^n\d acknowledged a write at [2-4]\.\d\ds$/);
+    expect(heldLines(results)).to.deep.equal([
+      `expect writable within 3s after 2s: held in 2 runs; the latest: ${late?.held[0]?.happened} (seed ${late?.seed})`,
+    ]);
+  });
 
   it('shrinks to a file in which the skipped fault still fails', () => {
     const plan = parsePlan('nodes 3\nseconds 1\nclients\nat 0.1s for 1s crash n1\nat 0.2s for 1s crash n2\nexpect leader');

@@ -1,10 +1,11 @@
+import { calmPlan } from '../../../sim/plan/plan.ts';
+import { GatedWorld } from '../../../sim/world/gated-world.ts';
 import type { Machine } from '../../../sim/world/machine.ts';
 import { SeededRandom } from '../../../src/core/random.ts';
 import { isJoint, members } from '../../../src/raft/configuration.ts';
 import type { MemberChange } from '../../../src/raft/configuration-change.ts';
 import { Raft } from '../../../src/raft/raft.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
-import { GatedWorld } from './gated-world.ts';
 
 /** A small cluster whose members change, with faults at the steps of each change. The seed decides everything. */
 export class BrokenChanges {
@@ -21,7 +22,8 @@ export class BrokenChanges {
     this.#random = new SeededRandom(seed);
     const nodes = Math.min(5, 2 + this.#random.below(6));
     this.#founders = Math.max(1, Math.min(nodes - this.#random.below(3), this.#oneIn(2) ? 3 : 5));
-    this.world = new GatedWorld(seed, nodes, this.#founders);
+    this.world = new GatedWorld({ seed, plan: { ...calmPlan, nodes, founders: this.#founders, watch: 'off', hasGates: true } });
+    this.world.trouble(1e6);
     this.#story.push(`${this.#founders} founders of ${nodes}`);
   }
 

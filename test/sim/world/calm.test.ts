@@ -22,6 +22,24 @@ describe('a world that is never calm', () => {
     });
   });
 
+  it('evaluates them in the calm after the healing', () => {
+    const { verdict, evaluations, counts } = run({ seed: 1, scenario: 'lossy', plan: { ...plan, calmMs: 8000 } });
+
+    expect(verdict).to.equal('ok');
+    expect(counts.completions).to.be.above(run({ seed: 1, scenario: 'lossy', plan }).counts.completions + 8);
+    for (const name of ['no-warning-without-a-fault', 'winners-are-followed']) expect(evaluations[name], name).to.be.above(0);
+  });
+
+  it('notices that a task finds no agent after it has healed', () => {
+    const world = new World({ seed: 1, plan: { ...plan, watch: 'off' } });
+    world.start();
+    world.heal(world.indices);
+    world.runUntil(3_000_000);
+    for (const { replica } of world.machines) if (replica !== undefined) replica.leadership.schedule = () => {};
+
+    expect(() => useAgain(world, true)).to.throw(Violation, "can't finish a task");
+  });
+
   it('times the heal that follows the faults, also if a core heals first', () => {
     const split = parsePlan('nodes 3\nseconds 3\nclients writers 0 readers 0 agents 0\nat 1s for 5s split n1 | others');
 

@@ -91,7 +91,7 @@ describe('simulator: machines in plans', () => {
     ['at 3s restore n1', 'expected from'],
     ['at 3s install 9 on n1', '9 is not a number from 2 to'],
     ['release 2\nstate 3', "release 2 doesn't know state version 3"],
-    ['clients writers 1 readers 1 agents 1 deciders 0 people 1\nlimits maxTasks 2', 'leave out people or limits'],
+    ['clients writers 1 readers 1 agents 1 deciders 0 people 1\nlimits maxTasks 2', 'leave out people or maxTasks'],
     ['clients people 1 rivals 1', 'leave out people, tenants and cells'],
     ['clients rivals 1\nlimits maxClaims 1', 'leave out maxSessions and maxClaims'],
     ['clients writers 1 readers 1 agents 1 deciders 0 people 0 tenants 1\nstate 1', 'tenants need state version 2'],

@@ -1,17 +1,17 @@
-import { calmPlan, defaultTimeouts } from '../../../sim/plan/plan.ts';
-import type { Machine } from '../../../sim/world/machine.ts';
-import { World } from '../../../sim/world/world.ts';
+import { defaultTimeouts } from '../plan/plan.ts';
+import type { Machine } from './machine.ts';
+import { World, type WorldOptions } from './world.ts';
 
 /** A world whose nodes connect as daemons do: one must dial, and the other must let it in. They ask for rosters too. */
 export class GatedWorld extends World {
   /** While `shut` no connection opens, but rosters pass. While `open` no node refuses another. */
   gates: 'own' | 'shut' | 'open' = 'own';
 
-  constructor(seed: number, nodes: number, founders: number) {
-    super({ seed, plan: { ...calmPlan, nodes, founders, watch: 'off', hasGates: true } });
-    this.trouble(1e6);
+  constructor(options: WorldOptions) {
+    super(options);
+    const { electionTimeoutMs } = options.plan.timeouts ?? defaultTimeouts;
     this.every(20, () => this.#closeUnwanted());
-    for (const machine of this.machines) this.every(2 * defaultTimeouts.electionTimeoutMs + machine.index, () => this.#callRoll(machine));
+    for (const machine of this.machines) this.every(2 * electionTimeoutMs + machine.index, () => this.#callRoll(machine));
   }
 
   every(ms: number, job: () => void): void {
@@ -58,12 +58,14 @@ export class GatedWorld extends World {
   }
 
   /** As `callRoll` of the daemon. */
-  #callRoll({ index, process }: Machine): void {
-    if (process === undefined || process.node.service.leader !== undefined) return;
+  #callRoll({ index, process, isPaused }: Machine): void {
+    if (process === undefined || isPaused || process.node.service.leader !== undefined) return;
     const { peers } = process.node;
     const known = peers.known().map(({ nodeId }) => nodeId);
     for (const other of this.machines)
-      if (other.process !== undefined && known.includes(other.id) && super.mayConnect(index, other.index))
+      if (other.process !== undefined && !other.isPaused && known.includes(other.id) && super.mayConnect(index, other.index))
         peers.hear(other.process.node.peers.answer('roll'));
   }
 }
+
+export const worldOf = (options: WorldOptions): World => (options.plan.hasGates === true ? new GatedWorld(options) : new World(options));
