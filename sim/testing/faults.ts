@@ -9,6 +9,7 @@ import type { World } from '../world/world.ts';
 import type { Aim, Program } from './program.ts';
 import { type AimedBlow, type Blow, type ProcessFault, readScript, type Script } from './script.ts';
 import type { Story } from './story.ts';
+import { Sweep } from './sweep.ts';
 
 export interface FaultsParts {
   readonly world: World;
@@ -29,24 +30,6 @@ const [longMs, lateMs] = [11_000, 20_000];
 const longFaults: readonly ProcessFault[] = ['pause', 'pause', 'disconnect'];
 const shortFaults: readonly ProcessFault[] = ['kill', 'kill', 'kill', 'crash', 'disconnect'];
 
-/** When a fault strikes a call of a handler. Without a kind, one is drawn. */
-type Moment = Pick<Aim, 'wait' | 'afterMs'> & { readonly kind?: ProcessFault };
-
-/** The faults of each wait in the sweep. After 1 ms, a request of the client has left and its answer hasn't come. */
-const sweptFaults = [
-  { kind: 'kill', afterMs: 1 },
-  { kind: 'pause', afterMs: 0 },
-  { kind: 'kill', afterMs: 0 },
-] as const;
-/** So many fit into the default of 50 seeds. */
-const sweptWaits = 12;
-
-/** Three seeds of four try the waits of a handler one by one, because draws would miss a single one too often. */
-function sweptMoment(seed: number): Moment | undefined {
-  const [wait, fault] = [Math.ceil(seed / 4), sweptFaults[(seed - 1) % 4]];
-  return fault === undefined || wait > sweptWaits ? undefined : { wait, ...fault };
-}
-
 /**
  * Half of the faults come up to a second late. In a wait, only some of its concurrent operations have ended by then.
  * After a handler, the cluster has its result, and the work that it has left behind may not be done.
@@ -55,10 +38,16 @@ const drawDelay = (random: Random): number => (random.below(2) === 0 ? 0 : 1 + r
 
 const delayOf = (ms: number): string => (ms === 0 ? '' : ` after ${ms}ms`);
 
-const drawMoment = (random: Random): Moment => ({
-  wait: oneOf(random, [1, 1, 2, 2, 3, 4 + random.below(4 << random.below(4)), Infinity, Infinity]),
-  afterMs: drawDelay(random),
-});
+/** A fault that is about to be drawn. */
+interface Draw {
+  /** Its line begins with `when`, and ends with `name`. */
+  readonly when: string;
+  readonly name: string;
+  /** By default the kind is drawn too. */
+  readonly kind?: ProcessFault | undefined;
+  /** True if it must leave room for the fault of the sweep. */
+  readonly yields: boolean;
+}
 
 /**
  * Carries out a script of faults, and draws faults. Drawn ones are written down as lines of a script, which can be
@@ -79,9 +68,8 @@ export class Faults {
   /** For lines that are added during the run: the calls before them don't count. */
   readonly #callsBefore = new Map<AimedBlow, number>();
   #random: Random | undefined;
-  /** When the first call for each type of task is hit, if this seed is one of the sweep. */
-  #swept: Moment | undefined;
-  /** Otherwise the first task of a type is hit with the chance 3 / (4 * odds). */
+  #sweep: Sweep | undefined;
+  /** The first task of a type is hit with the chance 3 / (4 * odds). */
   #odds = 1;
   #recent: readonly { readonly atMs: number; readonly isLong: boolean }[] = [];
   readonly #hit = new Set<string>();
@@ -123,7 +111,7 @@ export class Faults {
   /** Draws faults from now on. Each seed has its own mixture (swarm testing, Groce et al. 2012). */
   draw(random: Random, seed: number): void {
     this.#random = random;
-    this.#swept = sweptMoment(seed);
+    this.#sweep = new Sweep(seed);
     this.#odds = oneOf(random, [1, 1, 1, 4]);
     this.#wave(random);
   }
@@ -135,25 +123,35 @@ export class Faults {
       (blow.task === id || blow.task === type) && this.#calls.get(blow.task) === blow.call + (this.#callsBefore.get(blow) ?? 0);
     const aims = [...this.#waiting].filter(isDue).map((blow): Aim => {
       this.#waiting.delete(blow);
-      // The test may end during the delay.
-      if (blow.afterEndMs > 0) this.#due.set(blow, blow.line);
-      return { ...blow, strike: () => this.#strike(program, blow) };
+      this.#due.set(blow, blow.line);
+      const delayAt = (wait: number): number | undefined => (wait === blow.wait ? blow.afterMs : undefined);
+      return { delayAt, afterEndMs: blow.afterEndMs, strike: () => this.#strike(program, blow) };
     });
-    const random = this.#random;
-    if (random === undefined || this.#hit.has(id)) return aims;
-    const ofType = this.#calls.get(type) ?? 1;
-    const swept = ofType === 1 ? this.#swept : undefined;
+    const drawn = this.#random === undefined || this.#hit.has(id) ? undefined : this.#drawAim(this.#random, program, id, type);
+    return drawn === undefined ? aims : [...aims, drawn];
+  }
+
+  #drawAim(random: Random, program: Program, id: string, type: string): Aim | undefined {
+    const [call = 1, ofType = 1] = [this.#calls.get(id), this.#calls.get(type)];
+    const sweep = ofType === 1 && this.#sweep?.pending !== undefined ? this.#sweep : undefined;
     // Ever rarer, so that the first task is hit as often as one of the hundredth to the two hundredth.
-    if (swept === undefined && random.below(4 * this.#odds * ofType) > 2) return aims;
-    const { wait, afterMs, kind } = swept ?? drawMoment(random);
-    const afterEndMs = drawDelay(random);
-    const call = this.#calls.get(id) ?? 1;
-    const strike = (hasEnded: boolean): void => {
-      const task = `${id}${call === 1 ? '' : ` call ${call}`}`;
-      const when = hasEnded ? `after ${task}${delayOf(afterEndMs)}` : `during ${task} wait ${wait}${delayOf(afterMs)}`;
-      if (this.#strikeDrawn(random, program, when, 'worker', hasEnded ? undefined : kind)) this.#hit.add(id);
+    const isDrawn = random.below(4 * this.#odds * ofType) <= 2;
+    if (sweep === undefined && !isDrawn) return undefined;
+    const chosen = oneOf(random, [1, 1, 2, 2, 3, 4 + random.below(4 << random.below(4)), Infinity, Infinity]);
+    const [afterMs, afterEndMs] = [drawDelay(random), drawDelay(random)];
+    const task = `${id}${call === 1 ? '' : ` call ${call}`}`;
+    let during: Pick<Draw, 'when' | 'kind'> | undefined;
+    const delayAt = (wait: number): number | undefined => {
+      const fault = sweep === undefined ? (wait === chosen ? { afterMs, kind: undefined } : undefined) : sweep.onWait();
+      if (fault !== undefined) during = { when: `during ${task} wait ${wait}${delayOf(fault.afterMs)}`, kind: fault.kind };
+      return fault?.afterMs;
     };
-    return [...aims, { wait, afterMs, afterEndMs, strike }];
+    const strike = (hasEnded: boolean): void => {
+      const moment = hasEnded ? { when: `after ${task}${delayOf(afterEndMs)}` } : during;
+      if (moment !== undefined && this.#strikeDrawn(random, program, { ...moment, name: 'worker', yields: ofType === 1 }))
+        this.#hit.add(id);
+    };
+    return { delayAt, afterEndMs: isDrawn ? afterEndMs : undefined, strike };
   }
 
   #schedule(plan: Plan): void {
@@ -174,11 +172,12 @@ export class Faults {
   }
 
   /** Returns false if processes have had enough faults for now. */
-  #strikeDrawn(random: Random, program: Program, when: string, name: string, wanted?: ProcessFault): boolean {
+  #strikeDrawn(random: Random, program: Program, { when, name, kind: wanted, yields }: Draw): boolean {
     const atMs = this.#parts.story.now();
     this.#recent = this.#recent.filter((each) => atMs - each.atMs < waveMs);
-    if (this.#recent.length >= 2 || program.life.isOver) return false;
-    const mayBeLong = !this.#recent.some((each) => each.isLong);
+    const reserved = yields ? this.#sweep?.pending : undefined;
+    if (this.#recent.length >= (reserved === undefined ? 2 : 1) || program.life.isOver) return false;
+    const mayBeLong = reserved?.kind !== 'pause' && !this.#recent.some((each) => each.isLong);
     const isLong = mayBeLong && (wanted === undefined ? random.below(2) === 0 : wanted === 'pause');
     const kind = wanted ?? oneOf(random, isLong ? longFaults : shortFaults);
     const tenths = Math.ceil((isLong ? Math.max(1000, lateMs - longMs - (atMs % waveMs)) : 2000) / 100);
@@ -204,11 +203,12 @@ export class Faults {
       });
       atMs += forMs + soon();
     }
-    // A second fault could undo that of the sweep, as a kill ends a paused handler.
-    if (this.#swept === undefined && random.below(4) === 0)
+    if (random.below(4) === 0)
       at(soon(), (when) => {
         const program = programs.size === 0 ? undefined : oneOf(random, [...programs.values()]);
-        if (program !== undefined) this.#strikeDrawn(random, program, when, program.name);
+        // A kill would spoil the sweep: it ends a handler before its wait, or during its pause.
+        if (program === undefined || program.life.isHalted || (this.#sweep?.pending !== undefined && story.running.size > 0)) return;
+        this.#strikeDrawn(random, program, { when, name: program.name, yields: true });
       });
     at(waveMs, () => this.#wave(random));
   }

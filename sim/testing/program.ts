@@ -5,12 +5,16 @@ import { checkLimits } from '../../src/client/timers.ts';
 import { Worker } from '../../src/client/worker.ts';
 import { runAt, type Place } from './ambient.ts';
 import { Life, type Stage } from './life.ts';
-import type { AimedBlow, Blow } from './script.ts';
+import type { Blow } from './script.ts';
 import { type Story, wordsOf } from './story.ts';
 import type { SimulatedAgent, SimulatedWorker } from './types.ts';
 
 /** A fault that waits for a moment in a call of a handler, or else for its end. */
-export interface Aim extends Pick<AimedBlow, 'wait' | 'afterMs' | 'afterEndMs'> {
+export interface Aim {
+  /** Called as each wait begins, from 1. Returns the time until the fault, if this wait gets it. */
+  delayAt(wait: number): number | undefined;
+  /** The same at the end of the call. */
+  readonly afterEndMs: number | undefined;
   strike(hasEnded: boolean): void;
 }
 
@@ -37,6 +41,8 @@ export class Program {
   isRetired = false;
   /** Called when a life has ended. */
   onEnded = (): void => {};
+  /** When the last fault is due that follows the end of a handler. */
+  aimedUntilUs = 0;
   life: Life;
 
   constructor(parts: ProgramParts, name: string, main: (client: QuorateClient) => unknown, timeoutMs?: number) {
@@ -104,9 +110,11 @@ export class Program {
     const aims = new Set(this.#parts.aimsAt(this, task));
     let [waits, waitedAtMs] = [0, -1];
     let hasEnded = false;
-    const strikeAfter = (ms: number, aim: Aim): void => {
+    const strikeAfter = (ms: number | undefined, aim: Aim): void => {
+      if (ms === undefined) return;
       const wasEnded = hasEnded;
       const strike = (): void => (wasEnded === hasEnded && aims.delete(aim) && !life.isOver ? aim.strike(hasEnded) : undefined);
+      if (hasEnded) this.aimedUntilUs = Math.max(this.aimedUntilUs, stage.queue.nowUs + ms * 1000);
       if (ms === 0) strike();
       else stage.queue.after(ms * 1000, strike);
     };
@@ -115,7 +123,7 @@ export class Program {
       if (life.now() === waitedAtMs || hasEnded) return;
       waitedAtMs = life.now();
       waits++;
-      for (const aim of aims) if (aim.wait === waits) strikeAfter(aim.afterMs, aim);
+      for (const aim of aims) strikeAfter(aim.delayAt(waits), aim);
     };
     const place: Place = { host: life, who: `the handler of ${task.id}`, onWait };
     tell(`begins ${task.id} (attempt ${context.attempt}, fence ${context.fence})`);

@@ -194,7 +194,8 @@ export class Trial {
     const sleep = async (duration: Duration, signal?: AbortSignal): Promise<void> =>
       wait(this.#place().host, millisecondsOf(duration), signal);
     const run = async (duration: Duration): Promise<void> => sleep(this.#allow(duration));
-    const isSettled = (): boolean => story.unfinished() === '';
+    const isSettled = (): boolean =>
+      story.unfinished() === '' && [...this.#programs.values()].every(({ aimedUntilUs }) => aimedUntilUs < this.world.queue.nowUs);
     const settle = async (within?: Duration): Promise<void> => void (await this.#until(isSettled, within, () => 'the work did not end'));
     return {
       seed: this.#options.seed,

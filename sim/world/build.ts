@@ -2,6 +2,7 @@ import { Assembly } from '../../src/node/assembly.ts';
 import { restoreState } from '../../src/replica/snapshots/snapshots.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { newestVersion } from '../../src/state/versions.ts';
+import { checkPlan } from '../plan/check-plan.ts';
 import type { Plan } from '../plan/plan.ts';
 
 /** The code that a machine takes from a build of the program. Its store, guard and routes are always this build's. */
@@ -13,8 +14,15 @@ export type Build = typeof ownBuild;
 export const buildOf = (index: number, release: number, earlier: Build | undefined): Build =>
   earlier !== undefined && index % 2 === 1 && release <= earlier.newestVersion ? earlier : ownBuild;
 
-/** A cluster with an earlier build begins at a state version that both builds know. */
+/**
+ * A cluster with an earlier build begins at a state version that both builds know.
+ *
+ * @throws ScenarioError if the plan needs a later one.
+ */
 export function besideEarlier(plan: Plan, { newestVersion: known }: Build): Plan {
   const { release = newestVersion, stateVersion = release } = plan;
-  return release <= known ? plan : { ...plan, release: known, stateVersion: Math.min(stateVersion, known) };
+  if (release <= known) return plan;
+  const lowered = { ...plan, release: known, stateVersion: Math.min(stateVersion, known) };
+  checkPlan(lowered);
+  return lowered;
 }

@@ -83,6 +83,9 @@ function finishTask(world: World): void {
         return send({ op: 'CompleteTask', task, fence, result: `${fence}` }, (value) => done({ ok: true, value }));
       });
     };
+    // After a quiet end, tasks whose submitters got no answer stay, and may fill a small room.
+    if (world.load.isSilent && state.tasks.get(task) === undefined && state.tasks.live >= state.limits.maxTasks)
+      return done({ ok: true, value: 'there is no room' });
     if (state.tasks.get(task)?.state === 'succeeded') return done({ ok: true, value: 'an answer was lost' });
     return send({ op: 'RegisterAgent', ...registration, role: undefined, group: undefined, node: id }, (value) =>
       send({ op: 'SubmitTask', ...submission, ...timing, swarm: undefined }, () => complete(value.kind === 'agent' ? value.generation : 0)),

@@ -46,7 +46,11 @@ export async function worldsOf({ nodes, steps, earlier: folder }: Pick<SimFlags,
   const earlier = folder === undefined ? undefined : await (await import('./earlier-build.ts')).loadEarlier(folder);
   return (scenario: Scenario, seed: number) => {
     const plan = scenario.plan(seed, nodes, steps);
-    return { plan: earlier === undefined ? plan : besideEarlier(plan, earlier), earlier };
+    try {
+      return { plan: earlier === undefined ? plan : besideEarlier(plan, earlier), earlier };
+    } catch (error) {
+      throw usageError(`${folder} is too old for this scenario: ${messageOf(error)}`, 'choose another scenario');
+    }
   };
 }
 

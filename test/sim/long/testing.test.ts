@@ -89,6 +89,27 @@ describe('quorate/testing with drawn faults', () => {
     expect(faults.join()).to.match(/^after a after \d+ms for \S+ (kill|crash) worker$/);
   });
 
+  it('sweeps the last handler of a pipeline too', async () => {
+    const { seed, faults } = await failureOf(
+      { seed: undefined, seeds: 16, faults: 'random' },
+      async ({ client, worker, sleep, settle }) => {
+        let [isMarked, isSent] = [false, false];
+        const mail = async (): Promise<void> => {
+          if (isMarked) return;
+          await sleep(20);
+          isMarked = true;
+          await sleep(20);
+          isSent = true;
+        };
+        worker().onTask('*', ({ type }) => (type === 'mail' ? mail() : sleep(20)));
+        for (const type of ['reserve', 'charge', 'mail']) await client.tasks.submit({ id: type, type }).then(() => settle());
+        expect(isSent).to.equal(true);
+      },
+    );
+
+    expect(faults.join(), `seed ${seed}`).to.match(/^during mail wait 2/);
+  });
+
   it('finds a worker that overwrites the result of its successor', async () => {
     const { faults } = await failureOf({ seed: undefined, faults: 'random' }, async ({ client, worker, sleep, settle }) => {
       let stored = 0;

@@ -45,7 +45,7 @@ describe('quorate/testing', () => {
       ['after job-1 for 2s disconnect worker', 'begin effect end begin effect end'],
       ['during job-1 for 2s pause worker', 'begin aborted end begin effect end'],
       ['at 100ms for 0.1s kill worker-1', 'begin begin effect end'],
-      ['after job after 5 ms for 0.1 s kill worker', 'begin effect end'],
+      ['after job after 500 ms for 0.1 s kill worker', 'begin effect end'],
       ['during job after 199ms for 0.1s kill worker', 'begin begin effect end'],
       ['during job after 201ms for 0.1s kill worker', 'begin effect begin effect end'],
       ['during job after 1s for 0.1s kill worker', 'begin effect end begin effect end'],
