@@ -114,5 +114,8 @@ const honestOf = (world: World): readonly Machine[] =>
 
 function canVote(world: World): boolean {
   const n = votersOf(world).length;
-  return faultTolerance(n) > 0 && honestOf(world).filter(({ votes }) => votes?.mayVote !== false).length >= byzantineQuorum(n);
+  const { lostDisks, bitFlips, restores } = world.counts;
+  // A node's own word is no excuse without a fault of a disk.
+  const excused = Math.min(lostDisks + bitFlips + restores, honestOf(world).filter(({ votes }) => votes?.mayVote === false).length);
+  return faultTolerance(n) > 0 && honestOf(world).length - excused >= byzantineQuorum(n);
 }

@@ -21,7 +21,8 @@ export interface FaultsParts {
 }
 
 /** Drawn faults come in waves. Those of the nodes begin within `stormMs`, and the rest of a wave is calm. */
-const [waveMs, stormMs] = [30_000, 8000];
+export const waveMs = 30_000;
+const stormMs = 8000;
 /**
  * A long fault outlasts the default lease and time to live, so that the cluster takes the task away. Early in a wave
  * it may last until `lateMs`, so that another worker finishes the task meanwhile.
@@ -45,7 +46,7 @@ interface Draw {
   readonly name: string;
   /** By default the kind is drawn too. */
   readonly kind?: ProcessFault | undefined;
-  /** True if it must leave room for the fault of the sweep. */
+  /** True if it leaves one of the first wave's two faults to the sweep. All leave the long one to its pause. */
   readonly yields: boolean;
 }
 
@@ -82,9 +83,7 @@ export class Faults {
   get missed(): readonly string[] {
     return [
       ...[...this.#waiting].map(({ line }) => `'${line}' never happened: no worker or program made that call with such a task`),
-      ...[...this.#due.values()].map(
-        (line) => `'${line}' never happened: the test ended before, or the fault found nothing that the cluster could spare`,
-      ),
+      ...[...this.#due.values()].map((line) => `'${line}' never happened: the test ended before, or the fault found nothing to hit`),
     ];
   }
 
@@ -94,7 +93,7 @@ export class Faults {
     // The steps of one line share their action.
     for (const step of plan.steps) if (!this.#due.has(step.action)) this.#due.set(step.action, formatStep(step));
     for (const blow of timed) this.#due.set(blow, blow.line);
-    this.#schedule({ ...plan, isExact: true });
+    this.#schedule(plan);
     for (const blow of timed)
       world.queue.after(blow.atMs * 1000, () => {
         const program = programs.get(blow.name);
@@ -156,7 +155,7 @@ export class Faults {
 
   #schedule(plan: Plan): void {
     const { world, story } = this.#parts;
-    schedule(world, plan, ({ forMs, action, on }, outcome) => {
+    schedule(world, { ...plan, isExact: true }, ({ forMs, action, on }, outcome) => {
       if (outcome !== 'begun') return;
       this.#due.delete(action);
       this.count++;
@@ -166,6 +165,7 @@ export class Faults {
   }
 
   #strike(program: Program, blow: Blow): void {
+    if (program.life.isOver) return;
     this.#due.delete(blow);
     this.count++;
     program.strike(blow);
@@ -175,8 +175,8 @@ export class Faults {
   #strikeDrawn(random: Random, program: Program, { when, name, kind: wanted, yields }: Draw): boolean {
     const atMs = this.#parts.story.now();
     this.#recent = this.#recent.filter((each) => atMs - each.atMs < waveMs);
-    const reserved = yields ? this.#sweep?.pending : undefined;
-    if (this.#recent.length >= (reserved === undefined ? 2 : 1) || program.life.isOver) return false;
+    const reserved = atMs < waveMs ? this.#sweep?.pending : undefined;
+    if (this.#recent.length >= (reserved !== undefined && yields ? 1 : 2) || program.life.isOver) return false;
     const mayBeLong = reserved?.kind !== 'pause' && !this.#recent.some((each) => each.isLong);
     const isLong = mayBeLong && (wanted === undefined ? random.below(2) === 0 : wanted === 'pause');
     const kind = wanted ?? oneOf(random, isLong ? longFaults : shortFaults);
@@ -207,7 +207,8 @@ export class Faults {
       at(soon(), (when) => {
         const program = programs.size === 0 ? undefined : oneOf(random, [...programs.values()]);
         // A kill would spoil the sweep: it ends a handler before its wait, or during its pause.
-        if (program === undefined || program.life.isHalted || (this.#sweep?.pending !== undefined && story.running.size > 0)) return;
+        const isSweeping = story.now() < waveMs && this.#sweep?.pending !== undefined && story.running.size > 0;
+        if (program === undefined || program.life.isHalted || isSweeping) return;
         this.#strikeDrawn(random, program, { when, name: program.name, yields: true });
       });
     at(waveMs, () => this.#wave(random));

@@ -8,6 +8,8 @@ export interface Settings {
   readonly nodes: number;
   readonly seeds: number;
   readonly seed: number | undefined;
+  /** True if the seed is that of `QUORATE_SEED`. */
+  readonly isReplay: boolean;
   readonly faults: 'random' | readonly string[];
   readonly limitMs: number;
   readonly pictures: string | false;
@@ -45,6 +47,7 @@ export function settingsOf(options: SimulateOptions, environment: NodeJS.Process
     nodes,
     seeds: chosen('seeds', 1, maxSeeds) ?? 50,
     seed: chosen('seed', 0, maxSeed),
+    isReplay: (environment['QUORATE_SEED'] ?? '') !== '',
     faults: faults === 'random' ? 'random' : scriptOf(faults, nodes),
     limitMs: millisecondsOf(options.limit ?? '5 min'),
     pictures,

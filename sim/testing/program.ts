@@ -71,7 +71,6 @@ export class Program {
 
   strike({ kind, forMs }: Blow): void {
     const { stage, story } = this.#parts;
-    if (this.life.isOver) return;
     story.tell(this.name, `is ${faultWords[kind]}${kind === 'kill' ? ', and down' : ''} for ${forMs / 1000} s`);
     story.add(this.name, faultWords[kind], forMs);
     if (kind === 'pause' || kind === 'disconnect') stage.queue.after(forMs * 1000, this.life[kind]());

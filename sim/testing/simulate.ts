@@ -1,6 +1,7 @@
 import type { Invariant } from '../invariants/invariant.ts';
 import { ScenarioError } from '../plan/line-reader.ts';
 import { placeHere, RealWaitError } from './ambient.ts';
+import { waveMs } from './faults.ts';
 import { type Settings, settingsOf } from './options.ts';
 import { type Finding, failureOf } from './report.ts';
 import { wordsOf } from './story.ts';
@@ -11,7 +12,7 @@ import type { SimulatedTest, SimulateOptions, SimulationSummary } from './types.
 type Replay = (faults: Settings['faults'], seed?: number) => Promise<Trial>;
 
 /** Bounds of shrinking. They count runs and simulated time, so that the result is the same on every machine. */
-const [maxShrinkRuns, maxShrinkMs] = [12, 300_000];
+const [minShrinkRuns, maxShrinkRuns, maxShrinkMs] = [3, 12, 300_000];
 
 /** The last run that was asked for. Tests that run at the same time take turns, seed by seed. */
 let lastRun: Promise<unknown> = Promise.resolve();
@@ -53,7 +54,8 @@ export async function search(settings: Settings, test: SimulatedTest, invariants
     unused = trial.faults.missed.filter((words) => unused?.includes(words) ?? true);
   }
   const [words] = unused ?? [];
-  if (words !== undefined) throw new ScenarioError(words);
+  // Another test has failed with this seed, which need not suit this script.
+  if (words !== undefined && !settings.isReplay) throw new ScenarioError(words);
   return sums;
 }
 
@@ -65,7 +67,7 @@ async function examine(settings: Settings, seed: number, found: Trial, replay: R
   const again = await replay(settings.faults);
   if (again.mishap?.error instanceof RealWaitError) return { ...best, trial: again };
   if (courseOf(again) !== courseOf(found)) return { ...best, repeats: false };
-  let runs = Math.min(maxShrinkRuns, Math.floor(maxShrinkMs / Math.max(1, found.nowMs)));
+  let runs = Math.min(maxShrinkRuns, Math.max(minShrinkRuns, Math.floor(maxShrinkMs / Math.max(1, found.nowMs))));
   const attempt = async (faults: readonly string[]): Promise<boolean> => {
     if (faults.length === best.faults.length || runs-- <= 0) return false;
     const trial = await replay(faults);
@@ -76,6 +78,8 @@ async function examine(settings: Settings, seed: number, found: Trial, replay: R
   // Most bugs of workers need no fault of a node.
   const aimed = all.filter((line) => /^(after|during) /.test(line));
   await attempt(aimed);
+  // A test that hangs gets faults until its limit. Once it is mended, it ends before them.
+  await attempt(best.faults.filter((line) => Number(/^at ([\d.]+)s /.exec(line)?.[1] ?? 0) * 1000 < waveMs));
   for (let at = best.faults.length - 1; at >= 0; at--) await attempt(best.faults.toSpliced(at, 1));
   // A test that needs no fault to fail may have kept state from the seed before, which then fails too.
   const keepsState = seed > 1 && best.faults.length === 0 && (await replay(settings.faults, seed - 1)).mishap !== undefined;

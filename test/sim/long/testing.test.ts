@@ -110,6 +110,17 @@ describe('quorate/testing with drawn faults', () => {
     expect(faults.join(), `seed ${seed}`).to.match(/^during mail wait 2/);
   });
 
+  it('leaves the later waves out of the script of a test that hangs', async () => {
+    const { faults } = await failureOf({ seed: undefined, faults: 'random' }, async ({ program, until, run }) => {
+      let starts = 0;
+      program('once', () => starts++);
+      await run('25 s');
+      await until(() => starts === 1, '5 min');
+    });
+
+    expect(faults.filter((line) => !/^at [12]?\d(\.\d+)?s /.test(line))).to.deep.equal([]);
+  });
+
   it('finds a worker that overwrites the result of its successor', async () => {
     const { faults } = await failureOf({ seed: undefined, faults: 'random' }, async ({ client, worker, sleep, settle }) => {
       let stored = 0;

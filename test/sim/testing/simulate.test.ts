@@ -108,6 +108,17 @@ describe('quorate/testing', () => {
         expect(await simulate({ ...small, seeds: 1, faults }, ({ run }) => run(100))).to.include({ faults: 2 });
       });
 
+    it('refuses a fault of a process that is down, except in the replay of another test', async () => {
+      const options = { ...small, faults: ['for 1s kill worker-1', 'at 0.5s for 1s pause worker-1'] };
+      const test: SimulatedTest = ({ worker, run }) => {
+        worker();
+        return run('2 s');
+      };
+
+      expect(String(await errorOf(simulate(options, test)))).to.include("pause worker-1' never happened");
+      expect(await search(settingsOf(options, { QUORATE_SEED: '2' }), test)).to.include({ faults: 1 });
+    });
+
     it('refuses a setting that comes too late to have an effect', async () => {
       const { message } = await failureOf({}, async ({ fault }) => fault('network delay 5..40ms'));
 
