@@ -60,8 +60,8 @@ export class Faults {
   readonly drawn: string[] = [];
   /** The aimed lines of the script that have not struck yet. */
   readonly #waiting = new Set<AimedBlow>();
-  /** The same for its other lines. */
-  readonly #due = new Map<Action | Blow, string>();
+  /** The same for its other lines, each with its time. */
+  readonly #due = new Map<Action | Blow, { readonly line: string; readonly atMs: number }>();
   count = 0;
   readonly #parts: FaultsParts;
   /** Calls of handlers, by the id and by the type of their task. */
@@ -79,20 +79,23 @@ export class Faults {
     this.#parts = parts;
   }
 
-  /** The lines of scripts that have had no effect so far, each with the likely reason. */
-  get missed(): readonly string[] {
+  /** The lines of scripts that have had no effect and were due by then, each with the likely reason. */
+  missedBy(endMs: number): readonly string[] {
     return [
       ...[...this.#waiting].map(({ line }) => `'${line}' never happened: no worker or program made that call with such a task`),
-      ...[...this.#due.values()].map((line) => `'${line}' never happened: the test ended before, or the fault found nothing to hit`),
+      ...[...this.#due.values()]
+        .filter(({ atMs }) => atMs <= endMs)
+        .map(({ line }) => `'${line}' never happened: the test ended before, or the fault found nothing to hit`),
     ];
   }
 
   /** Adds the lines of a user. Their times count from now. */
   add({ plan, timed, aimed }: Script): void {
-    const { world, programs, onWrong } = this.#parts;
+    const { world, story, programs, onWrong } = this.#parts;
+    const due = (line: string, atMs: number) => ({ line, atMs: story.now() + atMs });
     // The steps of one line share their action.
-    for (const step of plan.steps) if (!this.#due.has(step.action)) this.#due.set(step.action, formatStep(step));
-    for (const blow of timed) this.#due.set(blow, blow.line);
+    for (const step of plan.steps) if (!this.#due.has(step.action)) this.#due.set(step.action, due(formatStep(step), step.atMs));
+    for (const blow of timed) this.#due.set(blow, due(blow.line, blow.atMs));
     this.#schedule(plan);
     for (const blow of timed)
       world.queue.after(blow.atMs * 1000, () => {
@@ -122,9 +125,9 @@ export class Faults {
       (blow.task === id || blow.task === type) && this.#calls.get(blow.task) === blow.call + (this.#callsBefore.get(blow) ?? 0);
     const aims = [...this.#waiting].filter(isDue).map((blow): Aim => {
       this.#waiting.delete(blow);
-      this.#due.set(blow, blow.line);
+      this.#due.set(blow, { line: blow.line, atMs: 0 });
       const delayAt = (wait: number): number | undefined => (wait === blow.wait ? blow.afterMs : undefined);
-      return { delayAt, afterEndMs: blow.afterEndMs, strike: () => this.#strike(program, blow) };
+      return { delayAt, delayAtEnd: () => blow.afterEndMs, strike: () => this.#strike(program, blow) };
     });
     const drawn = this.#random === undefined || this.#hit.has(id) ? undefined : this.#drawAim(this.#random, program, id, type);
     return drawn === undefined ? aims : [...aims, drawn];
@@ -150,7 +153,8 @@ export class Faults {
       if (moment !== undefined && this.#strikeDrawn(random, program, { ...moment, name: 'worker', yields: ofType === 1 }))
         this.#hit.add(id);
     };
-    return { delayAt, afterEndMs: isDrawn ? afterEndMs : undefined, strike };
+    // `settle` waits for it, so a fault that can't strike would change the run without a line in its script.
+    return { delayAt, delayAtEnd: () => (isDrawn && this.#hasRoom(program, ofType === 1) ? afterEndMs : undefined), strike };
   }
 
   #schedule(plan: Plan): void {
@@ -171,13 +175,21 @@ export class Faults {
     program.strike(blow);
   }
 
+  /** The fault of the sweep, while the first wave keeps room for it. */
+  get #reserved(): Sweep['pending'] {
+    return this.#parts.story.now() < waveMs ? this.#sweep?.pending : undefined;
+  }
+
+  #hasRoom({ life }: Program, yields: boolean): boolean {
+    this.#recent = this.#recent.filter(({ atMs }) => this.#parts.story.now() - atMs < waveMs);
+    return !life.isOver && this.#recent.length < (yields && this.#reserved !== undefined ? 1 : 2);
+  }
+
   /** Returns false if processes have had enough faults for now. */
   #strikeDrawn(random: Random, program: Program, { when, name, kind: wanted, yields }: Draw): boolean {
+    if (!this.#hasRoom(program, yields)) return false;
     const atMs = this.#parts.story.now();
-    this.#recent = this.#recent.filter((each) => atMs - each.atMs < waveMs);
-    const reserved = atMs < waveMs ? this.#sweep?.pending : undefined;
-    if (this.#recent.length >= (reserved !== undefined && yields ? 1 : 2) || program.life.isOver) return false;
-    const mayBeLong = reserved?.kind !== 'pause' && !this.#recent.some((each) => each.isLong);
+    const mayBeLong = this.#reserved?.kind !== 'pause' && !this.#recent.some((each) => each.isLong);
     const isLong = mayBeLong && (wanted === undefined ? random.below(2) === 0 : wanted === 'pause');
     const kind = wanted ?? oneOf(random, isLong ? longFaults : shortFaults);
     const tenths = Math.ceil((isLong ? Math.max(1000, lateMs - longMs - (atMs % waveMs)) : 2000) / 100);
@@ -207,7 +219,7 @@ export class Faults {
       at(soon(), (when) => {
         const program = programs.size === 0 ? undefined : oneOf(random, [...programs.values()]);
         // A kill would spoil the sweep: it ends a handler before its wait, or during its pause.
-        const isSweeping = story.now() < waveMs && this.#sweep?.pending !== undefined && story.running.size > 0;
+        const isSweeping = this.#reserved !== undefined && story.running.size > 0;
         if (program === undefined || program.life.isHalted || isSweeping) return;
         this.#strikeDrawn(random, program, { when, name: program.name, yields: true });
       });

@@ -14,7 +14,7 @@ export interface Aim {
   /** Called as each wait begins, from 1. Returns the time until the fault, if this wait gets it. */
   delayAt(wait: number): number | undefined;
   /** The same at the end of the call. */
-  readonly afterEndMs: number | undefined;
+  delayAtEnd(): number | undefined;
   strike(hasEnded: boolean): void;
 }
 
@@ -141,7 +141,7 @@ export class Program {
     } finally {
       stage.check(place.who);
       hasEnded = true;
-      for (const aim of aims) strikeAfter(aim.afterEndMs, aim);
+      for (const aim of aims) strikeAfter(aim.delayAtEnd(), aim);
       while (life.isHalted) await new Promise<void>((resolve) => life.enter(resolve));
     }
   }

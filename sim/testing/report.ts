@@ -16,10 +16,16 @@ export interface Finding {
   readonly dropped: number;
   /** False if the same seed took another course the second time. */
   readonly repeats: boolean;
+  /** True if the faults, as a script, don't lead to the failure. */
+  readonly isSeedOnly?: true;
 }
 
 /** Makes the error for a failed run, and saves its picture. */
-export function failureOf({ pictures }: Settings, seed: number, { trial, faults, dropped, repeats }: Finding): SimulationFailure {
+export function failureOf(
+  { pictures }: Settings,
+  seed: number,
+  { trial, faults, dropped, repeats, isSeedOnly }: Finding,
+): SimulationFailure {
   const { blame, error, where } = defined(trial.mishap, 'the run has failed');
   const reason = `${where === undefined ? '' : `${where}: `}${wordsOf(error)}`;
   const headline =
@@ -27,7 +33,9 @@ export function failureOf({ pictures }: Settings, seed: number, { trial, faults,
   const isReal = error instanceof RealWaitError;
   const { path, trouble } = pictures === false || isReal ? {} : save(pictures, seed, trial, headline);
   const unfinished = blame === 'test' && where === undefined && !isReal ? trial.story.unfinished() : '';
-  const script = `{ seed: ${seed}, faults: [${faults.map((line) => `'${line}'`).join(', ')}] }`;
+  const script = isSeedOnly
+    ? `{ seed: ${seed} } (no script repeats it)`
+    : `{ seed: ${seed}, faults: [${faults.map((line) => `'${line}'`).join(', ')}] }`;
   const notes = [
     unfinished === '' ? '' : `Not finished at ${(trial.nowMs / 1000).toFixed(3)} s: ${unfinished}. settle() waits for all work.`,
     repeats ? '' : unrepeatable,

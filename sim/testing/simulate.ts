@@ -51,7 +51,9 @@ export async function search(settings: Settings, test: SimulatedTest, invariants
     sums.simulatedMs += Math.round(trial.nowMs);
     sums.faults += trial.faults.count;
     sums.calls += trial.story.calls;
-    unused = trial.faults.missed.filter((words) => unused?.includes(words) ?? true);
+    // The script of a failure is kept with its seed, and the mended test may end before its last faults.
+    const endMs = settings.seed !== undefined && trial.faults.count > 0 ? trial.nowMs : Infinity;
+    unused = trial.faults.missedBy(endMs).filter((words) => unused?.includes(words) ?? true);
   }
   const [words] = unused ?? [];
   // Another test has failed with this seed, which need not suit this script.
@@ -81,6 +83,9 @@ async function examine(settings: Settings, seed: number, found: Trial, replay: R
   // A test that hangs gets faults until its limit. Once it is mended, it ends before them.
   await attempt(best.faults.filter((line) => Number(/^at ([\d.]+)s /.exec(line)?.[1] ?? 0) * 1000 < waveMs));
   for (let at = best.faults.length - 1; at >= 0; at--) await attempt(best.faults.toSpliced(at, 1));
+  // The lines of drawn faults have their times only to the millisecond.
+  if (settings.faults === 'random' && best.dropped === 0 && originOf(await replay(all)) !== originOf(found))
+    return { ...best, isSeedOnly: true };
   // A test that needs no fault to fail may have kept state from the seed before, which then fails too.
   const keepsState = seed > 1 && best.faults.length === 0 && (await replay(settings.faults, seed - 1)).mishap !== undefined;
   return { ...best, repeats: !keepsState };

@@ -119,6 +119,14 @@ describe('quorate/testing', () => {
       expect(await search(settingsOf(options, { QUORATE_SEED: '2' }), test)).to.include({ faults: 1 });
     });
 
+    it('lets a script with a seed have faults after the end of the test, if one has struck', async () => {
+      const [early, late] = ['for 0.1s pause n1', 'at 4s for 1s crash n1'];
+
+      expect(await simulate({ ...small, faults: [early, late] }, ({ run }) => run(200))).to.include({ faults: 1 });
+      for (const options of [{ faults: [late] }, { faults: [early, late], seed: undefined, seeds: 1 }])
+        expect(String(await errorOf(simulate({ ...small, ...options }, ({ run }) => run(200))))).to.include('never happened');
+    });
+
     it('refuses a setting that comes too late to have an effect', async () => {
       const { message } = await failureOf({}, async ({ fault }) => fault('network delay 5..40ms'));
 
