@@ -60,7 +60,7 @@ export class Faults {
   readonly drawn: string[] = [];
   /** The aimed lines of the script that have not struck yet. */
   readonly #waiting = new Set<AimedBlow>();
-  /** The same for its other lines, each with its time. */
+  /** The same for its other lines, each with its time, if it has one. */
   readonly #due = new Map<Action | Blow, { readonly line: string; readonly atMs: number }>();
   count = 0;
   readonly #parts: FaultsParts;
@@ -79,12 +79,18 @@ export class Faults {
     this.#parts = parts;
   }
 
-  /** The lines of scripts that have had no effect and were due by then, each with the likely reason. */
-  missedBy(endMs: number): readonly string[] {
+  /**
+   * The lines of scripts that have had no effect so far, each with the likely reason.
+   *
+   * @param mayBeLate leaves out those that could still have come.
+   */
+  missed(mayBeLate: boolean): readonly string[] {
     return [
-      ...[...this.#waiting].map(({ line }) => `'${line}' never happened: no worker or program made that call with such a task`),
+      ...[...this.#waiting]
+        .filter(({ task }) => !mayBeLate || !this.#calls.has(task))
+        .map(({ line }) => `'${line}' never happened: no worker or program made that call with such a task`),
       ...[...this.#due.values()]
-        .filter(({ atMs }) => atMs <= endMs)
+        .filter(({ atMs }) => !mayBeLate || atMs <= this.#parts.story.now())
         .map(({ line }) => `'${line}' never happened: the test ended before, or the fault found nothing to hit`),
     ];
   }
@@ -125,7 +131,7 @@ export class Faults {
       (blow.task === id || blow.task === type) && this.#calls.get(blow.task) === blow.call + (this.#callsBefore.get(blow) ?? 0);
     const aims = [...this.#waiting].filter(isDue).map((blow): Aim => {
       this.#waiting.delete(blow);
-      this.#due.set(blow, { line: blow.line, atMs: 0 });
+      this.#due.set(blow, { line: blow.line, atMs: Infinity });
       const delayAt = (wait: number): number | undefined => (wait === blow.wait ? blow.afterMs : undefined);
       return { delayAt, delayAtEnd: () => blow.afterEndMs, strike: () => this.#strike(program, blow) };
     });

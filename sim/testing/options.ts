@@ -15,6 +15,8 @@ export interface Settings {
   readonly pictures: string | false;
 }
 
+export const defaults = { nodes: 3, limitMs: 300_000 } as const;
+
 const names = ['nodes', 'seeds', 'seed', 'faults', 'limit', 'pictures'];
 const unitsMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000 };
 const maxSeeds = 1_000_000;
@@ -42,14 +44,14 @@ export function settingsOf(options: SimulateOptions, environment: NodeJS.Process
     const text = environment[variable] ?? '';
     return text === '' ? whole(name, options[name], min, max) : whole(variable, /^\d+$/.test(text) ? Number(text) : text, min, max);
   };
-  const nodes = whole('nodes', options.nodes, 1, maxNodes) ?? 3;
+  const nodes = whole('nodes', options.nodes, 1, maxNodes) ?? defaults.nodes;
   return {
     nodes,
     seeds: chosen('seeds', 1, maxSeeds) ?? 50,
     seed: chosen('seed', 0, maxSeed),
     isReplay: (environment['QUORATE_SEED'] ?? '') !== '',
     faults: faults === 'random' ? 'random' : scriptOf(faults, nodes),
-    limitMs: millisecondsOf(options.limit ?? '5 min'),
+    limitMs: millisecondsOf(options.limit ?? defaults.limitMs),
     pictures,
   };
 }

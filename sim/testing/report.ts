@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { defined } from '../../src/core/assert.ts';
 import { RealWaitError } from './ambient.ts';
 import { SimulationFailure } from './failure.ts';
-import type { Settings } from './options.ts';
+import { defaults, type Settings } from './options.ts';
 import { drawTrial } from './picture.ts';
 import { cut, wordsOf } from './story.ts';
 import type { Trial } from './trial.ts';
@@ -21,11 +21,8 @@ export interface Finding {
 }
 
 /** Makes the error for a failed run, and saves its picture. */
-export function failureOf(
-  { pictures }: Settings,
-  seed: number,
-  { trial, faults, dropped, repeats, isSeedOnly }: Finding,
-): SimulationFailure {
+export function failureOf(settings: Settings, seed: number, { trial, faults, dropped, repeats, isSeedOnly }: Finding): SimulationFailure {
+  const { pictures } = settings;
   const { blame, error, where } = defined(trial.mishap, 'the run has failed');
   const reason = `${where === undefined ? '' : `${where}: `}${wordsOf(error)}`;
   const headline =
@@ -33,9 +30,7 @@ export function failureOf(
   const isReal = error instanceof RealWaitError;
   const { path, trouble } = pictures === false || isReal ? {} : save(pictures, seed, trial, headline);
   const unfinished = blame === 'test' && where === undefined && !isReal ? trial.story.unfinished() : '';
-  const script = isSeedOnly
-    ? `{ seed: ${seed} } (no script repeats it)`
-    : `{ seed: ${seed}, faults: [${faults.map((line) => `'${line}'`).join(', ')}] }`;
+  const script = optionsOf(settings, seed, isSeedOnly ? undefined : faults);
   const notes = [
     unfinished === '' ? '' : `Not finished at ${(trial.nowMs / 1000).toFixed(3)} s: ${unfinished}. settle() waits for all work.`,
     repeats ? '' : unrepeatable,
@@ -47,6 +42,18 @@ export function failureOf(
   ];
   const message = [headline, ...detailsOf(error), '', ...trial.story.table(), '', ...notes.filter((note) => note !== ''), ''].join('\n');
   return new SimulationFailure(message, { seed, blame, faults, picture: path, cause: error });
+}
+
+/** The options with which another test repeats the failure. */
+function optionsOf(settings: Settings, seed: number, faults: readonly string[] | undefined): string {
+  const options = [
+    `seed: ${seed}`,
+    ...(faults === undefined ? [] : [`faults: [${faults.map((line) => `'${line}'`).join(', ')}]`]),
+    ...(settings.nodes === defaults.nodes ? [] : [`nodes: ${settings.nodes}`]),
+    ...(settings.limitMs === defaults.limitMs ? [] : [`limit: ${settings.limitMs}`]),
+  ];
+  const isUnchecked = settings.seed !== undefined && settings.faults === 'random';
+  return `{ ${options.join(', ')} }${faults === undefined ? ' (no script repeats it)' : isUnchecked ? ' (not tried as a script)' : ''}`;
 }
 
 const maxDetails = 20;

@@ -52,8 +52,8 @@ export async function search(settings: Settings, test: SimulatedTest, invariants
     sums.faults += trial.faults.count;
     sums.calls += trial.story.calls;
     // The script of a failure is kept with its seed, and the mended test may end before its last faults.
-    const endMs = settings.seed !== undefined && trial.faults.count > 0 ? trial.nowMs : Infinity;
-    unused = trial.faults.missedBy(endMs).filter((words) => unused?.includes(words) ?? true);
+    const isKept = settings.seed !== undefined && settings.faults !== 'random' && trial.faults.count > 0;
+    unused = trial.faults.missed(isKept).filter((words) => unused?.includes(words) ?? true);
   }
   const [words] = unused ?? [];
   // Another test has failed with this seed, which need not suit this script.

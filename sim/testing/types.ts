@@ -55,7 +55,10 @@ export interface Simulation {
   readonly sleep: (duration: Duration, signal?: AbortSignal) => Promise<void>;
   /** Lets time pass until `condition` is truthy, and returns its value. Rejects after 2 minutes by default. */
   readonly until: <T>(condition: () => T | PromiseLike<T>, within?: Duration) => Promise<Exclude<T, false | null | undefined>>;
-  /** Lets time pass until all tasks and handlers have ended, and their faults have struck. By default up to 2 min. */
+  /**
+   * Lets time pass until all tasks and all handlers have ended, and the faults right after them have struck. Rejects
+   * after 2 minutes by default.
+   */
   readonly settle: (within?: Duration) => Promise<void>;
   /** Adds a line of a script of faults, with times from now: `fault('for 3s crash leader')`. */
   readonly fault: (line: string) => void;

@@ -127,6 +127,27 @@ describe('quorate/testing', () => {
         expect(String(await errorOf(simulate({ ...small, ...options }, ({ run }) => run(200))))).to.include('never happened');
     });
 
+    it('lets such a script name a call that the mended worker no longer needs, but no unknown task', async () => {
+      const first = 'during job for 0.1s pause worker';
+      const test = oneTask(
+        ({ sleep }) =>
+          () =>
+            sleep(10),
+      );
+
+      await simulate({ ...small, faults: [first, 'after job call 2 for 1s kill worker'] }, test);
+
+      expect(String(await errorOf(simulate({ ...small, faults: [first, 'after jbo for 1s kill worker'] }, test)))).to.include(
+        'never happened',
+      );
+    });
+
+    it('prints the size of the cluster with the faults, if it is not the default', async () => {
+      const { message } = await failureOf({ faults: 'for 0.1s pause n1' }, ({ run }) => run(10).then(() => expect.fail()));
+
+      expect(message).to.include("{ seed: 1, faults: ['for 0.1s pause n1'], nodes: 1 }");
+    });
+
     it('refuses a setting that comes too late to have an effect', async () => {
       const { message } = await failureOf({}, async ({ fault }) => fault('network delay 5..40ms'));
 
