@@ -60,8 +60,10 @@ export class Faults {
   readonly drawn: string[] = [];
   /** The aimed lines of the script that have not struck yet. */
   readonly #waiting = new Set<AimedBlow>();
-  /** The same for its other lines, each with its time, if it has one. */
-  readonly #due = new Map<Action | Blow, { readonly line: string; readonly atMs: number }>();
+  /** Those of them whose task was called since, in a process that faults can hit. */
+  readonly #met = new Set<AimedBlow>();
+  /** The other lines that have not struck yet. */
+  readonly #due = new Map<Action | Blow, { readonly line: string; readonly mayCome: () => boolean }>();
   count = 0;
   readonly #parts: FaultsParts;
   /** Calls of handlers, by the id and by the type of their task. */
@@ -87,10 +89,10 @@ export class Faults {
   missed(mayBeLate: boolean): readonly string[] {
     return [
       ...[...this.#waiting]
-        .filter(({ task }) => !mayBeLate || !this.#calls.has(task))
+        .filter((blow) => !mayBeLate || !this.#met.has(blow))
         .map(({ line }) => `'${line}' never happened: no worker or program made that call with such a task`),
       ...[...this.#due.values()]
-        .filter(({ atMs }) => !mayBeLate || atMs <= this.#parts.story.now())
+        .filter(({ mayCome }) => !mayBeLate || !mayCome())
         .map(({ line }) => `'${line}' never happened: the test ended before, or the fault found nothing to hit`),
     ];
   }
@@ -98,7 +100,8 @@ export class Faults {
   /** Adds the lines of a user. Their times count from now. */
   add({ plan, timed, aimed }: Script): void {
     const { world, story, programs, onWrong } = this.#parts;
-    const due = (line: string, atMs: number) => ({ line, atMs: story.now() + atMs });
+    const fromMs = story.now();
+    const due = (line: string, atMs: number) => ({ line, mayCome: () => story.now() < fromMs + atMs });
     // The steps of one line share their action.
     for (const step of plan.steps) if (!this.#due.has(step.action)) this.#due.set(step.action, due(formatStep(step), step.atMs));
     for (const blow of timed) this.#due.set(blow, due(blow.line, blow.atMs));
@@ -127,11 +130,13 @@ export class Faults {
   aimsAt(program: Program, { id, type }: WorkerTask): readonly Aim[] {
     for (const name of new Set([id, type])) this.#calls.set(name, (this.#calls.get(name) ?? 0) + 1);
     if (this.#parts.programs.get(program.name) !== program) return [];
-    const isDue = (blow: AimedBlow): boolean =>
-      (blow.task === id || blow.task === type) && this.#calls.get(blow.task) === blow.call + (this.#callsBefore.get(blow) ?? 0);
-    const aims = [...this.#waiting].filter(isDue).map((blow): Aim => {
+    const own = [...this.#waiting].filter(({ task }) => task === id || task === type);
+    for (const blow of own) this.#met.add(blow);
+    const isDue = (blow: AimedBlow): boolean => this.#calls.get(blow.task) === blow.call + (this.#callsBefore.get(blow) ?? 0);
+    const { ends } = program;
+    const aims = own.filter(isDue).map((blow): Aim => {
       this.#waiting.delete(blow);
-      this.#due.set(blow, { line: blow.line, atMs: Infinity });
+      this.#due.set(blow, { line: blow.line, mayCome: () => program.ends === ends });
       const delayAt = (wait: number): number | undefined => (wait === blow.wait ? blow.afterMs : undefined);
       return { delayAt, delayAtEnd: () => blow.afterEndMs, strike: () => this.#strike(program, blow) };
     });

@@ -41,6 +41,8 @@ export class Program {
   isRetired = false;
   /** Called when a life has ended. */
   onEnded = (): void => {};
+  /** How many of its lives have ended during the test. */
+  ends = 0;
   /** When the last fault is due that follows the end of a handler. */
   aimedUntilUs = 0;
   life: Life;
@@ -80,6 +82,7 @@ export class Program {
   #end(resets: boolean, forMs: number): void {
     const { stage, story } = this.#parts;
     this.life.end(resets);
+    this.ends++;
     for (const call of story.running) if (call.who === this.name) story.end(call, 'other');
     this.onEnded();
     stage.queue.after(forMs * 1000, () => {

@@ -142,6 +142,26 @@ describe('quorate/testing', () => {
       );
     });
 
+    it('refuses in such a script a fault that has missed its call', async () => {
+      const first = 'during job for 0.1s kill worker';
+      const test = oneTask(
+        ({ sleep }) =>
+          () =>
+            sleep(10),
+      );
+      const late: SimulatedTest = async (simulation) => {
+        await test(simulation);
+        simulation.fault('after job for 1s kill worker');
+      };
+
+      const errors = [
+        await errorOf(simulate({ ...small, faults: [first, 'after job for 1s kill worker'] }, test)),
+        await errorOf(simulate({ ...small, faults: first }, late)),
+      ];
+
+      for (const error of errors) expect(String(error)).to.include("'after job for 1s kill worker' never happened");
+    });
+
     it('prints the size of the cluster with the faults, if it is not the default', async () => {
       const { message } = await failureOf({ faults: 'for 0.1s pause n1' }, ({ run }) => run(10).then(() => expect.fail()));
 
