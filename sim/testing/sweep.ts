@@ -1,7 +1,10 @@
-/** The faults of each wait. After 1 ms, a request of the client has left and its answer hasn't come. */
+/**
+ * The faults of each wait. After 1 ms, a request of the client has left and its answer hasn't come. So a paused handler
+ * goes on with an old answer, where an unsent request would time out.
+ */
 const faults = [
   { kind: 'kill', afterMs: 1 },
-  { kind: 'pause', afterMs: 0 },
+  { kind: 'pause', afterMs: 1 },
   { kind: 'kill', afterMs: 0 },
 ] as const;
 /** So many fit into the default of 50 seeds. */

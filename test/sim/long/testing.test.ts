@@ -121,6 +121,25 @@ describe('quorate/testing with drawn faults', () => {
     expect(faults.filter((line) => !/^at [12]?\d(\.\d+)?s /.test(line))).to.deep.equal([]);
   });
 
+  it('finds a worker that acts on what it read before a pause', async () => {
+    const { faults } = await failureOf({ seed: undefined, nodes: 3, seeds: 4, faults: 'random' }, async ({ client, worker, settle }) => {
+      const reserve = async (): Promise<void> => {
+        if ((await client.kv.get('done')) !== undefined) return;
+        const taken = Number((await client.kv.get('taken'))?.value ?? 0);
+        await client.kv.txn([
+          { key: 'taken', value: `${taken + 1}` },
+          { key: 'done', value: '' },
+        ]);
+      };
+      for (const id of ['ada', 'bob']) worker({ id }).onTask('reserve', reserve);
+      await client.tasks.submit({ id: 'a', type: 'reserve' });
+      await settle();
+      expect(await client.kv.get('taken')).to.include({ value: '1' });
+    });
+
+    expect(faults.join()).to.match(/^during a wait 1 after 1ms for \S+ pause worker$/);
+  });
+
   it('finds a worker that overwrites the result of its successor', async () => {
     const { faults } = await failureOf({ seed: undefined, faults: 'random' }, async ({ client, worker, sleep, settle }) => {
       let stored = 0;
