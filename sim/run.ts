@@ -12,6 +12,7 @@ import { isBetrayed, type Plan, type Step } from './plan/plan.ts';
 import type { Machine } from './world/machine.ts';
 import { expectAll, type Held, onSkipped, Unmet } from './world/expectations.ts';
 import { worldOf } from './world/gated-world.ts';
+import { leaderOf } from './world/leader-of.ts';
 import { becomeQuiet } from './world/quiet-again.ts';
 import { watchRegionLosses } from './world/region-loss.ts';
 import { schedule } from './world/steps.ts';
@@ -361,8 +362,6 @@ function becomeWhole(world: World, core: readonly number[]): HealTimes | string 
 const unfinished = 'tasks are not finished';
 
 const openTasks = ({ workload, people }: World, leader: Replica): number => workload.open(leader) + (people?.open(leader) ?? 0);
-
-const leaderOf = (world: World): Replica | undefined => (world.leader === undefined ? undefined : world.replica(world.leader));
 
 const membersOf = (world: World, leader: Replica, core: readonly number[]): readonly Machine[] =>
   world.machines.filter(({ index, id }) => core.includes(index) && members(leader.raft.configuration).includes(id));

@@ -1,5 +1,6 @@
+import { targetsOf } from './plan/check-plan.ts';
 import { formatPlan } from './plan/plan-text.ts';
-import { calmDisk, calmNetwork, type Clients, type Plan, type Step } from './plan/plan.ts';
+import { calmDisk, calmNetwork, type Clients, type Plan } from './plan/plan.ts';
 import type { RunResult } from './run.ts';
 
 export interface Shrunk {
@@ -52,7 +53,7 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
   while (
     best.nodes > 3 &&
     (best.names ?? best.links ?? best.expectations) === undefined &&
-    best.steps.every((step) => !names(step, best.nodes - 1)) &&
+    best.steps.every(({ action }) => !targetsOf(action).includes(best.nodes - 1)) &&
     attempt({ ...best, nodes: best.nodes - 1, founders: Math.min(best.founders, best.nodes - 1) })
   );
   if (found.verdict !== 'stuck') attempt({ ...best, faultyMs: Math.min(best.faultyMs, result.simulatedMs + 1) });
@@ -79,11 +80,6 @@ function dropSteps(best: () => Plan, attempt: (plan: Plan) => boolean): void {
       attempt({ ...best(), steps: best().steps.toSpliced(at, size) });
     }
   }
-}
-
-function names({ action }: Step, node: number): boolean {
-  if ('who' in action) return action.who.includes(node);
-  return 'groups' in action && action.groups.some((group) => group.includes(node));
 }
 
 /** The text of a shrunk plan, as a scenario that fails until the bug is fixed. */

@@ -4,6 +4,7 @@ import { byzantineQuorum, faultTolerance } from '../../src/byzantine/quorum.ts';
 import type { MemberChange } from '../../src/raft/configuration-change.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { hold } from '../violation.ts';
+import { leaderOf } from '../world/leader-of.ts';
 import type { Machine } from '../world/machine.ts';
 import type { World } from '../world/world.ts';
 import { rules } from './signers.ts';
@@ -62,7 +63,7 @@ export function changeAgain(world: World): void {
   runUntil(world, 'still-usable', "can't change its members", () => {
     if (Math.min(...epochs()) > first) return true;
     for (const id of opened) for (const machine of honestOf(world)) approve(machine, id);
-    const replica = world.leader === undefined ? undefined : world.replica(world.leader);
+    const replica = leaderOf(world);
     const wanted = replica && changeAt(replica);
     if (replica === undefined || wanted === undefined) return false;
     // A leader has to make the change, and one that has lied may never get the certificate.

@@ -3,6 +3,7 @@ import type { Assembly } from '../../src/node/assembly.ts';
 import { members } from '../../src/raft/configuration.ts';
 import { People } from '../clients/people.ts';
 import { hold } from '../violation.ts';
+import { leaderOf } from './leader-of.ts';
 import { awaitWatchers } from './still-watching.ts';
 import type { World } from './world.ts';
 
@@ -26,7 +27,7 @@ export function becomeQuiet(world: World): void {
     // Agents vanish, as in a fault.
     world.trouble(0);
     world.runUntil(fromUs + 1000 * spentMs);
-    const leader = world.leader === undefined ? undefined : world.replica(world.leader);
+    const leader = leaderOf(world);
     if (leader === undefined) continue;
     const agents = [...leader.state.registry.all()];
     for (const { id } of agents) leader.requests.submit({ op: 'DeregisterAgent', agent: id }, undefined, undefined, () => {});

@@ -7,6 +7,7 @@ import type { ResultValue } from '../../src/state/results.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import { People } from '../clients/people.ts';
 import { defaultTimeouts } from '../plan/plan.ts';
+import { leaderOf } from './leader-of.ts';
 import { install } from './releases.ts';
 import type { World } from './world.ts';
 import { hold } from '../violation.ts';
@@ -136,8 +137,6 @@ function followerOf(world: World): NodeId | undefined {
   const leader = leaderOf(world);
   return leader?.raft.configuration.voters.find((voter) => voter !== leader.id);
 }
-
-const leaderOf = (world: World): Replica | undefined => (world.leader === undefined ? undefined : world.replica(world.leader));
 
 function use(world: World, what: string, ask: (replica: Replica, done: Done) => void): void {
   const { queue } = world;
