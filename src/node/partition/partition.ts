@@ -65,10 +65,9 @@ export class Partition {
   constructor(options: PartitionOptions, ports: PartitionPorts) {
     this.#options = options;
     this.#ports = ports;
-    const nowMs = ports.clock.monotonicMs();
-    this.#startedMs = nowMs;
+    this.#startedMs = ports.clock.monotonicMs();
     this.history = new SplitHistory(options.boot);
-    this.#detector = this.#detectorFor([], undefined, nowMs);
+    this.#detector = this.#detectorFor([], undefined, this.#startedMs);
     const { self, boot, lastBoot, clusterTag } = options;
     this.#rows = new Rows({ self, clusterTag, boot, lastBoot, unixMs: ports.clock.unixMs(), keys: ports.keys });
     this.#hearing = new Hearing(self, this.#rows.matrix);
@@ -284,7 +283,8 @@ export class Partition {
     const heard = members.filter((peer) => peer === self || (this.#met.has(peer) && this.#detector.isHeard(peer, nowMs)));
     const { term, leader, commitIndex } = facts;
     // A damped link works. While all are damped, the best candidate must still be able to lead.
-    const electable = facts.isQuorum((node) => node === self || (this.#met.has(node) && this.#detector.isAudible(node, nowMs)));
+    const isAudible = (node: NodeId): boolean => node === self || (this.#met.has(node) && this.#detector.isAudible(node, nowMs));
+    const electable = facts.isQuorum(isAudible);
     const before = this.#matrix.row(self);
     const { score, patience } = this.#detector.health;
     const row = this.#rows.tell({ heard, term, leader, commitIndex, electable, healing: this.#heal.isActive, score }, nowMs);
@@ -294,6 +294,7 @@ export class Partition {
     const view = classify(self, electorate, this.#matrix, nowMs, patience);
     this.#view = view;
     this.#tell(row, view, nowMs);
+    for (const own of this.#rows.takeDoubted(isAudible, nowMs)) this.#send(own.row.node, { kind: 'own', ...own });
     this.#judge(view, nowMs);
     const isTurning = nowMs < this.#turningUntilMs;
     const isUnsettled = isTurning || this.#watch.isChanging || heard.some((peer) => this.#detector.state(peer) !== 'up');

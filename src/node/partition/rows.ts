@@ -52,6 +52,9 @@ export class Rows {
   readonly #direct = new Map<NodeId, OwnRow>();
   /** The same for the last row of each member that came through others. Its signature fits only those members. */
   readonly #passedOn = new Map<NodeId, OwnRow>();
+  /** The rows that looked like those of a forgotten start at the last check. */
+  #doubted: readonly OwnRow[] = [];
+  #doubtDueMs = -Infinity;
 
   constructor(init: RowsInit) {
     this.#seq = this.#firstSeq = firstSeqAt(init.unixMs);
@@ -133,6 +136,22 @@ export class Rows {
     const [direct, passedOn] = [this.#direct.get(peer), this.#passedOn.get(peer)];
     const isOther = passedOn?.row === this.matrix.row(peer) && passedOn?.row.boot !== direct?.row.boot;
     return [direct, isOther ? passedOn : undefined].filter((each) => each !== undefined);
+  }
+
+  /**
+   * The rows that their nodes must be shown although the link is up already. A row of a forgotten start may arrive
+   * late, and hide all new ones. Other rows look like that only for a moment, so two successive checks must find it.
+   */
+  takeDoubted(isAudible: (peer: NodeId) => boolean, nowMs: number): readonly OwnRow[] {
+    if (nowMs < this.#doubtDueMs) return [];
+    this.#doubtDueMs = nowMs + this.matrix.pace.staleMs;
+    const before = new Set(this.#doubted);
+    this.#doubted = [...this.#direct.values(), ...this.#passedOn.values()].filter(({ row }) => {
+      const isLaterStart = row.boot > (this.directOf(row.node)?.boot ?? Infinity);
+      const isStale = row === this.matrix.row(row.node) && !this.matrix.isFresh(row.node, nowMs);
+      return (isLaterStart || isStale) && isAudible(row.node);
+    });
+    return this.#doubted.filter((each) => before.has(each));
   }
 
   /**

@@ -631,6 +631,31 @@ describe('node: partitions', () => {
     expect(network.olderCopies).to.deep.equal([n1]);
   });
 
+  for (const [which, forgottenBoot] of [
+    ['its number', 2],
+    ['a higher number', 3],
+  ] as const)
+    it(`learns the same if the row of a forgotten start with ${which} reaches a peer only after their link came up`, () => {
+      const network = whole();
+      const [n1, n2, n3] = idsOf(network);
+      network.boots.set(n1, forgottenBoot - 1);
+      network.start(n1);
+      network.run(1000);
+      const { row } = network.of(n2).row(n1) ?? raise();
+      network.down.add(n1);
+      network.run(10);
+      network.hears = (a, b) => a === b || ([a, b].includes(n1) && [a, b].includes(n3));
+      network.boots.set(n1, 1);
+      for (const id of [n1, n3]) network.start(id);
+      meet(network, n1, n3);
+      network.run(100);
+
+      network.of(n3).onFrame(n2, encodePartitionFrame(1, placesOf(network.ids), { kind: 'rows', rows: [row] }));
+      network.run(4000);
+
+      expect(new Set(network.olderCopies)).to.deep.equal(new Set([n1]));
+    });
+
   it("in a large cluster, believes no report that its subject could not refute, and takes no one's word for a death", () => {
     const network = new PartitionNetwork(65);
     const [reader, subject, liar] = idsOf(network);

@@ -24,6 +24,14 @@ describe('the rows of a node', () => {
     expect(witness.lastOf(n1).map((last) => copy.isForgotten(last))).to.deep.equal([true]);
   });
 
+  it('show a stale row from the gossip to its node while that is audible, from the second check on and once in each', () => {
+    const witness = started(n2, 0);
+    witness.take(started(n1, 1000).tell(own, 0), undefined, 0);
+    const shown = (nowMs: number, isAudible = true): number => witness.takeDoubted(() => isAudible, nowMs).length;
+
+    expect([shown(60_000), shown(70_000), shown(70_001), shown(80_000), shown(90_000, false)]).to.deep.equal([0, 1, 0, 1, 0]);
+  });
+
   it('show the later of two starts that came through others', () => {
     const witness = started(n2, 0);
     witness.take(started(n1, 1000, 7).tell(own, 0), undefined, 0);
