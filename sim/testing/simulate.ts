@@ -1,7 +1,7 @@
 import type { Invariant } from '../invariants/invariant.ts';
 import { ScenarioError } from '../plan/line-reader.ts';
 import { placeHere, RealWaitError } from './ambient.ts';
-import { waveMs } from './faults.ts';
+import { waveMs } from './drawn-faults.ts';
 import { type Settings, settingsOf } from './options.ts';
 import { type Finding, failureOf } from './report.ts';
 import { wordsOf } from './story.ts';

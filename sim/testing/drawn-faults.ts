@@ -1,0 +1,153 @@
+import { defined } from '../../src/core/assert.ts';
+import type { Random } from '../../src/core/random.ts';
+import type { Aim, Program } from './program.ts';
+import { type ProcessFault, readScript } from './script.ts';
+import type { FaultsParts, Strikes } from './strikes.ts';
+import { Sweep } from './sweep.ts';
+
+/** Drawn faults come in waves. Those of the nodes begin within `stormMs`, and the rest of a wave is calm. */
+export const waveMs = 30_000;
+const stormMs = 8000;
+/**
+ * A long fault outlasts the default lease and time to live, so that the cluster takes the task away. Early in a wave
+ * it may last until `lateMs`, so that another worker finishes the task meanwhile.
+ */
+const [longMs, lateMs] = [11_000, 20_000];
+const longFaults: readonly ProcessFault[] = ['pause', 'pause', 'disconnect'];
+const shortFaults: readonly ProcessFault[] = ['kill', 'kill', 'kill', 'crash', 'disconnect'];
+
+/**
+ * Half of the faults come up to a second late. In a wait, only some of its concurrent operations have ended by then.
+ * After a handler, the cluster has its result, and the work that it has left behind may not be done.
+ */
+const drawDelay = (random: Random): number => (random.below(2) === 0 ? 0 : 1 + random.below(2 << random.below(10)));
+
+const delayOf = (ms: number): string => (ms === 0 ? '' : ` after ${ms}ms`);
+
+/** A fault that is about to be drawn. */
+interface Draw {
+  /** Its line begins with `when`, and ends with `name`. */
+  readonly when: string;
+  readonly name: string;
+  /** By default the kind is drawn too. */
+  readonly kind?: ProcessFault | undefined;
+  /** True if it leaves one of the first wave's two faults to the sweep. All leave the long one to its pause. */
+  readonly yields: boolean;
+}
+
+/**
+ * The faults that a seed draws, in its own mixture (swarm testing, Groce et al. 2012). The first wave begins at once.
+ * They are few enough that a correct worker finishes a short task within a wave, and within the default number of
+ * attempts: in any `waveMs` at most two hit processes, and only one of them is long.
+ */
+export class DrawnFaults {
+  readonly #lines: string[] = [];
+  readonly #parts: FaultsParts;
+  readonly #strikes: Strikes;
+  readonly #random: Random;
+  readonly #sweep: Sweep;
+  /** The first task of a type is hit with the chance 3 / (4 * odds). */
+  readonly #odds: number;
+  #recent: readonly { readonly atMs: number; readonly isLong: boolean }[] = [];
+  readonly #hit = new Set<string>();
+
+  constructor(parts: FaultsParts, strikes: Strikes, random: Random, seed: number) {
+    this.#parts = parts;
+    this.#strikes = strikes;
+    this.#random = random;
+    this.#sweep = new Sweep(seed);
+    this.#odds = oneOf(random, [1, 1, 1, 4]);
+    this.#wave();
+  }
+
+  /** The faults that have begun, as lines of a script that can be shrunk and replayed. */
+  get lines(): readonly string[] {
+    return this.#lines;
+  }
+
+  /** Draws the fault of a handler's call, which is the `call`th for its task and the `ofType`th for the task's type. */
+  aimAt(program: Program, id: string, call: number, ofType: number): Aim | undefined {
+    if (this.#hit.has(id)) return undefined;
+    const random = this.#random;
+    const sweep = ofType === 1 && this.#sweep.pending !== undefined ? this.#sweep : undefined;
+    // Ever rarer, so that the first task is hit as often as one of the hundredth to the two hundredth.
+    const isDrawn = random.below(4 * this.#odds * ofType) <= 2;
+    if (sweep === undefined && !isDrawn) return undefined;
+    const chosen = oneOf(random, [1, 1, 2, 2, 3, 4 + random.below(4 << random.below(4)), Infinity, Infinity]);
+    const [afterMs, afterEndMs] = [drawDelay(random), drawDelay(random)];
+    const task = `${id}${call === 1 ? '' : ` call ${call}`}`;
+    let during: Pick<Draw, 'when' | 'kind'> | undefined;
+    const delayAt = (wait: number): number | undefined => {
+      const fault = sweep === undefined ? (wait === chosen ? { afterMs, kind: undefined } : undefined) : sweep.onWait();
+      if (fault !== undefined) during = { when: `during ${task} wait ${wait}${delayOf(fault.afterMs)}`, kind: fault.kind };
+      return fault?.afterMs;
+    };
+    const strike = (hasEnded: boolean): void => {
+      const moment = hasEnded ? { when: `after ${task}${delayOf(afterEndMs)}` } : during;
+      if (moment !== undefined && this.#strike(program, { ...moment, name: 'worker', yields: ofType === 1 })) this.#hit.add(id);
+    };
+    // `settle` waits for it, so a fault that can't strike would change the run without a line in its script.
+    return { delayAt, delayAtEnd: () => (isDrawn && this.#hasRoom(program, ofType === 1) ? afterEndMs : undefined), strike };
+  }
+
+  /** The fault of the sweep, while the first wave keeps room for it. */
+  get #reserved(): Sweep['pending'] {
+    return this.#parts.story.now() < waveMs ? this.#sweep.pending : undefined;
+  }
+
+  #hasRoom({ life }: Program, yields: boolean): boolean {
+    this.#recent = this.#recent.filter(({ atMs }) => this.#parts.story.now() - atMs < waveMs);
+    return !life.isOver && this.#recent.length < (yields && this.#reserved !== undefined ? 1 : 2);
+  }
+
+  /** Returns false if processes have had enough faults for now. */
+  #strike(program: Program, { when, name, kind: wanted, yields }: Draw): boolean {
+    if (!this.#hasRoom(program, yields)) return false;
+    const [random, atMs] = [this.#random, this.#parts.story.now()];
+    const mayBeLong = this.#reserved?.kind !== 'pause' && !this.#recent.some((each) => each.isLong);
+    const isLong = mayBeLong && (wanted === undefined ? random.below(2) === 0 : wanted === 'pause');
+    const kind = wanted ?? oneOf(random, isLong ? longFaults : shortFaults);
+    const tenths = Math.ceil((isLong ? Math.max(1000, lateMs - longMs - (atMs % waveMs)) : 2000) / 100);
+    const forMs = (isLong ? longMs : 100) + 100 * (wanted === 'pause' ? tenths - 1 : random.below(tenths));
+    this.#recent = [...this.#recent, { atMs, isLong }];
+    this.#lines.push(`${when} for ${forMs / 1000}s ${kind} ${name}`);
+    this.#strikes.strike(program, { kind, forMs });
+    return true;
+  }
+
+  #wave(): void {
+    const random = this.#random;
+    const { world, story, programs } = this.#parts;
+    const at = (ms: number, job: (when: string) => void): void =>
+      world.queue.after(ms * 1000, () => job(`at ${Math.round(story.now()) / 1000}s`));
+    // As often within the first 20 ms as within the last 6 s: many tests do all their work at once.
+    const soon = (): number => Math.round(stormMs ** (random.below(1000) / 1000));
+    for (let left = random.below(4), atMs = soon(); left > 0 && atMs < stormMs; left--) {
+      const forMs = 200 + 100 * random.below(29);
+      const fault = `for ${forMs / 1000}s ${drawNodeFault(random, world.size)}`;
+      at(atMs, (when) => {
+        this.#lines.push(`${when} ${fault}`);
+        this.#strikes.schedule(readScript([fault], world.size).plan);
+      });
+      atMs += forMs + soon();
+    }
+    if (random.below(4) === 0)
+      at(soon(), (when) => {
+        const program = programs.size === 0 ? undefined : oneOf(random, [...programs.values()]);
+        // A kill would spoil the sweep: it ends a handler before its wait, or during its pause.
+        const isSweeping = this.#reserved !== undefined && story.running.size > 0;
+        if (program === undefined || program.life.isHalted || isSweeping) return;
+        this.#strike(program, { when, name: program.name, yields: true });
+      });
+    at(waveMs, () => this.#wave());
+  }
+}
+
+function drawNodeFault(random: Random, nodes: number): string {
+  const one = random.below(2) === 0 ? 'leader' : `n${1 + random.below(nodes)}`;
+  const alone = ['crash all', `pause ${one}`, `slow ${one} ${50 + 10 * random.below(30)}ms`];
+  const together = [`crash ${one}`, `kill ${one}`, `split ${one} | others`, `cut ${one} > others`, 'shatter'];
+  return oneOf(random, nodes < 3 ? alone : [...alone, ...together]);
+}
+
+const oneOf = <T>(random: Random, items: readonly T[]): T => defined(items[random.below(items.length)], 'there is a choice');
