@@ -11,7 +11,7 @@ import type { Machine } from '../world/machine.ts';
 import type { DeciderPorts } from './decider-ports.ts';
 import { Holders } from './holders.ts';
 import { rules } from './signers.ts';
-import { castBallots, type Certified, openVote, requestOf } from './votes-of-clients.ts';
+import { castBallots, type Certified, openVote, contextOf, requestOf } from './votes-of-clients.ts';
 
 const patienceMs = 2000;
 
@@ -139,13 +139,13 @@ export class Deciders {
     const next = nextConfiguration(rules, configuration, after);
     if (next === undefined || after === voters) return this.#ask(replica, change, '');
     if (proposer === undefined) {
-      const context = this.#below(2) === 0 ? '' : textOf(this.#oneOf(this.#held)?.bytes ?? emptyBytes);
+      const context = this.#below(2) === 0 ? '' : contextOf(this.#oneOf(this.#held)?.bytes ?? emptyBytes);
       return this.#ask(replica, change, context);
     }
     this.#hideSeats(configuration, next);
     const action = successionAction(configuration, next);
     this.#wanted = [...this.#wanted.filter(({ epoch }) => epoch >= configuration.epoch), { change, action, epoch: configuration.epoch }];
-    return this.#vote(proposer, action, ({ bytes }) => this.#ask(this.#any() ?? replica, change, textOf(bytes)));
+    return this.#vote(proposer, action, ({ bytes }) => this.#ask(this.#any() ?? replica, change, contextOf(bytes)));
   }
 
   /** Liars propose the wanted change first, with more seats for themselves. */
@@ -158,7 +158,7 @@ export class Deciders {
   #makeApproved(replica: Replica, { votes }: Machine): void {
     for (const { change, action } of this.#wanted) {
       const found = votes?.succession(action);
-      if (found?.state === 'approved') this.#ask(replica, change, textOf(found.certificate));
+      if (found?.state === 'approved') this.#ask(replica, change, contextOf(found.certificate));
     }
   }
 
@@ -200,5 +200,3 @@ export class Deciders {
     return this.#ports.random.below(bound);
   }
 }
-
-const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');

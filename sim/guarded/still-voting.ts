@@ -8,7 +8,7 @@ import { leaderOf } from '../world/leader-of.ts';
 import type { Machine } from '../world/machine.ts';
 import type { World } from '../world/world.ts';
 import { rules } from './signers.ts';
-import { requestOf } from './votes-of-clients.ts';
+import { contextOf, requestOf } from './votes-of-clients.ts';
 
 const patienceUs = 30_000_000;
 const lookUs = 50_000;
@@ -71,7 +71,7 @@ export function changeAgain(world: World): void {
     const honest = honestOf(world).flatMap(({ votes }) => votes ?? []);
     const found = honest.map((votes) => votes.succession(wanted.action)).find(({ state }) => state === 'approved');
     if (found?.state === 'approved') {
-      const context = Buffer.from(found.certificate).toString('base64');
+      const context = contextOf(found.certificate);
       replica.requests.ask({ kind: 'members', change: { transition: 'auto', changes: [wanted.change], context } }, 2000, () => {});
     } else if (world.queue.nowUs >= nextUs) {
       const [action, pauseMs] = nextUs === 0 ? [mistake, 500] : [wanted.action, voteMs];

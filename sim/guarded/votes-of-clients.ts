@@ -53,3 +53,6 @@ export function castBallots(ports: DeciderPorts): void {
   }
   queue.after(random.below(100_000), () => castBallots(ports));
 }
+
+/** A certificate as a change of the members carries it. */
+export const contextOf = (certificate: Uint8Array): string => Buffer.from(certificate).toString('base64');

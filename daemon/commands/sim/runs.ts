@@ -41,7 +41,7 @@ export async function chosen(name: string, { nodes, steps }: Pick<SimFlags, 'nod
 }
 
 /** Returns the plan of a seed, with the build that some of its nodes run. @throws CliError */
-export async function worldsOf({ nodes, steps, earlier: folder }: Pick<SimFlags, 'nodes' | 'steps' | 'earlier'>) {
+export async function setupsOf({ nodes, steps, earlier: folder }: Pick<SimFlags, 'nodes' | 'steps' | 'earlier'>) {
   const { besideEarlier } = await import('../../../sim/world/build.ts');
   const earlier = folder === undefined ? undefined : await (await import('./earlier-build.ts')).loadEarlier(folder);
   return (scenario: Scenario, seed: number) => {
@@ -95,11 +95,11 @@ async function runHere(
   const { Recorder, recordingOf } = await import('../../../sim/picture/recording.ts');
   const isDrawn = flags.svg !== undefined || flags.html !== undefined;
   let drawn: Recording | undefined;
-  const [scenarios, worldOf] = [await chosen(name, flags), await worldsOf(flags)];
+  const [scenarios, setupOf] = [await chosen(name, flags), await setupsOf(flags)];
   for await (const seed of seedsOf(flags)) {
     for (const [scenario, known] of scenarios) {
       if (context.interrupt.aborted) return drawn;
-      const { plan, earlier } = worldOf(known, seed);
+      const { plan, earlier } = setupOf(known, seed);
       const startedMs = performance.now();
       const recorder = isDrawn && (drawn === undefined || !isFailure(drawn.verdict)) ? new Recorder() : undefined;
       const onLine = flags.trace === true ? (line: string): void => context.out(`${line}\n`) : undefined;
@@ -133,7 +133,7 @@ async function runInProcesses(context: Context, name: string, flags: SimFlags, r
   if (flags.trace === true || flags.svg !== undefined || flags.html !== undefined)
     throw usageError('--trace, --svg and --html need a process of their own', 'leave out --jobs');
   await chosen(name, flags);
-  await worldsOf(flags);
+  await setupsOf(flags);
   const { isFailure } = await import('../../../sim/run.ts');
   await seedsInProcesses(context, flags, {
     command: ['sim', 'run', name],

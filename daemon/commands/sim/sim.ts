@@ -5,7 +5,7 @@ import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { openSession, wantsJson } from '../../cli/session.ts';
 import { addMutantsCommand } from './ledger/command.ts';
-import { chosen, runSeeds, save, type SimFlags, worldsOf } from './runs.ts';
+import { chosen, runSeeds, save, type SimFlags, setupsOf } from './runs.ts';
 import { simulate, withJobs, withSeeds } from './seed-runs.ts';
 import { addByzantineCommand } from './sim-byzantine.ts';
 import { addExploring } from './sim-explore.ts';
@@ -78,9 +78,9 @@ interface ShrinkFlags extends Pick<SimFlags, 'nodes' | 'steps' | 'earlier'> {
 async function shrinkSeed(context: Context, seed: number, name: string, flags: ShrinkFlags): Promise<void> {
   const { isFailure, run } = await import('../../../sim/run.ts');
   const { shrink, scenarioFile } = await import('../../../sim/shrink.ts');
-  const worldOf = await worldsOf(flags);
+  const setupOf = await setupsOf(flags);
   for (const [scenario, known] of await chosen(name, flags)) {
-    const { plan, earlier } = worldOf(known, seed);
+    const { plan, earlier } = setupOf(known, seed);
     const found = await simulate(context, () => run({ seed, scenario, plan, earlier }));
     if (!isFailure(found.verdict))
       throw new CliError(exitCodes.error, `seed ${seed} of ${scenario} does not fail`, 'give the seed and the flags of a run that failed');

@@ -34,7 +34,7 @@ const worlds: ReadonlyMap<string, { readonly command: readonly string[]; readonl
   ['probes', { command: ['sim', 'gossip', '--nodes', '65'], times: 1 }],
 ]);
 
-const worldOf = (scenario: string) => worlds.get(scenario) ?? { command: ['sim', 'run', scenario], times: 1 };
+const runnerOf = (scenario: string) => worlds.get(scenario) ?? { command: ['sim', 'run', scenario], times: 1 };
 
 interface Hunted {
   readonly last: HuntNews | undefined;
@@ -141,7 +141,7 @@ async function huntOne(hunt: Hunt, mutant: Mutant, warm: Hunter, isSwitched: boo
       cold.stop();
     }
     const { scenario } = hunted;
-    const { command } = worldOf(scenario);
+    const { command } = runnerOf(scenario);
     const { verdict = 'ok', invariant = verdict, seed = 0 } = runSchema.parse(JSON.parse(hunted.lastRun));
     const result = { mutant: name, title, source, scenario, seeds: hunted.runs, seconds: Number(hunted.cpuSeconds.toFixed(1)) };
     if (!isFailed(hunted)) return { ...result, caught: false };
@@ -169,7 +169,7 @@ async function huntInTurns(
   bug: string,
   shares: ScenarioShares,
 ): Promise<Hunted & { scenario: string }> {
-  const all = [...shares].map(([scenario, share]) => ({ scenario, share, seeds: 0, cpuSeconds: 0, ...worldOf(scenario) }));
+  const all = [...shares].map(([scenario, share]) => ({ scenario, share, seeds: 0, cpuSeconds: 0, ...runnerOf(scenario) }));
   let sum: Hunted & { scenario: string } = { scenario: '', last: undefined, lastRun: '{}', runs: 0, cpuSeconds: 0 };
   for (;;) {
     const open = all.filter(({ seeds, times }) => seeds < budget.seeds * times);
