@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../src/core/ids.ts';
+import { Assembly } from '../../../src/node/assembly.ts';
 import { isJoint, members } from '../../../src/raft/configuration.ts';
 import { type Action, isUsual, type Plan } from '../../plan/plan.ts';
 import { hold } from '../../violation.ts';
@@ -165,6 +166,8 @@ export class LinksAreKnown implements Invariant {
   }
 
   #checkSide({ node }: NodeProcess, network: TrueNetwork, stableUs: number): void {
+    // The reports of another build may have other fields.
+    if (!(node instanceof Assembly)) return;
     checkView(node, network);
     // Rows also lose the members that are removed.
     const mayFlap = (this.#mayFlap || this.#world.observer.changeIndex > 0) && stableUs < slowHoldUs;

@@ -56,6 +56,15 @@ describe('sim run --earlier', () => {
     expect(counts.releasesInstalled).to.be.at.least(2);
   });
 
+  it("doesn't judge the other build's reports of splits, which may have other fields", () => {
+    change('node/partition/partition-views.js', 'bftOk:', 'canVote:');
+
+    const { verdict, violation, evaluations } = JSON.parse(sim('kill-leader', '--earlier', folder, '-o', 'json').stdout) as RunResult;
+
+    expect(verdict, violation).to.equal('ok');
+    expect(evaluations['reports-are-true']).to.be.above(0);
+  });
+
   it('refuses a folder without a build, and a later build', () => {
     change('state/versions.js', `newestVersion = ${newestVersion}`, `newestVersion = ${newestVersion + 1}`);
 
