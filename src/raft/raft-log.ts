@@ -16,9 +16,13 @@ const maxTruncated = 256;
 
 export const dataBytes = (entries: readonly Entry[]): number => entries.reduce((sum, entry) => sum + entry.data.length, 0);
 
-/** Place of the first entry that ends at or after `index`. */
-const placeOf = (entries: readonly Entry[], index: LogIndex): number =>
-  firstIndex(entries.length, (at) => (entries[at]?.index ?? 0) >= index);
+/** Place of the first entry that ends at or after `index`. Mostly that is the last one, or there is none. */
+function placeOf(entries: readonly Entry[], index: LogIndex): number {
+  const { length } = entries;
+  const isReached = (at: number): boolean => (entries[at]?.index ?? 0) >= index;
+  if (length < 2 || isReached(length - 2)) return firstIndex(length, isReached);
+  return isReached(length - 1) ? length - 1 : length;
+}
 
 /**
  * The entries that begin right after `index`, as many as one message takes: up to `maxBytes` of data, at least one if

@@ -21,10 +21,14 @@ export function unpack(bytes: Uint8Array, start = 0, end = bytes.length, admits?
   return decodeCounted(bytes, start, end);
 }
 
+/** V8 keeps so many bytes in its heap. msgpackr would move them out, and take four times as long for a heartbeat. */
+const maxSmallBytes = 64;
+
 /** Decodes the bytes that `valuesIn` has just accepted. */
 function decodeCounted(bytes: Uint8Array, start: number, end: number): unknown {
   try {
-    return isNativeAccelerationEnabled && !mayHaveNumberKey ? packr.unpack(bytes, { start, end }) : readPlain(bytes, start);
+    const isPlain = bytes.length <= maxSmallBytes || mayHaveNumberKey || !isNativeAccelerationEnabled;
+    return isPlain ? readPlain(bytes, start) : packr.unpack(bytes, { start, end });
   } catch {
     return undefined;
   }

@@ -16,12 +16,19 @@ const maxJoinedLength = 12;
 export const readPlain = (bytes: Uint8Array, start: number): unknown => new PlainReader(bytes, start).read();
 
 class PlainReader {
-  readonly #bytes: Buffer;
+  #bytes: Uint8Array;
   #at: number;
 
   constructor(bytes: Uint8Array, start: number) {
-    this.#bytes = asBuffer(bytes);
+    this.#bytes = bytes;
     this.#at = start;
+  }
+
+  /** Made only when it is needed, because V8 moves a few bytes out of its heap for it. */
+  get #buffer(): Buffer {
+    const buffer = asBuffer(this.#bytes);
+    this.#bytes = buffer;
+    return buffer;
   }
 
   read(): unknown {
@@ -32,9 +39,9 @@ class PlainReader {
     if (first < 0xc0) return this.#text(first - 0xa0);
     if (first === 0xc0) return null;
     if (first < 0xc4) return first === 0xc3;
-    if (first < 0xca) return this.#bytes.subarray(this.#pass(this.#uint(1 << (first - 0xc4))), this.#at);
-    if (first === 0xca) return this.#bytes.readFloatBE(this.#pass(4));
-    if (first === 0xcb) return this.#bytes.readDoubleBE(this.#pass(8));
+    if (first < 0xca) return this.#buffer.subarray(this.#pass(this.#uint(1 << (first - 0xc4))), this.#at);
+    if (first === 0xca) return this.#buffer.readFloatBE(this.#pass(4));
+    if (first === 0xcb) return this.#buffer.readDoubleBE(this.#pass(8));
     if (first < 0xd0) return this.#uint(1 << (first - 0xcc));
     if (first < 0xd4) return this.#int(1 << (first - 0xd0));
     // `undefined`, with its type and a byte without meaning.
@@ -57,7 +64,7 @@ class PlainReader {
   }
 
   #int(size: number): number {
-    return size === 8 ? this.#int(4) * 2 ** 32 + this.#uint(4) : this.#bytes.readIntBE(this.#pass(size), size);
+    return size === 8 ? this.#int(4) * 2 ** 32 + this.#uint(4) : this.#buffer.readIntBE(this.#pass(size), size);
   }
 
   #text(length: number): string {
@@ -65,7 +72,7 @@ class PlainReader {
     let text = '';
     for (let at = start; at < this.#at; at++) {
       const code = this.#bytes[at] ?? 0;
-      if (length > maxJoinedLength || code >= 0x80) return this.#bytes.toString(undefined, start, this.#at);
+      if (length > maxJoinedLength || code >= 0x80) return this.#buffer.toString(undefined, start, this.#at);
       text += String.fromCharCode(code);
     }
     return text;
