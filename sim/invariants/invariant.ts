@@ -14,6 +14,11 @@ import type { ClusterState } from '../../src/state/state.ts';
 import type { AgreedLog } from './agreed-log.ts';
 import type { Disk } from './disk.ts';
 
+/** The part of a state by which two are compared. */
+export interface StateView {
+  snapshot(): Iterable<unknown>;
+}
+
 /** The part of a running node that the invariants read. */
 export interface ReplicaView {
   readonly raft: {
@@ -34,10 +39,8 @@ export interface ReplicaView {
   readonly appliedIndex: LogIndex;
   readonly liveness?: { readonly patience: number };
   readonly guard?: { readonly current: { readonly epoch: number } } | undefined;
-  readonly state: Partial<Pick<ClusterState, 'ts' | 'limits' | 'idempotency'>> & {
-    hash(): string;
-    readonly tasks: { get(id: TaskId): { readonly maxAttempts: number } | undefined };
-  };
+  readonly state: Partial<Pick<ClusterState, 'ts' | 'limits' | 'idempotency'>> &
+    StateView & { readonly tasks: { get(id: TaskId): { readonly maxAttempts: number } | undefined } };
   readonly divergence: {
     readonly log: { readonly head: { readonly index: LogIndex; readonly chain: Uint8Array } };
     readonly differing: readonly NodeId[];
@@ -130,7 +133,7 @@ export interface Invariant {
   /** The snapshot is durable. `print`: fingerprint of its bytes. */
   onSnapshotWritten?(node: NodeView, meta: SnapshotMeta, print: number): void;
   /** A snapshot from the leader is about to replace the node's state. */
-  onSnapshotInstalled?(node: NodeView, meta: SnapshotMeta, state: { hash(): string }): void;
+  onSnapshotInstalled?(node: NodeView, meta: SnapshotMeta, state: StateView): void;
   /**
    * The node declares its link from a peer lost, this long after the last frame reached it, read or not. `isTorn`: the
    * connection was closed, and the nodes asked to probe the peer got no answer either.

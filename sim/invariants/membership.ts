@@ -1,4 +1,5 @@
 import type { LogIndex, NodeId } from '../../src/core/ids.ts';
+import { isSameList } from '../../src/partition/row.ts';
 import { isJoint } from '../../src/raft/configuration.ts';
 import type { Configuration, Entry, SnapshotMeta } from '../../src/raft/messages.ts';
 import type { SaveBatch } from '../../src/storage/store.ts';
@@ -106,9 +107,10 @@ export class OwnConfiguration implements Invariant {
 
 const isSame = (a: Configuration, b: Configuration): boolean =>
   a.autoLeave === b.autoLeave &&
-  (['voters', 'outgoing', 'learners', 'learnersNext'] as const).every(
-    (list) => a[list].length === b[list].length && a[list].every((id, at) => id === b[list][at]),
-  );
+  isSameList(a.voters, b.voters) &&
+  isSameList(a.outgoing, b.outgoing) &&
+  isSameList(a.learners, b.learners) &&
+  isSameList(a.learnersNext, b.learnersNext);
 
 /**
  * True if any two quorums share a node. Tries every set of nodes against all others, because clusters in a run are

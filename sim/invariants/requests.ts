@@ -101,16 +101,16 @@ export class UnknownHasAReason implements Invariant {
   readonly name = 'unknown-has-a-reason';
   /** Requests that a leader has written to its log. */
   readonly #written = new Set<string | undefined>();
+  /** Entries are decoded only at an `outcome_unknown`, which few runs have. */
+  readonly #unread: Uint8Array[] = [];
 
   onSaving({ replica }: NodeView, { entries = [] }: SaveBatch): void {
-    if (replica.raft.role !== 'leader') return;
-    for (const { kind, data } of entries) {
-      if (kind !== 'command') continue;
-      for (const command of decodeEntry(data)?.commands ?? []) if (!(command instanceof Flaw)) this.#written.add(requestOf(command));
-    }
+    if (replica.raft.role === 'leader') for (const { kind, data } of entries) if (kind === 'command') this.#unread.push(data);
   }
 
   onUnknown(request: string): void {
+    for (const data of this.#unread.splice(0))
+      for (const command of decodeEntry(data)?.commands ?? []) if (!(command instanceof Flaw)) this.#written.add(requestOf(command));
     hold(this.#written.has(request), this.name, () => `the leader answered outcome_unknown to ${request}, which it never wrote to its log`);
   }
 }

@@ -1,9 +1,11 @@
+import { equalBytes } from '../../src/core/bytes.ts';
 import type { LogIndex } from '../../src/core/ids.ts';
+import { nodeHashes } from '../../src/crypto/node.ts';
 import type { Entry, SnapshotMeta } from '../../src/raft/messages.ts';
 import { writeResult } from '../../src/state/snapshot/snapshot-fields.ts';
 import { hold } from '../violation.ts';
 import { fingerprint } from './agreed-log.ts';
-import type { Deed, Facts, Invariant, NodeView } from './invariant.ts';
+import type { Deed, Facts, Invariant, NodeView, StateView } from './invariant.ts';
 
 /**
  * State Machine Safety (Raft §5.4.3, figure 3): no two nodes apply different entries at one index, and each node
@@ -48,7 +50,7 @@ export class SameLogSameState implements Invariant {
   readonly name = 'same-log-same-state';
   /** Results by index. */
   readonly #results: string[] = [];
-  readonly #hashes = new Map<LogIndex, string>();
+  readonly #hashes = new Map<LogIndex, Uint8Array>();
 
   onCommand({ id }: NodeView, { index, result, effects }: Deed): void {
     const print = `${JSON.stringify(writeResult(result))} with ${effects.length} effects`;
@@ -70,15 +72,16 @@ export class SameLogSameState implements Invariant {
     if (index % 16 === 0) this.#compare(node, index, node.replica.state);
   }
 
-  onSnapshotInstalled(node: NodeView, { index }: SnapshotMeta, state: { hash(): string }): void {
+  onSnapshotInstalled(node: NodeView, { index }: SnapshotMeta, state: StateView): void {
     if (this.#hashes.has(index)) this.#compare(node, index, state);
   }
 
-  #compare({ id }: NodeView, index: LogIndex, state: { hash(): string }): void {
-    const hash = state.hash();
+  #compare({ id }: NodeView, index: LogIndex, state: StateView): void {
+    // Several times as fast as the state's own hash, which takes record by record.
+    const print = nodeHashes.sha256(Buffer.from(JSON.stringify([...state.snapshot()])));
     const known = this.#hashes.get(index);
-    if (known === undefined) this.#hashes.set(index, hash);
-    else hold(known === hash, this.name, () => `the state of ${id} at ${index} differs from that of other nodes`);
+    if (known === undefined) this.#hashes.set(index, print);
+    else hold(equalBytes(known, print), this.name, () => `the state of ${id} at ${index} differs from that of other nodes`);
   }
 }
 

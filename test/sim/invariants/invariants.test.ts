@@ -631,7 +631,7 @@ function writeTwo(...prints: readonly number[]): void {
 
 function hashTwo(first: string, second: string): void {
   const invariant = new SameLogSameState();
-  for (const hash of [first, second]) invariant.onApplied(node({ hash }), entry(64, 1));
+  for (const record of [first, second]) invariant.onApplied(node({ record }), entry(64, 1));
 }
 
 function answered(state: 'pending' | 'running'): ReturnType<typeof deed> {

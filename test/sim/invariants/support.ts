@@ -69,7 +69,7 @@ interface View {
   readonly configuration?: Configuration;
   /** As a leader, it doesn't count n2. */
   readonly leavesOut?: boolean;
-  readonly hash?: string;
+  readonly record?: string;
   readonly head?: ChainHead;
   readonly differing?: readonly NodeId[];
   /** Nodes whose state differed in an audit. */
@@ -97,7 +97,7 @@ export function node(view: View): NodeView {
     differing: view.differing ?? [],
     audit: { result: () => view.audited && { index: 1, differing: view.audited } },
   };
-  const state = { hash: () => view.hash ?? '', tasks: { get: () => ({ maxAttempts: 3 }) } };
+  const state = { snapshot: () => [view.record], tasks: { get: () => ({ maxAttempts: 3 }) } };
   const replica = { raft, appliedIndex: view.appliedIndex ?? commitIndex, state, divergence };
   return { id, disk, replica, configurations: [configuration] };
 }
