@@ -71,8 +71,9 @@ describe('wire: plain msgpack', () => {
 
     fc.assert(
       fc.property(plain, (value) => {
-        const bytes = Buffer.concat([Buffer.of(0), pack(value)]);
-        expect(readPlain(bytes, 1)).to.deep.equal(unpack(bytes, 1));
+        // Without the bytes before it, `unpack` would give a small value to `readPlain` too.
+        const bytes = Buffer.concat([Buffer.alloc(64), pack(value)]);
+        expect(readPlain(new Uint8Array(bytes), 64)).to.deep.equal(unpack(bytes, 64));
       }),
     );
     expect(readPlain(pack(`\ufeff${'a'.repeat(100)}`), 0)).to.have.length(101);

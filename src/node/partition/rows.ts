@@ -52,8 +52,8 @@ export class Rows {
   readonly #direct = new Map<NodeId, OwnRow>();
   /** The same for the last row of each member that came through others. Its signature fits only those members. */
   readonly #passedOn = new Map<NodeId, OwnRow>();
-  /** The rows that looked like those of a forgotten start at the last check. */
-  #doubted: readonly OwnRow[] = [];
+  /** The rows that may be of a forgotten start, and for how many checks they have looked like it. */
+  #doubts = new Map<OwnRow, number>();
   #doubtDueMs = -Infinity;
 
   constructor(init: RowsInit) {
@@ -140,18 +140,19 @@ export class Rows {
 
   /**
    * The rows that their nodes must be shown although the link is up already. A row of a forgotten start may arrive
-   * late, and hide all new ones. Other rows look like that only for a moment, so two successive checks must find it.
+   * late, and hide all new ones. Most rows that look like that are harmless. So one is shown at the 2nd, 4th, 8th check
+   * that finds it, and so on.
    */
   takeDoubted(isAudible: (peer: NodeId) => boolean, nowMs: number): readonly OwnRow[] {
     if (nowMs < this.#doubtDueMs) return [];
     this.#doubtDueMs = nowMs + this.matrix.pace.staleMs;
-    const before = new Set(this.#doubted);
-    this.#doubted = [...this.#direct.values(), ...this.#passedOn.values()].filter(({ row }) => {
+    const doubted = [...this.#direct.values(), ...this.#passedOn.values()].filter(({ row }) => {
       const isLaterStart = row.boot > (this.directOf(row.node)?.boot ?? Infinity);
       const isStale = row === this.matrix.row(row.node) && !this.matrix.isFresh(row.node, nowMs);
       return (isLaterStart || isStale) && isAudible(row.node);
     });
-    return this.#doubted.filter((each) => before.has(each));
+    this.#doubts = new Map(doubted.map((each) => [each, (this.#doubts.get(each) ?? 0) + 1]));
+    return [...this.#doubts].filter(([, checks]) => checks > 1 && Number.isInteger(Math.log2(checks))).map(([each]) => each);
   }
 
   /**

@@ -24,12 +24,15 @@ describe('the rows of a node', () => {
     expect(witness.lastOf(n1).map((last) => copy.isForgotten(last))).to.deep.equal([true]);
   });
 
-  it('show a stale row from the gossip to its node while that is audible, from the second check on and once in each', () => {
+  it('show a stale row from the gossip to its node while that is audible, and ever more rarely', () => {
     const witness = started(n2, 0);
     witness.take(started(n1, 1000).tell(own, 0), undefined, 0);
     const shown = (nowMs: number, isAudible = true): number => witness.takeDoubted(() => isAudible, nowMs).length;
 
-    expect([shown(60_000), shown(70_000), shown(70_001), shown(80_000), shown(90_000, false)]).to.deep.equal([0, 1, 0, 1, 0]);
+    const halfSeconds = Array.from({ length: 30 }, (_, at) => 60_000 + 500 * at);
+
+    expect(halfSeconds.filter((nowMs) => shown(nowMs) > 0)).to.deep.equal([61_000, 63_000, 67_000]);
+    expect(shown(75_000, false)).to.equal(0);
   });
 
   it('show the later of two starts that came through others', () => {
