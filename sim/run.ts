@@ -127,7 +127,7 @@ export interface RunCounts {
 const patienceMs = 60_000;
 
 /**
- * The same under attack: three rounds in which each of seven voters has its turn to stand
+ * The same under attack: over two rounds in which each of seven voters has its turn to stand
  * (`src/replica/certificates/rotation.ts`).
  */
 const attackedMs = 180_000;

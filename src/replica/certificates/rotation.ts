@@ -8,6 +8,9 @@ const maxFailed = 5;
 /** Length of a turn in election timeouts: enough for a few attempts. */
 const turnTimeouts = 8;
 
+/** In one of so many turns all may stand. Voters with different lists of voters may agree on no other turn. */
+const freeEvery = 4;
+
 /** Rounds of turns until all may stand again. With equal clocks the first honest voter's turn brings a leader. */
 const patience = 2;
 
@@ -38,7 +41,7 @@ export class Rotation {
   #ledTerm: Term;
   /** When this node began to ask whose turn it is; undefined while there is no need. */
   #beganMs: number | undefined;
-  /** The turn in which each voter last named a later term to this node. */
+  /** The half of a turn in which each voter last named a later term to this node. */
   readonly #named = new Map<NodeId, number>();
   /** The highest term of which each voter has said that an entry is committed. */
   readonly #committed = new Map<NodeId, Term>();
@@ -72,16 +75,21 @@ export class Rotation {
     const isFree = raft.leader !== undefined || raft.term < this.#lastLed(voters) + maxFailed || faultTolerance(voters.length) === 0;
     this.#beganMs = isFree ? undefined : (this.#beganMs ?? unixMs);
     if (this.#beganMs === undefined) return undefined;
+    const roundMs = (this.#turnMs * voters.length * freeEvery) / (freeEvery - 1);
+    const turn = this.#turn(unixMs);
     // The clock may have been set back.
-    const rounds = Math.abs(unixMs - this.#beganMs) / (this.#turnMs * voters.length);
-    return mayAllStand(rounds) ? undefined : voters[this.#turn(unixMs) % voters.length];
+    if (turn % freeEvery === freeEvery - 1 || mayAllStand(Math.abs(unixMs - this.#beganMs) / roundMs)) return undefined;
+    return voters[(turn - Math.floor(turn / freeEvery)) % voters.length];
   }
 
-  /** True if a candidate may take a later term from the voter: once in its turn, because it may be behind. */
+  /**
+   * True if a candidate may take a later term from the voter, because it may be behind: once in each half of its turn.
+   * Its turn may begin while the voter is still in the one before, and takes terms from a liar.
+   */
   mayCorrect(voter: NodeId, unixMs: number): boolean {
-    const turn = this.#turn(unixMs);
-    if (this.#named.get(voter) === turn) return false;
-    this.#named.set(voter, turn);
+    const half = this.#turn(2 * unixMs);
+    if (this.#named.get(voter) === half) return false;
+    this.#named.set(voter, half);
     return true;
   }
 

@@ -4,11 +4,13 @@ import { Rotation } from '../../../src/replica/certificates/rotation.ts';
 
 const [n1, n2, n3, n4] = [nodeId('n1'), nodeId('n2'), nodeId('n3'), nodeId('n4')];
 const voters = [n1, n2, n3, n4];
+/** Their round has eight turns, of which two are free. */
+const six = [...voters, nodeId('n5'), nodeId('n6')];
 const turnMs = 8000;
 
-/** The only voter that may stand five minutes after 1970, in this term after term 1. */
+/** The only voter that may stand six minutes after 1970, in this term after term 1. */
 const candidateOf = (term: number, given: { readonly leader?: typeof n1; readonly voters?: typeof voters } = {}) =>
-  new Rotation(1000, 1).candidate({ raft: { term, leader: given.leader }, voters: given.voters ?? voters, unixMs: 40 * turnMs });
+  new Rotation(1000, 1).candidate({ raft: { term, leader: given.leader }, voters: given.voters ?? voters, unixMs: 48 * turnMs });
 
 describe('replica: voters that stand in turn', () => {
   it('begins after five terms without a leader, if the cluster tolerates a liar', () => {
@@ -36,17 +38,31 @@ describe('replica: voters that stand in turn', () => {
     const rotation = new Rotation(1000, 1);
     const candidateAt = (unixMs: number) => rotation.candidate({ raft: { term: 9, leader: undefined }, voters, unixMs });
 
-    expect([0, 1, 1.9, 2, 3, 4].map((turn) => candidateAt(turn * turnMs))).to.deep.equal([n1, n2, n2, n3, n4, n1]);
+    expect([0, 1, 1.9, 2, 4, 5].map((turn) => candidateAt(turn * turnMs))).to.deep.equal([n1, n2, n2, n3, n4, n1]);
     rotation.onLed(8);
     expect(candidateAt(0)).to.equal(undefined);
+  });
+
+  it('lets all stand in every fourth turn, on which voters agree also if one has missed a change of the voters', () => {
+    const freeTurns = (known: typeof voters) => {
+      const rotation = new Rotation(1000, 1);
+      const candidateAt = (turn: number) =>
+        rotation.candidate({ raft: { term: 9, leader: undefined }, voters: known, unixMs: turn * turnMs });
+      return [0, 1, 2, 3, 4, 5, 6, 7, 8].filter((turn) => candidateAt(turn) === undefined);
+    };
+
+    expect([voters, [nodeId('n0'), ...voters]].map(freeTurns)).to.deep.equal([
+      [3, 7],
+      [3, 7],
+    ]);
   });
 
   it('lets all stand after two rounds without a leader, because clocks may differ, and then begins again', () => {
     const rotation = new Rotation(1000, 1);
     const isFreeAt = (round: number) =>
-      rotation.candidate({ raft: { term: 9, leader: undefined }, voters, unixMs: (100 + 4 * round) * turnMs }) === undefined;
+      rotation.candidate({ raft: { term: 9, leader: undefined }, voters: six, unixMs: (100 + 8 * round) * turnMs }) === undefined;
 
-    expect([0, 1.9, 2, 3.9, 4].map(isFreeAt)).to.deep.equal([false, false, true, true, false]);
+    expect([0, 1.8, 2, 3.8, 4].map(isFreeAt)).to.deep.equal([false, false, true, true, false]);
     // The clock is set back.
     expect([-1, -3].map(isFreeAt)).to.deep.equal([false, true]);
   });
@@ -54,7 +70,7 @@ describe('replica: voters that stand in turn', () => {
   it('brings voters into phase that began to stand in turn at different times', () => {
     const isInTurn = (began: number) => {
       const rotation = new Rotation(1000, 1);
-      const at = (round: number) => rotation.candidate({ raft: { term: 9, leader: undefined }, voters, unixMs: 4 * round * turnMs });
+      const at = (round: number) => rotation.candidate({ raft: { term: 9, leader: undefined }, voters: six, unixMs: 8 * round * turnMs });
       at(began);
       return (round: number) => at(round) !== undefined;
     };
@@ -63,10 +79,10 @@ describe('replica: voters that stand in turn', () => {
     expect([2, 3, 4, 5, 6, 7].filter((round) => early(round) && late(round))).to.deep.equal([6, 7]);
   });
 
-  it('lets a candidate take a later term from each voter once in a turn', () => {
+  it('lets a candidate take a later term from each voter once in each half of a turn', () => {
     const rotation = new Rotation(1000, 1);
 
-    expect([0, 1, turnMs].map((unixMs) => rotation.mayCorrect(n2, unixMs))).to.deep.equal([true, false, true]);
-    expect(rotation.mayCorrect(n3, turnMs)).to.equal(true);
+    expect([0, 0.4, 0.5, 0.9].map((turn) => rotation.mayCorrect(n2, turn * turnMs))).to.deep.equal([true, false, true, false]);
+    expect(rotation.mayCorrect(n3, 0.9 * turnMs)).to.equal(true);
   });
 });
