@@ -36,6 +36,9 @@ const patience = 3;
 /** September 2004. A clock without a battery may start in 1970. */
 const clockFloor = 2 ** 40;
 
+/** Terms above a node's clock are dropped. So a candidate keeps this far below its own, which may be ahead. */
+const clockMarginMs = 1000;
+
 const messageOf =
   (domain: Uint8Array) =>
   (clusterId: string, term: Term, leader: NodeId, voter: NodeId): Uint8Array =>
@@ -207,8 +210,9 @@ export class Elections {
     const candidate = this.#candidate(guard);
     if (isVoter && candidate !== undefined && candidate !== from) {
       // A candidate needs only the terms of those whose votes it counts.
-      this.#isCorrected =
-        candidate === id && !isLed && this.#hasVote(from) && this.#rotation.mayCorrect(from, this.#candidacy(guard).unixMs);
+      const isNeeded = candidate === id && !isLed && this.#hasVote(from);
+      const isUsable = message.term <= Math.max(clock.unixMs() - clockMarginMs, clockFloor);
+      this.#isCorrected = isNeeded && isUsable && this.#rotation.mayCorrect(from, this.#candidacy(guard).unixMs);
       return this.#isCorrected;
     }
     // Without a leader no voter waits, because its vote may be needed.

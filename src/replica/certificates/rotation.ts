@@ -18,6 +18,13 @@ function mayAllStand(rounds: number, phase = patience): boolean {
   return rounds < 2 * phase ? rounds >= phase : mayAllStand(rounds - 2 * phase, 2 * phase);
 }
 
+/** The place of the voter whose turn it is. Liars may spoil a turn after a free one, so no voter always gets those. */
+function placeAt(turn: number, size: number): number {
+  const given = turn - Math.floor(turn / freeEvery);
+  const shift = size % (freeEvery - 1) === 0 ? Math.floor(given / size) : 0;
+  return (given + shift) % size;
+}
+
 /** The situation in which a node asks for votes or names a later term. */
 export interface Candidacy {
   readonly raft: Pick<Raft, 'term' | 'leader'>;
@@ -79,16 +86,18 @@ export class Rotation {
     const turn = this.#turn(unixMs);
     // The clock may have been set back.
     if (turn % freeEvery === freeEvery - 1 || mayAllStand(Math.abs(unixMs - this.#beganMs) / roundMs)) return undefined;
-    return voters[(turn - Math.floor(turn / freeEvery)) % voters.length];
+    return voters[placeAt(turn, voters.length)];
   }
 
   /**
    * True if a candidate may take a later term from the voter, because it may be behind: once in each half of its turn.
-   * Its turn may begin while the voter is still in the one before, and takes terms from a liar.
+   * The voter may still be in the previous turn, and take a later term from a liar there.
    */
   mayCorrect(voter: NodeId, unixMs: number): boolean {
     const half = this.#turn(2 * unixMs);
-    if (this.#named.get(voter) === half) return false;
+    const named = this.#named.get(voter);
+    // Liars can move the time back from the second half into the first.
+    if (named === half || (half % 2 === 0 && named === half + 1)) return false;
     this.#named.set(voter, half);
     return true;
   }

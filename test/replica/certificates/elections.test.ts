@@ -347,6 +347,15 @@ describe('replica: a voter whose turn it is to stand', () => {
     expect(raft.status()).to.include({ term: 20, role: 'precandidate' });
   });
 
+  it('takes no term that a voter with a slower clock would drop, and loses no correction by that', () => {
+    const { door, raft } = inTurn();
+
+    door.step(n3, naming(2e12));
+    door.step(n3, naming(2e12 - 1000));
+
+    expect(raft.term).to.equal(2e12 - 1000);
+  });
+
   it('does not vote for itself while a lease may rest on its promise from before a restart', () => {
     const founders = [n1, n2, n3, n4];
     const guard = openGuard(founders);

@@ -57,6 +57,20 @@ describe('replica: voters that stand in turn', () => {
     ]);
   });
 
+  it('gives each voter a turn within two rounds that does not follow a free one', () => {
+    for (let size = 4; size <= 10; size++) {
+      const all = Array.from({ length: size }, (_, place) => nodeId(`n${place}`));
+      const rotation = new Rotation(1000, 1);
+      const turns = Array.from({ length: Math.floor((8 * size) / 3) }, (_, turn) => turn).filter((turn) => turn % 4 !== 0);
+
+      const candidates = turns.map((turn) =>
+        rotation.candidate({ raft: { term: 9, leader: undefined }, voters: all, unixMs: turn * turnMs }),
+      );
+
+      expect(candidates).to.include.members(all);
+    }
+  });
+
   it('lets all stand after two rounds without a leader, because clocks may differ, and then begins again', () => {
     const rotation = new Rotation(1000, 1);
     const isFreeAt = (round: number) =>
@@ -82,7 +96,9 @@ describe('replica: voters that stand in turn', () => {
   it('lets a candidate take a later term from each voter once in each half of a turn', () => {
     const rotation = new Rotation(1000, 1);
 
-    expect([0, 0.4, 0.5, 0.9].map((turn) => rotation.mayCorrect(n2, turn * turnMs))).to.deep.equal([true, false, true, false]);
+    const taken = [0, 0.4, 0.5, 0.4, 0.9, 1].filter((turn) => rotation.mayCorrect(n2, turn * turnMs));
+
+    expect(taken).to.deep.equal([0, 0.5, 1]);
     expect(rotation.mayCorrect(n3, 0.9 * turnMs)).to.equal(true);
   });
 });
