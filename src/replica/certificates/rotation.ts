@@ -18,7 +18,10 @@ function mayAllStand(rounds: number, phase = patience): boolean {
   return rounds < 2 * phase ? rounds >= phase : mayAllStand(rounds - 2 * phase, 2 * phase);
 }
 
-/** The place of the voter whose turn it is. Liars may spoil a turn after a free one, so no voter always gets those. */
+/**
+ * The place of the voter whose turn it is. If the size is a multiple of 3, the same voters would always follow a free
+ * turn, after which liars have it easier. So their order shifts by one each round.
+ */
 function placeAt(turn: number, size: number): number {
   const given = turn - Math.floor(turn / freeEvery);
   const shift = size % (freeEvery - 1) === 0 ? Math.floor(given / size) : 0;
@@ -36,7 +39,7 @@ export interface Candidacy {
 /**
  * Lets voters stand one at a time after elections have failed again and again, like the primaries of PBFT's views.
  * Otherwise one liar could prevent every leader: it sees each candidate's request, and asks at once for votes of a
- * later term.
+ * later term. Every fourth turn is free for all.
  *
  * The time that most clocks show decides whose turn it is, so that all nodes agree without a message. If all clocks
  * differ, they may never agree. So after two rounds without a leader all may stand for as long, and then in turn again.
@@ -97,7 +100,7 @@ export class Rotation {
     const half = this.#turn(2 * unixMs);
     const named = this.#named.get(voter);
     // Liars can move the time back from the second half into the first.
-    if (named === half || (half % 2 === 0 && named === half + 1)) return false;
+    if (named === half || named === half + 1) return false;
     this.#named.set(voter, half);
     return true;
   }

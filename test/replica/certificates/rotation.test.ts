@@ -57,17 +57,17 @@ describe('replica: voters that stand in turn', () => {
     ]);
   });
 
-  it('gives each voter a turn within two rounds that does not follow a free one', () => {
+  it('gives each voter a turn within any two rounds, and within three one that does not follow a free turn', () => {
     for (let size = 4; size <= 10; size++) {
       const all = Array.from({ length: size }, (_, place) => nodeId(`n${place}`));
-      const rotation = new Rotation(1000, 1);
-      const turns = Array.from({ length: Math.floor((8 * size) / 3) }, (_, turn) => turn).filter((turn) => turn % 4 !== 0);
+      const candidateAt = (turn: number) =>
+        new Rotation(1000, 1).candidate({ raft: { term: 9, leader: undefined }, voters: all, unixMs: turn * turnMs });
+      for (let first = 0; first < 60; first++) {
+        const turns = (rounds: number) => Array.from({ length: Math.floor((4 * rounds * size) / 3) }, (_, at) => first + at);
 
-      const candidates = turns.map((turn) =>
-        rotation.candidate({ raft: { term: 9, leader: undefined }, voters: all, unixMs: turn * turnMs }),
-      );
-
-      expect(candidates).to.include.members(all);
+        expect(turns(2).map(candidateAt)).to.include.members(all);
+        expect(turns(3).flatMap((turn) => (turn % 4 === 0 ? [] : candidateAt(turn)))).to.include.members(all);
+      }
     }
   });
 
