@@ -158,7 +158,7 @@ export class Elections {
       return true;
     }
     // Terms only rise, so one far above all others would end all elections. No cluster has had one in each millisecond
-    // since 1970. All nodes have the same limit: with one of its own, a node could be led where no other can follow.
+    // since 1970. Nodes with equal clocks have the same limit, so none can be led where the others can't follow.
     if (message.term > Math.max(this.#parts.clock.unixMs(), clockFloor)) return false;
     if (guard === undefined) return true;
     if ('commitTerm' in message) this.#rotation.onCommitted(from, message.commitTerm, votersOf(guard));
@@ -194,7 +194,8 @@ export class Elections {
   #candidacy(guard: Guard): Candidacy {
     const { raft, clock, time } = this.#parts;
     const voters = votersOf(guard);
-    return { raft, voters, unixMs: raft.leader === undefined ? time.agreed(voters, faultTolerance(voters.length)) : clock.unixMs() };
+    const unixMs = raft.leader === undefined ? time.agreed(voters, faultTolerance(voters.length)) : clock.unixMs();
+    return { raft, voters, unixMs, monotonicMs: clock.monotonicMs() };
   }
 
   #mayRaise(from: NodeId, message: RaftMessage, guard: Guard): boolean {
@@ -207,11 +208,11 @@ export class Elections {
     const liars = faultTolerance(members.length);
     // A liar can say of any number of nodes that they vote.
     const isVoter = guard.hasVoted(from) || (isLed && liars > 0 ? this.#hasVote(from) : this.#knowsVoter(from));
+    const isUsable = message.term <= Math.max(clock.unixMs() - clockMarginMs, clockFloor);
     const candidate = this.#candidate(guard);
     if (isVoter && candidate !== undefined && candidate !== from) {
       // A candidate needs only the terms of those whose votes it counts.
       const isNeeded = candidate === id && !isLed && this.#hasVote(from);
-      const isUsable = message.term <= Math.max(clock.unixMs() - clockMarginMs, clockFloor);
       this.#isCorrected = isNeeded && isUsable && this.#rotation.mayCorrect(from, this.#candidacy(guard).unixMs);
       return this.#isCorrected;
     }
@@ -219,7 +220,7 @@ export class Elections {
     if (isVoter && !isLed) return true;
     const isCounted = liars === 0 ? isVoter : members.some(({ nodeId }) => nodeId === from);
     if (isCounted && this.#laterTerms.areNamedBy(from, 2 * liars + 1, nowMs)) return true;
-    if (raft.role === 'leader' && this.#laterTerms.isDue(from, isVoter, nowMs)) this.#standAbove(message.term);
+    if (raft.role === 'leader' && isUsable && this.#laterTerms.isDue(from, isVoter, nowMs)) this.#standAbove(message.term);
     return false;
   }
 

@@ -11,7 +11,7 @@ const turnTimeouts = 8;
 /** In one of so many turns all may stand. Voters with different lists of voters may agree on no other turn. */
 const freeEvery = 4;
 
-/** Rounds of turns until all may stand again. With equal clocks the first honest voter's turn brings a leader. */
+/** Rounds of turns until all may stand again. With equal clocks one of them brings a leader. */
 const patience = 2;
 
 function mayAllStand(rounds: number, phase = patience): boolean {
@@ -34,6 +34,8 @@ export interface Candidacy {
   /** In the same order on all nodes. */
   readonly voters: readonly NodeId[];
   readonly unixMs: number;
+  /** Measures the phases, so that a corrected clock doesn't shift them. */
+  readonly monotonicMs: number;
 }
 
 /**
@@ -81,14 +83,13 @@ export class Rotation {
   }
 
   /** The only voter that may stand now; undefined if all may. */
-  candidate({ raft, voters, unixMs }: Candidacy): NodeId | undefined {
+  candidate({ raft, voters, unixMs, monotonicMs }: Candidacy): NodeId | undefined {
     const isFree = raft.leader !== undefined || raft.term < this.#lastLed(voters) + maxFailed || faultTolerance(voters.length) === 0;
-    this.#beganMs = isFree ? undefined : (this.#beganMs ?? unixMs);
+    this.#beganMs = isFree ? undefined : (this.#beganMs ?? monotonicMs);
     if (this.#beganMs === undefined) return undefined;
     const roundMs = (this.#turnMs * voters.length * freeEvery) / (freeEvery - 1);
     const turn = this.#turn(unixMs);
-    // The clock may have been set back.
-    if (turn % freeEvery === freeEvery - 1 || mayAllStand(Math.abs(unixMs - this.#beganMs) / roundMs)) return undefined;
+    if (turn % freeEvery === freeEvery - 1 || mayAllStand((monotonicMs - this.#beganMs) / roundMs)) return undefined;
     return voters[placeAt(turn, voters.length)];
   }
 

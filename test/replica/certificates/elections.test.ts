@@ -140,14 +140,16 @@ describe('replica: elections with proof', () => {
     const status = () => context.raft.status();
     const raft = { ...led, status, isLed: true, isBound: false, standAbove: (term: Term) => void above.push(term) };
     const elections = new Elections({ ...context, raft, ask: () => {} });
-    const name = (node: NodeId, atMs: number): boolean => {
+    const name = (node: NodeId, atMs: number, term = 9): boolean => {
       nowMs = atMs;
-      return elections.mayPass(node, { type: 'HeartbeatResponse', term: 9, context: 0, rejoining: 0, leaseMs: 0 });
+      return elections.mayPass(node, { type: 'HeartbeatResponse', term, context: 0, rejoining: 0, leaseMs: 0 });
     };
 
     expect([name(n2, 0), name(n5, 0)]).to.deep.equal([false, false]);
     expect(above).to.deep.equal([]);
     name(n5, 100_000);
+    // A follower whose clock is a little behind would drop a request above this term.
+    name(n2, 100_000, 2e12);
     name(n2, 100_000);
     expect(above).to.deep.equal([9]);
     name(n5, 600_000);

@@ -8,9 +8,12 @@ const voters = [n1, n2, n3, n4];
 const six = [...voters, nodeId('n5'), nodeId('n6')];
 const turnMs = 8000;
 
+/** Both clocks, if no one sets them. */
+const timeOf = (unixMs: number) => ({ unixMs, monotonicMs: unixMs });
+
 /** The only voter that may stand six minutes after 1970, in this term after term 1. */
 const candidateOf = (term: number, given: { readonly leader?: typeof n1; readonly voters?: typeof voters } = {}) =>
-  new Rotation(1000, 1).candidate({ raft: { term, leader: given.leader }, voters: given.voters ?? voters, unixMs: 48 * turnMs });
+  new Rotation(1000, 1).candidate({ raft: { term, leader: given.leader }, voters: given.voters ?? voters, ...timeOf(48 * turnMs) });
 
 describe('replica: voters that stand in turn', () => {
   it('begins after five terms without a leader, if the cluster tolerates a liar', () => {
@@ -24,7 +27,7 @@ describe('replica: voters that stand in turn', () => {
     const rotation = new Rotation(1000, 1);
     const candidateAfter = (from: typeof n1, committed: number, term = 9) => {
       rotation.onCommitted(from, committed, voters);
-      return rotation.candidate({ raft: { term, leader: undefined }, voters, unixMs: 0 });
+      return rotation.candidate({ raft: { term, leader: undefined }, voters, ...timeOf(0) });
     };
 
     rotation.onCommitted(n2, 1000, [n1, n2, n3]);
@@ -36,7 +39,7 @@ describe('replica: voters that stand in turn', () => {
 
   it('gives each voter a turn of eight election timeouts, until there is a leader', () => {
     const rotation = new Rotation(1000, 1);
-    const candidateAt = (unixMs: number) => rotation.candidate({ raft: { term: 9, leader: undefined }, voters, unixMs });
+    const candidateAt = (unixMs: number) => rotation.candidate({ raft: { term: 9, leader: undefined }, voters, ...timeOf(unixMs) });
 
     expect([0, 1, 1.9, 2, 4, 5].map((turn) => candidateAt(turn * turnMs))).to.deep.equal([n1, n2, n2, n3, n4, n1]);
     rotation.onLed(8);
@@ -47,7 +50,7 @@ describe('replica: voters that stand in turn', () => {
     const freeTurns = (known: typeof voters) => {
       const rotation = new Rotation(1000, 1);
       const candidateAt = (turn: number) =>
-        rotation.candidate({ raft: { term: 9, leader: undefined }, voters: known, unixMs: turn * turnMs });
+        rotation.candidate({ raft: { term: 9, leader: undefined }, voters: known, ...timeOf(turn * turnMs) });
       return [0, 1, 2, 3, 4, 5, 6, 7, 8].filter((turn) => candidateAt(turn) === undefined);
     };
 
@@ -61,7 +64,7 @@ describe('replica: voters that stand in turn', () => {
     for (let size = 4; size <= 10; size++) {
       const all = Array.from({ length: size }, (_, place) => nodeId(`n${place}`));
       const candidateAt = (turn: number) =>
-        new Rotation(1000, 1).candidate({ raft: { term: 9, leader: undefined }, voters: all, unixMs: turn * turnMs });
+        new Rotation(1000, 1).candidate({ raft: { term: 9, leader: undefined }, voters: all, ...timeOf(turn * turnMs) });
       for (let first = 0; first < 60; first++) {
         const turns = (rounds: number) => Array.from({ length: Math.floor((4 * rounds * size) / 3) }, (_, at) => first + at);
 
@@ -74,17 +77,25 @@ describe('replica: voters that stand in turn', () => {
   it('lets all stand after two rounds without a leader, because clocks may differ, and then begins again', () => {
     const rotation = new Rotation(1000, 1);
     const isFreeAt = (round: number) =>
-      rotation.candidate({ raft: { term: 9, leader: undefined }, voters: six, unixMs: (100 + 8 * round) * turnMs }) === undefined;
+      rotation.candidate({ raft: { term: 9, leader: undefined }, voters: six, ...timeOf((100 + 8 * round) * turnMs) }) === undefined;
 
     expect([0, 1.8, 2, 3.8, 4].map(isFreeAt)).to.deep.equal([false, false, true, true, false]);
-    // The clock is set back.
-    expect([-1, -3].map(isFreeAt)).to.deep.equal([false, true]);
+  });
+
+  it('stays in its phase when the clock is set', () => {
+    const rotation = new Rotation(1000, 1);
+    const isFreeAt = (round: number, monotonicMs: number) =>
+      rotation.candidate({ raft: { term: 9, leader: undefined }, voters: six, unixMs: (100 + 8 * round) * turnMs, monotonicMs }) ===
+      undefined;
+
+    expect([0, 3, 1000, -3].map(isFreeAt)).to.deep.equal([false, false, false, false]);
   });
 
   it('brings voters into phase that began to stand in turn at different times', () => {
     const isInTurn = (began: number) => {
       const rotation = new Rotation(1000, 1);
-      const at = (round: number) => rotation.candidate({ raft: { term: 9, leader: undefined }, voters: six, unixMs: 8 * round * turnMs });
+      const at = (round: number) =>
+        rotation.candidate({ raft: { term: 9, leader: undefined }, voters: six, ...timeOf(8 * round * turnMs) });
       at(began);
       return (round: number) => at(round) !== undefined;
     };
