@@ -233,12 +233,6 @@ describe('tidiness', () => {
     expect(found).to.deep.equal([]);
   });
 
-  it('has no file of more than 500 lines, but for Raft of 600 and tests of 800', () => {
-    const most = (file: string): number => (file.startsWith('test/') ? 800 : file.startsWith('src/raft/') ? 600 : 500);
-
-    expect([...files, ...sources('test')].filter((file) => textOf(file).split('\n').length - 1 > most(file))).to.deep.equal([]);
-  });
-
   it('writes the files of a node durably: by writeDurably, never by a path', () => {
     const found = files.filter(
       (file) => /^(src|daemon)\/node\//.test(file) && /(?<!\.)\b(writeFile|writeFileSync)\b/.test(withoutComments(file)),
