@@ -8,46 +8,77 @@ import type { Environment } from '../cli/settings.ts';
 import { isHttpUrl, type NodeKeys, sharesIn } from './keys.ts';
 
 const minSecretBytes = 16;
+/** A timer with more fires at once. */
+const maxTimerMs = 2 ** 31 - 1;
 
-/** Reads where traces and notifications go. @throws CliError if a variable or the file of the secret is not valid. */
+/** Reads where traces and notifications go. @throws CliError if the file of the secret is not valid. */
 export async function readTelemetry(dataDir: string, keys: NodeKeys, env: Environment, logger: Logger): Promise<TelemetrySettings> {
   const { 'notify-url': url, 'notify-secret-file': file } = keys;
   const secret = url === undefined || file === undefined ? undefined : await readSecret(resolve(dataDir, file));
   return { traces: tracesOf(keys, env, logger), notify: url === undefined ? undefined : { url, secret } };
 }
 
-/** By the variables of OpenTelemetry, in which empty text counts as absent. */
+/**
+ * By the variables of OpenTelemetry. Empty text counts as absent. So does an invalid value, with a warning: these
+ * variables are often set for all programs of a machine, and must not keep a node from starting.
+ */
 function tracesOf(keys: NodeKeys, env: Environment, logger: Logger): TelemetrySettings['traces'] {
   const given = (name: string): string | undefined => env[`OTEL_${name}`]?.trim() || undefined;
-  const setting = (name: string): string | undefined => given(`EXPORTER_OTLP_TRACES_${name}`) ?? given(`EXPORTER_OTLP_${name}`);
-  const base = given('EXPORTER_OTLP_ENDPOINT');
-  const url = given('EXPORTER_OTLP_TRACES_ENDPOINT') ?? (base && `${base.replace(/\/$/, '')}/v1/traces`);
-  if (url === undefined || given('SDK_DISABLED')?.toLowerCase() === 'true' || given('TRACES_EXPORTER') === 'none') return undefined;
-  if (!isHttpUrl(url))
-    throw usageError('the endpoint in OTEL_EXPORTER_OTLP_ENDPOINT is not a URL', 'write it like http://127.0.0.1:4318, or leave it out');
-  if (setting('PROTOCOL') === 'grpc') logger.warn({}, 'traces are sent by OTLP over HTTP, not gRPC: name the port for HTTP, usually 4318');
-  const timeoutMs = Number(setting('TIMEOUT') ?? 10_000);
-  if (!Number.isInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > 600_000)
-    throw usageError(`OTEL_EXPORTER_OTLP_TIMEOUT is ${setting('TIMEOUT')}`, 'write milliseconds, from 1 to 600000');
+  const valid = (name: string, { accepts, wanted }: Form): string | undefined => {
+    const text = given(name);
+    if (text === undefined || accepts(text)) return text;
+    // Without the value, which may be a secret.
+    logger.warn({}, `OTEL_${name} is ignored: it must be ${wanted}`);
+    return undefined;
+  };
+  const setting = (name: string, form: Form) => valid(`EXPORTER_OTLP_TRACES_${name}`, form) ?? valid(`EXPORTER_OTLP_${name}`, form);
+  if (valid('SDK_DISABLED', forms.boolean)?.toLowerCase() === 'true') return undefined;
+  if (valid('TRACES_EXPORTER', forms.exporter)?.toLowerCase() === 'none') return undefined;
+  const base = valid('EXPORTER_OTLP_ENDPOINT', forms.url);
+  const url = valid('EXPORTER_OTLP_TRACES_ENDPOINT', forms.url) ?? (base && `${base.replace(/\/$/, '')}/v1/traces`);
+  if (url === undefined) return undefined;
+  setting('PROTOCOL', forms.protocol);
+  for (const [name, instead] of unsupported) if (given(name) !== undefined) logger.warn({}, `OTEL_${name} is ignored: ${instead}`);
+  const timeoutMs = Math.min(Number(setting('TIMEOUT', forms.timeout) ?? 10_000) || Infinity, maxTimerMs);
   const service = given('SERVICE_NAME');
   const resource = Object.fromEntries(baggageOf(given('RESOURCE_ATTRIBUTES') ?? ''));
   if (service !== undefined) resource['service.name'] = service;
-  const headers = headersIn(setting('HEADERS') ?? '');
+  const headers = Object.fromEntries(baggageOf(setting('HEADERS', forms.headers) ?? ''));
   logger.info({ collector: new URL(url).origin, sample: keys['trace-sample'] }, 'sending traces');
   return { url, headers, resource, timeoutMs, shares: sharesIn(keys['trace-sample']), slowMs: keys['trace-slow'] };
 }
 
-function headersIn(text: string): Readonly<Record<string, string>> {
-  const headers = baggageOf(text);
+interface Form {
+  readonly accepts: (text: string) => boolean;
+  readonly wanted: string;
+}
+
+const forms = {
+  boolean: { accepts: (text) => /^(true|false)$/i.test(text), wanted: 'true or false' },
+  exporter: { accepts: (text) => /^none$|\botlp\b/i.test(text), wanted: 'otlp or none' },
+  url: { accepts: isHttpUrl, wanted: 'a URL such as http://127.0.0.1:4318' },
+  protocol: { accepts: (text) => /^http\//i.test(text), wanted: 'http/json, not gRPC; name the port for HTTP, usually 4318' },
+  timeout: { accepts: (text) => /^\d+$/.test(text), wanted: 'a number of milliseconds, or 0 for no limit' },
+  headers: { accepts: areHeaders, wanted: 'comma-separated name=value pairs' },
+} satisfies Record<string, Form>;
+
+const unsupported = [
+  ['TRACES_SAMPLER', 'set trace-sample'],
+  ['EXPORTER_OTLP_CERTIFICATE', 'set NODE_EXTRA_CA_CERTS'],
+  ['EXPORTER_OTLP_CLIENT_CERTIFICATE', 'send the traces through a local collector'],
+] as const;
+
+function areHeaders(text: string): boolean {
+  const headers = [...baggageOf(text)];
   try {
     for (const [name, value] of headers) {
       validateHeaderName(name);
       validateHeaderValue(name, value);
     }
-  } catch (error) {
-    throw usageError(`OTEL_EXPORTER_OTLP_HEADERS: ${messageOf(error)}`, 'write comma-separated name=value pairs');
+    return headers.length > 0;
+  } catch {
+    return false;
   }
-  return Object.fromEntries(headers);
 }
 
 /** Text is the key itself, unless it has the form of Standard Webhooks: `whsec_`, and the key in base64. */

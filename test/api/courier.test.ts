@@ -73,6 +73,26 @@ describe('api: spans on their way to a collector', () => {
     nowMs += 10_000;
   });
 
+  for (const [form, retryAfter] of Object.entries({
+    seconds: (): string => '1800',
+    'a date': () => new Date(Date.now() + 1_800_000).toUTCString(),
+  }))
+    it(`a collector that asks for a pause by ${form} gets nothing before its end, and then all`, async () => {
+      receiver.answer = () => (receiver.seen === 0 ? { status: 429, headers: { 'retry-after': retryAfter() } } : { status: 200 });
+      add('first', 512);
+      add('second', 512);
+      // A stop sends all that is due, and waits for the answers.
+      await courier.stop();
+
+      nowMs += 1_700_000;
+      await courier.stop();
+      expect(receiver.seen).to.equal(1);
+      nowMs += 100_000;
+      await courier.stop();
+
+      expect(receiver.spans.map(({ name }) => name)).to.deep.equal(['first', 'second']);
+    });
+
   it('a busy collector gets them again, one that refuses them does not, and a part that it rejects is counted', async () => {
     const answers = [{ status: 503 }, { status: 200, body: '{"partialSuccess":{"rejectedSpans":"12"}}' }, { status: 400 }];
     receiver.answer = () => answers.shift() ?? 'hang';

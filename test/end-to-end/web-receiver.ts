@@ -52,7 +52,8 @@ export class WebReceiver {
   readonly accepted: Posted[] = [];
   /** Requests that it has read, also those that it refused or left without a response. */
   seen = 0;
-  answer: (posted: Posted) => { readonly status: number; readonly body?: string } | 'hang' = () => ({ status: 200 });
+  answer: (posted: Posted) => { readonly status: number; readonly body?: string; readonly headers?: Record<string, string> } | 'hang' =
+    () => ({ status: 200 });
   readonly #server: Server = createServer((request, response) => {
     const respond = (body: string): void => {
       const posted = { path: request.url ?? '', headers: request.headers, body };
@@ -60,7 +61,7 @@ export class WebReceiver {
       this.seen++;
       if (answer === 'hang') return;
       if (answer.status === 200) this.accepted.push(posted);
-      response.writeHead(answer.status, { 'content-type': 'application/json' }).end(answer.body ?? '{}');
+      response.writeHead(answer.status, { 'content-type': 'application/json', ...answer.headers }).end(answer.body ?? '{}');
     };
     // A node may be killed while it sends.
     text(request).then(respond, () => {});

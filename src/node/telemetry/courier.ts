@@ -56,6 +56,22 @@ const farewellMs = 1000;
 const maxResponseLength = 4096;
 const warnEveryMs = 60_000;
 
+/** The longest pause that a receiver can ask for. */
+const maxAskedMs = 3_600_000;
+
+interface Response {
+  /** 0 if there was none. */
+  readonly status: number;
+  readonly text: string;
+  readonly retryAfter?: string | undefined;
+}
+
+/** The pause that `Retry-After` asks for, in seconds or by a date (RFC 9110 §10.2.3). */
+function askedMs(retryAfter = ''): number | undefined {
+  const ms = Number.isNaN(Number(retryAfter)) ? Date.parse(retryAfter) - Date.now() : 1000 * Number(retryAfter);
+  return ms > 0 ? Math.min(ms, maxAskedMs) : undefined;
+}
+
 const sizeOf = (parcels: readonly Parcel<unknown>[]): number => parcels.reduce((sum, { size }) => sum + size, 0);
 
 /**
@@ -77,6 +93,8 @@ export class Courier<T> {
   #dueSize = 0;
   #sending: Promise<void> | undefined;
   #isStopping = false;
+  /** The receiver has asked for no request before this time. */
+  #resumesMs = -Infinity;
   #warnedMs = -Infinity;
 
   constructor(receiver: Receiver<T>, ports: CourierPorts) {
@@ -130,7 +148,7 @@ export class Courier<T> {
 
   get #isBatchDue(): boolean {
     const [first] = this.#due;
-    if (first === undefined || this.#stopped.signal.aborted) return false;
+    if (first === undefined || this.#stopped.signal.aborted || this.#ports.clock.monotonicMs() < this.#resumesMs) return false;
     const { batchSize, gatherMs } = this.#receiver;
     return this.#isStopping || this.#dueSize >= batchSize || this.#ports.clock.monotonicMs() - first.atMs >= gatherMs;
   }
@@ -146,7 +164,7 @@ export class Courier<T> {
     }
   }
 
-  /** Returns why the batch has failed, if it has. */
+  /** Returns why the batch has failed, if it has. If the receiver asks for a pause, the batch returns to the queue. */
   async #deliver(batch: readonly Parcel<T>[]): Promise<string | undefined> {
     const { requestFor, isTemporary, rejectedIn, giveUpMs } = this.#receiver;
     const { clock } = this.#ports;
@@ -155,11 +173,20 @@ export class Courier<T> {
     for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, lastPauseMs)) {
       const posting = requestFor(batch.map(({ item }) => item));
       if (posting === undefined) return undefined;
-      const { status, text } = await this.#post(posting).catch((error: unknown) => ({ status: 0, text: String(error) }));
+      const { status, text, retryAfter } = await this.#post(posting).catch(
+        (error: unknown): Response => ({ status: 0, text: String(error) }),
+      );
       if (status >= 200 && status < 300) {
         const rejected = Math.min(rejectedIn?.(text) ?? 0, sizeOf(batch));
         this.counts.sent += sizeOf(batch) - rejected;
         if (rejected > 0) this.#drop(rejected, 'it has rejected a part');
+        return undefined;
+      }
+      const waitMs = isTemporary(status) ? askedMs(retryAfter) : undefined;
+      if (waitMs !== undefined) {
+        this.#resumesMs = clock.monotonicMs() + waitMs;
+        this.#due.unshift(...batch);
+        this.#dueSize += sizeOf(batch);
         return undefined;
       }
       const failure = status === 0 ? text : `it has answered ${status}`;
@@ -169,7 +196,7 @@ export class Courier<T> {
     }
   }
 
-  async #post({ headers, body }: Posting): Promise<{ readonly status: number; readonly text: string }> {
+  async #post({ headers, body }: Posting): Promise<Response> {
     const { url, requestMs } = this.#receiver;
     const options = { method: 'POST', agent: this.#agent, signal: this.#stopped.signal };
     const request = (this.#isSecure ? httpsRequest : httpRequest)(url, {
@@ -185,7 +212,7 @@ export class Courier<T> {
       });
       let text = '';
       for await (const piece of response) if ((text += String(piece)).length > maxResponseLength) break;
-      return { status: response.statusCode ?? 0, text };
+      return { status: response.statusCode ?? 0, text, retryAfter: response.headers['retry-after'] };
     } finally {
       clearTimeout(timer);
     }
