@@ -191,7 +191,10 @@ describe('deployment files', () => {
         expect(readFileSync(join(dataDir, 'cells.json'), 'utf8'))
           .to.contain('quorate-a-c0-0')
           .and.to.contain('quorate-a-c1-0');
-        expect(JSON.stringify(found)).to.contain(`/hostname":"${release}.nodes.example.org"`);
+        for (const prefix of ['external-dns.kubernetes.io', 'external-dns.alpha.kubernetes.io'])
+          expect(JSON.stringify(found))
+            .to.contain(`${prefix}/hostname":"${release}.nodes.example.org"`)
+            .and.contain(`${prefix}/set-identifier":"${region}"`);
         expect(await runWith({ env }, 'config', 'check', '--data-dir', dataDir)).to.include({ code: 0 });
       }
     });

@@ -14,11 +14,17 @@ service:
   type: LoadBalancer
   # One health-checked record for this region. The last three are for Route 53; other providers have their own.
   annotations:
+    external-dns.kubernetes.io/hostname: quorate.example.org
+    external-dns.kubernetes.io/ttl: '30'
+    external-dns.kubernetes.io/set-identifier: c
+    external-dns.kubernetes.io/aws-region: us-east-1
+    # A check of GET /readyz on port 7401 of this load balancer.
+    external-dns.kubernetes.io/aws-health-check-id: ID-OF-THE-CHECK
+    # The same for ExternalDNS before 0.22.
     external-dns.alpha.kubernetes.io/hostname: quorate.example.org
     external-dns.alpha.kubernetes.io/ttl: '30'
     external-dns.alpha.kubernetes.io/set-identifier: c
     external-dns.alpha.kubernetes.io/aws-region: us-east-1
-    # A check of GET /readyz on port 7401 of this load balancer.
     external-dns.alpha.kubernetes.io/aws-health-check-id: ID-OF-THE-CHECK
 
 probe: { enabled: true }

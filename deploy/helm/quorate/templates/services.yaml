@@ -22,6 +22,9 @@ metadata:
   {{- with .Values.domain }}
   # ExternalDNS publishes each pod of a headless service as POD.HOSTNAME.
   annotations:
+    external-dns.kubernetes.io/hostname: {{ $.Release.Name }}.{{ . }}
+    external-dns.kubernetes.io/ttl: '30'
+    # The same for ExternalDNS before 0.22.
     external-dns.alpha.kubernetes.io/hostname: {{ $.Release.Name }}.{{ . }}
     external-dns.alpha.kubernetes.io/ttl: '30'
   {{- end }}
