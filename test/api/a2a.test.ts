@@ -170,3 +170,20 @@ describe('api: A2A, with the official client', () => {
     ]);
   });
 });
+
+describe('api: A2A without agents', () => {
+  it('has a skill on its card, which any agent can take', async () => {
+    const local = await localNode();
+    try {
+      const card = (await (await fetch(`${local.base}/.well-known/agent-card.json`)).json()) as { skills: { id: string }[] };
+      const message = { messageId: 'm', role: 'ROLE_USER', parts: [{ text: 'hello' }], metadata: { skill: card.skills[0]?.id } };
+      const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'SendMessage', params: { message } });
+      await fetch(`${local.base}/a2a`, { method: 'POST', headers: { 'a2a-version': '1.0' }, body });
+
+      expect(card.skills).to.have.length(1);
+      expect(await (await fetch(`${local.base}/v1/tasks`)).json()).to.deep.nested.include({ 'items[0].requires': [] });
+    } finally {
+      await local.stop();
+    }
+  });
+});

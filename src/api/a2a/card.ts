@@ -6,6 +6,10 @@ export const a2aVersion = '1.0';
 /** Limit of the skills on the card, which anyone may ask for. */
 const maxSkills = 500;
 
+/** A2A requires a skill, so a card without capabilities has this one. A message that names it is like one without. */
+export const anySkill = 'quorate:any';
+const anyWork = { id: anySkill, name: 'Any work', description: 'Waits in the queue for any agent', tags: ['queue'] };
+
 const security = {
   securitySchemes: { token: { httpAuthSecurityScheme: { scheme: 'Bearer', description: 'A token of `quorate token create`' } } },
   securityRequirements: [{ schemes: { token: { list: [] } } }],
@@ -15,6 +19,9 @@ const security = {
 export function agentCard(node: NodeService, origin: string, asksTokens: boolean): Record<string, unknown> {
   const capabilities: string[] = [];
   for (const capability of node.state().registry.upCapabilities()) if (capabilities.push(capability) === maxSkills) break;
+  const skills = capabilities
+    .toSorted()
+    .map((id) => ({ id, name: id, description: `Work for an agent with the capability ${id}`, tags: [id] }));
   return {
     name: 'Quorate',
     description: 'A queue in front of a swarm of agents. Put the id of a skill into metadata.skill, and follow the task with GetTask.',
@@ -24,6 +31,6 @@ export function agentCard(node: NodeService, origin: string, asksTokens: boolean
     ...(asksTokens ? security : {}),
     defaultInputModes: ['text/plain', 'application/json'],
     defaultOutputModes: ['text/plain', 'application/json'],
-    skills: capabilities.toSorted().map((id) => ({ id, name: id, description: `Work for an agent with the capability ${id}`, tags: [id] })),
+    skills: skills.length === 0 ? [anyWork] : skills,
   };
 }

@@ -11,6 +11,7 @@ import { parsePart, resultOf, type RouteContext } from '../route.ts';
 import { schemaParts, taskBody } from '../schemas.ts';
 import { submissionFor, withContext } from '../submitting.ts';
 import { fitting } from '../views.ts';
+import { anySkill } from './card.ts';
 import { A2aError } from './rpc-error.ts';
 import { a2aStateOf, a2aTask, doorLabel, isOfDoor, statusTsOf, waitsForApproval } from './task-view.ts';
 
@@ -102,7 +103,8 @@ async function sendMessage(node: NodeService, params: unknown, { by, header, sub
     );
   }
   const { messageId, parts } = message;
-  const { skill, approval } = { ...outer, ...message.metadata };
+  const { skill: named, approval } = { ...outer, ...message.metadata };
+  const skill = named === anySkill ? undefined : named;
   // Keys of different tokens never meet.
   const key = `${by === undefined ? '' : `${by}/`}a2a:${messageId}`;
   const body = {
