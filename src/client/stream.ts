@@ -9,6 +9,7 @@ import { SharedTimer } from './shared-timer.ts';
 import { replyOf, StreamConnection } from './stream-connection.ts';
 import type { Surroundings } from './surroundings.ts';
 import { checkLimits, limit, type Limits } from './timers.ts';
+import { explainHandshake, handshakeStatus, proxyAdvice } from './handshake.ts';
 
 interface PendingRequest {
   readonly kind: string;
@@ -333,16 +334,17 @@ export class ClientStream {
   }
 
   #onLost(connection: StreamConnection, why: string): void {
-    const status = /^Unexpected server response: (401|403)$/.exec(why)?.[1];
-    if (status !== undefined) {
+    const status = handshakeStatus(why);
+    if (status === 401 || status === 403) {
       const detail = `${connection.endpoint} accepts no stream with this token, or without one`;
-      this.#refusal = failure(status === '401' ? 'unauthorized' : 'forbidden', detail);
+      this.#refusal =
+        status === 401 ? failure('unauthorized', detail) : failure('forbidden', `${detail}; if the token is right, ${proxyAdvice}`);
     }
     if (this.#connection !== connection) return;
     this.#connection = undefined;
     this.#endWatch();
     this.#scouts.stop();
-    this.#trouble = `${connection.endpoint}: ${why}`;
+    this.#trouble = `${connection.endpoint}: ${explainHandshake(why)}`;
     this.#rotation.onLost(connection.endpoint, this.#openedMs, connection === this.#refusing);
     this.#onDisconnected();
     if (this.#refusal !== undefined && this.#rotation.isLastOfRound) this.#refuseAll(this.#refusal);
