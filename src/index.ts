@@ -26,7 +26,8 @@ export { inspectSnapshot, loadSnapshot, readSnapshotHeader, type SnapshotContent
 export { isAsNew } from './raft/raft-log.ts';
 export { LatestFile, readIfThere, syncPath, writeDurably } from './storage/files.ts';
 export { lockDirectory } from './storage/level-store.ts';
-export { isMount } from './storage/node-store.ts';
+export { moveIn, moveOut } from './storage/moves.ts';
+export { staysInPlace } from './storage/node-store.ts';
 export type { MemberInfo } from './state/members.ts';
 export { newestVersion as newestStateVersion } from './state/versions.ts';
 export { createIdentity, isPeerId, loadIdentity } from './transport/identity.ts';

@@ -1,11 +1,11 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { codeOf } from '../../src/core/errors.ts';
 import { CliError, exitCodes, messageOf, usageError } from './errors.ts';
 import { makeDirectory } from './files.ts';
 import { type Environment, type GlobalFlags, nearest } from './settings.ts';
+import { writeDurably } from '../../src/storage/files.ts';
 
 /** Name of the cluster of `dev up` in the working directory. It is always known. */
 export const devName = 'dev';
@@ -42,8 +42,7 @@ export async function writeClusters(env: Environment, clusters: KnownClusters): 
   if (path === undefined) throw new CliError(exitCodes.error, 'the directory for settings is not known', 'set HOME or XDG_CONFIG_HOME');
   await makeDirectory(dirname(path), 0o700);
   try {
-    await writeFile(`${path}.new`, `${JSON.stringify(clusters, undefined, 2)}\n`, { mode: 0o600 });
-    await rename(`${path}.new`, path);
+    await writeDurably(path, `${JSON.stringify(clusters, undefined, 2)}\n`);
   } catch (error) {
     throw new CliError(exitCodes.error, `${path} can't be written: ${messageOf(error)}`, 'let this user write this file', { cause: error });
   }

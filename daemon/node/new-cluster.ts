@@ -4,7 +4,9 @@ import { join, resolve } from 'node:path';
 import {
   foundStore,
   type Genesis,
-  isMount,
+  moveIn,
+  moveOut,
+  staysInPlace,
   isName,
   loadIdentity,
   lockDirectory,
@@ -86,13 +88,13 @@ const asidePrefix = 'recovered.';
 async function isAside(home: string, name: string): Promise<boolean> {
   if (!/^recovered\.[0-9a-f]{8}$/i.test(name)) return false;
   const inside = await readdir(join(home, name)).catch(() => undefined);
-  return inside?.every((each) => /^(store|old|lock|started(\.new)?)$/.test(each)) ?? false;
+  return inside?.every((each) => /^(store|placed|old|lock|started(\.new)?)$/.test(each)) ?? false;
 }
 
 /** Directory of the old and the new store. If the store is a volume, it is the store itself, which can't be renamed. */
 async function homeOf(dataDir: string): Promise<string> {
   const store = join(dataDir, 'store');
-  return (await isThere(store)) && (await isMount(dataDir, store)) ? store : dataDir;
+  return (await isThere(store)) && (await staysInPlace(store)) ? store : dataDir;
 }
 
 /**
@@ -188,23 +190,23 @@ async function exchange(dataDir: string, genesis: Genesis): Promise<string> {
   let number = 1;
   while (taken.has(`store.before-recovery-${number}`)) number++;
   const roster = join(dataDir, rosterFile);
-  if (await isThere(roster)) await rename(roster, `${roster}.before-recovery-${number}`);
+  await moveOut(roster, `${roster}.before-recovery-${number}`);
   await rm(join(dataDir, supersededFile), { force: true });
   // This file records the last opening of the new store. With the old file, the new store would look like an outdated
   // copy.
   await writeDurably(join(dataDir, 'started'), await readFile(join(aside, 'started')));
   await mkdir(old, { recursive: true, mode: privateMode });
   const names = await readdir(fresh);
-  for (const name of names) if (await isThere(join(store, name))) await rename(join(store, name), join(old, name));
+  for (const name of names) await moveOut(join(store, name), join(old, name));
   for (const directory of [old, store]) await syncPath(directory);
-  for (const name of names) await rename(join(fresh, name), join(store, name));
+  for (const name of names) await moveIn(join(fresh, name), join(store, name));
   await syncPath(store);
   const isKept = (await readdir(old)).length === 0;
   const kept = join(home, `store.before-recovery-${isKept ? number - 1 : number}`);
   if (!isKept) await rename(old, kept);
   await syncPath(home);
   // First, because the recovery is complete without it.
-  await rm(fresh, { recursive: true });
+  await rename(fresh, join(aside, 'placed'));
   await rm(aside, { recursive: true });
   return kept;
 }

@@ -2,7 +2,7 @@ import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import type { Clock } from '../core/clock.ts';
 import { systemClock } from '../core/system-time.ts';
 import type { Logger } from '../core/logger.ts';
-import { damagedStores, freeBytes, keepReserve } from '../storage/node-store.ts';
+import { countDamagedStores, freeBytes, keepReserve } from '../storage/node-store.ts';
 import type { ClusterState } from '../state/state.ts';
 import { bytesOfState } from '../state/state-bytes.ts';
 import { type HeapStatus, Shortage, type ShortageParts } from './shortage.ts';
@@ -105,7 +105,7 @@ export class DiskSpace extends Shortage {
     const { dataDir, logger } = this.#parts;
     try {
       this.freeBytes = await freeBytes(dataDir);
-      this.damagedStores = (await damagedStores(dataDir)).length;
+      this.damagedStores = await countDamagedStores(dataDir);
       const { isShort, neededBytes } = this.status;
       if (isShort !== this.#wasShort) logger.warn({ ...this.status }, this.detail);
       this.#wasShort = isShort;

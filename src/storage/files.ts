@@ -1,25 +1,31 @@
 import { constants } from 'node:fs';
-import { type FileHandle, mkdir, open, readFile, rename, rm, statfs } from 'node:fs/promises';
+import { type FileHandle, mkdir, open, readFile, rename, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { callbackify } from 'node:util';
 import { emptyBytes } from '../core/bytes.ts';
 import { codeOf } from '../core/errors.ts';
 import type { AppendOptions } from './engine.ts';
+import { targetOf } from './places.ts';
 import type { SmallFiles } from './start-files.ts';
 import { Damage, StorageError } from './storage-error.ts';
 
 /**
  * Writes a small file atomically and replaces an older one. The file and its name are on stable storage when this
  * resolves. A plain `writeFile` leaves a file of 0 bytes if the power fails within the next 30 s.
+ *
+ * A symbolic link stays, and its target is replaced. A file that is a mount point can only be overwritten in place,
+ * which is not atomic.
  */
-export async function writeDurably(path: string, data: string | Uint8Array, mode = 0o600): Promise<void> {
+export async function writeDurably(name: string, data: string | Uint8Array, mode = 0o600): Promise<void> {
+  const path = await targetOf(name);
   const fresh = `${path}.new`;
   // Left by a crash, perhaps with another mode.
   await rm(fresh, { force: true });
   const file = await open(fresh, 'wx', mode);
   try {
     try {
+      if (path !== name) await keepOwner(file, path);
       await file.writeFile(data);
       await file.sync();
     } finally {
@@ -29,9 +35,21 @@ export async function writeDurably(path: string, data: string | Uint8Array, mode
   } catch (error) {
     // The disk may be full, and this may be most of the reserve.
     await rm(fresh, { force: true });
-    throw error;
+    if (codeOf(error) !== 'EBUSY') throw error;
+    await withFile(path, 'r+', async (mounted) => {
+      await mounted.writeFile(data);
+      await mounted.truncate(Buffer.byteLength(data));
+      await mounted.sync();
+    });
   }
   await syncPath(dirname(path));
+}
+
+/** Root gives the files within a data directory back to its owner, but not those behind its links. */
+async function keepOwner(file: FileHandle, path: string): Promise<void> {
+  if (process.getuid?.() !== 0) return;
+  const { uid, gid } = await stat(path).catch(() => stat(dirname(path)));
+  await file.chown(uid, gid);
 }
 
 /** The text of a file; undefined if there is none. Names the file in an error of the disk, which Node doesn't. */

@@ -11,6 +11,7 @@ import { checkList, checkTables } from './leveldb-files.ts';
 import { type OpenedStore, type OpenOptions, openStore } from './opening.ts';
 import { promiseOf } from './routine.ts';
 import { Damage, damaged, StorageError } from './storage-error.ts';
+import { isPlaced } from './places.ts';
 
 /**
  * Opens a data directory: checks every record, restores a last write that only the guard has, and counts the boot.
@@ -45,13 +46,15 @@ export async function openLevelStore(
   }
 }
 
+const databaseFile = /^CURRENT$|^MANIFEST-|\.(log|ldb)$/;
+
 /**
  * The damage, if the disk can't read a file of a closed database. LevelDB's error doesn't say whether a read or a write
  * has failed, and a store is intact after a failed write.
  */
 async function unreadableIn(path: string): Promise<Damage | undefined> {
   for (const name of await filesIn(path).catch(() => [])) {
-    if (!/^CURRENT$|^MANIFEST-|\.(log|ldb)$/.test(name)) continue;
+    if (!databaseFile.test(name)) continue;
     const found = await patiently(`the file db/${name}`, () => readFile(join(path, name))).catch((error: unknown) => error);
     if (found instanceof Damage) return found;
   }
@@ -175,7 +178,8 @@ export async function lockDirectory(dataDir: string): Promise<() => Promise<void
     if (isLocked(error)) throw cannotOpen(dataDir, error);
     // It holds no data, so a damaged one is replaced.
     try {
-      await rm(path, { recursive: true, force: true });
+      const parts = (await isPlaced(path)) ? (await filesIn(path)).filter((name) => databaseFile.test(name)) : ['.'];
+      for (const name of parts) await rm(join(path, name), { recursive: true, force: true });
       return await openLock(path);
     } catch (again) {
       throw cannotOpen(dataDir, again);

@@ -1,4 +1,4 @@
-import { access, mkdir, readdir, readFile, realpath, rename, rm, stat, statfs } from 'node:fs/promises';
+import { access, mkdir, readdir, rename, rm, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { codeOf, isDiskFull } from '../core/errors.ts';
 import type { Logger } from '../core/logger.ts';
@@ -7,7 +7,9 @@ import { readIfThere, syncPath, writeDurably } from './files.ts';
 import { snapshotsDirectory } from './level-engine.ts';
 import { isFailedWrite, openingError, lockDirectory, openLevelStore } from './level-store.ts';
 import { hasGapInLog, hasTwoLists } from './leveldb-salvage.ts';
+import { isDatabaseIn, moveIn, moveOut } from './moves.ts';
 import { lossOf, openIntactPart, type OpenedStore, type Opening, type OpenOptions } from './opening.ts';
+import { isPlaced } from './places.ts';
 import type { StoreIdentity } from './records.ts';
 import { markerName, openingIn, openingText, startsName } from './start-files.ts';
 import { Damage, type Kept, mayBeginAnew, StorageError } from './storage-error.ts';
@@ -32,7 +34,7 @@ interface NodeStoreOptions {
 
 /** Damaged stores that are kept for inspection. Beyond it the oldest is deleted. */
 const maxDamagedKept = 3;
-/** The place of a damaged store within a store that is a mount of its own. */
+/** The place of a damaged store within a store that stays in place, such as a mount. */
 const mountedAside = 'damaged';
 /** That place until all files are in it. If a start finds it, the last one has ended in the middle of the move. */
 const mountedMoving = 'damaged.moving';
@@ -82,7 +84,7 @@ async function openLocked(
     if (!(error instanceof StorageError) || error.code !== 'damaged') throw error;
     // Frees space, because there will be two stores for a while.
     await dropReserve(dataDir);
-    const isMounted = await isMount(dataDir, directory);
+    const isMounted = await staysInPlace(directory);
     const { last } = await readMarker(marker);
     const repaired = await repair({ directory, identity, logger, last }, isMounted).catch((why: unknown): Repaired => {
       // Without space for a copy, the others repair it. A disk that fails writes would take no new store either.
@@ -151,11 +153,11 @@ async function placeCopy(
 ): Promise<void> {
   for (const draft of [draftOf(directory), draftOf(directory, true)]) await rm(draft, { recursive: true, force: true });
   // Not `store` itself: a mount point is there also without its disk.
-  if (await isThere(join(directory, 'db'))) {
+  if ((await hasCopyWithin(directory)) && !(await isDatabaseIn(directory))) {
+    await takeCopy(directory);
+  } else if (await isThere(join(directory, 'db'))) {
     // The copy gets old as soon as the store is used. A node without its store is repaired by the others.
     for (const copy of [copyOf(directory), copyOf(directory, true)]) await rm(copy, { recursive: true, force: true });
-  } else if (await hasCopyWithin(directory)) {
-    await takeCopy(directory);
   } else if (mustHaveStore === true || (await readMarker(join(dataDir, markerName))).hadStore) {
     await takeCopy(directory).catch((error: unknown) => {
       // An empty store would make the next start delete the copy.
@@ -176,7 +178,7 @@ async function takeCopy(directory: string): Promise<void> {
   const copy = copyOf(directory, true);
   // The database comes last, because a start that finds it deletes the rest of the copy.
   for (const names of [(await readdir(copy)).filter((name) => name !== 'db'), ['db']]) {
-    for (const name of names) await rename(join(copy, name), join(directory, name));
+    for (const name of names) await moveIn(join(copy, name), join(directory, name));
     for (const path of [directory, copy]) await syncPath(path);
   }
   return rm(copy, { recursive: true });
@@ -239,15 +241,10 @@ function markedWhenFilled(store: OpenedStore['store'], mark: () => Promise<void>
   };
 }
 
-/**
- * True if the store is a mount of its own, which can't be renamed. Two volumes of a container may be on one device, so
- * this also reads Linux's list of mounts.
- */
-export async function isMount(dataDir: string, directory: string): Promise<boolean> {
-  if ((await stat(dataDir)).dev !== (await stat(directory)).dev) return true;
-  const path = await realpath(directory);
-  const mounts = await readFile('/proc/self/mountinfo', 'utf8').catch(() => '');
-  return mounts.split('\n').some((line) => line.split(' ')[4] === path);
+/** True if the store can't be renamed, because it or a part of it is a mount or a symbolic link. */
+export async function staysInPlace(directory: string): Promise<boolean> {
+  const parts = (await readdir(directory)).filter(isOfStore).map((name) => join(directory, name));
+  return (await Promise.all([directory, ...parts].map(isPlaced))).includes(true);
 }
 
 /** A mount may hold more: the store from before a recovery, or directories of its file system that can't be moved. */
@@ -260,7 +257,7 @@ async function moveContents(directory: string): Promise<string> {
   await mkdir(moving, { recursive: true });
   await syncPath(directory);
   for (const name of await readdir(directory)) {
-    if (isOfStore(name)) await rename(join(directory, name), join(moving, name));
+    if (isOfStore(name)) await moveOut(join(directory, name), join(moving, name));
   }
   for (const path of [moving, directory]) await syncPath(path);
   await rename(moving, aside);
@@ -340,7 +337,7 @@ export async function openToRead(options: OpenOptions): Promise<ReadStore> {
 /** Opens a copy for reading, which is deleted when it is closed. Errors name the store itself. */
 async function openCopy(options: OpenOptions, isRebuilt: boolean): Promise<OpenedStore> {
   const { directory } = options;
-  const copy = draftOf(directory, await isMount(dirname(directory), directory));
+  const copy = draftOf(directory, await staysInPlace(directory));
   const remove = (): Promise<void> => rm(copy, { recursive: true, force: true });
   try {
     await copyStore(directory, copy, { isRebuilt, isForReading: true });
@@ -391,7 +388,7 @@ async function readMarker(path: string): Promise<{ readonly hadStore: boolean; r
 }
 
 async function moveAside(dataDir: string, directory: string, logger: Logger | undefined): Promise<string> {
-  if (await isMount(dataDir, directory)) return moveContents(directory);
+  if (await staysInPlace(directory)) return moveContents(directory);
   const numbers = await damagedStores(dataDir);
   const pathOf = (number: number): string => join(dataDir, damagedName(number));
   for (const number of numbers.slice(0, Math.max(0, numbers.length - maxDamagedKept + 1))) {
@@ -447,8 +444,12 @@ const isThere = (path: string): Promise<boolean> =>
 
 const damagedName = (number: number): string => `store.damaged-${number}`;
 
-/** Numbers of the damaged stores that are kept, oldest first. */
-export async function damagedStores(dataDir: string): Promise<readonly number[]> {
+/** The number of damaged stores that are kept, beside the store or within it. */
+export const countDamagedStores = async (dataDir: string): Promise<number> =>
+  (await damagedStores(dataDir)).length + Number(await isThere(join(dataDir, 'store', mountedAside)));
+
+/** Numbers of the damaged stores beside the store, oldest first. */
+async function damagedStores(dataDir: string): Promise<readonly number[]> {
   const names = await readdir(dataDir);
   return names.flatMap((name) => /^store\.damaged-(\d{1,9})$/.exec(name)?.slice(1).map(Number) ?? []).toSorted((a, b) => a - b);
 }

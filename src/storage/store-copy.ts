@@ -61,7 +61,7 @@ async function copyWhole(from: string, to: string): Promise<void> {
   await writeFile(to, await patiently(from, () => readFile(from)), { mode: 0o600 });
 }
 
-async function copyReadable(from: string, to: string): Promise<void> {
+export async function copyReadable(from: string, to: string): Promise<void> {
   try {
     await cp(from, to, { dereference: true });
   } catch (error) {

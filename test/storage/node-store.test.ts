@@ -1,12 +1,12 @@
 import { spawnSync } from 'node:child_process';
-import { cp, mkdir, mkdtemp, open, readdir, readFile, rename, rm, symlink, truncate, writeFile } from 'node:fs/promises';
+import { cp, lchown, mkdir, mkdtemp, open, readdir, readFile, realpath, rename, rm, symlink, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { isCertainLoss, uncertainLoss } from '../../src/raft/rejoin.ts';
 import { isFailedWrite, openLevelStore } from '../../src/storage/level-store.ts';
-import { filesIn } from '../../src/storage/files.ts';
-import { openNodeStore, openToRead } from '../../src/storage/node-store.ts';
+import { filesIn, writeDurably } from '../../src/storage/files.ts';
+import { countDamagedStores, openNodeStore, openToRead } from '../../src/storage/node-store.ts';
 import { promiseOf } from '../../src/storage/routine.ts';
 import { forsakeCopy } from '../../src/storage/start-files.ts';
 import { StorageError } from '../../src/storage/storage-error.ts';
@@ -312,19 +312,58 @@ describe('storage: the store of a node', function () {
     expect(await readdir(dataDir)).to.have.members(['lock', 'started']);
   });
 
-  it('stays as it was when a copy is rebuilt, also behind a link', async () => {
-    await live();
-    const elsewhere = join(dataDir, 'elsewhere');
-    await rename(join(dataDir, 'store'), elsewhere);
-    await symlink(elsewhere, join(dataDir, 'store'));
-    await cutShort(/^MANIFEST/);
+  for (const part of ['store', 'store/db', 'store/snapshots', 'store/guard-0', 'started', 'lock'])
+    for (const [repair, damaged, entries] of [
+      ['rebuilt', /^MANIFEST/, 1],
+      ['replaced', /\.log$/, 0],
+    ] as const)
+      it(`leaves ${part} behind its link when it is ${repair}, and keeps the damaged one`, async () => {
+        await live();
+        const elsewhere = join(await realpath(dataDir), 'elsewhere');
+        await rename(join(dataDir, part), elsewhere);
+        await symlink(elsewhere, join(dataDir, part));
+        await cutShort(damaged);
+        await writeFile(join(dataDir, 'lock', 'CURRENT'), 'damaged');
 
-    const { store, state } = await openOnce();
-    await store.close();
+        await live();
+        const { store, state } = await openOnce();
+        await store.close();
 
-    const lists = (await readdir(join(elsewhere, 'db'))).filter((name) => name.startsWith('MANIFEST'));
-    expect(state.entries).to.have.length(1);
-    expect(await Promise.all(lists.map(async (name) => (await readFile(join(elsewhere, 'db', name))).length))).to.deep.equal([3]);
+        expect(state.entries).to.have.length(entries + 1);
+        expect(await realpath(join(dataDir, part))).to.equal(elsewhere);
+        const aside = join(dataDir, part.startsWith('store') ? 'store/damaged' : 'store.damaged-1', 'db');
+        const cut = (await readdir(aside)).filter((name) => damaged.test(name));
+        expect(await Promise.all(cut.map(async (name) => (await readFile(join(aside, name))).length))).to.include(3);
+        expect(await countDamagedStores(dataDir)).to.equal(1);
+      });
+
+  for (const part of ['store', 'store/db', 'started'])
+    it(`is rebuilt with ${part} as a mount of the same disk, in a path with a space`, async function () {
+      await rename(dataDir, (dataDir = `${dataDir} x`));
+      await live();
+      const path = join(dataDir, part);
+      if (spawnSync('mount', ['--bind', path, path]).status !== 0) this.skip();
+      try {
+        await cutShort(/^MANIFEST/);
+
+        await live();
+        const { store, state } = await openOnce();
+        await store.close();
+
+        expect(state.entries).to.have.length(2);
+      } finally {
+        spawnSync('umount', [path]);
+      }
+    });
+
+  it("follows no link of another user's into a directory of root", async function () {
+    if (process.getuid?.() !== 0) this.skip();
+    await writeFile(join(dataDir, 'shadow'), 'secret');
+    await symlink('shadow', join(dataDir, 'started'));
+    await lchown(join(dataDir, 'started'), 65_534, 65_534);
+
+    expect(await writeDurably(join(dataDir, 'started'), 'own').catch(String)).to.include('run this as that user');
+    expect(await readFile(join(dataDir, 'shadow'), 'utf8')).to.equal('secret');
   });
 
   it('of the only voter asks for space if its copy, which could be rebuilt, does not fit on the disk', async function () {
@@ -468,15 +507,15 @@ describe('storage: the store of a node', function () {
   it('is set aside as a whole within its mount if a start has ended in the middle of that', async function () {
     await live();
     const store = join(dataDir, 'store');
-    const snapshots = join(store, 'snapshots');
+    const guard = join(store, 'guard-1');
     if (spawnSync('mount', ['--bind', store, store]).status !== 0) this.skip();
     try {
       await damage();
       const names = await readdir(store);
-      // A mount can't be moved, so this start ends after the first files.
-      spawnSync('mount', ['--bind', snapshots, snapshots]);
+      // A mounted file can't be moved, so this start ends after the first files.
+      spawnSync('mount', ['--bind', guard, guard]);
       const refusal = await openOnce().catch(String);
-      spawnSync('umount', [snapshots]);
+      spawnSync('umount', [guard]);
 
       const opened = await openOnce();
       await opened.store.close();
